@@ -79,7 +79,7 @@ const places: [string, boolean, () => string][] = [
 ];
 
 describe.each(places)('in %s', (_, there, place) => {
-  it.skipIf(!there)('every backup stays until the person’s rule removes it, of its own folder alone', async () => {
+  it.skipIf(!there)('every backup stays until the retention rule removes it, and the rule applies to each folder separately', async () => {
     const to = place();
     const backUp = (folder: string, manner: Partial<Manner> = {}) =>
       backUpWithKey64(laptop, path(folder), to, silent, { ...CAREFUL, confirm: async () => undefined, ...manner });
@@ -108,7 +108,7 @@ describe.each(places)('in %s', (_, there, place) => {
     ).toEqual([empty.version, second.version].sort());
   });
 
-  it.skipIf(!there)('a version with a file that the disk could not read, or with other gaps, replaces no whole one', async () => {
+  it.skipIf(!there)('a version with an unreadable file or other gaps never replaces a complete one', async () => {
     const to = place();
     const backUp = () => backUpWithKey64(laptop, path('letters'), to, silent, { ...CAREFUL, keep: 2 });
     const film = Buffer.alloc(10 << 20, 'film');
@@ -123,7 +123,7 @@ describe.each(places)('in %s', (_, there, place) => {
     expect(readFileSync(path(`back-${restored}`, 'film.mp4')).equals(film)).toBe(true);
   });
 
-  it.skipIf(!there)('a version without a cache that an earlier one has does not replace it', async () => {
+  it.skipIf(!there)('a version that skips a folder as a cache does not replace an earlier one that contains the folder', async () => {
     const to = place();
     const backUp = () => backUpWithKey64(laptop, path('letters'), to, silent, { ...CAREFUL, confirm: async () => undefined, keep: 2 });
     mkdirSync(path('letters/old'));
@@ -134,7 +134,7 @@ describe.each(places)('in %s', (_, there, place) => {
     expect(await bring(to, whole.version)).toContain('old/aunt.txt');
   });
 
-  it.skipIf(!there)('devices and keys do not disturb each other, and each gets its own back', async () => {
+  it.skipIf(!there)('backups of different devices and keys do not interfere, and each device restores its own', async () => {
     const to = place();
     const other = new DeviceHome(path('other'));
     await enterKey64(other, typing(OTHERS));
@@ -153,7 +153,7 @@ describe.each(places)('in %s', (_, there, place) => {
   });
 });
 
-describe('a backup that looks like an accident is not made unless the person says so:', () => {
+describe('a backup that looks like an accident is not made unless the person confirms it:', () => {
   const backUp = (folder: string) => backUpWithKey64(laptop, path(folder), path('usb'), silent);
   const refused = (option: string) => ({ code: 'other-than-before', message: expect.stringContaining(option) });
 
@@ -168,14 +168,14 @@ describe('a backup that looks like an accident is not made unless the person say
     expect(await bring(path('usb'))).toHaveLength(3);
   });
 
-  it('a place from which the earlier backups are gone, such as a disk that is not mounted', async () => {
+  it('a target that no longer has the earlier backups, such as a disk that is not mounted', async () => {
     await backUp('letters');
     renameSync(path('usb'), path('drawer'));
     await expect(backUp('letters')).rejects.toMatchObject(refused('--new-place'));
     expect(existsSync(path('usb'))).toBe(false);
   });
 
-  it('another folder than ever before', async () => {
+  it('a folder that differs from that of all earlier backups', async () => {
     await backUp('letters');
     await expect(backUp('photos')).rejects.toMatchObject(refused('--other-folder'));
     await expect(listVersions(openTarget(path('usb')))).resolves.toHaveLength(1);
@@ -183,7 +183,7 @@ describe('a backup that looks like an accident is not made unless the person say
 });
 
 describe('a version', () => {
-  it('of a disk that returns other bytes than it was given is removed, and the earlier ones stay', async () => {
+  it('that reads back differently than it was written is removed, and the earlier ones stay', async () => {
     await backUpWithKey64(laptop, path('letters'), path('usb'), silent);
     const faulty = (target: Target): Target => ({
       ...target,
@@ -237,7 +237,7 @@ describe('a version', () => {
     expect(readFileSync(path('back/bob.txt'), 'utf8')).toBe('Dear Bob,');
   });
 
-  it('tells the storage neither folders nor devices', async () => {
+  it('reveals neither folder names nor device names to the storage', async () => {
     const { version } = await backUpWithKey64(laptop, path('letters'), path('usb'), silent);
     for (const name of readdirSync(path('usb', version)))
       expect(readFileSync(path('usb', version, name), 'latin1')).not.toContain('letters');

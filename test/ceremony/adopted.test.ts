@@ -25,7 +25,7 @@ afterAll(() => {
 
 const stepsOf = (name: string) => readyToken({ name, token }, true);
 
-it('the transcript says that others may have had its PIN, and the old PIN opens it no more', async () => {
+it("the transcript says that others may have known an adopted token's PIN, and the old PIN no longer works", async () => {
   writeFileSync(pinFile, `${PIN}\n`, { mode: 0o600 });
   const [look, take] = stepsOf('node-1');
   const seen = (await look?.readBack(site, new Map())) ?? {};
@@ -41,13 +41,13 @@ it('the transcript says that others may have had its PIN, and the old PIN opens 
   openCreation({ ...hsm.config('node-1'), pin: OURS }).close();
 });
 
-it('continues after an interruption that left the old PIN in its file', async () => {
+it('adopting a token continues after an interruption that left the old PIN in its file', async () => {
   writeFileSync(pinFile, `${PIN}\n`, { mode: 0o600 });
   await site.adopt('node-1');
   expect(site.isAdopted('node-1')).toBe(true);
 });
 
-it('refuses a token that holds anything, and leaves its PIN', async () => {
+it('the ceremony refuses to adopt a token that is not empty, and leaves its PIN unchanged', async () => {
   const creation = openCreation(hsm.config('used'));
   creation.createKey({ label: 'planted', kind: 'p256-sign' });
   creation.close();

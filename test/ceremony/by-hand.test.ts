@@ -82,7 +82,7 @@ async function rehearses(plan: string, parameters: string): Promise<void> {
 const steps = (dir: string): string[] => parseTranscript(day.read(dir, 'transcript.jsonl')).lines.map(({ step }) => step);
 
 it(
-  'a first fleet asks people what its script says, shows each device before they compare it, and gives its entry and requests',
+  'the first-fleet ceremony follows its script, shows each HSM before people compare it, and writes the entry and certificate requests',
   async () => {
     const parameters = await filled('first-fleet', (template) => ({
       ...template,

@@ -84,7 +84,7 @@ it('the ceremony makes keys that never left their tokens', () => {
   }
 });
 
-it('the ceremony shows what each device allows the holder of its PIN, which for SoftHSM is as expected', () => {
+it('the ceremony shows what each HSM lets the PIN holder do, and SoftHSM behaves as expected', () => {
   const { lines } = new Transcript(file('transcript.jsonl'), Date.now);
   const tried = lines.filter(({ step }) => step.endsWith('/misuse'));
   expect(tried.map(({ role }) => role)).toEqual(['observer', 'observer', 'observer']);

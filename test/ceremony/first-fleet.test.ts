@@ -40,7 +40,7 @@ beforeAll(async () => {
 }, 600_000);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-describe('a first fleet', () => {
+describe('the first-fleet ceremony', () => {
   it('verifies, names everybody who signed and every exception, and gives the entry', () => {
     const published = Object.fromEntries(['fleet-entry.json', ...NODES.map((node) => `${node}/tls.csr`)].map((file) => [file, read(file)]));
     const { signers, exceptions, entry, found } = verifyTranscript(text, published);
@@ -158,7 +158,7 @@ describe('a transcript that somebody changed', () => {
     }
   });
 
-  it('is refused with the line that was changed', () => {
+  it('is refused, and the error names the changed line', () => {
     const at = lines.findIndex(({ step }) => step === 'node-2/sealing');
     const changed = all().with(at, all()[at]!.replace('"LOCAL":true', '"LOCAL":false'));
     expect(refused(joined(changed))).toMatchObject({
@@ -168,7 +168,7 @@ describe('a transcript that somebody changed', () => {
     });
   });
 
-  it('is refused with the place where lines were removed, inserted or swapped', () => {
+  it('is refused, and the error says where lines were removed, inserted or swapped', () => {
     expect(refused(joined(all().toSpliced(4, 3)))).toMatchObject({
       message: expect.stringContaining('cut out'),
       evidence: { line: 5, missing: 3 },
@@ -190,7 +190,7 @@ describe('a transcript that somebody changed', () => {
     expect(refused(text.slice(0, 5000))).toBeDefined();
   });
 
-  it('is refused with the signature that is missing at the end, or the line after it', () => {
+  it('is refused, and the error names a missing final signature, or a line that follows it', () => {
     expect(refused(joined(all().slice(0, -1)))).toMatchObject({
       code: 'not-signed',
       message: expect.stringContaining('Observer 2 did not sign'),
@@ -198,7 +198,7 @@ describe('a transcript that somebody changed', () => {
     expect(refused(joined([...all(), all().at(-1)!]))).toMatchObject({ evidence: { line: lines.length + 1 } });
   });
 
-  it('is refused with the line that comes from another transcript of the same plan', () => {
+  it('is refused, and the error names a line that comes from another transcript of the same plan', () => {
     const foreign = text.replaceAll('2026', '2027').split('\n');
     for (const at of [0, 5, 20])
       expect(refused(joined(all().with(at, foreign[at]!))), `line ${at + 1}`).toMatchObject({ code: 'malformed' });
@@ -217,7 +217,7 @@ describe('a transcript that somebody changed', () => {
     return made;
   };
 
-  it('is refused with the place of a foreign line, whether it replaces a line or stands between two', () => {
+  it('is refused, and the error locates a foreign line, whether it replaces a line or is inserted', () => {
     const foreign = anotherDay();
     expect(() => parseTranscript(joined(foreign))).not.toThrow();
     for (const at of [1, 5, 20, all().length - 2]) {
@@ -267,7 +267,7 @@ describe('a transcript that somebody changed', () => {
     expect(refused(renewed(changed))).toMatchObject({ code: 'not-signed', evidence: { line: next + 1 } });
   });
 
-  it('is refused with the signature by a foreign key, even if it is valid', async () => {
+  it('is refused with a signature by a foreign key, even if it is valid', async () => {
     const { privateKey, publicKey } = generateKeyPairSync('ed25519');
     const at = lines.findIndex(({ step, who }) => step === 'signature' && who?.[0] === 'Observer 1');
     const { sequence, previous, time, role } = lines[at]!;
@@ -286,7 +286,7 @@ describe('a transcript that somebody changed', () => {
     expect(refused(joined(made))).toMatchObject({ code: 'not-signed', evidence: { line: at + 1, name: 'Observer 1' } });
   });
 
-  it('may name more people of the room at a step only if another version performed it, and never fewer or strangers', async () => {
+  it('may name extra participants at a step only if another version ran the ceremony, and never fewer, or strangers', async () => {
     const signedAnew = async (who: string[], begun: Line['facts']): Promise<string> => {
       const file = join(mkdtempSync(join(folder, 'anew-')), 'transcript.jsonl');
       const made = new Transcript(file, () => 0);
@@ -306,7 +306,7 @@ describe('a transcript that somebody changed', () => {
     expect(refused(await signedAnew(['Observer 1'], other))?.message).toMatch(/Observer 2 did not confirm/);
   }, 600_000);
 
-  it('is refused in another format, and with the place where it was cut', () => {
+  it('is refused if it has another format or is truncated, and the error says where it was cut', () => {
     const later = all().with(0, all()[0]!.replace('holdfast/transcript/v1', 'holdfast/transcript/v2'));
     expect(refused(joined(later))).toMatchObject({ message: expect.stringMatching(/of a format that this release does not know/) });
     expect(refused(joined(all().slice(0, -5)))?.message).toMatch(new RegExp(`it was cut after line ${all().length - 5}`));

@@ -226,7 +226,7 @@ describe('tls-renewal', () => {
     WAIT_MS,
   );
 
-  it('does not take more nodes at once than the fleet can do without', () => {
+  it('does not take more nodes offline at once than the fleet can spare', () => {
     const parameters = exampleParameters('tls-renewal') as { nodes: object[] };
     const two = [...parameters.nodes, { name: 'node-2', token: { softhsm: 'node-2' } }];
     expect(() => plan('tls-renewal', { ...parameters, nodes: two })).toThrow(/the others of their fleet are a quorum/);

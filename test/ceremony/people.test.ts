@@ -61,7 +61,7 @@ afterEach(() => rmSync(folder, { recursive: true }));
 const says = { by: 'observer', statement: 'I see it' } as const;
 
 describe('a confirmation', () => {
-  it('is recorded with its giver before the step is done', async () => {
+  it('is recorded with the name of the person who gave it, before the step runs', async () => {
     await run(plan(step('a', { confirm: [says] })));
     expect(recorded()[1]).toMatchObject({ step: 'a', who: ['Vera'] });
   });
@@ -92,7 +92,7 @@ describe('an exception', () => {
 
   const condition = { must: 'it is green', holds: () => false };
 
-  it('excuses only a condition that allows it, by its name', async () => {
+  it('excuses only the condition that it names, and only if that condition allows exceptions', async () => {
     room.excused = told;
     const excusable = step('a', { after: [...step('a').after, { ...condition, excusable: true }] });
     await run(plan(excusable));
@@ -103,7 +103,7 @@ describe('an exception', () => {
     expect(recorded().map((line) => line.step)).toEqual(['begin']);
   });
 
-  it('cannot be skipped: the ceremony stops if nobody answers for it', async () => {
+  it('cannot be skipped: the ceremony stops if nobody takes responsibility for it', async () => {
     await expect(run(plan(step('a', { after: [step('a').after[0]!, { ...condition, excusable: true }] })))).rejects.toMatchObject({
       code: 'alarm',
     });
@@ -136,7 +136,7 @@ describe('signing a transcript', () => {
     ]);
   });
 
-  it('with another key than the parameters name is refused', async () => {
+  it('is refused with a key that the parameters do not name', async () => {
     const steps = plan(step('a'));
     const people = { ...steps.people!, observers: [{ name: OBSERVER.name, key: aKey }] };
     await expect(run({ ...steps, people })).rejects.toMatchObject({ code: 'not-confirmed', message: expect.stringContaining('Vera') });

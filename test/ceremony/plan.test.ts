@@ -54,7 +54,7 @@ describe('performing a plan', () => {
     expect(lines[1]).toMatchObject({ found: false, facts: { value: 1 } });
   });
 
-  it('again changes nothing', async () => {
+  it('a second time changes nothing', async () => {
     const steps = plan(step('a'), step('b', ['a']));
     await perform(steps, site, transcript());
     const before = readFileSync(file, 'utf8');

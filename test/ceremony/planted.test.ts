@@ -55,7 +55,7 @@ function plant(token: string, pinFile: string): void {
 }
 
 it(
-  'a key in a token from before the ceremony is found, because the token is not new, and nothing is made in it',
+  'the ceremony detects a token that already holds a key, and creates nothing in it',
   async () => {
     const where = join(folder, 'before');
     const token = join(where, 'node-1');
@@ -76,7 +76,7 @@ it(
 );
 
 it(
-  "a key imported during the ceremony under the name of a node's key is found at any moment, and there is no fleet",
+  "the ceremony detects a key that is imported at any step under the name of a node's key, and creates no fleet",
   async () => {
     const where = join(folder, 'during');
     mkdirSync(where, { mode: 0o700 });

@@ -12,14 +12,14 @@ function script(changes: object, nodes = 3) {
   return scriptOf(firstFleetKind.plan(parameters), warningsOf(firstFleetKind, parameters));
 }
 
-it.each([3, 5, 7])('people check eleven things for %i nodes, each with a page and a box of its own', (nodes) => {
+it.each([3, 5, 7])('the script for %i nodes has eleven checks, each with its own page and checkbox', (nodes) => {
   const pages = script({}, nodes).map((page) => asMarkdown([page]));
   expect(pages.map((page) => page.split('- [ ]').length - 1)).toEqual([0, ...Array(11).fill(1), 0]);
   // No page hides several statements. Only the one about an HSM repeats.
   for (const page of pages) expect(new Set(page.replace(/node-\d/g, 'node').match(/(?<=\n\n)> .*/g)).size).toBeLessThan(2);
 });
 
-it('observers confirm that there is no network only where there is none', () => {
+it('observers are asked to confirm that there is no network only in an offline ceremony', () => {
   expect(asHtml(script({}))).toContain('is on no network');
   expect(asHtml(script({ network: 'the network of the HSMs' }))).toContain('is connected to the network of the HSMs, and to no other');
 });

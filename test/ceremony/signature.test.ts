@@ -46,7 +46,7 @@ describe.each([
   });
 });
 
-it('has one encoding: the other s of ECDSA is refused, and that of a device is normalised', async () => {
+it('a signature has one encoding: the other s of ECDSA is refused, and the s from a device is normalised', async () => {
   const hand = handFromPem(p256());
   const signature = await hand.sign(bytesToSign(signing));
   const order = BigInt('0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551');
@@ -56,7 +56,7 @@ it('has one encoding: the other s of ECDSA is refused, and that of a device is n
   expect(lowered(other)).toEqual(signature);
 });
 
-it('can be made with keys as OpenSSL writes them, also with a passphrase, and not with other kinds', () => {
+it('signing accepts keys as OpenSSL writes them, also with a passphrase, and refuses other key types', () => {
   const plain = execFileSync('openssl', ['genpkey', '-algorithm', 'ed25519'], { encoding: 'utf8' });
   const sealed = execFileSync('openssl', ['pkcs8', '-topk8', '-passout', 'pass:correct'], { input: plain, encoding: 'utf8' });
   expect(handFromPem(sealed, 'correct').key).toBe(handFromPem(plain).key);

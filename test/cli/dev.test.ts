@@ -43,7 +43,7 @@ it('the same command again changes nothing', async () => {
   expect(read('transcript.jsonl')).toBe(transcript);
 });
 
-it('a running fleet cannot get another size', async () => {
+it('a running fleet cannot be resized', async () => {
   const { code, err } = await holdfast('dev', 'up', '--nodes', '5', '--dir', folder);
   expect(code).toBe(1);
   expect(err).toMatch(/^error: configuration: .*another size/);

@@ -62,7 +62,7 @@ describe('on a full disk', () => {
     expect(readFileSync(path('back', 'letter.txt'), 'utf8')).toBe('Dear Bob,');
   });
 
-  it('a backup to another disk is made, although this device cannot take note of it', async ({ skip }) => {
+  it('a backup to another disk is made, although this device cannot record it', async ({ skip }) => {
     skip(!mounted, 'this user may not mount');
     const full = new Device(path('small', 'home'));
     await full.json(['key64', 'enter'], { key64: KEY });

@@ -9,7 +9,7 @@ import { SOFTHSM } from '../host/token/softhsm.ts';
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-installed-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-test('only PKCS#11 modules of the machine are loaded, and none that a custodian brought', async () => {
+test('only PKCS#11 modules installed on the machine are loaded, never one that a custodian brought', async () => {
   const [brought, link] = [join(folder, 'module.so'), join(folder, 'link.so')];
   copyFileSync(SOFTHSM, brought);
   symlinkSync(SOFTHSM, link);

@@ -25,7 +25,7 @@ afterAll(async () => {
 });
 
 it.skipIf(!lockingStoreInstalled)(
-  'a locked backup is restored after a thief of the credentials deleted it, or wrote over it',
+  'a locked backup can be restored after somebody with stolen credentials deleted or overwrote it',
   async () => {
     if (store === undefined) throw new Error('the store is not there');
     const { ask, environment } = store;
@@ -61,12 +61,16 @@ it.skipIf(!lockingStoreInstalled)(
   BUSY_MS,
 );
 
-it.skipIf(!lockingStoreInstalled)('a bucket that cannot lock is refused, and so is a folder', { timeout: BUSY_MS }, async () => {
-  expect((await store?.ask('PUT', '/plain'))?.status).toBe(200);
-  writeFileSync(path('note'), '');
-  mkdirSync(path('notes'));
-  const device = new Device(path('home'));
-  const backUp = async (to: string) => (await device.run(['backup', path('notes'), '--to', to, '--key64', '--lock', '1'])).err;
-  expect(await backUp('s3://plain/me')).toMatch(/^error: configuration: plain cannot lock/m);
-  expect(await backUp(path('usb'))).toMatch(/^error: configuration: a folder cannot lock/m);
-});
+it.skipIf(!lockingStoreInstalled)(
+  'locked backups are refused for a folder, and for a bucket without object lock',
+  { timeout: BUSY_MS },
+  async () => {
+    expect((await store?.ask('PUT', '/plain'))?.status).toBe(200);
+    writeFileSync(path('note'), '');
+    mkdirSync(path('notes'));
+    const device = new Device(path('home'));
+    const backUp = async (to: string) => (await device.run(['backup', path('notes'), '--to', to, '--key64', '--lock', '1'])).err;
+    expect(await backUp('s3://plain/me')).toMatch(/^error: configuration: plain cannot lock/m);
+    expect(await backUp(path('usb'))).toMatch(/^error: configuration: a folder cannot lock/m);
+  },
+);

@@ -65,7 +65,7 @@ describe(
       await laptop.json(backup('alice'));
     });
 
-    it('has no key and no PIN on her device, and shows others nothing', () => {
+    it('has no key and no PIN on her device, and other users cannot read her files', () => {
       for (const name of readdirSync(laptop.home, { recursive: true }) as string[]) {
         const file = join(laptop.home, name);
         expect(statSync(file).mode & 0o077, name).toBe(0);
@@ -128,7 +128,7 @@ describe(
       3 * BUSY_MS,
     );
 
-    it('is told how many guesses are left after a wrong PIN, the command ends with 3, and status shows it', async () => {
+    it('is told how many guesses are left after a wrong PIN, the command exits with 3, and status shows it', async () => {
       const { code: exit, err } = await phone.run(restoreTo('alice'), { passcode: WRONG_PIN });
       expect({ exit, err }).toEqual({ exit: 3, err: expect.stringContaining('9 guesses are left') });
       const status = await statusOf(laptop);
@@ -147,7 +147,7 @@ describe(
       expect(letter()).toBe('Dear Bob,');
     });
 
-    it('cannot set another first passcode over it', async () => {
+    it('cannot overwrite her passcode by setting a first one again', async () => {
       expect((await laptop.run(['passcode', 'set'], { passcode: PIN })).err).toMatch(/^error: not-allowed/);
       expect((await (await device('alice', 'tablet')).run(['passcode', 'set'], { passcode: PIN })).err).toMatch(/^error: not-allowed/);
     });
@@ -233,7 +233,7 @@ describe(
       expect(await statusOf(phone)).toMatchObject({ registered: false, recoveryCode: false });
     });
 
-    it('can begin anew after that', async () => {
+    it('can start over after deleting her account', async () => {
       await phone.json(['passcode', 'set'], { passcode: PIN });
       expect(await statusOf(phone)).toMatchObject({ registered: true, guessesLeft: 10 });
     });
@@ -264,7 +264,7 @@ describe(
       await expect.poll(async () => (await statusOf(borrowed)).registered, { timeout: 30_000, interval: 1000 }).toBe(false);
     });
 
-    it('a new key waits as long, and the command that announced it ends with it, whatever nodes refused before', async () => {
+    it('a new key waits just as long, and repeating the command then completes it, even after an earlier refusal', async () => {
       await (await device('bob-3', 'laptop')).json(['passcode', 'set', '--cooling-off', '3'], { passcode: PIN });
       const spare = await device('bob-3', 'spare');
       const tooLong = ['--cooling-off', '99999999'];
@@ -281,7 +281,7 @@ describe(
       expect(await bob.json(['delete', '--announce'])).toEqual([{ way: 'passcode', done: true }]);
     });
 
-    it('ten wrong guesses lock the account, and the command ends with 4', async () => {
+    it('ten wrong guesses lock the account, and the command exits with 4', async () => {
       const bob = await device('locked', 'laptop');
       await bob.json(backup('locked'), { passcode: PIN });
       keeper = await device('locked', 'keeper');
@@ -294,7 +294,7 @@ describe(
       expect(await statusOf(bob)).toMatchObject({ locked: true, guessesLeft: 0, guessesUsed: 10 });
     });
 
-    it('a device that keeps the key still restores after that, asks for nothing, and sets another passcode', async () => {
+    it('a device that keeps the key still restores after the lock, asks for nothing, and sets another passcode', async () => {
       expect((await keeper.run(['status'])).out).toMatch(/This device keeps your key.*holdfast passcode change/);
       await keeper.json(restoreTo('locked'));
       expect(letter()).toBe('Dear Bob,');
@@ -302,7 +302,7 @@ describe(
       await (await device('locked', 'new')).json(restoreTo('locked'), { passcode: NEW_PIN });
     });
 
-    it('it never loses that key to a new one', async () => {
+    it('a device that keeps the key never loses it to a new one', async () => {
       const [{ version }] = await keeper.json<[{ version: string }]>(['backups', path('locked-backup')]);
       await keeper.json(['passcode', 'set', '--new-key'], { passcode: PIN });
       await keeper.json(['check', path('locked-backup')]);
@@ -315,7 +315,7 @@ describe(
       expect((await keeper.run(restoreTo('locked'))).err).toContain('--passcode-fd');
     });
 
-    it('the key that a device keeps survives another setup, also when the account service has another address', async () => {
+    it('the key that a device keeps survives another setup, even when the account service has another address', async () => {
       const bob = await device('bob-5', 'laptop');
       const { recipient } = await bob.json<{ recipient: string }>(backup('bob-5'), { passcode: PIN });
       await bob.json(['key', '--keep'], { passcode: PIN });
@@ -351,9 +351,9 @@ describe(
 );
 
 describe(
-  'a backup is encrypted for no key that the fleet does not keep:',
+  'a backup is never encrypted to a key that the fleet does not keep,',
   () => {
-    it('not after another device has taken a new key, until this one takes it over', async () => {
+    it('even if another device switched to a new key that this one has not adopted yet', async () => {
       const [laptop, desktop] = [await device('erin', 'laptop'), await device('erin', 'desktop')];
       await laptop.json(backup('erin'), { passcode: PIN });
       await desktop.json(restoreTo('erin'), { passcode: PIN });
@@ -368,7 +368,7 @@ describe(
       expect((await desktop.run(backup('erin'))).err).toMatch(/^error: not-found: .*--new-key/m);
     });
 
-    it('not after the command that took a new key was killed before it could save so', async () => {
+    it('even if the command that switched keys was killed before it saved the change', async () => {
       const frank = await device('frank', 'laptop');
       const { recipient } = await frank.json<{ recipient: string }>(backup('frank'), { passcode: PIN });
       // It saves the fleet's keys, the key to come, the deposit twice, and then that nothing is left to send.
@@ -384,7 +384,7 @@ describe(
 describe(
   'when nodes are down,',
   () => {
-    it('status names them, and with too few nodes commands end with 5 and nothing is lost', async () => {
+    it('status names them, and with too few nodes commands exit with 5 and nothing is lost', async () => {
       const carol = await device('carol', 'laptop');
       await carol.json(backup('carol'), { passcode: PIN });
       await fleet.stop(3);

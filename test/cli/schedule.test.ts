@@ -11,7 +11,7 @@ afterAll(() => rmSync(place, { recursive: true }));
 const options = { encoding: 'utf8', env: { ...process.env, XDG_CONFIG_HOME: join(place, 'config') }, stdio: 'pipe' } as const;
 const run = (program: string, args: readonly string[]) => execFileSync(program, args, options);
 
-test('scheduled backups run the release that is installed then, and end when the person says so', () => {
+test('scheduled backups run the currently installed release, and stop when the person cancels them', () => {
   const [current, folder, target] = ['current', 'documents', 'disk'].map((name) => join(place, name)) as [string, string, string];
   symlinkSync(join(import.meta.dirname, '../..'), current);
   mkdirSync(folder);

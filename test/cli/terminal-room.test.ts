@@ -34,7 +34,7 @@ it("a signer is asked again after a wrong path, and after somebody else's key", 
   expect((await room.hand({ role: 'operator', name: 'Ada' })).key).toBe(people.operator.key);
 });
 
-it('a custodian types only the cards of their own tokens, and repeats only a wrong name or card', async () => {
+it('a custodian types only the cards of their own tokens, and retypes only a wrong name or card', async () => {
   const wanted = ['a', 'b', 'c'].map((token) => ({ ceremony: 'spring', token, pin: 'user' as const }));
   const splittings = await Promise.all(wanted.map((one) => splitPin(new Secret('x'.repeat(24)), one, ['Eve', 'Fay'], 2, systemRandom)));
   const [a = '', b = ''] = splittings.map(([share]) => codeOf(share!));

@@ -59,7 +59,7 @@ it('the terminal does not show a secret while it is typed', async () => {
   expect(shown).not.toContain('01234');
 });
 
-it('the terminal asks although the standard input is something else', async () => {
+it('the command prompts on the terminal even if standard input is redirected', async () => {
   const { code, shown } = await atTerminal('recovery-code check < /dev/null', [['Recovery code: ', `${CODE}\r`]]);
   expect({ code, shown }).toEqual({ code: 0, shown: expect.stringContaining('No typing errors') });
 });
@@ -109,7 +109,7 @@ it('work that takes over a second shows that it is running, and removes its line
   expect(lines).toMatch(/^\| {2}1 s\|.*\| {2}12\.3 MiB, \d s\|nobody is disturbed\r\n\|.*\| {2}12\.3 MiB, \d s\|done\r\n$/s);
 });
 
-it('the terminal asks before a backup that looks like an accident, and only a yes makes it', async () => {
+it('the terminal asks before a backup that looks like an accident, and continues only after a yes', async () => {
   const device = new Device(root);
   await device.json(['key64', 'generate']);
   for (const name of ['letters', 'photos']) mkdirSync(join(root, name));

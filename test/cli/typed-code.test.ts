@@ -27,26 +27,26 @@ async function typing(...answers: string[]): Promise<string> {
   return (await typedCode({ ask })).reveal();
 }
 
-it('row by row, without seeing it', async () => {
+it("a custodian types a card's code row by row, without echo", async () => {
   expect(await typing(...rows)).toBe(code);
   expect(asked).toHaveLength(5);
   expect(asked.every(({ hidden }) => hidden)).toBe(true);
 });
 
-it('and types again only the row with the mistake, or an answer to another question', async () => {
+it('a custodian retypes only a row that has a mistake, or that answers another question', async () => {
   const [first = '', second = '', ...others] = rows;
   const mistyped = second.replace(/.$/, (letter) => (letter === 'q' ? 'p' : 'q'));
   expect(await typing(first, mistyped, second.toUpperCase(), 'yes', ...others)).toBe(code);
   expect(asked.map(({ row }) => row)).toEqual(['Row 1>', 'Row 2>', 'Row 2>', 'Row 3>', 'Row 3>', 'Row 4>', 'Row 5>']);
 });
 
-it('and sees it on request', async () => {
+it('a custodian can ask to see the code while typing it', async () => {
   const [first = '', ...others] = rows;
   await typing(first, 'show', ...others);
   expect(asked.map(({ hidden }) => hidden)).toEqual([true, true, false, false, false, false]);
 });
 
-it('or scans the square on the card', async () => {
+it("a custodian can scan the card's QR code instead of typing", async () => {
   const scan = `HFS1${code.toUpperCase()}`;
   expect(await typing(scan)).toBe(scan);
 });

@@ -20,14 +20,14 @@ it.each([
   ['an unknown option', ['dev', 'status', '--fast']],
   ['a size that no fleet has', ['dev', 'up', '--nodes', '4']],
   ['a missing option', ['token', 'check']],
-])('the command ends with 2 for %s', async (_what, args) => {
+])('the command exits with 2 for %s', async (_what, args) => {
   const { code, out, err } = await holdfast(...args);
   expect({ code, out }).toEqual({ code: 2, out: '' });
   expect(err).not.toBe('');
 });
 
 it.each(['dev', 'operator', 'ceremony', 'token', 'dev up', 'ceremony verify', 'witness', 'witness start'])(
-  '%s --help explains the command, and ends with 0',
+  '%s --help explains the command, and exits with 0',
   async (command) => {
     const { code, out, err } = await holdfast(...command.split(' '), '--help');
     expect({ code, err }).toEqual({ code: 0, err: '' });
@@ -35,18 +35,18 @@ it.each(['dev', 'operator', 'ceremony', 'token', 'dev up', 'ceremony verify', 'w
   },
 );
 
-it('the command ends with 1 after a failure, and says what to do next', async () => {
+it('the command exits with 1 after a failure, and says what to do next', async () => {
   const { code, out, err } = await holdfast('dev', 'status', '--dir', join(folder, 'nowhere'));
   expect({ code, out }).toEqual({ code: 1, out: '' });
   expect(err).toMatch(/^error: missing: there is no fleet in .*holdfast dev up/);
 });
 
-it('the command ends quietly when nobody reads on, as with head', () => {
+it('the command exits quietly when its output pipe closes, as with head', () => {
   const { status, stderr } = spawnSync('sh', ['-c', '"$0" "$1" --help | true', process.execPath, MAIN], { encoding: 'utf8' });
   expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
 });
 
-it('the status warns of a backup that is older than a week, and of one that nobody has tried to open for long', async () => {
+it('the status warns of a backup that is older than a week, and of one that nobody has tried to open for a long time', async () => {
   const last = { folder: '/home/alice', target: '/mnt/usb', atMs: Date.now() - 7.5 * 86_400_000 };
   const fresh = { ...last, atMs: Date.now() };
   writeFileSync(
@@ -86,7 +86,7 @@ it('--version prints the version of the package', async () => {
   expect(await holdfast('--version')).toMatchObject({ code: 0, out: `${version}\n` });
 });
 
-it('the help fits into 80 columns, and each command in it has this name', async () => {
+it('the help fits into 80 columns, and lists each command under its real name', async () => {
   const { out } = await holdfast('--help');
   for (const [name, { about, load }] of Object.values(commands).flatMap((listed) => Object.entries(listed))) {
     expect(out).toMatch(new RegExp(`^  ${name} +${about}$`, 'm'));

@@ -91,7 +91,7 @@ describe('a device that knows no backup', () => {
     expect(asked).not.toContain(ids[0]);
   });
 
-  it('finds its account while other fleets are down, and else names one of these, which may keep it', async () => {
+  it('finds its account while other fleets are down, or else names an unreachable fleet that may have it', async () => {
     [keeps, down] = [ids[1], [ids[0]!, ids[2]!]];
     expect(await find([{}, full, full])).toBe(ids[1]);
     keeps = undefined;

@@ -24,7 +24,7 @@ function through(nodes: Readonly<Record<string, () => Response | Promise<Respons
   return new FleetHttp({ urls, fetch }).call('status', credentials, { request: statement }, limitMs);
 }
 
-test('a node that refuses every pass does not keep the client from the others', async () => {
+test('a node that refuses every pass does not stop the client from using the others', async () => {
   for (const code of ['pass-refused', 'malformed', 'request-expired']) {
     expect(await through({ 'https://a': () => refusal(code), 'https://b': answer })).toEqual({ said: [], refused: [] });
   }

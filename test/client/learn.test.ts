@@ -218,7 +218,7 @@ describe('a bundle that comes with an answer', () => {
     expect(await known.load()).toEqual(before);
   });
 
-  test('is reported if it shows another past of the log, even if everybody signed it', async () => {
+  test('is reported if it shows a different history of the log, even if everybody signed it', async () => {
     const learned = await learn(await serve(await good()));
     const forked = new World();
     await forked.publish({ fleets: [goodFleet(3), goodFleet(3, 101)] });

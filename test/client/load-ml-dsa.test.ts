@@ -57,7 +57,7 @@ test('a third party with ML-DSA-44 counts for clients as it does for nodes', asy
   expect(learned.verdict.checks).toEqual(verifyBundle(bundle, world.options()).checks);
 });
 
-test('it also counts in a bundle that a node sends later in the session', async () => {
+test('an ML-DSA-44 cosignature also counts in a bundle that a node sends later in the session', async () => {
   const [bundle, known] = [await cosigned(), memoryKnown()];
   await (await learn([classical], known)).hear(bundle, 'a node');
   expect((await known.load())?.bundle).toBe(bundle);

@@ -21,7 +21,7 @@ afterAll(() => {
   for (const server of [target, proxy]) server.close();
 });
 
-it('goes through the proxy that the environment names, except to hosts that need none', async () => {
+it('the client uses the proxy that the environment names, except for exempt hosts', async () => {
   process.env['http_proxy'] = `http://127.0.0.1:${portOf(proxy)}`;
   process.env['no_proxy'] = '127.0.0.1';
   const web = fetchWith();

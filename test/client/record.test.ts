@@ -18,11 +18,11 @@ describe.each([
   ['memo', (text: string) => spellMemo(parseMemo(text))],
   ['known', (text: string) => spellKnown(parseKnown(text))],
 ])('%s', (name, around) => {
-  test('of version 1 is read, and written the same', () => {
+  test('of version 1 is read, and written back unchanged', () => {
     expect(around(golden(name))).toBe(golden(name));
   });
 
-  test('of a later version is refused, and not taken for an empty one', () => {
+  test('of a later version is refused, and not mistaken for an empty one', () => {
     expect(() => around(golden(name).replace('"version":1', '"version":2'))).toThrow(expect.objectContaining(later));
     expect(() => around('{"version":2,"all":"other"}')).toThrow(expect.objectContaining(later));
   });

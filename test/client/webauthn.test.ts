@@ -5,7 +5,7 @@ import { askPasskey } from '../../src/client/webauthn.ts';
 it.each([
   ['NotAllowedError', /the person cancelled/],
   ['SecurityError', /another domain/],
-])('%s is told by its own cause', async (name, message) => {
+])('the WebAuthn error %s is reported with its specific cause', async (name, message) => {
   const refuse = () => Promise.reject(new DOMException('refused', name));
   const asked = askPasskey({ create: refuse, get: refuse }, 'vault.example', []);
   await expect(asked).rejects.toMatchObject({ code: 'passkey-refused', message: expect.stringMatching(message) });

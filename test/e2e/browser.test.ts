@@ -176,7 +176,7 @@ describe('a passkey in a browser', () => {
     expect(found).toEqual([]);
   });
 
-  it('is refused before anything is stored, where the authenticator gives no value', async () => {
+  it('is refused before anything is stored if the authenticator returns no PRF value', async () => {
     const { page } = await withAuthenticator(false);
     expect(await act(page, { ...person, user: 'quinn', key: KEY })).toEqual({ kind: 'deposited' });
     expect(await use(page, { user: 'quinn', key: KEY })).toEqual({ kind: 'passkey-unsuitable' });

@@ -77,7 +77,7 @@ it('without the tenant, the owner can only announce a deposit, and the thief obj
   expect(await thief.json(['cancel'])).toMatchObject([{ outcome: 'cancelled' }]);
 });
 
-it('one person of the tenant cannot free an account, not even with one of support', async () => {
+it('one person of the tenant cannot free an account, even together with a support agent', async () => {
   const refused = async () => (await carol.run([...set, '--new-key', '--freed', at('alone')], { passcode: OWNERS })).err;
   await signs('ann', 'alone');
   expect(await refused()).toMatch(/not-allowed/);
@@ -86,7 +86,7 @@ it('one person of the tenant cannot free an account, not even with one of suppor
   expect(await thief.json<AccountStatus>(['status'])).toMatchObject({ waiting: [] });
 });
 
-it('two people announce that an account is erased: its owner sees it, and still recovers', async () => {
+it('when two people announce the erasure of an account, its owner sees that and can still recover', async () => {
   await bothSign('act-of-erin', 'erin', eraser);
   const announced = [
     { way: 'recovery-code', done: false },
@@ -100,7 +100,7 @@ it('two people announce that an account is erased: its owner sees it, and still 
   erased = sleep(WAITS_SECONDS * 1000).then(() => vi.waitUntil(isGone, { timeout: 300_000, interval: 5_000 }));
 });
 
-it('support sees counts, times and announcements of an account, and the look is on record', async () => {
+it('support sees counts, times and announcements of an account, and the lookup is recorded', async () => {
   const whose = ['--tenant', fleet.profile.tenant, '--issuer', String(issuer), '--user', 'erin', '--dir', fleet.folder];
   const look = (key: string) => holdfast('operator', 'account', '--key', at(key), ...whose, '--reason', 'ticket 4711', '--json');
   const answers = JSON.parse((await look('sue')).out) as { ways: { way: string; announcedSeconds: number[] }[] }[];
@@ -118,12 +118,12 @@ it('support sees counts, times and announcements of an account, and the look is 
   expect((await look('ann')).err).toContain('nobody with a known key');
 });
 
-it('two people let the owner announce that the account is deleted', async () => {
+it("two people of the tenant can let the owner announce the account's deletion", async () => {
   await bothSign('act-of-dave', 'dave', dave);
   expect(await dave.json(['delete', '--freed', at('act-of-dave')])).toMatchObject([{ way: 'passcode', done: false }]);
 });
 
-it('two people free it: the thief sees it and cannot stop it, and the owner has the account after the waiting time', async () => {
+it('two people free an account: the thief sees it and cannot stop it, and the owner has the account after the waiting time', async () => {
   await bothSign('act');
   const { code, err } = await carol.run([...set, '--new-key', '--freed', at('act')], { passcode: OWNERS });
   expect({ code, err }).toEqual({ code: 6, err: expect.stringContaining('announced') });
@@ -137,14 +137,14 @@ it('two people free it: the thief sees it and cannot stop it, and the owner has 
   expect((await thief.run(['key'], { passcode: THIEFS })).code).toBe(3);
 }, 500_000);
 
-it('what the owner announced is deleted after the waiting time, and the owner begins anew', async () => {
+it('the deletion that the owner announced takes effect after the waiting time, and the owner can start over', async () => {
   const left = () => dave.json(['delete', '--freed', at('act-of-dave')]);
   await expect.poll(left, { timeout: 300_000, interval: 5_000 }).toEqual([]);
   await dave.json(set, { passcode: OWNERS });
   expect((await dave.run(['key'], { passcode: OWNERS })).code).toBe(0);
 }, 400_000);
 
-it('an account is erased after the waiting time, and can begin anew', async () => {
+it('an account is erased after the waiting time, and can start over', async () => {
   await erased;
   expect(await erin.json<AccountStatus>(['status'])).toMatchObject({ registered: false, recoveryCode: false });
 }, 400_000);

@@ -31,7 +31,7 @@ const standing = async (node: number) => {
   return ((await answer.json()) as { standing: string }).standing;
 };
 
-test('ten guesses are all, also if every node is killed meanwhile', async () => {
+test('only ten guesses are allowed, even if every node is killed in between', async () => {
   const device = await fleet.device('eve');
   await device.deposit(PASSCODE, new Secret(systemRandom(32)), RIGHT, QUICK);
   for (let left = 9; left >= 0; left -= 1) {
@@ -69,7 +69,7 @@ test('a node whose counters were put back is in quarantine, and votes again when
   await fleet.start(1);
 });
 
-test("a node refuses to start with a used token and an empty store, and when told to heal, reads the others' records before it votes", async () => {
+test("a node with a used token and an empty store refuses to start, and when told to heal, reads the others' records before it votes", async () => {
   const key = systemRandom(32);
   await (await fleet.device('ada')).deposit(PASSCODE, new Secret(key), RIGHT, QUICK);
   await fleet.stop(3);

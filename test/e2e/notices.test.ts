@@ -61,7 +61,7 @@ const toldBy = (node: string, person: string) => [
   ).values(),
 ];
 
-it('in order, signed, under the same ids from all nodes, although it was away and a node was killed', async () => {
+it('the account service gets signed notices in order, with the same ids from all nodes, even after it was down and a node was killed', async () => {
   const alice = await fleet.device('alice');
   await alice.deposit(PASSCODE, new Secret(systemRandom(32)), normalisePasscode('271828'), QUICK);
   // A node tells of the guesses that it voted on. Only with one node down is it certain who votes.

@@ -18,7 +18,7 @@ async function mustOpen(user: string, key: Uint8Array, first = 0): Promise<void>
 }
 
 describe('a fleet of five', () => {
-  it('registers and recovers with two nodes down, and uses the shares of nodes that were away at registration', async () => {
+  it('registers and recovers with two nodes down, and uses the shares of nodes that were unavailable at registration', async () => {
     const key = systemRandom(32);
     await fleet.stop(4, 5);
     const done = await (await fleet.device('away')).deposit(PASSCODE, new Secret(key), RIGHT, QUICK);

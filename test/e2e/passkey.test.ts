@@ -78,7 +78,7 @@ describe('a passkey', () => {
     expect(told).toContainEqual(expect.objectContaining({ kind: 'copied', count: 1 }));
   });
 
-  it('that was removed opens nothing, and its place is free again', async () => {
+  it('that was removed opens nothing, and its slot is free again', async () => {
     const authenticators = new SoftwareAuthenticator(ORIGIN);
     const { client, key } = await protectedBy('removed', authenticators);
     const [old] = await client.passkeys();
@@ -147,7 +147,7 @@ describe('nodes refuse an assertion', () => {
 
 describe('a passkey is not added', () => {
   it.each(['none', 'silent', 'lies'] as const)(
-    'where the authenticator gives no lasting value (%s), and nothing is stored',
+    'if the authenticator gives no stable PRF value (%s), and nothing is stored',
     async (prf) => {
       const authenticators = new SoftwareAuthenticator(ORIGIN);
       const client = await deviceOf(`without ${prf}`);
@@ -160,7 +160,7 @@ describe('a passkey is not added', () => {
     },
   );
 
-  it('where the authenticator does not check who uses it', async () => {
+  it('if the authenticator does not verify the user', async () => {
     const authenticators = new SoftwareAuthenticator(ORIGIN);
     const client = await deviceOf('unverified');
     const key = new Secret(new Uint8Array(randomBytes(32)));
@@ -171,7 +171,7 @@ describe('a passkey is not added', () => {
     expect(await client.passkeys()).toEqual([]);
   });
 
-  it('as the only way in, and the person is not asked for it', async () => {
+  it('as the only way in, and the person is not prompted', async () => {
     const authenticators = new SoftwareAuthenticator(ORIGIN);
     const client = await deviceOf('nobody');
     const adding = client.addPasskey(new Secret(new Uint8Array(32)), { name: 'a key', relyingParty, user, authenticators });
@@ -179,7 +179,7 @@ describe('a passkey is not added', () => {
     expect(authenticators.asked).toBe(0);
   });
 
-  it('under the name of another one, or under none, and the person is not asked for it', async () => {
+  it('with a duplicate or empty name, and the person is not prompted', async () => {
     const authenticators = new SoftwareAuthenticator(ORIGIN);
     const { client, key } = await protectedBy('twice', authenticators);
     const before = authenticators.asked;

@@ -63,7 +63,7 @@ async function opens(user: string, first = 0): Promise<Uint8Array | undefined> {
   return outcome.kind === 'opened' ? outcome.opened.secret : undefined;
 }
 
-test('a fleet on PostgreSQL keeps every deposit when its database is killed, says so, and is well when it is back', async () => {
+test('a fleet on PostgreSQL keeps every deposit when its database is killed, reports the outage, and recovers when the database is back', async () => {
   const key = await deposit('ada');
   await server.kill();
   const during = deposit('bob').catch(() => undefined);
@@ -76,7 +76,7 @@ test('a fleet on PostgreSQL keeps every deposit when its database is killed, say
   await expect.poll(() => opens('ada').catch(() => undefined), { timeout: 150_000 }).toEqual(key);
 });
 
-test('a second process of a node does not serve while the first lives, and says why', async () => {
+test('a second process of a node does not serve while the first is running, and says why', async () => {
   const { command, options } = again();
   await expect(promisify(execFile)(process.execPath, command, options)).rejects.toMatchObject({
     stderr: expect.stringMatching(/store-unavailable: process \d+ on \S+ uses the store of this node: stop it first/),

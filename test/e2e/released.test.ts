@@ -142,7 +142,7 @@ describe.runIf(process.env['HOLDFAST_LONG'] === '1' && isRoot)('a release', () =
   const how = (name: string) => ({ uid: NOBODY, gid: NOBODY, env: { PATH: '/usr/bin:/bin', ...tokenEnvironment(at('nodes', name)) } });
 
   test(
-    'serves a fleet of a first ceremony whose entry permits it, with every node started by the launcher and every PIN from custodians',
+    'runs a fleet whose entry permits it, with keys from a first ceremony, nodes started by the launcher and PINs from custodians',
     async () => {
       ports = await freePorts(7);
       mkdirSync(at('fleet'));

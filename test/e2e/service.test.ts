@@ -81,7 +81,7 @@ describe.runIf(process.env['HOLDFAST_LONG'] === '1')('three fleets as one servic
   );
 
   test(
-    'nobody begins an account in a second fleet',
+    'an account cannot be created again in a second fleet',
     async () => {
       const [[, user], [other]] = [...people] as [[Id, string], [Id, string]];
       const { options } = await device(user);

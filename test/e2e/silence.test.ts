@@ -158,7 +158,7 @@ it('nodes answer, store, count, measure and trace right and wrong guesses alike'
   for (const other of others) expect(other).toEqual(first);
 });
 
-it('this comparison notices the difference that the client makes afterwards', async () => {
+it('the comparison of right and wrong guesses does detect what the client does differently afterwards', async () => {
   const right = await observe('later-a', RIGHT, true);
   const wrong = await observe('later-b', WRONG, true);
   expect([right.outcome, wrong.outcome]).toEqual(['opened', 'wrong']);

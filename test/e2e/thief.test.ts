@@ -91,7 +91,7 @@ describe('a thief with a login alone', () => {
   });
 });
 
-it('a thief who was there before the owner, and left, keeps no votes for a recovery code of his', async () => {
+it('a thief who registered before the owner and then left cannot use withheld votes to add a recovery code', async () => {
   const user = 'grace';
   const thiefs = new Secret(systemRandom(32));
   const first = await fleet.device(user, 7);
@@ -143,7 +143,7 @@ describe('while people move to a newer fleet, a thief with a login', () => {
     await (await device('dave', 'laptop')).json(['passcode', 'set'], { passcode: PIN });
   });
 
-  it('cannot take the account of an owner who has lost everything, and who begins anew after the waiting time', async () => {
+  it('cannot take the account of an owner who has lost everything, and who starts over after the waiting time', async () => {
     await (await device('erin', 'lost', 'before')).json(['passcode', 'set', '--cooling-off', '10'], { passcode: PIN });
     const erin = await device('erin', 'new');
     expect(await erin.run(['passcode', 'set'], { passcode: PIN })).toMatchObject(refused);

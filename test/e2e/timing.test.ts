@@ -151,8 +151,8 @@ describe('until they are counted, right and wrong guesses', () => {
   });
 });
 
-describe('this comparison', () => {
-  it('would notice if wrong guesses took five milliseconds longer, or, on a busy machine, what few pairs differ by', () => {
+describe('the timing comparison', () => {
+  it('would detect a difference of five milliseconds or, on a busy machine, one at the 95th percentile of the noise', () => {
     for (const message of [0, 1]) {
       const differences = slower(pairs, message);
       // On a busier machine, use a difference that nineteen of twenty pairs stay below.

@@ -91,7 +91,7 @@ test('a request has one id in the traces of all nodes, which the client chose', 
   await vi.waitFor(() => [1, 2, 3].map((node) => expect(lines(node)).toContain(`"request":"${id}"`)), soon);
 });
 
-test('a node whose disk is full says so and votes no more, until there is room again', async ({ skip }) => {
+test('a node whose disk is full reports it, and stops voting until there is space again', async ({ skip }) => {
   skip(!mounted, 'this user may not mount');
   const fill = join(disk, 'fill');
   expect(() => writeFileSync(fill, new Uint8Array(4 * 1024 * 1024))).toThrow(/ENOSPC/);
@@ -169,7 +169,7 @@ test('a node with a damaged store says so, and heals from the others', async () 
   await isWell(3);
 });
 
-test('a node with a damaged object in its token says so, and the others go on', async () => {
+test('a node with a damaged object in its token says so, and the others continue', async () => {
   await fleet.stop(3);
   const putBack = fleet.damageToken(3);
   await expect(fleet.start(3)).rejects.toThrow(/token-unsuitable/);
@@ -179,7 +179,7 @@ test('a node with a damaged object in its token says so, and the others go on', 
   await isWell(3);
 });
 
-describe.concurrent('what others renew or repair:', () => {
+describe.concurrent('when an outside dependency fails,', () => {
   test('a node without its account service says so, and people who are logged in are served', async () => {
     const accounts = memberOf(requireLayout(fleet.folder), 'accounts');
     await stop(accounts);
@@ -196,7 +196,7 @@ describe.concurrent('what others renew or repair:', () => {
     await isWell();
   });
 
-  test('a node whose TLS certificate has ended says so, and takes the renewed one without a restart', async () => {
+  test('a node whose TLS certificate has expired says so, and takes the renewed one without a restart', async () => {
     const file = join(fleet.folder, 'node-3', 'tls.pem');
     const good = readFileSync(file, 'utf8');
     const point = new X509Certificate(good).publicKey.export({ format: 'der', type: 'spki' }).subarray(-65);

@@ -148,7 +148,7 @@ describe('a passkey', () => {
 });
 
 it(
-  'a person who can open nothing any more begins anew, and has a new vault after the waiting time',
+  'a person who has lost every way in starts over, and has a new vault after the waiting time',
   async () => {
     await protectedKey('carol', { coolingOffSeconds: 30 });
     const page = await devices.new();
@@ -260,7 +260,7 @@ it(
 );
 
 it(
-  'a node dies in the middle of a guess, and the vault opens; with two dead the page says so, and goes on when one is back',
+  'the vault opens if a node dies during a guess; if two die, the page says so and continues when one is back',
   async () => {
     await protectedKey('erin');
     const page = await devices.new();
@@ -361,7 +361,7 @@ it(
 );
 
 it(
-  'a person who can open nothing in a fleet that is being retired starts over in the newer one',
+  'a person who has lost every way into a retiring fleet starts over in the newer one',
   async () => {
     await protectedKey('heidi', { coolingOffSeconds: 5 });
     publishNextEntry();

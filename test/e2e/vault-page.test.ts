@@ -216,7 +216,7 @@ it(
 );
 
 it(
-  'backups to a folder stand beside each other',
+  'several backups to one folder are all kept',
   async () => {
     await protectedKey('frank');
     const page = await newDevice(true);
@@ -235,7 +235,7 @@ it(
 );
 
 it.skipIf(!storeInstalled)(
-  'a backup to an S3-compatible store comes back on a new device, and the page says why a store does not take it',
+  'a backup to an S3-compatible store is restored on a new device, and the page says why a store refuses a backup',
   async () => {
     await using store = await startStore();
     const { endpoint, accessKeyId, secretAccessKey } = store.settings;
@@ -306,7 +306,7 @@ it(
 );
 
 it(
-  'two tabs open the vault at once, and what is no backup is not restored',
+  'two tabs can open the vault at once, and a file that is not a backup is not restored',
   async () => {
     await protectedKey('gina');
     const page = await newDevice();
@@ -329,7 +329,7 @@ it(
 );
 
 it(
-  'a backup is never encrypted for a key that the vault does not keep: not after another tab’s deposit, nor after a new beginning elsewhere',
+  'a backup is never encrypted to a key that the vault does not keep, even after another tab deposits or another device starts over',
   async () => {
     const page = await newDevice();
     const other = await page.context().newPage();
@@ -369,13 +369,13 @@ it('another site cannot show the page inside its own, whatever the web server se
   await page.frameLocator('iframe').getByText(texts.failed.framed).waitFor();
 });
 
-it('an address that is no URL, or names no port, does not end the development server', async () => {
+it('an invalid URL or port does not crash the development server', async () => {
   for (const path of ['//', '/relay/127.0.0.1:99999/x']) expect((await fetch(`${url}${path}`)).status, path).toBe(400);
   expect((await fetch(url)).status).toBe(200);
 });
 
 it(
-  'pages keep nobody out: axe finds nothing',
+  'axe finds no accessibility violations on the pages',
   async () => {
     const page = await newDevice();
     await page.goto(url);

@@ -55,7 +55,7 @@ async function signIn(name: string) {
   return { key, login: await finishSignIn(provider, key, pending, await visit(to, name)) };
 }
 
-test('nodes take passes of a provider that cannot bind them to a device, also after the exchange restarted', async () => {
+test('through the exchange, nodes accept logins from a provider that cannot bind them to a device, even after the exchange restarts', async () => {
   const { key, login } = await signIn('alice');
   await exchange.close();
   exchange = await startExchange(readConfig(file));
@@ -69,12 +69,12 @@ test('nodes take passes of a provider that cannot bind them to a device, also af
   await expect(passes.check(login.pass, PASSCODE, other)).rejects.toMatchObject({ code: 'pass-refused' });
 });
 
-test('who steals a refresh token gets no pass for another key', async () => {
+test('a stolen refresh token gives no pass for another key', async () => {
   const { login } = await signIn('bob');
   expect(await refreshLogin(provider, await generateClientKeyPair(), login)).toBeUndefined();
 });
 
-test("a provider that is busy ends nobody's login", async () => {
+test('a busy provider does not sign anybody out', async () => {
   const { key, login } = await signIn('carol');
   const busy = () => Response.json({ error: 'slow_down' }, { status: 429 });
   const throttled = { ...provider, fetch: async (to: string, how: object) => (to.endsWith('/token') ? busy() : fetch(to, how)) };
@@ -82,7 +82,7 @@ test("a provider that is busy ends nobody's login", async () => {
   expect(await refreshLogin(provider, key, login)).toHaveProperty('pass');
 });
 
-test('a device may have a clock that is minutes off, and a stranger a key that is none', async () => {
+test('the exchange accepts a proof from a clock that is a few minutes off, and refuses one with an invalid key', async () => {
   const { privateKey, publicKey } = await generateClientKeyPair();
   const jwk = await exportJWK(publicKey);
   const proof = (aheadSeconds: number, shown: object) =>
@@ -107,11 +107,11 @@ test('a request without a proof, or of another application, gets nothing', async
   await expect(asked).rejects.toMatchObject({ error: 'invalid_client' });
 });
 
-test('only the user of the exchange can read its keys', () => {
+test('only the user that runs the exchange can read its keys', () => {
   expect(statSync(join(folder, 'data', 'keys.json')).mode & 0o077).toBe(0);
 });
 
-test('docs/account-services.md lists every key of its configuration', () => {
+test("docs/account-services.md lists every key of the exchange's configuration", () => {
   const document = readFileSync(join(import.meta.dirname, '../../docs/account-services.md'), 'utf8');
   expect(document.includes(configurationList(configSchema)), configurationList(configSchema)).toBe(true);
 });

@@ -34,7 +34,7 @@ beforeAll(() => {
 });
 
 describe('seeds and kept inputs', () => {
-  it.each(names)('of %s are read to the same bytes or refused with a code', (name) => {
+  it.each(names)('of %s either round-trip to the same bytes or are refused with an error code', (name) => {
     const { broken, read, slowestMs } =
       replayed.get(name) ?? expect.fail('the program ended before it: more time or memory than any input may take');
     expect(broken).toEqual([]);

@@ -85,7 +85,7 @@ test('every source that the pages name exists', () => {
     expect(existsSync(join(project, file)), file).toBe(true);
 });
 
-test('every function that keeps a law is where the page says', () => {
+test('every function that enforces a law is where the page says', () => {
   const kept = sectionsOf(laws).flatMap(({ words }) => [...(words.at(-1) ?? '').matchAll(/((?:`\w+`[\s,and]*)+) in\s+`([\w./-]+)`/g)]);
   expect(kept.length).toBeGreaterThan(10);
   for (const [, names = '', file = ''] of kept)

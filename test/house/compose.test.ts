@@ -87,7 +87,7 @@ const memberOf = (name: string) => membersOf(layout).find((member) => member.nam
 const configOf = (name: string): Config => readConfig(memberOf(name).config);
 
 const program = join(project, 'node_modules/.conda/bin/docker-compose');
-it.runIf(existsSync(program))('docker-compose takes compose.yaml', () => {
+it.runIf(existsSync(program))('docker-compose accepts compose.yaml', () => {
   execFileSync(program, ['config', '--quiet'], { cwd: project, env: { HOLDFAST_USER: '0:0', PWD: project } });
 });
 
@@ -157,7 +157,7 @@ it('this machine reaches the web client and the account service at their own add
   expect(text('compose.yaml')).toContain(`open the web client at ${origins[0]}, `);
 });
 
-it('the account service and the web client listen where the command says, as ports of a container need', async () => {
+it('the account service and the web client listen where the command says, so that a container can publish their ports', async () => {
   const { command } = serviceOf(memberOf('accounts'));
   // Neither the address nor the ports of somebody's own fleet, if they run one as compose.yaml says.
   const { config } = memberOf('accounts');
@@ -212,7 +212,7 @@ it.each(['node start', 'accounts start'])('compose.yaml uses the command holdfas
   expect((await holdfast(...words.split(' '), '--help')).out).toContain(`Usage: holdfast ${words} `);
 });
 
-it('compose.yaml says in its comment what makes the fleet, the image and the containers', async () => {
+it('the comment in compose.yaml gives the commands that create the fleet, the image and the containers', async () => {
   const said = text('compose.yaml').split('\nname:')[0] ?? '';
   expect(said).toContain(`./scripts/fleet up --pinned --nodes 5 --ports ${FIRST_PORT} `);
   expect(said).toContain(/^# {3}(docker build .* -t holdfast \.) /m.exec(text('Dockerfile'))?.[1] ?? 'nothing');

@@ -23,10 +23,10 @@ test('every top-level room has a README.md or an index.ts', () => {
   expect(readdirSync(src).filter((room) => !['README.md', 'index.ts'].some((name) => existsSync(join(src, room, name))))).toEqual([]);
 });
 
-test('a face offers only what another room imports', () => {
+test('a room offers only files that another room imports', () => {
   expect(unused(faces, (room, path, { from, to }) => !from.startsWith(`${room}/`) && to.startsWith(`${room}/${path}`))).toEqual([]);
 });
 
-test('a room may import only rooms that it uses', () => {
+test('a room is allowed to import only the rooms that it actually uses', () => {
   expect(unused(mayImport, (room, lower, { from, to }) => from.startsWith(`${room}/`) && to.startsWith(`${lower}/`))).toEqual([]);
 });

@@ -65,7 +65,7 @@ afterAll(async () => {
   if (isThere) rmSync(folder, { recursive: true });
 });
 
-test.runIf(isThere)('the API server of Kubernetes takes every object, and the pod under its strictest rules', () => {
+test.runIf(isThere)('the API server of Kubernetes accepts every object, and the pod under its strictest rules', () => {
   kubectl(['apply', '-f', join(example, 'namespace.yaml')]);
   const said = kubectl(['apply', '--dry-run=server', '--validate=strict', '-f', '-'], built());
   expect(said.trimEnd().split('\n')).toHaveLength(6);
@@ -80,7 +80,7 @@ const workload = () =>
     .map((document) => document.toJS() as Workload)
     .find(({ kind }) => kind === 'StatefulSet') as Workload;
 
-test.runIf(isThere)('the node takes the configuration, and listens on the ports of its pod', () => {
+test.runIf(isThere)('the node accepts the configuration, and listens on the ports of its pod', () => {
   const { public: clients, peer, metrics } = readConfig(join(example, 'node.json'));
   const { ports } = workload().spec.template.spec.containers[0];
   expect(ports).toEqual([

@@ -18,7 +18,7 @@ const anchorOf = (heading: string): string =>
     .replace(/[^\p{L}\p{N}\- _]/gu, '')
     .replaceAll(' ', '-');
 
-test.each(DOCUMENTS.map((path) => [relative(ROOT, path), path]))('every link leads somewhere in %s', (_, path) => {
+test.each(DOCUMENTS.map((path) => [relative(ROOT, path), path]))('every link in %s has an existing target', (_, path) => {
   const text = readFileSync(path, 'utf8').replace(/```.*?```/gs, '');
   const broken = [...text.matchAll(/\]\(([^)\s]+)\)/g)]
     .map(([, link = '']) => link)

@@ -59,7 +59,7 @@ describe('the command reports', () => {
     expect(await copy.run([fileOf(name)])).toMatchObject(outcome);
   });
 
-  it('is said of the product as it was changed last', async () => {
+  it('the result for the latest change to the product', async () => {
     write('passes', bodies.fails);
     expect(await copy.run([fileOf('passes')])).toMatchObject({ kind: 'failed' });
     write('passes');

@@ -64,7 +64,7 @@ test.runIf(analyze)('systemd accepts every line of the unit', () => {
   expect(stderr).not.toMatch(/Unknown (key|section)|Failed to parse|Invalid/);
 });
 
-test.runIf(analyze)('systemd finds little to attack in the unit', () => {
+test.runIf(analyze)("systemd rates the unit's security exposure as low", () => {
   const file = join(project, 'docs/holdfast-node.service');
   const { stdout } = spawnSync('systemd-analyze', ['security', '--offline=true', '--no-pager', file], { encoding: 'utf8' });
   expect(Number(/exposure level for \S+ ([\d.]+)/.exec(stdout)?.[1]), stdout).toBeLessThanOrEqual(1.5);

@@ -9,7 +9,7 @@ it.for([
   ['five members with one dead, by themselves', 10_000, 'MEMBERS=5', 'DEAD=1'],
   ['three members with one dead, by readmissions at any time', 10_000, 'MEMBERS=3', 'DEAD=1', 'OPERATOR=true'],
   ...(long ? ([['five members with two dead, by a readmission', 100_000, 'MEMBERS=5', 'DEAD=2', 'OPERATOR=calm']] as const) : []),
-] as const)('after any restarts and power cuts, all who live vote again: %s', async ([, least, ...definitions], { annotate }) => {
+] as const)('after any restarts and power cuts, all surviving members vote again: %s', async ([, least, ...definitions], { annotate }) => {
   const { states, broken } = await search('rejoin', definitions, 'fair cycles');
   await annotate(`${states} states`);
   expect(broken).toBeUndefined();

@@ -19,14 +19,14 @@ it.for([
         ['a restart, and a member that is put back', 100_000, 'RESTARTS=1', 'PUT_BACK', 'WITHOUT_LOCKS', 'WITHOUT_SUCCESS'],
       ] as const)
     : []),
-] as const)('the laws hold in every order of %s', async ([, least, ...definitions], { annotate }) => {
+] as const)('the laws hold in every interleaving of %s', async ([, least, ...definitions], { annotate }) => {
   const { states, broken } = await search('guesses', definitions);
   await annotate(`${states} states`);
   expect(broken).toBeUndefined();
   expect(states).toBeGreaterThan(least);
 });
 
-it('the laws hold in every order of two registrations under one generation, and a member that is put back', async ({ annotate }) => {
+it('the laws hold in every interleaving of two registrations under one generation, and a member that is put back', async ({ annotate }) => {
   const { states, broken } = await search('registrations', []);
   await annotate(`${states} states`);
   expect(broken).toBeUndefined();

@@ -22,7 +22,7 @@ async function verdictOn(forged: Forged, changed: Partial<PasskeyCredential> = {
   return verifyAssertion({ ...credential, ...changed }, { ...signed, offered: [], nonces: [] }, challenge);
 }
 
-it.each(['ES256', 'EdDSA', 'RS256'] as const)('an assertion by a key of %s verifies, and tells its counter', async (algorithm) => {
+it.each(['ES256', 'EdDSA', 'RS256'] as const)('an assertion by a key of %s verifies, and gives its counter', async (algorithm) => {
   const { authenticator, credential } = await registered(algorithm);
   authenticator.signCount = 7;
   const signed = await askPasskey(authenticator, rp.id, [credential.id], challenge);
@@ -49,7 +49,7 @@ it.each<[string, Forged]>([
   expect(await verdictOn(forged)).toEqual({ why: expect.stringMatching(/./) });
 });
 
-it('a key counts in the algorithm that it was registered with, and in no other', async () => {
+it("a passkey's public key is valid only with the algorithm that it was registered with", async () => {
   expect(await verdictOn({})).toEqual({ signCount: 0 });
   for (const algorithm of ['EdDSA', 'RS256'] as const) expect(await verdictOn({}, { algorithm })).toHaveProperty('why');
 });

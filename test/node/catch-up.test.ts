@@ -78,7 +78,7 @@ function reading(feed: (after: number) => ChangePage, teach: (slot: Id) => Code 
 const changesFrom = (after: number, count: number) =>
   Array.from({ length: count }, (_, i) => ({ cursor: after + i + 1, slot: slotOf(after + i + 1), proof }));
 
-describe('the feed of a liar', () => {
+describe('the feed of a lying node', () => {
   const endless = (after: number) => ({ changes: changesFrom(after, 100), next: after + 100, head: Number.MAX_SAFE_INTEGER });
   const pausesOf = async (turn: () => Promise<number>) => {
     const pauses: number[] = [];
@@ -86,7 +86,7 @@ describe('the feed of a liar', () => {
     return pauses;
   };
 
-  test('is read more and more slowly if it brings nothing good, with one trace line a minute for each cause', async () => {
+  test('is read more and more slowly if it brings nothing valid, with one trace line a minute for each cause', async () => {
     const { turn, traces, later } = reading(endless, () => 'not-certified');
     expect(await pausesOf(turn)).toEqual([2, 4, 8, 16, 32, 64, 64, 64].map((times) => times * INTERVAL_MS));
     expect(traces).toHaveLength(1);
@@ -96,7 +96,7 @@ describe('the feed of a liar', () => {
     expect(traces[1]).toMatchObject({ more: 799 });
   });
 
-  test('is read no faster for having something known on every page', async () => {
+  test('is not read faster just because every page has a known record', async () => {
     const { turn } = reading(endless, (slot) => (Number.parseInt(slot.slice(-8), 16) % 100 === 1 ? 'known' : 'not-certified'));
     expect(await pausesOf(turn)).toEqual([2, 4, 8, 16, 32, 64, 64, 64].map((times) => times * INTERVAL_MS));
   });
@@ -143,7 +143,7 @@ test('a node reads a long, good feed page by page up to its head', async () => {
 });
 
 describe('a node that meets a busy slot in a feed', () => {
-  test('sets it aside, reads on, keeps its cursor before it, and learns it when it is free', async () => {
+  test('sets it aside, continues reading, keeps its cursor before that slot, and learns the slot when it is free', async () => {
     let busy = true;
     const feed = (after: number) => {
       const changes = changesFrom(after, Math.max(0, Math.min(100, 150 - after)));

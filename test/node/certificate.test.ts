@@ -51,7 +51,7 @@ test.each([
   'on another element',
   'of another person',
   'with a changed byte',
-])('a node does not answer a guess with votes that are no quorum certificate for it: %s', async (which) => {
+])('a node does not answer a guess whose votes are not a quorum certificate for it: %s', async (which) => {
   const [ann, ben] = [await guessing(`ann ${which}`), await guessing(`ben ${which}`)];
   const [first, second] = [anyElement(), anyElement()];
   const [one, two] = [await ann.votesOn(1, first), await ann.votesOn(2, second)];

@@ -18,7 +18,7 @@ describe('a node', () => {
     expect(started({ HOLDFAST_MEASUREMENT: next }, permitted(old, next))).toEqual({ measurement: next, permitted: [old, next] });
   });
 
-  test('goes by the newest entry that it knows, which may have come over the air', () => {
+  test('follows the newest entry that it knows, which may have come over the air', () => {
     const entry = (sequence: number, ...digests: Id[]) => ({ sequence, ...permitted(...digests) }) as unknown as FleetEntry;
     const configured = entry(2, old);
     expect([undefined, entry(1, next), entry(2, next), entry(3, next)].map((served) => inForce(configured, served).sequence)).toEqual([

@@ -13,7 +13,7 @@ it.each([
   [5, true],
   [40, false],
   [-40, false],
-])('is valid when a clock that was %i days ahead is set right, or issued anew', async (days, atOnce) => {
+])("a node's certificate stays valid or is reissued when a clock that was %i days ahead is corrected", async (days, atOnce) => {
   vi.useFakeTimers({ toFake: ['setInterval'] });
   const [node = expect.fail('a node')] = newFleet().nodes;
   const now = Date.now();

@@ -32,7 +32,7 @@ const secret = new Uint8Array(randomBytes(32));
 const opened = { kind: 'opened', opened: { secret }, confirmed: true };
 
 test(
-  'the right passcode is not tried too soon through any node, and opens the key when the delay is over',
+  'no node tries the right passcode during a delay, and it opens the key when the delay is over',
   async () => {
     const ada = await Person.of(fleet, 'ada');
     await ada.deposit('135790', secret);

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { requireDescriptors, tooFewDescriptors } from '../../src/node/descriptors.ts';
 
-test('a limit of open files that the configured connections exceed is named', () => {
+test('a node reports an open-file limit that is too low for the configured connections', () => {
   expect(tooFewDescriptors(1000, 'Max processes 5 5\nMax open files            1024                 4096   files\n')).toEqual({
     limit: 1024,
     needed: 3200,
@@ -11,7 +11,7 @@ test('a limit of open files that the configured connections exceed is named', ()
   expect(tooFewDescriptors(1)).toBeUndefined();
 });
 
-test('a limit with which no node starts is refused first, as what it is', () => {
+test('an open-file limit that is too low for any node is refused at start as a configuration error', () => {
   expect(() => requireDescriptors('Max open files            60                 4096   files\n')).toThrow(
     expect.objectContaining({ code: 'configuration', evidence: { limit: 60, needed: 200 } }),
   );

@@ -27,7 +27,7 @@ afterEach(() => node.close());
 const turn = () => dueTurn(node.body, node.driver, node.floor, how)(never);
 const due = () => node.store.due(node.bench.now.wallMs, 9);
 
-it('the task locks a slot without guesses left, tells the others, and erases the share after the grace time', async () => {
+it('the background task locks a slot without guesses left, tells the others, and erases the share after the grace time', async () => {
   const { slot } = deal.registration;
   expect(await due()).toEqual([slot]);
   await turn();
@@ -48,7 +48,7 @@ it('a node that has the certificate of a lock states it again after a restart, f
   expect(after).not.toEqual(before);
 });
 
-it('the task postpones a lock that it cannot get now, and tries again in time', async () => {
+it('the background task postpones a lock that it cannot get now, and retries in time', async () => {
   for (const other of node.others) other.ask = () => refuse('overloaded', 'not now');
   expect(await turn()).toBe(RETRY_MS);
   expect(node.traces).toEqual(['lock-postponed']);
@@ -57,7 +57,7 @@ it('the task postpones a lock that it cannot get now, and tries again in time', 
   expect(await due()).toEqual([deal.registration.slot]);
 });
 
-it('the history of a deletion is kept for the longest waiting time, whoever sets the clock forward', async () => {
+it('the history of a deletion is kept for the longest waiting time, even if somebody sets the clock forward', async () => {
   const { bench, driver, member, store } = node;
   const gone = bench.deal(2, true);
   await member.ask({ op: 'activate', standing: bench.stand(gone, bench.replacing(gone, deal)) });
@@ -76,7 +76,7 @@ it('the history of a deletion is kept for the longest waiting time, whoever sets
   expect(await driver.attention(slot)).toBeUndefined();
 });
 
-it('the task goes on at once when more slots are due than one turn takes', async () => {
+it('the background task continues at once when more slots are due than fit into one turn', async () => {
   const lost = Array.from({ length: 16 }, (_, n) => n.toString(16).padStart(64, '0') as Id);
   const store = Object.assign(Object.create(node.store), { due: async () => lost, postpone: async () => undefined });
   expect(await dueTurn({ ...node.body, store }, node.driver, node.floor, how)(never)).toBe(0);

@@ -14,14 +14,14 @@ function counted() {
   return { time, last: new LastCounted(60_000, () => time.ms) };
 }
 
-test('a guess that was counted before the process began is taken to be as recent as that', () => {
+test('a guess from before the process started is treated as made at the start', () => {
   const { time, last } = counted();
   expect(last.sinceMs(SLOT)).toBe(0);
   time.ms += 500;
   expect(last.sinceMs(SLOT)).toBe(500);
 });
 
-test('a guess restarts the time, a vote for a registration does not, and a confirmation ends it', () => {
+test('a guess restarts the delay timer, a vote for a registration does not, and a confirmation clears it', () => {
   const { time, last } = counted();
   time.ms += 5000;
   last.note(SLOT, at(1, 0), at(1, 1));
@@ -33,7 +33,7 @@ test('a guess restarts the time, a vote for a registration does not, and a confi
   expect(last.sinceMs(SLOT)).toBe(5300);
 });
 
-test('a guess older than anybody asks about is forgotten, and then reported as at least that old', () => {
+test('the time of a guess is forgotten after the longest delay, and the guess is then reported as at least that old', () => {
   const { time, last } = counted();
   const other = 'ab'.repeat(32) as Id;
   last.note(SLOT, at(1, 0), at(1, 1));

@@ -43,7 +43,7 @@ it('a node counts the next guess when the delay since it counted the last one is
   expect(codeOf(await vote(2))).toBe('accepted');
 });
 
-it('a node takes no more accounts of a tenant than its limit, and goes on with those that it has', async () => {
+it("a node refuses new accounts beyond a tenant's limit, and keeps serving the existing ones", async () => {
   const begins = async (place: Partial<Place>) => codeOf(await node.member.ask(node.bench.register(node.bench.deal(1, false, { place }))));
   const another = { account: accountId('bench', 'issuer', 'invented') };
   expect(await begins(another)).toBe('tenant-full');
@@ -104,7 +104,7 @@ describe('a node that is told something', () => {
 describe('a node whose token lost its counters', () => {
   const thiefs = () => node.member.ask(node.bench.register(node.bench.deal(2, false, { by: 'thief' })));
 
-  it('answers again for the accounts of its store, and has a thief wait', async () => {
+  it('answers again for the accounts of its store, and makes a thief wait', async () => {
     node.loseCounters();
     expect(codeOf(await thiefs())).toBe('cooling-off');
     const element = node.element();
@@ -112,7 +112,7 @@ describe('a node whose token lost its counters', () => {
     expect(codeOf(await node.member.ask(node.bench.attempt('answer', deal, 1, element, votes)))).toBe('accepted');
   });
 
-  it('takes back the guesses and successes that its store proves, and no forged ones', async () => {
+  it('restores the guesses and successes that its store proves, and no forged ones', async () => {
     const certified = [1, 2, 3].map((attempt) => node.bench.guess(deal, attempt, node.element(), node.others));
     for (const votes of certified) await node.member.learn({ attempt: { votes } });
     await node.member.ask(node.bench.confirm(deal, 2, certified[1]!));
@@ -149,7 +149,7 @@ describe('a node', () => {
     expect(await node.store.due(node.bench.now.wallMs, 1)).toEqual([deal.registration.slot]);
   });
 
-  it('keeps how much of a waiting time has passed when the machine restarts', async () => {
+  it('keeps the elapsed part of a waiting time when the machine restarts', async () => {
     const thief = node.bench.deal(2, false, { by: 'thief' });
     const ask = async () => {
       const reply = await node.member.ask(node.bench.register(thief));
@@ -174,7 +174,7 @@ describe('a node', () => {
     expect((await node.member.proofOf(slot))?.standing).toBeUndefined();
   });
 
-  it('that lost a record gets it from the others before it says who decides', async () => {
+  it('that lost a record gets it from the others before it says who owns the account', async () => {
     const { slot, core } = deal.registration;
     await node.store.save(slot, { place: core.place });
     const next = node.bench.deal(2);
@@ -191,7 +191,7 @@ describe('a node', () => {
   });
 });
 
-it('a node leaves few guesses at a passcode from the moment it learns of a readmission', async () => {
+it('a node allows only a few more guesses at a passcode as soon as it learns of a readmission', async () => {
   const next = node.bench.deal(2, false, { guesses: 10 });
   await node.member.ask({ op: 'activate', standing: node.bench.stand(next, node.bench.replacing(next, deal)) });
   await node.body.token.counters.readmit(4, false);

@@ -31,7 +31,7 @@ const another = new Uint8Array(randomBytes(32));
 const opened = { kind: 'opened', opened: { secret } };
 const PASSKEY = PASSKEYS[0] as WayIn;
 
-test('no single request uses up the numbers of a recovery code', async () => {
+test('no single request uses up the attempt numbers of a recovery code', async () => {
   const [ada, thief] = [await Person.of(fleet, 'ada', RECOVERY_CODE), await Person.of(fleet, 'ada', RECOVERY_CODE)];
   await (await Person.of(fleet, 'ada')).deposit('135790', secret);
   await ada.deposit('a code', secret, { ...POLICY, guesses: UNLIMITED_GUESSES });
@@ -79,7 +79,7 @@ test('one login occupies at most one slot for each kind of way in', async () => 
   for (const node of [0, 1, 2]) expect(await fleet.token(node).counters.read(thief.slot)).toMatchObject({ voted: 0 });
 });
 
-test('one node that answers with nonsense does not keep anybody from the others', async () => {
+test('one node that answers with nonsense does not stop anybody from using the others', async () => {
   const cy = await Person.of(fleet, 'cy');
   await cy.deposit('135790', secret);
   const lie = vi.spyOn(fleet.service(2).member, 'ask').mockResolvedValue({ bytes: Uint8Array.of(1), signature: new Uint8Array(64) });
@@ -91,7 +91,7 @@ test('one node that answers with nonsense does not keep anybody from the others'
   }
 });
 
-test('quick nonsense does not cut off a slow, honest answer', async () => {
+test('a fast invalid answer does not cut off a slow, honest one', async () => {
   const dot = await Person.of(fleet, 'dot');
   await dot.deposit('135790', secret);
   const [slow, liar] = [fleet.service(1).member, fleet.service(2).member];
@@ -187,7 +187,7 @@ test('a coordinator that calls every generation stale does not make the client a
   expect(await announcedAt(0, hex)).toEqual(announced);
 });
 
-test('announcements that nobody completes make room in the end', async () => {
+test('announcements that nobody completes eventually make room for new ones', async () => {
   const ida = await Person.of(fleet, 'ida');
   await ida.deposit('135790', secret);
   for (let n = 0; n < 8; n += 1) {
@@ -225,7 +225,7 @@ test('a client asks another node when a coordinator drops the confirmation of a 
   drop.mockRestore();
 });
 
-test('a finished deposit waits for a node that is lost, and holds up nothing else that the person does', async () => {
+test("a finished deposit that a lost node has not received does not block the person's other operations", async () => {
   const person = await Person.of(fleet, 'lost-node');
   fleet.cut(2);
   try {
@@ -237,7 +237,7 @@ test('a finished deposit waits for a node that is lost, and holds up nothing els
   expect(await person.recover('135790')).toMatchObject({ kind: 'opened' });
 });
 
-test('a node that answers quickly with nonsense does not hide what slow ones tell of an account', async () => {
+test('a node that answers quickly with nonsense does not hide the account events that slow nodes report', async () => {
   const gil = await Person.of(fleet, 'gil');
   await gil.deposit('135790', secret);
   const [slow, liar] = [fleet.service(0).member, fleet.service(2).member];

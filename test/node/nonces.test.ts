@@ -13,13 +13,13 @@ beforeEach(() => {
   nonce = nonces.make(account, device);
 });
 
-it('a nonce is good once, for one element; a reply that was lost can be asked for again', () => {
+it('a nonce is valid once, for one element, but a lost reply can be requested again', () => {
   expect(nonces.spend(account, device, nonce, element)).toBe('first');
   expect(nonces.spend(account, device, nonce, element)).toBe('again');
   expect(nonces.spend(account, device, nonce, other)).toBe('refused');
 });
 
-it('it is of one device, one account and one process', () => {
+it('a nonce is bound to one device, one account and one process', () => {
   expect(nonces.spend(account, other, nonce, element)).toBe('refused');
   expect(nonces.spend(other, device, nonce, element)).toBe('refused');
   expect(new Nonces(() => now).spend(account, device, nonce, element)).toBe('refused');
@@ -27,7 +27,7 @@ it('it is of one device, one account and one process', () => {
   expect(nonces.spend(account, device, nonce.slice(0, 8), element)).toBe('refused');
 });
 
-it('it is good for ten minutes, and what was used is not forgotten before', () => {
+it('a nonce is valid for ten minutes, and a used one is remembered until it expires', () => {
   expect(nonces.spend(account, device, nonce, element)).toBe('first');
   now += 599_999;
   expect(nonces.spend(account, device, nonces.make(account, device), element)).toBe('first');
@@ -36,7 +36,7 @@ it('it is good for ten minutes, and what was used is not forgotten before', () =
   expect(nonces.spend(account, device, nonce, element)).toBe('refused');
 });
 
-it('one account cannot use up what the others need', () => {
+it('one account cannot exhaust the nonces of other accounts', () => {
   const use = (by: typeof account) => {
     const device = anyId();
     return nonces.spend(by, device, nonces.make(by, device), element);

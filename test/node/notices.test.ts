@@ -54,7 +54,7 @@ const parts = () => ({
 });
 const delivery = (to = url) => deliverer({ ...parts(), tenant: 'example', url: to });
 
-test('are sent again, later and later, until the service takes them', async () => {
+test('notices are retried with growing delays until the service accepts them', async () => {
   const nobody = delivery('http://127.0.0.1:1');
   expect([await nobody.turn(never), await nobody.turn(never), await nobody.turn(never)]).toEqual([1_000, 2_000, 4_000]);
   expect([nobody.trouble, traces]).toEqual([expect.stringContaining('fetch failed'), ['notices-wait']]);
@@ -63,7 +63,7 @@ test('are sent again, later and later, until the service takes them', async () =
   expect(store.outbox.counts('example')).toEqual({ waiting: 0, lost: 0 });
 });
 
-test('wake the delivery, which rests while there are none', async () => {
+test('a new notice wakes the delivery loop, which sleeps while there are none', async () => {
   const telling = tellTenants({ ...parts(), tenants: [{ name: 'example', eventsUrl: url }] });
   try {
     await expect.poll(() => taken, { timeout: 30_000 }).toEqual([1, 2, 3, 4]);
@@ -76,7 +76,7 @@ test('wake the delivery, which rests while there are none', async () => {
   }
 });
 
-test('get their turn although the service cannot take one of them', async () => {
+test('a notice that the service keeps refusing does not block later ones for ever', async () => {
   bad = 2;
   const { turn } = delivery();
   for (let i = 0; i < 8; i += 1) await turn(never);
@@ -88,7 +88,7 @@ test('get their turn although the service cannot take one of them', async () => 
   expect(store.outbox.counts('example')).toEqual({ waiting: 0, lost: 1 });
 });
 
-test('that the disk damaged count as lost, and hold up no later ones', async () => {
+test('notices that are damaged on disk count as lost, and do not block later ones', async () => {
   const queue = (await tables.rings())[0]?.queue ?? expect.fail('nothing waits');
   const damaged = [1, 2, 3, 4].map((number) => ({ kind: 'notice', queue, place: number, number, notice: new Uint8Array(60) }) as const);
   await tables.write(damaged);
@@ -97,7 +97,7 @@ test('that the disk damaged count as lost, and hold up no later ones', async () 
   expect(store.outbox.counts('example')).toEqual({ waiting: 1, lost: 4 });
 });
 
-test('name the same guess by the same id at each node, and another guess by another', () => {
+test('notices give one guess the same id at every node, and another guess a different id', () => {
   const { slot, record } = anyRecord();
   const counters = (cleared: number) => ({ voted: 1, active: 1, tried: 2, cleared, locked: false, guess: 0n });
   const digest = anyId();
@@ -108,12 +108,12 @@ test('name the same guess by the same id at each node, and another guess by anot
   expect(idOf(1, 3, 5)).not.toBe(idOf(1, 4, 5));
 });
 
-test('after a message that was not full, the next notices gather', async () => {
+test('after a message that was not full, delivery pauses to batch the next notices', async () => {
   expect(await delivery().turn(never)).toBe(500);
   expect(taken).toEqual([1, 2, 3, 4]);
 });
 
-test('tell guesses at a recovery code apart that have the same number', () => {
+test('notices distinguish guesses at a recovery code that have the same number', () => {
   const bench = new Bench();
   const [passcode, code] = [bench.deal(1), bench.deal(1, false, { way: RECOVERY_CODE, guesses: UNLIMITED_GUESSES })];
   bench.stand(passcode);

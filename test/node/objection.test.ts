@@ -110,7 +110,7 @@ test('an objection is not reported as accepted when fewer than a quorum can be r
   fleet.join(2);
 });
 
-test('the history of a deleted account is told for as long as anybody may object, and then forgotten', async () => {
+test('the history of a deleted account is served for as long as anybody may object, and then forgotten', async () => {
   const person = await Person.of(fleet, 'gone');
   await person.deposit('135790', secret);
   await person.remove(await authorityOf(person, '135790'));

@@ -61,7 +61,7 @@ const get = (path: string, agent: Agent | false) =>
   });
 const healthy = async () => (await get('/health', false)) === 200;
 
-test('goes on as the same process after its device dropped its sessions, was unplugged, and hung', async () => {
+test('a node keeps running as the same process after its HSM dropped its sessions, was unplugged, and hung', async () => {
   const node = start();
   await until(healthy, node);
 
@@ -97,7 +97,7 @@ test('goes on as the same process after its device dropped its sessions, was unp
   await until(healthy, next);
 });
 
-test('waits for a device that is away when it starts, and keeps a PIN that nobody can read again', async () => {
+test('a node waits for an HSM that is unavailable at start, and keeps a PIN that can be read only once', async () => {
   shim.set({ action: 'answer', value: CKR_DEVICE_REMOVED });
   const node = start();
   await until(async () => node.output.includes('tries again'), node);

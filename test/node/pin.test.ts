@@ -95,7 +95,7 @@ test('a node takes its PIN from a credential of systemd', async () => {
   expect(await node.end('SIGTERM')).toBe(0);
 });
 
-describe('a node refuses to start, naming the key, with', () => {
+describe('a node refuses to start, naming the configuration key, with', () => {
   test('a credential that systemd did not provide', async () => {
     const node = new Node(member, config({ credential: 'holdfast-pin' }));
     expect(await node.end()).toBe(1);

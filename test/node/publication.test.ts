@@ -82,7 +82,7 @@ afterEach(async () => {
 });
 
 describe('a bundle', () => {
-  test('is served unchanged once the node accepted it, also after a restart', async () => {
+  test('is served unchanged once the node accepted it, even after a restart', async () => {
     expect((await ask('GET', '/v1/bundle')).json.error.code).toBe('not-found');
     const { line, digest } = await world.bundle();
     expect(await ask('POST', '/v1/bundle', line)).toMatchObject({ status: 200, json: { taken: true, digest } });
@@ -186,7 +186,7 @@ describe('a bundle', () => {
     expect(await offer(line)).toBe(true);
   });
 
-  test('is refused under roots that a rotation replaced, also after a restart, and so are entries', async () => {
+  test('is refused under roots that a rotation replaced, even after a restart, and so are entries', async () => {
     const [stolen] = world.release.slice(0, 1);
     const second = cosignatureKey('witness.example', 'second');
     world.rotate({ witness: second.vkey.text, release: { threshold: 1, keys: [world.release[2]!.vkey.text] } });
@@ -214,7 +214,7 @@ describe('a node that is asked to sign an entry', () => {
     return (await world.sign(world.entry({ fleets: [fleet] }), { nodes: () => undefined, ...signers })).text;
   };
 
-  test('signs a true one, for this entry only', async () => {
+  test('signs a correct entry, and the signature is valid for that entry only', async () => {
     const next = await world.sign(world.entry(), { nodes: () => undefined });
     const { status, json } = await sign(next.text);
     expect(status).toBe(200);

@@ -41,7 +41,7 @@ async function loseThirdRestartFirst(): Promise<void> {
   await start(0);
 }
 
-test('a survivor that restarts does not vote until it is readmitted, and then the right passcode opens the key', async () => {
+test('a surviving node that restarts does not vote until it is readmitted, and then the right passcode opens the key', async () => {
   const ada = await Person.of(fleet, 'ada');
   await ada.deposit('135790', secret);
   expect(await ada.recover('000000')).toMatchObject({ kind: 'wrong', guessesLeft: 9 });
@@ -61,7 +61,7 @@ test('a survivor that restarts does not vote until it is readmitted, and then th
   expect(await bob.recover('000002')).toMatchObject({ kind: 'wrong', guessesLeft: 9 });
 });
 
-test('a new account has a few guesses until its first success, at all nodes', async () => {
+test('after a readmission, all nodes allow a new account only a few guesses until its first success', async () => {
   await loseThirdRestartFirst();
   fleet.readmit(5, [0, 1], [2]);
   await becomes(0, 'voting');
@@ -73,7 +73,7 @@ test('a new account has a few guesses until its first success, at all nodes', as
   expect(await eve.recover('000001')).toMatchObject({ kind: 'wrong', guessesLeft: 9 });
 });
 
-test('no node votes again before all nodes that are not absent have told what they remember', async () => {
+test('no node votes again until every node that is not listed as absent has reported what it remembers', async () => {
   await stop(2);
   await stop(0);
   fleet.readmit(6, [0, 1], [2]);
@@ -92,7 +92,7 @@ test('a node that the entry does not name stays as it is', async () => {
   expect(await standing(0)).toBe('starting');
 });
 
-test('each entry lifts a quarantine once, and a token that is put back again is found again', async () => {
+test('each entry lifts a quarantine once, and a token that is put back again is detected again', async () => {
   const ida = await Person.of(fleet, 'ida');
   await ida.deposit('135790', secret);
   await stop(0);

@@ -63,7 +63,7 @@ const voted = () => {
   remembered('node/attempt-vote', { ...about, sequence: EARLIER });
 };
 
-it('a node that starts votes when enough others vouch for it, and vouches for others no sooner', async () => {
+it('a node that starts votes when enough others vouch for it, and does not vouch for others before that', async () => {
   const join = cutSecond();
   expect(await turn()).toBe(INTERVAL_MS);
   expect([node.driver.standing, node.driver.merged]).toEqual(['none', false]);
@@ -123,7 +123,7 @@ describe('an act of the operator', () => {
     expect(node.driver.standing).toBe('none');
   });
 
-  it('lets the node begin a later start than the others have heard of, also in a later process', async () => {
+  it('lets the node move to a higher start number than the others have seen, even in a later process', async () => {
     cutSecond();
     act = { entry: 4, self: true, othersAbsent: 1 };
     expect(await turn()).toBe(0);

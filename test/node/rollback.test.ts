@@ -96,7 +96,7 @@ test("after all nodes lost their stores, the owner's new deposit is announced, a
 });
 
 // Nothing can notice this loss (docs/design.md, "What is proven, and what is not"). The start is the only trace.
-test('two of three tokens that are put back together count from the beginning, and their nodes say that a start was lost', async () => {
+test('two of three tokens that are put back together restart their counts, and their nodes say that a start was lost', async () => {
   const eve = await Person.of(fleet, expect.getState().currentTestName ?? '');
   await eve.deposit('135790', secret);
   const nodes = [0, 1, 2];

@@ -90,7 +90,7 @@ test('after ten wrong guesses every node refuses, soon certifies the lock, and e
   expect(health.due).toBe(0);
 });
 
-test('when two devices make the last guess, one gets it, and the other is told to look again and then gets in', async () => {
+test('when two devices make the last guess, one gets it, and the other is told to check again and then recovers', async () => {
   const [one, two] = [await Person.of(fleet, 'twice'), await Person.of(fleet, 'twice')];
   await one.deposit('135790', secret);
   for (let n = 0; n < 9; n += 1) await one.recover('000000');
@@ -111,7 +111,7 @@ test('the last guess, if it is right, is confirmed before a lock', async () => {
   expect(await fay.recover('135790')).toMatchObject(opened);
 });
 
-test('a node that was away catches up with what it missed, and heals its share without the client', async () => {
+test('a node that was unavailable catches up with what it missed, and heals its share without the client', async () => {
   const gil = await Person.of(fleet, 'gil');
   fleet.cut(2);
   expect(await gil.deposit('135790', secret)).toMatchObject({ kind: 'deposited', acknowledged: 2 });
@@ -125,7 +125,7 @@ test('a node that was away catches up with what it missed, and heals its share w
   fleet.join(0);
 });
 
-test('a coordinator teaches a node that is asked before it caught up', async () => {
+test('a coordinator updates a node that gets a request before it has caught up', async () => {
   const hal = await Person.of(fleet, 'hal');
   fleet.cut(2);
   await hal.deposit('135790', secret);

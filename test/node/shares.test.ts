@@ -115,7 +115,7 @@ describe('the inventories of three nodes', () => {
     expect(await fleet.service(1).shares()).toMatchObject({ slots: [0, 0, 0, 1], deleted: 1 });
   });
 
-  test('count a slot separately that is locked and erased', async () => {
+  test('count a locked and erased slot separately', async () => {
     const eve = await Person.of(fleet, 'eve');
     await eve.deposit('135790', new Uint8Array(32).fill(1));
     for (let n = 0; n < 10; n += 1) await eve.recover('000000');

@@ -65,7 +65,7 @@ const status = (path: string, member = first, agent: Agent | false = false) =>
     asked.end();
   });
 
-describe('a node refuses to start, naming the key,', () => {
+describe('a node refuses to start, naming the configuration key,', () => {
   test.each<[string, RegExp, (config: ConfigFile) => Partial<ConfigFile>]>([
     ['as another node than the token is of', /the entry calls this node by another name/, () => ({ self: 'node-2' })],
     ['with the token of another node', /pinFile|self|token/, (config) => ({ token: { ...config.token, label: 'node-2' } })],
@@ -184,7 +184,7 @@ describe('a single node', () => {
     expect(await ended).toBe(0);
   });
 
-  test('shows its peers a certificate by its identity key, and requires theirs', async () => {
+  test('shows its peers a certificate signed by its identity key, and requires theirs', async () => {
     const node = changed(() => ({}));
     await until(async () => (await status('/health')) === 200, node);
     const { nodes } = parseEntry(readFileSync(join(folder, 'fleet-entry.json'), 'utf8')).fleets[0]!.fleet;

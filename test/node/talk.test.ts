@@ -68,21 +68,21 @@ describe('a conversation with the members', () => {
     ]);
   });
 
-  test('goes on waiting for honest members when one answers quickly with something invalid', async () => {
+  test('continues waiting for honest members when one answers quickly with something invalid', async () => {
     const { floor } = floorOf({ [a]: async () => says('nonsense'), [b]: () => later(40, says('b')), [c]: () => later(60, says('c')) });
     const counts = (_: unknown, from: Id) => from !== a;
     const { said } = await converse(floor, gather(ids, hello, patience(1_000), { enough: 2, counts }), never);
     expect(said.map(({ node }) => node)).toEqual([a, b, c]);
   });
 
-  test('teaches a member that is behind, then asks it again', async () => {
+  test('updates a member that is behind, then asks it again', async () => {
     let asked = 0;
     const { floor, taught } = floorOf({ [a]: async () => (++asked === 1 ? refuse('not-found', 'new to me') : says('a')) });
     const { said } = await converse(floor, gather([a], hello, patience(1_000), expecting(1, b)), never);
     expect([said.length, asked, taught]).toEqual([1, 2, [a]]);
   });
 
-  test('teaches a member once, and accepts its second refusal', async () => {
+  test('updates a member only once, and accepts its second refusal', async () => {
     let asked = 0;
     const ask = async () => {
       asked += 1;

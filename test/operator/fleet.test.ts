@@ -100,7 +100,7 @@ describe('a fleet that starts', () => {
     }
   });
 
-  it('says so in its status', async () => {
+  it('reports in its status that it is published', async () => {
     const { out } = await holdfast('dev', 'status', '--json', '--dir', fleet.folder);
     const { members } = JSON.parse(out) as { members: { name: string; ready: boolean }[] };
     expect(members.filter(({ ready }) => ready).map(({ name }) => name)).toEqual([
@@ -141,7 +141,7 @@ describe('publishing', () => {
   );
 
   it(
-    'waits for a witness that is away, and says so, while people use the keys that they have',
+    'waits for a witness that is unavailable, and says so, while people use the keys that they have',
     async () => {
       await holdfast('dev', 'stop', 'witness', '--dir', fleet.folder);
       const { code, err } = await run(['refresh']);
@@ -154,7 +154,7 @@ describe('publishing', () => {
   );
 
   it(
-    'is refused if a node is away, names the node, and leaves the log unchanged',
+    'is refused if a node is unavailable, names the node, and leaves the log unchanged',
     async () => {
       const before = (await trustedAt(nodes[0]!)).entry.sequence;
       await fleet.stop(3);
@@ -191,7 +191,7 @@ describe('publishing', () => {
   );
 
   it(
-    'that a fleet should be left tells everyone through the nodes of that fleet',
+    "the retirement of a fleet reaches everyone through that fleet's nodes",
     async () => {
       const [
         {

@@ -92,7 +92,7 @@ describe('publish', () => {
     expect([...at.signatures.values()]).toEqual([1, 1, 1]);
   });
 
-  test('continues without a lost node while it is away, and with it when it is back', async () => {
+  test('continues without a lost node while it is unavailable, and with it when it is back', async () => {
     await publish(at.context);
     const [, , lost] = at.fleets[0]!.nodes;
     at.silent.add(lost!.url);
@@ -258,7 +258,7 @@ describe('the operator never countersigns, and keeps as evidence,', () => {
     await expect(publish(at.context)).rejects.toMatchObject({ code: 'not-signed' });
   });
 
-  test('a log that shows another past', async () => {
+  test('a log that shows a different history', async () => {
     await publish(at.context);
     const other = new World();
     await other.publish({ validUntil: '2026-12-24T00:00:00Z' });

@@ -25,7 +25,7 @@ function publish(...options: readonly string[]): Promise<{ stdout: string }> {
   return run(process.execPath, [MAIN, 'operator', 'publish', ...options, '--config', join(operator, 'operator.json'), '--json'], { env });
 }
 
-it('a survivor that restarts votes again after a logged act, and the right passcode opens the key', async () => {
+it('a surviving node that restarts votes again after a logged act, and the right passcode opens the key', async () => {
   const key = new Uint8Array(32).fill(7);
   const alice = await fleet.device('alice', 1);
   expect(await alice.deposit(PASSCODE, new Secret(key), normalisePasscode('83120465'), QUICK)).toMatchObject({ kind: 'deposited' });

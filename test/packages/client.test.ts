@@ -121,7 +121,7 @@ describe('a program that uses the client package', () => {
   });
 });
 
-it('does every task of docs/sdk.md as the document says', async () => {
+it('a program can do every task of docs/sdk.md as the document says', async () => {
   compile('nodenext', ['node'], ['sdk.ts']);
   const { stdout } = await run(process.execPath, [join(project, 'nodenext/sdk.js')], { env: environment('bob'), encoding: 'utf8' });
   expect(JSON.parse(stdout)).toEqual([

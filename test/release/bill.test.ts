@@ -21,7 +21,7 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(root, { recursive: true }));
 
-test('the bill names exactly the installed packages, also those that development tools use too', () => {
+test('the bill of materials names exactly the installed packages, also those that development tools use too', () => {
   const { components } = JSON.parse(bill) as { components: { 'bom-ref': string }[] };
   const installed = shipped.map(([path, { version }]) => `${path.split('node_modules/').at(-1)}@${version}`);
   expect(new Set(components.map((one) => one['bom-ref']))).toEqual(new Set(installed));
@@ -29,7 +29,7 @@ test('the bill names exactly the installed packages, also those that development
   expect(billOfMaterials(root)).toBe(bill);
 });
 
-test('no release is made with a package that the bill lacks', () => {
+test('no release is made with a package that the bill of materials lacks', () => {
   const hidden = join(root, 'node_modules/jose/node_modules/@some/stowaway');
   mkdirSync(hidden, { recursive: true });
   writeFileSync(join(hidden, 'package.json'), JSON.stringify({ name: '@some/stowaway', version: '1.0.0' }));

@@ -97,7 +97,7 @@ describe.runIf(isRoot)('a release as it was signed', () => {
   });
 
   // For example, the package debug asks for supports-color, which a release does not contain.
-  test("takes no missing package from the user's home, also in a thread, wherever it was started", async () => {
+  test("never loads a missing package from the user's home, even in a thread, wherever it was started", async () => {
     const home = join(folder, 'home');
     for (const packages of ['.node_modules', 'node_modules']) {
       mkdirSync(join(home, packages), { recursive: true });

@@ -39,7 +39,7 @@ test('a release as it was signed is accepted, also with narrower modes, and its 
   expect(check().manifest.version).toBe('0.1.0');
 });
 
-describe('an installed release is refused, by name, with', () => {
+describe('an installed release is refused, and the error names the cause, with', () => {
   const main = 'src/node/main.ts';
   test.each<[string, RegExp, (at: (path: string) => string) => void]>([
     [

@@ -21,7 +21,7 @@ async function storyOf(seed: number): Promise<readonly string[]> {
   return simulation.story.lines;
 }
 
-test('the same seed gives the same story, line by line', async () => {
+test('the same seed gives the same history, line by line', async () => {
   const seed = Number(asked ?? 4);
   const story = await storyOf(seed);
   if (asked !== undefined) process.stdout.write(`${story.join('\n')}\n`);

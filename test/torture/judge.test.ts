@@ -75,7 +75,7 @@ function judge(
   return { status, findings: stdout.split('\n').filter((line) => line.startsWith('WRONG: ')), stdout };
 }
 
-it('finds nothing in a good history, and says what was not tried', () => {
+it('the judge finds nothing in a good history, and says what was not tried', () => {
   const { status, findings, stdout } = judge([DEPOSIT, ...guesses(9), RECOVER, ...guesses(10)], {
     last: LOCKED,
   });
@@ -87,7 +87,7 @@ it('finds nothing in a good history, and says what was not tried', () => {
   expect(lacked.toSorted()).toEqual(kinds.filter((kind) => kind !== 'kill').toSorted());
 });
 
-it('holds nothing against a fleet that could be right', () => {
+it('the judge reports nothing if a correct fleet could have produced the history', () => {
   const unheard = phone('deposit', 'two', { outcome: 'unheard' });
   expect(judge([DEPOSIT, unheard, thief('recover', 'one', wrong), thief('recover', 'two', opened)]).findings).toEqual([]);
   const unconfirmed = phone('recover', 'one', { ...opened, confirmed: false });
@@ -196,13 +196,13 @@ it.each<[string, readonly Act[], RegExp, Parameters<typeof judge>[1]?]>([
     /node-3 is not well/,
     { more: [{ line: 'node', name: 'node-3', ready: false, standing: 'starting' }] },
   ],
-])('finds %s, and nothing else', (_what, acts, finding, around) => {
+])('the judge finds %s, and nothing else', (_what, acts, finding, around) => {
   const { status, findings } = judge(acts, around);
   expect(findings).toEqual([expect.stringMatching(finding)]);
   expect(status).toBe(1);
 });
 
-it('takes no history for a good one in which nobody did or saw anything', () => {
+it('the judge does not accept a history in which nobody did or saw anything', () => {
   const file = join(folder, 'empty.jsonl');
   writeFileSync(file, '');
   const { status, stdout } = spawnSync('/usr/bin/python3', [JUDGE, file], { encoding: 'utf8' });

@@ -21,8 +21,8 @@ const said = (overview: Overview, nowMs = NOW_MS) => {
   return [tone, title, ...matters.map(({ words }) => words)];
 };
 
-describe('whether the fleet works', () => {
-  test('all nodes vote: nothing needs anybody', () => expect(said(well)).toEqual(['good', 'The fleet works']));
+describe("the fleet page's verdict:", () => {
+  test('nothing needs attention when all nodes vote', () => expect(said(well)).toEqual(['good', 'The fleet works']));
 
   test.each<[string, Overview, string]>([
     ['a silent node', ill(1, { silent: 'ETIMEDOUT', ready: false }), 'node-1 does not answer.'],
@@ -51,34 +51,34 @@ describe('whether the fleet works', () => {
     expect(said(overview)).toEqual(['warn', 'The fleet works, but needs attention', words]),
   );
 
-  test('a node that is not ready for an expired certificate is not said to reach too few others', () => {
+  test('a node that is not ready because its certificate expired is not reported as reaching too few peers', () => {
     const troubles = ['certificate-expired: at 2026-01-01T00:00:00.000Z'];
     const endings = [{ what: 'tls', node: 'node-1', atMs: NOW_MS - DAY_MS }] as const;
     expect(said({ ...ill(1, { ready: false, troubles }), endings }).slice(2)).toEqual(['node-1: TLS certificate has ended.']);
   });
 
-  test('that others cannot reach a silent node is no news, and that a node says why nobody reaches it is', () => {
+  test("a silent node's own explanation is shown, and its peers' reports that it is unreachable are not", () => {
     const [first, second, ...others] = well.nodes as [NodeOverview, NodeOverview, ...NodeOverview[]];
     const silent = { ...first, silent: 'ETIMEDOUT', ready: false, troubles: ['deaf: the TLS handshake was broken off'] };
     const nodes = [silent, { ...second, troubles: ['peer-unreachable: node-1: nothing listens'] }, ...others];
     expect(said({ ...well, nodes }).slice(2)).toEqual(['node-1 does not answer.', 'node-1: deaf: the TLS handshake was broken off']);
   });
 
-  test('every word of /ready has a next step on the page, or is told as something that ends', () => {
+  test('every problem in /ready has a next step on the page, or is shown as an expiry', () => {
     const ending = ['certificate-expired', 'certificate-ends', 'bundle-old'];
     for (const word of TROUBLES.filter((one) => !ending.includes(one)))
       expect(said(ill(1, { troubles: [`${word}: why`] })), word).toContain(`node-1: ${word}: why`);
   });
 
-  test('a quorum and no more is a warning, and fewer are an outage', () => {
+  test('exactly a quorum of nodes is a warning, and fewer is an outage', () => {
     expect(said(ill(2, { standing: 'starting', ready: false })).slice(0, 2)).toEqual(['warn', 'The fleet works, with none to spare']);
     expect(said(ill(3, { standing: 'starting', ready: false })).slice(0, 2)).toEqual(['bad', 'The fleet does not work']);
   });
 
-  test('old numbers are never good news', () => expect(said(well, NOW_MS + 61_000)[1]).toBe('This page hears nothing'));
+  test('stale data is never shown as healthy', () => expect(said(well, NOW_MS + 61_000)[1]).toBe('This page hears nothing'));
 });
 
-test('each node counts the same guess, a restart begins anew, and refusals add up', () => {
+test('the charts count a guess once across nodes, handle counters that restart, and add up refusals', () => {
   const metrics = (guesses: number, refused: number) =>
     parseMetrics(`# TYPE holdfast_events_total counter
 holdfast_events_total{kind="guess"} ${guesses}

@@ -99,9 +99,9 @@ async function operatorPage(): Promise<{ readonly url: string; stop(): void }> {
   return { url, stop: () => child.kill() };
 }
 
-describe('beside published evidence', () => {
+describe('the verify page, served beside published evidence,', () => {
   it(
-    'begins by itself, and refuses keys that nothing protects',
+    'starts by itself, and refuses keys on simulated tokens',
     async () => {
       const page = await open(besideEvidence());
       expect(await outcomeOf(page)).toBe('bad');
@@ -113,7 +113,7 @@ describe('beside published evidence', () => {
   );
 
   it(
-    'asks to compare words before it calls a root good that came from the same place, and so does the link that it hands on',
+    'asks the person to compare words before it trusts a root from the same server, and so does the link that it shares',
     async () => {
       const page = await open(besideEvidence());
       expect(await check(page)).toBe('compare');
@@ -181,7 +181,7 @@ describe('beside published evidence', () => {
   );
 });
 
-describe('as a file', () => {
+describe('the verify page, opened as a file,', () => {
   it(
     'asks for one address, and judges a saved bundle or a node under a root that the person trusts',
     async () => {
@@ -216,7 +216,7 @@ describe('as a file', () => {
 
 describe('any page', () => {
   it(
-    'reads what is public of nodes and witness, and nothing else of a node',
+    'can read the public routes of nodes and witness, and no other route of a node',
     async () => {
       // The published pages load nothing; their policy is their own. Fetched from a page without one.
       const page = await open(`${site.url}/feed.xml`);
@@ -243,16 +243,16 @@ describe('any page', () => {
     BUSY_MS,
   );
 
-  it('is made of parts that everybody can read', async () => {
+  it('is built from components that pass the accessibility checks', async () => {
     const page = await open(`file://${join(import.meta.dirname, '../../src/web/look/specimen.html')}`);
     expect(await faultsOf(page)).toEqual([]);
     await page.close();
   });
 });
 
-describe('without all nodes', () => {
+describe('when nodes are down,', () => {
   it(
-    "shows an operator how the fleet is, and a stranger nothing; it counts people's guesses and names nobody",
+    'the fleet page shows the status to an operator only, and counts guesses without naming anybody',
     async () => {
       const alice = await fleet.device('alice');
       const passcode = normalisePasscode('271828');
@@ -292,7 +292,7 @@ describe('without all nodes', () => {
   );
 
   it(
-    'the web client deposits the recovery code that somebody wrote down, when they are back',
+    'the web client deposits the recovery code that the person wrote down once the nodes are back',
     async () => {
       await buildVaultPage(PROJECT, join(PROJECT, 'share/vault'));
       const { port } = fleet.config('accounts')['vaultPage'] as { port: number };
@@ -320,7 +320,7 @@ describe('without all nodes', () => {
   );
 
   it(
-    'does without a node that is down, and cannot tell without a quorum',
+    'the verify page tolerates one missing node, and gives no verdict without a quorum',
     async () => {
       const page = await open(`${asFile()}#${site.url}/${place}`);
       fleet.slay(3);

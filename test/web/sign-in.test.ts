@@ -14,7 +14,7 @@ import { AUDIENCE, PAGE, startProvider, visit, WITH_DPOP } from './provider.ts';
 const { issuer, close } = await startProvider(WITH_DPOP);
 afterAll(close);
 
-test('a stock provider gives passes that nodes take, for the key of the device', async () => {
+test("a standard OpenID provider issues passes that are bound to the device's key and that nodes accept", async () => {
   const provider = { issuer, clientId: 'vault', scope: 'openid offline_access' };
   const key = await generateClientKeyPair();
   const { to, pending } = await beginSignIn(provider, key, PAGE);

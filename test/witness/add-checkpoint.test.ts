@@ -57,7 +57,7 @@ async function expectCosigned(answer: { status: number; text: string }, leaves: 
 const THREE = ['a', 'b', 'c'];
 const FIVE = [...THREE, 'd', 'e'];
 
-it('a witness has nothing to show of a log that it never cosigned', async () => {
+it('a witness serves no checkpoint for a log that it never cosigned', async () => {
   expect((await monitored(log.origin)).status).toBe(404);
 });
 
@@ -80,7 +80,7 @@ it('a witness cosigns a first checkpoint, and shows it with both signatures to m
   expect(note.signatures.map(({ name }) => name)).toEqual([log.origin, witness.name]);
 });
 
-it('a witness answers 409 with its size, in a content type of its own, to another old size', async () => {
+it('a witness answers a wrong old size with 409 and its own size, in a special content type', async () => {
   expect(await ask(await log.asking(FIVE, 0))).toEqual({ status: 409, type: 'text/x.tlog.size', text: '3\n' });
   expect(await ask(await log.asking(FIVE, 4))).toMatchObject({ status: 409, text: '3\n' });
 });
@@ -182,7 +182,7 @@ it('a witness reports when it is ready, and any page may read that', async () =>
 });
 
 it(
-  'a witness runs once per folder',
+  'only one witness process can use a folder',
   async () => {
     await expect(start(site, 'third')).rejects.toThrow(/another process works in/);
   },

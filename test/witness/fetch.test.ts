@@ -65,14 +65,14 @@ it('fetching stops when the time for all files is over, and says so', async () =
   expect(await one('/slow', { ...LIMITS, limitMs: 300 })).toEqual({ problem: 'the time was up: 300 ms for all files' });
 });
 
-it('fetching reports what breaks off, does not exist, or must not be fetched', async () => {
+it('fetching reports a file that is truncated, missing or forbidden', async () => {
   expect(await one('/broken')).toHaveProperty('problem');
   expect(await one('/nowhere')).toEqual({ problem: 'the host answered 404' });
   for (const bad of ['http://example.org/', 'ftp://localhost/', 'file:///etc/passwd', 'https://user:secret@example.org/'])
     expect(await one(bad), bad).toEqual({ problem: 'expected an https URL, or http to this machine' });
 });
 
-it('fetching asks nothing inside of its own network, neither by address nor by name', async () => {
+it('fetching never contacts the internal network, by address or by name', async () => {
   const outside = { ...LIMITS, internal: false };
   const literal = [
     '/small',
@@ -93,12 +93,12 @@ it('fetching asks nothing inside of its own network, neither by address nor by n
   expect(await one('https://localhost:1/')).toEqual({ problem: 'the connection failed (ECONNREFUSED)' });
 });
 
-it('fetching follows no redirect to another host, and judges the address of each one anew', async () => {
+it('fetching follows no redirect to another host, and judges the address of each one again', async () => {
   expect(await one('/inward')).toEqual({ problem: 'the host redirects to another host, or too often' });
   expect(await one('/login')).toEqual({ problem: 'expected an https URL, or http to this machine' });
 });
 
-it('addresses of the internet are not internal', () => {
+it('public internet addresses do not count as internal', () => {
   expect(['1.1.1.1', '172.32.0.1', '::ffff:1.1.1.1', '2001:4860::1', '2606:4700::1'].filter(isInternal)).toEqual([]);
 });
 

@@ -82,7 +82,7 @@ it('a Go witness says which size it knows, and then cosigns', async () => {
   expect([await ask(), traced]).toEqual([1, []]);
 });
 
-it('a Go witness does not cosign another past, a smaller log or another key, and each refusal is reported', async () => {
+it('a Go witness does not cosign a different history, a smaller log or another key, and each refusal is reported', async () => {
   const another = new World();
   for (let i = 0; i < world.tree.size + 1; i += 1) await another.publish({ validUntil: '2026-12-24T00:00:00Z' });
   expect([await ask(fresh(), another), traced]).toEqual([0, [expect.stringContaining('"status":422')]]);

@@ -184,7 +184,7 @@ describe('a log refuses', () => {
     expect([reply.statusCode, ((await reply.body.json()) as { error: { code: string } }).error.code]).toEqual([401, 'not-signed']);
   });
 
-  it('bodies that are too large, compressed, or no text', async () => {
+  it('bodies that are too large, compressed, or not text', async () => {
     const post = async (body: string | Buffer, headers: Record<string, string> = {}) => {
       const reply = await request(`${at.keeper.operatorUrl}/entries`, { method: 'POST', body, headers, dispatcher: at.operator });
       await reply.body.dump();

@@ -85,7 +85,7 @@ it('the policy reports every item that fails, not only the first', async () => {
 });
 
 describe('the form item refuses', () => {
-  it('text that is no signed entry', () => {
+  it('text that is not a signed entry', () => {
     for (const text of ['', 'hello', '{}\n\n— a.example AAAAAAAA\n']) {
       const failed = expectRefused(text, 'form', /./);
       expect(failed.words).not.toBe('');
@@ -96,7 +96,7 @@ describe('the form item refuses', () => {
         .every(({ result }) => result === 'unchecked'),
     ).toBe(true);
   });
-  it('another spelling of the line', async () => {
+  it('a non-canonical form of the line', async () => {
     const { text } = await world.sign(entry());
     expectRefused(text.replace('{"type"', '{ "type"'), 'form', /spelling/);
   });
@@ -192,7 +192,7 @@ describe('absent nodes', () => {
     expect(isAdmitted(judge((await next(without(attestedFleet(), await first, 2))).text, of()))).toBe(true);
     expectRefused(await next(without(attestedFleet(), await first, 1, 2)), 'nodes', /fewer nodes .* than its quorum/, of());
   });
-  it('cannot be described otherwise by the holders of the release keys', async () => {
+  it('cannot be described differently by the holders of the release keys', async () => {
     const fleet = without(attestedFleet(), await first, 2);
     for (const change of [{ region: 'elsewhere' }, { operator: 'Another' }, { url: 'https://elsewhere.example.org' }]) {
       const nodes = fleet.nodes.map((node, i) => (i === 2 ? { ...node, ...change } : node));
@@ -283,7 +283,7 @@ describe('an attestation by a chain of X.509 certificates', async () => {
     expect(await why(await maker.chainFor(4, { days: 1 }))).toMatch(leadsNowhere);
     expect(await why(attestationOf(1, 1))).toMatch(/1 to 16 certificates/);
   });
-  it('is refused if an attested key, which is no authority, certifies one in software', async () => {
+  it('is refused if an attested key that is not a CA certifies a software key', async () => {
     expect(await why(await maker.forgedFor(4))).toMatch(/do not lead from a root of the maker/);
   });
 });
@@ -306,7 +306,7 @@ it('the policy finds a key in a file as bytes, in hex, in PEM and in JSON', () =
   }
 });
 
-it('docs/transparency.md names the items in this order', () => {
+it("docs/transparency.md lists the policy's items in their order", () => {
   const document = readFileSync(join(import.meta.dirname, '../../docs/transparency.md'), 'utf8');
   const section = document.split("## The witness's admission policy")[1]!.split('\n## ')[0]!;
   const named = [...section.matchAll(/`([a-z]+)`/g)].map(([, name]) => name);

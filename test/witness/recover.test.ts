@@ -50,7 +50,7 @@ const expectRefused = async (folder: string, words: RegExp) =>
   expect(openSoftwareLog(world, folder)).rejects.toMatchObject({ code: 'alarm', message: expect.stringMatching(words) });
 
 describe('a log starts', () => {
-  it('with what it left, and signs nothing again', async () => {
+  it('from its saved state, without signing anything again', async () => {
     const folder = copy(3);
     const before = readFileSync(join(folder, SIGNED), 'utf8');
     const log = await openSoftwareLog(world, folder);
@@ -76,7 +76,7 @@ describe('a log refuses to start with', () => {
     await expectRefused(folder, /went back behind what this witness cosigned/);
   });
 
-  it('another tree than the witness cosigned', async () => {
+  it('a different tree from the one that the witness cosigned', async () => {
     const other = new World();
     const folder = newFolder(states[0]);
     const log = await openSoftwareLog(other, folder);

@@ -17,7 +17,7 @@ const LOG = {
   operator: { host: '127.0.0.1', port: 0, clients: ['0'.repeat(64)] },
 };
 
-it('setup makes each key once, and prints the same again', () => {
+it('setup creates each key once, and prints the same output on a second run', () => {
   addWitness(site, 'whole', { name: 'witness.example/w', log: LOG });
   const made = setUp(site, 'whole');
   expect(parseVkey(made.witness)).toMatchObject({ name: 'witness.example/w', type: 4 });
@@ -26,12 +26,12 @@ it('setup makes each key once, and prints the same again', () => {
   expect(JSON.parse(readFileSync(site.path('whole', 'data', 'log', 'decided.json'), 'utf8'))).toMatchObject({ size: 0 });
 });
 
-it('setup makes no key of a log for a witness that keeps none', () => {
+it('setup creates no log key for a witness without a log', () => {
   addWitness(site, 'cosigner', { name: 'third.example' });
   expect(setUp(site, 'cosigner')).not.toHaveProperty('log');
 });
 
-it('setup refuses to begin anew if the token has keys and the record is gone', () => {
+it('setup refuses to start over if the token has keys and the record is gone', () => {
   addWitness(site, 'lost', { name: 'witness.example/w', log: LOG });
   setUp(site, 'lost');
   rmSync(site.path('lost', 'data', 'log'), { recursive: true });

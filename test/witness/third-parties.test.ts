@@ -81,7 +81,7 @@ it('the log takes only the signature line of the configured key', async () => {
   expect(cosignatureTime({ text, signatures: lines }, key.vkey)).toBe(1000);
 });
 
-it('the log sends no cosignatures along, because witnesses of others take only small requests', async () => {
+it('the log omits cosignatures from its requests, because other witnesses accept only small requests', async () => {
   let names: string[] = [];
   await collect((body) => {
     names = parseAddCheckpoint(body).note.signatures.map(({ name }) => name);
@@ -90,7 +90,7 @@ it('the log sends no cosignatures along, because witnesses of others take only s
   expect(names).toEqual([world.log.vkey.name]);
 });
 
-it('the log proves from the tree that the third party names', async () => {
+it('the log sends a consistency proof from the tree size that the third party names', async () => {
   expect((await collect(honest(3))).lines).toHaveLength(1);
   expect(asked).toEqual([0, 3]);
 });

@@ -52,7 +52,7 @@ beforeEach(() => {
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 
 it.runIf(process.platform === 'linux')(
-  'a leftover is recognised by its process, or, if that is unknown, after a day without changes',
+  'a temporary file counts as left over when its process has ended or, if the process is unknown, after a day without changes',
   () => {
     const abandoned = (agoMs: number) => Object.fromEntries(Object.entries(NAMES).map(([who, name]) => [who, isAbandoned(name, 0, agoMs)]));
     expect(abandoned(0)).toEqual({ killed: true, reused: true, runs: false, far: false });
@@ -70,7 +70,7 @@ it.runIf(process.platform === 'linux')('the next backup to the same folder remov
 });
 
 it.runIf(process.platform === 'linux')(
-  'the next restore next to it removes a leftover, and does not follow a link with such a name',
+  'the next restore in the same place removes a leftover, and does not follow a link that is named like one',
   async () => {
     await archive(path('folder'), await recipientOf(key), path('store'), ignore);
     for (const name of Object.values(NAMES)) mkdirSync(path(`.holdfast-restore-${name}`, 'in'), { recursive: true });

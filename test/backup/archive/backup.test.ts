@@ -105,7 +105,7 @@ describe('a restored folder', () => {
     expect(lstatSync(join(back, 'a.txt')).ino).toBe(lstatSync(join(back, 'sub', 'twin')).ino);
   });
 
-  it.each([true, false])('has holes where a file had them, also when Debian’s tar unpacks it (Perl finds them: %s)', async (perl) => {
+  it.each([true, false])('has holes where a file had them, even when Debian’s tar unpacks it (Perl finds them: %s)', async (perl) => {
     const file = join(folder, 'disk.img');
     truncateSync(join(folder, 'a.txt'), 300_000);
     writeFileSync(file, 'begins');
@@ -124,7 +124,7 @@ describe('a restored folder', () => {
     }
   });
 
-  it('has any name that is UTF-8, also when Debian’s tar unpacks it', async () => {
+  it('keeps any UTF-8 name, even when Debian’s tar unpacks it', async () => {
     const names = [
       'ü',
       `${'ü'.repeat(60)} of more than a header's hundred bytes`,
@@ -163,19 +163,22 @@ describe('a restored folder', () => {
     expect(lstatSync(join(back, 'a.txt')).mode & 0o7777).toBe(0o755);
   });
 
-  it.skipIf(process.getuid?.() !== 0)('has its owners and set-id bits if root wants them, and root is told without', async () => {
-    chownSync(join(folder, 'a.txt'), 1234, 5678);
-    chmodSync(join(folder, 'a.txt'), 0o6755);
-    const made = await backup();
-    expect(await bringOwn(made)).toEqual([{ path: '.', why: expect.stringMatching(/^1 files.*--owners/) }]);
-    rmSync(back, { recursive: true });
-    expect(await bringOwn(made, { owners: true })).toEqual([]);
-    const { uid, gid, mode } = lstatSync(join(back, 'a.txt'));
-    expect([uid, gid, mode & 0o7777]).toEqual([1234, 5678, 0o6755]);
-  });
+  it.skipIf(process.getuid?.() !== 0)(
+    'keeps owners and set-id bits with --owners, and warns root otherwise',
+    async () => {
+      chownSync(join(folder, 'a.txt'), 1234, 5678);
+      chmodSync(join(folder, 'a.txt'), 0o6755);
+      const made = await backup();
+      expect(await bringOwn(made)).toEqual([{ path: '.', why: expect.stringMatching(/^1 files.*--owners/) }]);
+      rmSync(back, { recursive: true });
+      expect(await bringOwn(made, { owners: true })).toEqual([]);
+      const { uid, gid, mode } = lstatSync(join(back, 'a.txt'));
+      expect([uid, gid, mode & 0o7777]).toEqual([1234, 5678, 0o6755]);
+    },
+  );
 });
 
-describe('a backup of odd things', () => {
+describe('a backup of unusual files', () => {
   it('keeps links as they are, wherever they lead, and a restore makes them if a device vouches for the backup', async () => {
     const links = {
       'sub/absolute': '/etc/passwd',
@@ -262,7 +265,7 @@ describe('a backup of odd things', () => {
     expect(readdirSync(back).sort()).toEqual(['a.txt', 'sub']);
   });
 
-  it('skips the folder where it goes, if that is inside', async () => {
+  it('skips its own target if that is inside the folder', async () => {
     const inside = join(folder, 'sub', 'backups');
     await archive(folder, recipient, inside, ignore);
     const { bytes, leftOut } = await archive(folder, recipient, inside, ignore);
@@ -286,7 +289,7 @@ describe('a file that changes while it is read', () => {
   const big = () => join(folder, 'big');
   const bytes = 16 << 20;
 
-  it('is cut to the size that it had if it is large, and reported', async () => {
+  it('is cut to its original size if it is large, and reported', async () => {
     writeFileSync(big(), Buffer.alloc(bytes, 'x'));
     const { changed } = await during(() => appendFileSync(big(), 'more'));
     expect(changed).toEqual([{ path: 'big', why: 'it changed while it was read' }]);

@@ -82,7 +82,7 @@ async function interrupted(record: BackupRecord): Promise<void> {
 }
 
 describe('an interrupted restore', () => {
-  it.each([false, true])('goes on from its last mark, and gives back everything (compressed: %s)', async (compress) => {
+  it.each([false, true])('resumes from its last mark, and restores everything (compressed: %s)', async (compress) => {
     const record = await backUp(compress);
     await interrupted(record);
     const reads: number[] = [];
@@ -113,7 +113,7 @@ describe('an interrupted restore', () => {
         writeFileSync(file, bytes);
       },
     ],
-  ])('is refused whole if the backup was %s meanwhile', async (_, change) => {
+  ])('is refused as a whole if the backup was %s meanwhile', async (_, change) => {
     const record = await backUp();
     await interrupted(record);
     await change(path('store', ARCHIVE_FILE));
@@ -121,7 +121,7 @@ describe('an interrupted restore', () => {
     expect(readdirSync(root).sort()).toEqual(['folder', 'store']);
   });
 
-  it('stays and is named when something else is restored beside it, because a dying disk may have given it for the last time', async () => {
+  it('is kept and reported when another restore runs beside it, because it may be the last copy from a failing disk', async () => {
     const record = await backUp();
     await interrupted(record);
     const reads: number[] = [];

@@ -40,7 +40,7 @@ async function headerOf(type: string, size: number): Promise<Buffer> {
   return block;
 }
 
-describe('a restore refuses a tar stream without an end, using little memory,', () => {
+describe('a restore uses little memory to refuse a tar stream with endless data', () => {
   it.each([
     ['an extended header', 'x'],
     ['an extended header for all', 'g'],

@@ -71,7 +71,7 @@ describe.runIf(process.env['HOLDFAST_LONG'] === '1')("a backup's memory", () => 
     expect(restored - idle()).toBeLessThan(64 * MIB);
   });
 
-  it('holds nothing of a hundred thousand small files', () => {
+  it('does not grow with a hundred thousand small files', () => {
     const folder = join(root, 'many');
     for (let i = 0; i < 500; i++) {
       mkdirSync(join(folder, `${i}`), { recursive: true });

@@ -32,7 +32,7 @@ const open = (sealed: Uint8Array, size = 100_000) => all(openWith(key, inPieces(
 const lengths = [0, 1, CHUNK - 1, CHUNK, CHUNK + 1, 2 * CHUNK, 2 * CHUNK + 7, 5 * CHUNK + 12_345];
 
 describe('a payload', () => {
-  it.each(lengths)('of %i bytes can be read by age, and one of age by us', async (length) => {
+  it.each(lengths)('of %i bytes can be read by age, and we can read one that age wrote', async (length) => {
     const plain = Buffer.from(systemRandom(Math.min(length, 60_000)));
     const whole = Buffer.alloc(length, plain.length === 0 ? 0 : plain);
     const theirs = spawnSync('age', ['-r', recipient], { input: whole, maxBuffer: 1 << 24 }).stdout;
@@ -121,7 +121,7 @@ describe('the published test vectors', () => {
     expect(ours.filter(({ expected }) => expected === 'payload failure').length).toBeGreaterThan(10);
   });
 
-  it.each(ours)('hold: $name: $expected', async ({ expected, payload, identity, file }) => {
+  it.each(ours)('pass: $name: $expected', async ({ expected, payload, identity, file }) => {
     const opening = all(openWith(new Secret(bech32.decodeToBytes(identity).bytes), inPieces(file, 10_000)));
     if (expected === 'success')
       expect(

@@ -89,11 +89,11 @@ describe('a restore refuses, as a whole,', () => {
   });
 });
 
-describe('a restore gives back the rest, and says what it put elsewhere and why, if', () => {
+describe('a restore restores the other files, and says which ones it moved and why, if', () => {
   const dot = entry('./', { kind: 'directory', mode: 0o755 });
   const long = 'n'.repeat(300);
 
-  it('the file system takes a name only once, or not at all', async () => {
+  it('the file system refuses a name, or treats two names as the same', async () => {
     const within = [entry(`./${long}/`, { kind: 'directory' }), file(`./${long}/deep`, 'deep')];
     await storeTar([
       dot,
@@ -117,7 +117,7 @@ describe('a restore gives back the rest, and says what it put elsewhere and why,
   });
 });
 
-it('a link that is put elsewhere is removed if it leads out of the folder from there', async () => {
+it('a restore removes a link that it had to move if the link then points out of the folder', async () => {
   const folders = ['./', './a/', './a/b/', './a/b/c/'].map((path) => entry(path, { kind: 'directory', mode: 0o755 }));
   const twin = entry('./a/b/c/notes', { kind: 'symlink', linkPath: '../../..' });
   await storeTar([...folders, file('./a/b/c/notes', 'abc'), twin]);

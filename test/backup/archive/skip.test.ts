@@ -42,7 +42,7 @@ it.each<[string, string[]]>([
   expect((await filesWith({ exclude: [pattern] })).files).toEqual(ALL.filter((path) => !gone.includes(path)));
 });
 
-it('the content of caches is left out and counted, unless somebody only named a file so', async () => {
+it('the content of caches is left out and counted, unless CACHEDIR.TAG lacks its signature', async () => {
   put('cache/CACHEDIR.TAG', 'Signature: 8a477f597d28d172789f06886806bc55\n# made by a test');
   put('cache/junk', 'x');
   put('notes/CACHEDIR.TAG', 'what is this?');
@@ -50,7 +50,7 @@ it('the content of caches is left out and counted, unless somebody only named a 
   expect((await filesWith({ withCaches: true })).files).toContain('cache/junk');
 });
 
-it('what the system makes up is left out, because some of it never ends', async ({ skip }) => {
+it('virtual file systems such as /proc are left out, because some of their files never end', async ({ skip }) => {
   mkdirSync(join(root, 'proc'));
   skip(spawnSync('mount', ['-t', 'proc', 'proc', join(root, 'proc')]).status !== 0, 'this user may not mount');
   try {
@@ -60,7 +60,7 @@ it('what the system makes up is left out, because some of it never ends', async 
   }
 });
 
-it('what is mounted in the folder can be left out', async ({ skip }) => {
+it('file systems that are mounted inside the folder can be left out', async ({ skip }) => {
   mkdirSync(join(root, 'mounted'));
   skip(spawnSync('mount', ['-t', 'tmpfs', 'tmpfs', join(root, 'mounted')]).status !== 0, 'this user may not mount');
   try {

@@ -111,7 +111,7 @@ describe.each(kinds)('%s', (_, there, make) => {
     },
   );
 
-  it.skipIf(!there)('holds places inside, each with objects of its own, and removes one whole', async () => {
+  it.skipIf(!there)('has nested targets, each with its own objects, and can remove one completely', async () => {
     const target = make();
     expect(await target.places()).toEqual([]);
     const names = Array.from({ length: 5 }, (_, i) => `v${100 + i} & <more>`);
@@ -126,7 +126,7 @@ describe.each(kinds)('%s', (_, there, make) => {
     expect(await target.look('name')).toMatchObject({ bytes: 3 });
   });
 
-  it.skipIf(!there)('never replaces a long object that is stored once', async () => {
+  it.skipIf(!there)('never overwrites a multipart object in write-once mode', async () => {
     const target = make();
     const length = PART_BYTES + 10;
     const write = (letter: string) => target.write('name', inPieces(Buffer.alloc(length, letter), 1 << 20), undefined, 'once');
@@ -269,7 +269,7 @@ describe('the credentials of S3', () => {
     expect(spelled({ ...env, AWS_PROFILE: 'work' })).toEqual(['http://other.test/', 'r', 'E', 'e', undefined]);
   });
 
-  it('come from the AWS command line for single sign-on and roles, and its complaint is passed on', () => {
+  it('come from the AWS command line for single sign-on and roles, and its error message is passed on', () => {
     const env = { ...files, AWS_PROFILE: 'sso', PATH: `${folder}:${process.env['PATH']}` };
     const program = (script: string) => writeFileSync(join(folder, 'aws'), `#!/bin/sh\n${script}\n`, { mode: 0o700 });
     program(`[ "$*" = "configure export-credentials --format process --profile sso" ] &&
@@ -279,7 +279,7 @@ describe('the credentials of S3', () => {
     expect(() => s3Settings(env)).toThrow(/aws sso login/);
   });
 
-  it('are renewed before they end, and an unsuccessful attempt matters only when they have ended', () => {
+  it('are renewed before they expire, and a failed renewal is an error only after they expire', () => {
     const minute = 60_000;
     const found = (accessKeyId: string, endsAfter: number) => ({ ...settings(), accessKeyId, expiresMs: endsAfter * minute });
     const answers = [found('first', 60), 'signed out', found('second', 120), 'signed out'];

@@ -14,11 +14,11 @@ test.each([
   ['request-expired', 'the clock of this device is 190 s fast'],
   ['overloaded', 'several nodes refuse'],
   ['pass-refused', 'several nodes refuse'],
-] as const)('nodes that agree on %s in the middle of a change give the error its code', (code, words) => {
+] as const)('if the nodes agree on %s in the middle of a change, the error has that code', (code, words) => {
   expect(toldAfter(code, 'quarantined', code)).toMatch(new RegExp(`^${code}: ${words}; .* the next command continues it$`));
 });
 
-test('neither the trouble of one node nor an unsigned verdict on the account becomes the code', () => {
+test('the error takes its code neither from a single node nor from unsigned claims about the account', () => {
   expect(toldAfter('overloaded', 'pass-refused')).toMatch(/^no-quorum: /);
   expect(toldAfter('locked', 'locked', 'locked')).toMatch(/^no-quorum: /);
 });

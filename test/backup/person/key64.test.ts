@@ -75,7 +75,7 @@ describe('a device with a key of 64 digits', () => {
     expect(await restored(digits)).toBe('alpha');
   });
 
-  it('encrypts against quantum computers too, unless the person asks for X25519, which older age opens', async () => {
+  it('uses post-quantum encryption, unless the person asks for X25519, which older versions of age can open', async () => {
     const { digits } = await makeKey64(home);
     const stanza = ({ version }: BackedUp) => readFileSync(join(root, 'store', version, 'backup.tar.age'), 'latin1').split(/[ \n]/)[2];
     expect(stanza(await backUp())).toBe('mlkem768x25519');

@@ -50,7 +50,7 @@ test('holdfast setup signs in by a code in any browser', async () => {
   expect((await home.load()).user).toBe('alice');
 });
 
-test('commands then get passes for the key of this device, and several at once renew the login once', async () => {
+test("after sign-in, commands get passes for this device's key, and concurrent commands renew the login only once", async () => {
   const first = await enter();
   const before = await home.login();
   await home.saveLogin({ ...before!, login: { ...before!.login, untilMs: 0 } });
@@ -62,7 +62,7 @@ test('commands then get passes for the key of this device, and several at once r
   expect(new Set(entered.map(({ pass }) => pass.reveal())).size).toBe(2);
 });
 
-test('a login that has ended is told as what it is', async () => {
+test('a command reports that the login has ended', async () => {
   const before = await home.login();
   await home.saveLogin({ ...before!, login: { ...before!.login, untilMs: 0, refresh: 'other' } });
   await expect(enter()).rejects.toMatchObject({ code: 'pass-refused', message: expect.stringContaining('run holdfast setup again') });

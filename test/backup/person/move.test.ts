@@ -107,7 +107,7 @@ describe(
       expect((await device.run(['status'])).err).not.toContain('retired');
     });
 
-    it('backups remind the person until the old ones are made anew, and a second move asks for nothing', async () => {
+    it('the person is reminded while old backups still name the old fleet, and a second move asks for nothing', async () => {
       const home = await person('bob');
       await move(home);
       expect(fleetNamedBy('bob')).toBe(idOf(fleets.old));
@@ -257,7 +257,7 @@ describe(
       },
     );
 
-    it('a device that keeps an earlier key takes the new one over, although a recovery code still opens the earlier one', async () => {
+    it('a device that keeps an earlier key adopts the new one, although a recovery code still opens the earlier one', async () => {
       const home = await fleets.home('nora', 'laptop', fleets.profiles.before);
       const other = new Device((await fleets.home('nora', 'desktop', fleets.profiles.before)).path);
       await setPasscode(home, typing(PIN), progress.say);

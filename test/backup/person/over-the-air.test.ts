@@ -77,7 +77,7 @@ it('a device reports a bundle that does not verify, and continues with the one t
   expect(said).toEqual([expect.stringMatching(/^warning: the fleet keys from https:.* are refused: The operator did not countersign/)]);
 });
 
-it('a device says why keys may be out of date, and encrypts nothing new to a key from them until they are renewed', async () => {
+it("a device says why the fleet's keys may be out of date, and encrypts nothing new to a key recovered with them until they are renewed", async () => {
   served = await stale();
   expect(whyStale(await learn())?.name).toBe('freshness');
   expect(said).toEqual([expect.stringMatching(/^warning: the fleet keys \(freshness\): /)]);

@@ -5,14 +5,14 @@ import { jobName, launchdJob, systemdJob } from '../../../src/backup/person/sche
 const folder = '/home/al ice/100% "$HOME"\\x & <y>';
 const plan = { folder, target: '/mnt', every: 'daily', command: ['/bin/holdfast', 'backup', folder] } as const;
 
-it('systemd gets each word of the command as one, with nothing expanded', () => {
+it('systemd gets each argument of the command intact, with nothing expanded', () => {
   const { files } = systemdJob(plan, '/settings');
   const textOf = (kind: string) => files[`/settings/systemd/user/${jobName(plan)}.${kind}`];
   expect(textOf('service')).toContain('ExecStart="/bin/holdfast" "backup" "/home/al ice/100%% \\"$$HOME\\"\\\\x & <y>"\n');
   expect(textOf('timer')).toMatch(/^OnCalendar=daily$/m);
 });
 
-it('launchd gets a property list with the same words', () => {
+it('launchd gets a property list with the same arguments', () => {
   const { files } = launchdJob(plan, '/Users/alice', 501);
   const text = files[`/Users/alice/Library/LaunchAgents/${jobName(plan)}.plist`];
   const read = 'import json, plistlib, sys; print(json.dumps(plistlib.loads(sys.stdin.buffer.read())))';
@@ -23,7 +23,7 @@ it('launchd gets a property list with the same words', () => {
   });
 });
 
-it('a folder and a target have one timer, and others have their own', () => {
+it('each pair of folder and target has its own timer', () => {
   const names = [
     jobName({ folder: '/a', target: '/b' }),
     jobName({ folder: '/a', target: '/b' }),

@@ -60,12 +60,12 @@ describe('signing in', () => {
     }
   });
 
-  it('takes a code once', async () => {
+  it('accepts an authorization code only once', async () => {
     const { key, pending, back } = await signIn();
     await expect(finishSignIn(provider, key, pending, back)).rejects.toMatchObject({ error: 'invalid_grant' });
   });
 
-  it('takes a code only from the page that asked for it', async () => {
+  it('accepts an authorization code only from the page that asked for it', async () => {
     const key = await generateClientKeyPair();
     const [mine, other] = [await beginSignIn(provider, key, BACK), await beginSignIn(provider, key, BACK)];
     const back = await visit(mine.to);
@@ -78,14 +78,14 @@ describe('signing in', () => {
     expect(await refreshLogin(provider, await generateClientKeyPair(), login)).toBeUndefined();
   });
 
-  it('ends at the provider too, where the page sends the person', async () => {
+  it('is also ended at the provider when the page signs the person out', async () => {
     const { key, login } = await signIn();
     const { status, headers } = await fetch(login.endAt ?? '', { redirect: 'manual' });
     expect([status, headers.get('location')]).toEqual([303, BACK]);
     expect(await refreshLogin(provider, key, login)).toBeUndefined();
   });
 
-  it('sends nobody who signs out to another site', async () => {
+  it('never redirects to another site after sign-out', async () => {
     const { login } = await signIn();
     const to = new URL(login.endAt ?? '');
     to.searchParams.set('post_logout_redirect_uri', 'https://elsewhere.example.org/');
@@ -93,7 +93,7 @@ describe('signing in', () => {
     expect([status, headers.get('location')]).toEqual([400, null]);
   });
 
-  it('sends a code to no other site', async () => {
+  it('never sends an authorization code to another site', async () => {
     const { to } = await beginSignIn(provider, await generateClientKeyPair(), 'https://elsewhere.example.org/');
     const response = await fetch(`${to}&user=alice`, { redirect: 'manual' });
     expect([response.status, response.headers.get('location')]).toEqual([400, null]);

@@ -65,14 +65,14 @@ describe('connections', () => {
     return all.filter((socket) => socket !== undefined && !socket.destroyed) as TLSSocket[];
   };
 
-  it('of one address are bounded, and the node still serves others', async () => {
+  it('from one address are bounded, and the node still serves others', async () => {
     const crowd = await letIn(60, '127.0.0.2');
     expect(crowd.length).toBeGreaterThan(10);
     expect(crowd.length).toBeLessThanOrEqual(LIMITS.connectionsPerAddressMax);
     expect(verdict(await alice.raw.ask('status', { request: await alice.raw.request() }))).toBe('said by 3');
   });
 
-  it('of all addresses together are bounded, and the node serves people again when they are gone', async () => {
+  it('from all addresses together are bounded, and the node serves people again when they are gone', async () => {
     const crowds = await Promise.all(['127.0.0.3', '127.0.0.4', '127.0.0.5'].map((from) => letIn(30, from)));
     expect(crowds.flat().length).toBeLessThanOrEqual(LIMITS.connectionsMax);
     await sleep(boundMs);
@@ -80,7 +80,7 @@ describe('connections', () => {
     expect(verdict(await alice.raw.ask('status', { request: await alice.raw.request() }))).toBe('said by 3');
   });
 
-  it('of a stranger to the peer listener are bounded, and the nodes still talk to each other', async () => {
+  it('from a stranger to the peer listener are bounded, and the nodes still talk to each other', async () => {
     const crowd = Array.from({ length: 80 }, () => dialTcp(portOf('peer'), '127.0.0.6'));
     await sleep(PEER_LIMITS.handshakeLimitMs / 3);
     expect(crowd.filter((socket) => !socket.closed).length).toBeLessThanOrEqual(PEER_LIMITS.strangersPerAddressMax);

@@ -50,7 +50,7 @@ const counted = async (user: string) =>
 const at3 = (...counts: number[]) => Array(3).fill(counts);
 
 describe('when a coordinator loses replies, a client', () => {
-  it('repeats the same registration instead of dealing anew, so that no guess comes back', async () => {
+  it('repeats the same registration instead of dealing again, so that no guesses are refilled', async () => {
     const owner = await carried('lost-activation');
     owner.carry = losing('activate');
     await expect(deposit(owner.device)).rejects.toMatchObject({ code: 'no-quorum' });

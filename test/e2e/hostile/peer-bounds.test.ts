@@ -93,7 +93,7 @@ describe('at the peer listener, a node of the fleet', () => {
     expect(await said(Buffer.concat([Buffer.from(start), body]))).toMatch(expected);
   });
 
-  it('gets only its part of the connections, and the others still talk to each other', async () => {
+  it('gets only its share of the connections, and the others still talk to each other', async () => {
     const crowd = await Promise.all(
       Array.from({ length: PART + 20 }, (_, i) => dial(`127.0.0.${2 + (i % 20)}`, traitor.credentials.current(), 'peer')),
     );

@@ -107,7 +107,7 @@ const wrong = async (): Promise<readonly (readonly [what: string, code: string, 
 };
 
 describe('a node that an attacker controls', () => {
-  it('cannot teach the others anything that no quorum signed', async () => {
+  it('cannot make the others accept anything that no quorum signed', async () => {
     const before = await standing();
     for (const [what, code, proof] of await wrong()) {
       for (const node of [1, 2]) await expect((await traitor.at(node)).teach(proof), what).rejects.toMatchObject({ code });
@@ -120,7 +120,7 @@ describe('a node that an attacker controls', () => {
     expect(await standing()).toEqual(before);
   });
 
-  it('cannot ask them for anything that another node alone may ask', async () => {
+  it('cannot make the others lock a slot early, or accept a swapped element or a forged pass', async () => {
     const before = await standing();
     const { place } = alice.raw;
     const peer = await traitor.at(1);

@@ -9,7 +9,7 @@ import { alice, bob, fleet, made, mallory, PINS } from './world.ts';
 /** Call this last in a file. @param refusal a code that the traces then contain */
 export function writtenDown(refusal: string): void {
   describe('what the nodes wrote and answered', () => {
-    it('contains no pass, no passcode, no key, and nothing that a client made by chance', () => {
+    it("contains no pass, no passcode, no key, and none of a client's random values", () => {
       const traces = [1, 2, 3].map((node) => readFileSync(join(fleet.folder, `node-${node}`, 'trace.log'), 'utf8'));
       for (const expected of ['"path":"/v1/attempt"', `"code":"${refusal}"`]) expect(traces.join('')).toContain(expected);
       const pins = [1, 2, 3].map((node) => readFileSync(join(fleet.folder, `node-${node}`, 'pin'), 'utf8').trim());

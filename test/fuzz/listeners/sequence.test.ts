@@ -32,12 +32,12 @@ it.for([
   ['other ways', 4, { tried: 1 }, false],
   ['other ways', 5, { active: 1 }, false],
   ['damage', 0, { voted: 1, active: 0 }, false],
-] as const)('a seed leads the node where it should: %s, deal %i', async ([name, deal, counters, holdsLock]) => {
+] as const)('a seed brings the node into the expected state: %s, deal %i', async ([name, deal, counters, holdsLock]) => {
   const { slot } = (await play(site, SEEDS[name])).account.deal(deal).registration;
   expect(await site.node.body.token.counters.read(slot)).toMatchObject(counters);
   expect((await site.node.driver.load(slot))?.lock !== undefined).toBe(holdsLock);
 });
 
-it.for(readdirSync(CORPUS))('a kept sequence breaks no rule: %s', async (file) => {
+it.for(readdirSync(CORPUS))('a sequence from the corpus breaks no rule: %s', async (file) => {
   await expect(play(site, readFileSync(join(CORPUS, file)))).resolves.toBeDefined();
 });

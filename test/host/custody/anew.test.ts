@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 
-it('a program that begins anew has its PINs, and neither its children nor other processes can read them', () => {
+it('a program that restarts itself keeps its PINs, and neither its children nor other processes can read them', () => {
   const program = join(import.meta.dirname, 'anew-program.ts');
   const said = execFileSync(process.execPath, [program], { stdio: ['ignore', 'pipe', 'inherit'], timeout: 60_000 });
   expect(JSON.parse(said.toString())).toEqual({ pin: '847261', seen: '' });

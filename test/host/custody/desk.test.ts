@@ -60,7 +60,7 @@ test("only the desk's user can use its socket, which is gone when the desk close
   await expect(give(shares[0]!)).rejects.toThrow(expect.objectContaining({ code: 'missing' }));
 });
 
-describe('the desk refuses by name, and still counts the other shares:', () => {
+describe('the desk says why it refuses a share, and still counts the other shares:', () => {
   test.each<[string, RegExp, () => Promise<Secret<string>>]>([
     ['a share twice', /share 1 of 3 was given already/, async () => cardOf(shares[0]!)],
     ['a share of another token', /this card belongs to another token/, async () => cardOf((await split({ ...of, token: 'node-2' }))[1]!)],
@@ -125,7 +125,7 @@ describe('the desk refuses by name, and still counts the other shares:', () => {
     await expect(give(shares[0]!)).rejects.toThrow(refused(/too many splittings/));
   });
 
-  test('a message that is not as documented, or has no end, without repeating any of it', async () => {
+  test('a malformed or endless message, which the desk does not echo', async () => {
     const say = (text: string) =>
       new Promise<string>((resolve) => {
         let answer = '';

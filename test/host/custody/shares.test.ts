@@ -26,7 +26,7 @@ function scanned(lines: readonly string[]): string {
 }
 
 describe('a PIN in custody', () => {
-  it('comes back from any m cards in any order, through what is printed on them', async () => {
+  it('is rebuilt from the printed text of any m cards, in any order', async () => {
     const numbers = fc.integer({ min: 2, max: 7 }).chain((count) => fc.tuple(fc.constant(count), fc.integer({ min: 2, max: count })));
     await fc.assert(
       fc.asyncProperty(numbers, fc.infiniteStream(fc.nat()), async ([count, threshold], order) => {
@@ -40,12 +40,12 @@ describe('a PIN in custody', () => {
     );
   });
 
-  it('comes back from more cards than necessary', async () => {
+  it('is rebuilt from more cards than necessary', async () => {
     const pin = newPin();
     expect((await combineShares(await entrust(pin))).reveal()).toBe(pin);
   });
 
-  it('does not come back from fewer cards, even if somebody forges the number on them', async () => {
+  it('cannot be rebuilt from fewer cards, even if somebody forges the number on them', async () => {
     const two = (await entrust(newPin())).slice(0, 2);
     await expect(combineShares(two)).rejects.toThrow(malformed(/more shares are needed/));
     await expect(combineShares(two.map((share) => ({ ...share, threshold: 2 })))).rejects.toThrow(malformed(/altered/));
@@ -82,7 +82,7 @@ describe('a PIN in custody', () => {
     await expect(combineShares([forged, ...others])).rejects.toThrow(malformed(/altered/));
   });
 
-  it('does not come back from cards of two tokens, PINs, ceremonies or splits', async () => {
+  it('cannot be rebuilt from cards of two tokens, PINs, ceremonies or splits', async () => {
     const pin = newPin();
     const mine = await entrust(pin);
     const foreign = [
@@ -127,7 +127,7 @@ describe('a card', () => {
     }
   });
 
-  it('has the same code as a square, for a scanner that types it', async () => {
+  it('also shows its code as a QR code, for a scanner that acts as a keyboard', async () => {
     const [share] = await entrust(newPin());
     const card = cardOf(share!).reveal();
     const typed = scanned(card.split('\n').filter((line) => /^ {4}[█▀▄ ]+$/.test(line)));

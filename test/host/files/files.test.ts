@@ -9,7 +9,7 @@ const folder = mkdtempSync(join(tmpdir(), 'holdfast-files-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 const files = new Files(folder);
 
-it('an interrupted write leaves the old file, and the next write leaves nothing of it', async () => {
+it('an interrupted write leaves the old file, and the next write leaves no temporary file', async () => {
   const interrupted = new Files(folder, (step) => {
     if (step.startsWith('rename')) throw new Error('power cut');
   });
@@ -21,7 +21,7 @@ it('an interrupted write leaves the old file, and the next write leaves nothing 
   expect(readdirSync(join(folder, 'tiles'))).toEqual(['0']);
 });
 
-it('a file that cannot be read is not taken for a missing one', async () => {
+it('a file that cannot be read is not mistaken for a missing one', async () => {
   await files.write('entries/0', 'text');
   await expect(files.read('entries')).rejects.toMatchObject({ code: 'EISDIR' });
   await files.removeFolder('entries');

@@ -16,7 +16,7 @@ test.each([
   ['24.100.0', 'accepted'],
 ])('Node %s: %s', (version, verdict) => expect(refusalOf(() => requireSafeNode(version))).toBe(verdict));
 
-test('the oldest safe Node is the latest security release that the pinned one knows, and `engines` says so', () => {
+test('the oldest safe Node is the latest security release up to the pinned version, and `engines` agrees', () => {
   const changes = read(`node_modules/node-linux-${process.arch}/CHANGELOG.md`);
   const [, latest] = /^## .*Version (\S+) .*\n\nThis is a security release/m.exec(changes)!;
   requireSafeNode(latest);
@@ -24,7 +24,7 @@ test('the oldest safe Node is the latest security release that the pinned one kn
   for (const file of ['package.json', 'scripts/packages/packages.ts']) expect(read(file)).toContain(`^${latest} ||`);
 });
 
-test('nothing that listens starts on an older Node', async () => {
+test('no server starts on a Node older than the oldest safe one', async () => {
   const { node } = process.versions;
   onTestFinished(() => void Object.defineProperty(process.versions, 'node', { value: node }));
   Object.defineProperty(process.versions, 'node', { value: '24.23.0' });

@@ -8,7 +8,7 @@ import { expect, test } from 'vitest';
 
 const CHATTY = join(import.meta.dirname, 'chatty-program.ts');
 
-test('a program goes on while nobody reads its trace, which then says how many lines are missing', async () => {
+test('a program continues while nobody reads its trace, which then says how many lines are missing', async () => {
   const child = spawn(process.execPath, [CHATTY], { stdio: ['ignore', 'pipe', 'pipe'] });
   const [said] = (await child.stdout.take(1).toArray()) as [Buffer];
   const dropped = Number(said);
@@ -21,7 +21,7 @@ test('a program goes on while nobody reads its trace, which then says how many l
   expect(lines.at(-1)).toMatchObject({ level: 40, node: 'node-1', lines: dropped });
 });
 
-test('a program goes on when the disk of its trace is full', async () => {
+test('a program continues when the disk of its trace is full', async () => {
   const full = openSync('/dev/full', 'w');
   const child = spawn(process.execPath, [CHATTY], { stdio: ['ignore', 'pipe', full] });
   closeSync(full);

@@ -36,7 +36,7 @@ async function serve(proxies: readonly string[], requestsPerMinute = 1000): Prom
   return listener.address.port;
 }
 
-it('says that it has no room where the system has none, and sees no bug in that', () => {
+it('a listener answers ENOSPC with 503 overloaded, and does not treat it as a bug', () => {
   const full = () => writeFileSync('/dev/full', 'x');
   expect(full).toThrow();
   try {
@@ -49,7 +49,7 @@ it('says that it has no room where the system has none, and sees no bug in that'
   }
 });
 
-it('counts requests by X-Forwarded-For if it comes from a named proxy, and else by the address', async () => {
+it('a listener counts requests by X-Forwarded-For if they come from a configured proxy, and otherwise by address', async () => {
   const statuses = async (proxies: string[], first = '192.0.2.1', second = '192.0.2.2') => {
     const port = await serve(proxies, 1);
     const from = async (address: string) =>
@@ -63,7 +63,7 @@ it('counts requests by X-Forwarded-For if it comes from a named proxy, and else 
   expect(await statuses(['127.0.0.1'], '2001:db8:0:1::1', '2001:db8:0:100::1')).toEqual([404, 404]);
 });
 
-it('keeps the id that a request has, if it is a valid one', async () => {
+it("a listener keeps a request's id if it is valid", async () => {
   const port = await serve([]);
   const idFor = async (traceparent: string) =>
     (await request(`https://127.0.0.1:${port}/`, { headers: { traceparent }, dispatcher: agent })).headers['x-request-id'];
@@ -73,12 +73,12 @@ it('keeps the id that a request has, if it is a valid one', async () => {
     expect(await idFor(wrong)).toMatch(new RegExp(`^(?!${id})[\\da-f]{32}$`));
 });
 
-it('keeps idle connections longer than load balancers do', async () => {
+it('a listener keeps idle connections open longer than load balancers do', async () => {
   const { headers } = await request(`https://127.0.0.1:${await serve([])}/`, { dispatcher: agent });
   expect(headers['keep-alive']).toBe('timeout=90');
 });
 
-it('refuses another spelling of a path, and a second Host', async () => {
+it('a listener refuses a non-canonical path, and a second Host header', async () => {
   const port = await serve([]);
   const ask = (path: string, more = '') => converse(port, `POST ${path} HTTP/1.1\r\nhost: a\r\n${more}connection: close\r\n\r\n`);
   expect(await ask('/ask')).toMatch(/^HTTP\/1.1 401/);
@@ -87,7 +87,7 @@ it('refuses another spelling of a path, and a second Host', async () => {
   expect(await ask('/ask', 'host: b\r\n')).toMatch(/^HTTP\/1.1 400/);
 });
 
-it('asks for a body only when pass and length are right', async () => {
+it('a listener asks for a body only if the pass and the length are valid', async () => {
   const port = await serve([]);
   const ask = (length: number, pass = '') => {
     const head = `POST /ask HTTP/1.1\r\nhost: a\r\nexpect: 100-continue\r\ncontent-type: application/json\r\n`;

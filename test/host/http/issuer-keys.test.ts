@@ -56,7 +56,7 @@ function age(byMs: number): void {
   disk = JSON.stringify({ jwks, uat: uat - byMs });
 }
 
-test('are fetched once, and kept', async () => {
+test('issuer keys are fetched once, and cached', async () => {
   const node = startedNode();
   await node.logIn();
   await node.logIn();
@@ -64,7 +64,7 @@ test('are fetched once, and kept', async () => {
   expect(node.keys.fetchedMs()).toBeGreaterThan(Date.now() - 60_000);
 });
 
-test('stay good while the account service is away, also for a node that restarts', async () => {
+test('issuer keys stay valid while the account service is down, even if the node restarts', async () => {
   await startedNode().logIn();
   await takeAway();
   const node = startedNode();
@@ -74,7 +74,7 @@ test('stay good while the account service is away, also for a node that restarts
   await expect(node.logIn()).resolves.toBeDefined();
 });
 
-test('are good although the disk takes no files', async () => {
+test('issuer keys work even if they cannot be written to disk', async () => {
   isFull = true;
   const node = startedNode();
   await expect(node.logIn()).resolves.toBeDefined();
@@ -84,7 +84,7 @@ test('are good although the disk takes no files', async () => {
   expect(disk).toBeDefined();
 });
 
-test('may change: a pass by a new key is good at once, and one by a withdrawn key is not', async () => {
+test('issuer keys may rotate: a pass signed by a new key is accepted at once, and one by a withdrawn key is refused', async () => {
   const node = startedNode();
   await node.logIn();
   published = nextIssuer;
@@ -93,14 +93,14 @@ test('may change: a pass by a new key is good at once, and one by a withdrawn ke
   await expect(startedNode().logIn()).rejects.toMatchObject({ code: 'pass-refused' });
 });
 
-test('are no longer believed after the configured time: and the error says why', async () => {
+test('cached issuer keys expire after the configured time, and the error says why', async () => {
   await startedNode().logIn();
   await takeAway();
   age(120_000);
   await expect(startedNode().logIn()).rejects.toMatchObject({ code: 'account-service-away' });
 });
 
-test('are fetched again if the clock was ahead when they were fetched, so that a withdrawn key is refused', async () => {
+test('issuer keys are fetched again if the clock was ahead when they were fetched, so that a withdrawn key is refused', async () => {
   await startedNode().logIn();
   age(-365 * 86_400_000);
   published = nextIssuer;
@@ -109,7 +109,7 @@ test('are fetched again if the clock was ahead when they were fetched, so that a
   await expect(node.logIn()).rejects.toMatchObject({ code: 'pass-refused' });
 });
 
-test('are fetched if there are none, or if another release kept them in another form', async () => {
+test('issuer keys are fetched if none are cached, or if another release cached them in another format', async () => {
   disk = '{"keys":[]}';
   await expect(startedNode().logIn()).resolves.toBeDefined();
   await takeAway();

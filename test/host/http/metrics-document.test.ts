@@ -81,7 +81,7 @@ it('every alarm names a section of docs/operations.md that exists', () => {
     ).toBe(true);
 });
 
-it('every word by which /ready names a trouble has a section in docs/operations.md', () => {
+it('every problem that /ready can report has a section in docs/operations.md', () => {
   const headings = readFileSync(join(project, 'docs/operations.md'), 'utf8').match(/^### .*$/gm) ?? [];
   const missing = TROUBLES.filter((word) => !headings.some((heading) => heading.includes(`\`${word}\``)));
   expect(missing).toEqual([]);
@@ -92,7 +92,7 @@ it('promtool accepts the alarms', () => {
   expect(status, stdout + stderr).toBe(0);
 });
 
-it('Prometheus calls somebody when two nodes say within a day that a start was lost', () => {
+it('Prometheus raises an alarm when two nodes say within a day that a start was lost', () => {
   const series = (node: string, values: string) => ({ series: `holdfast_trouble{instance="${node}",what="start-lost"}`, values });
   const summary = 'The tokens of 2 nodes forgot a start within a day. Somebody may guess without limit. See "`start-lost`".';
   const raised = (eval_time: string, exp_alerts: readonly object[]) => ({ eval_time, alertname: 'HoldfastTokensPutBack', exp_alerts });

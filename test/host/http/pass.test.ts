@@ -13,7 +13,7 @@ const clientKey = newClientKey();
 const passes = (now = NOW) => passesWith(issuer.jwks, NAMESPACE, () => now);
 const good = claims(clientKey, NOW);
 
-test('a valid pass gives the caller', async () => {
+test('a valid pass identifies the caller', async () => {
   const pass = await issuer.sign(good);
   const caller = await passes().check(pass, PASSCODE, clientKey);
   expect(caller.place).toEqual({ tenant: 'example', account: accountId(NAMESPACE, ISSUER, 'alice'), way: PASSCODE });
@@ -25,7 +25,7 @@ test('the thumbprint is that of RFC 7638, as another implementation computes it'
   expect(thumbprint(clientKey)).toBe(await calculateJwkThumbprint({ ...clientKeyJwk(clientKey) }));
 });
 
-describe('a pass is refused, and not repeated, if it is', () => {
+describe('a pass is refused, and not quoted in the error, if it is', () => {
   const { cnf: _cnf, ...noKey } = good;
   const { exp: _exp, ...noEnd } = good;
   const { sub: _sub, ...noSubject } = good;
@@ -65,12 +65,12 @@ describe('a pass is refused, and not repeated, if it is', () => {
     await expect(passes().check(hmac, PASSCODE, clientKey)).rejects.toMatchObject({ code: 'pass-refused' });
   });
 
-  test('no JWT', async () => {
+  test('not a JWT', async () => {
     await expect(passes().check('no pass', PASSCODE, clientKey)).rejects.toMatchObject({ code: 'pass-refused' });
   });
 });
 
-test('a remembered pass still expires, and still belongs to its client key', async () => {
+test('a cached pass still expires, and still belongs to its client key', async () => {
   let now = NOW;
   const remembering = passesWith(issuer.jwks, NAMESPACE, () => now);
   const pass = await issuer.sign({ ...good, exp: NOW / 1000 + 30 });
@@ -81,7 +81,7 @@ test('a remembered pass still expires, and still belongs to its client key', asy
   await expect(remembering.check(pass, PASSCODE, clientKey)).rejects.toMatchObject({ code: 'pass-refused' });
 });
 
-test('a pass counts for the applications that the configuration names', async () => {
+test('a pass is valid for the applications that the configuration names', async () => {
   const own = makePasses(NAMESPACE, [issuerWith(issuer.jwks, { clients: ['vault', 'command'] })], () => NOW);
   const check = async (more: object) => own.check(await issuer.sign({ ...good, ...more }), PASSCODE, clientKey);
   await expect(check({ azp: 'vault' })).resolves.toBeDefined();
@@ -90,7 +90,7 @@ test('a pass counts for the applications that the configuration names', async ()
     await expect(check(more)).rejects.toMatchObject({ code: 'pass-refused' });
 });
 
-test('each account service answers for its own tenant and accounts', async () => {
+test('each account service can issue passes only for its own tenant and accounts', async () => {
   const other = await newIssuer();
   const elsewhere = 'https://login.example.net';
   const both = makePasses(

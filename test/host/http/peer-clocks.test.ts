@@ -7,13 +7,13 @@ const [one, two, three] = ['1', '2', '3'].map((digit) => digit.repeat(64) as Id)
 const at = (ms: number) => new Date(ms).toUTCString();
 const NOW = 1_800_000_000_500;
 
-it('an answer that may have been made while the node waited says nothing against its clock', () => {
+it("a peer's timestamp between request and reply does not count as clock skew", () => {
   const clocks = comparePeerClocks(() => expect.fail('they agree'));
   for (const made of [NOW - 400, NOW, NOW + 3_000]) clocks.hear(one, at(made), NOW, NOW + 3_000);
   expect(clocks.aheadMs.get(one)).toBe(0);
 });
 
-it('is told once when a clock begins to differ, and once when it is right again', () => {
+it('clock skew is reported once when it begins, and once when it ends', () => {
   const told: [Id, number][] = [];
   const clocks = comparePeerClocks((node, ahead) => told.push([node, ahead]));
   for (const ahead of [0, 190_000, 191_000, -1_000, -60_000]) clocks.hear(one, at(NOW + ahead), NOW, NOW + 10);
@@ -26,7 +26,7 @@ it('is told once when a clock begins to differ, and once when it is right again'
   ]);
 });
 
-it('a clock is wrong if most others agree by how much', () => {
+it("a node's clock counts as wrong if most other nodes agree on the offset", () => {
   const most = (...ahead: number[]) =>
     mostAhead({ aheadMs: new Map([one, two, three].slice(0, ahead.length).map((id, i) => [id, ahead[i]!])) });
   expect(most()).toBe(0);

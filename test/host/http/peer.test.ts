@@ -175,7 +175,7 @@ describe("a node's peer listener refuses", () => {
     expect(JSON.stringify(good.lines)).toMatch(/PEER_DID_NOT_RETURN_A_CERTIFICATE/);
   });
 
-  test('an unknown route, and a body that is no JSON, too large or compressed', async () => {
+  test('an unknown route, and a body that is not JSON, too large or compressed', async () => {
     const ask = async (path: string, body: string | Buffer, options: RequestOptions = {}) => {
       const { status, body: text } = await raw({ path, ...(await credentialsOf(two)).current(), ...options }, body as string);
       return [status, JSON.parse(text).error?.code];
@@ -190,7 +190,7 @@ describe("a node's peer listener refuses", () => {
   });
 });
 
-test('a second question before it answered the first, by ending the connection', async () => {
+test('the peer listener closes a connection that sends a second request before the first is answered', async () => {
   const asked: Id[] = [];
   const silent = {
     proofOf: (of: Id) => {
@@ -232,7 +232,7 @@ describe('a node that asks another one refuses', () => {
     await expect((await reach(1, await credentialsOf(two))).proofOf(slot)).rejects.toMatchObject(refused);
   });
 
-  test('an answer that takes too long, and one call more than may wait', async () => {
+  test('an answer that takes too long, and a call beyond the limit of pending calls', async () => {
     const { port } = await serve(await credentialsOf(one), { proofOf: () => new Promise(() => undefined) });
     const link = await reach(port, await credentialsOf(two), { inFlightMax: 1, callLimitMs: 300 });
     const first = link.proofOf(slot);

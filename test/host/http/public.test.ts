@@ -285,7 +285,7 @@ describe('the listener refuses, before the vault is asked,', () => {
 });
 
 describe('anybody may read', () => {
-  test('the fleet entry as its line', async () => {
+  test('the fleet entry, as its exact line of JSON', async () => {
     expect((await get('/v1/fleet')).text).toBe(parts.entryLine);
   });
 
@@ -336,7 +336,7 @@ describe('anybody may read', () => {
     token = { ...token, failing: undefined };
   });
 
-  test('which services of its tenants are away, while it serves people', async () => {
+  test('which services of its tenants are unavailable, while it serves people', async () => {
     trouble = 'it answers with status 500';
     expect(JSON.parse((await get('/ready')).text)).toMatchObject({
       ready: true,

@@ -30,7 +30,7 @@ const read = (...chunks: readonly (string | Uint8Array)[]) =>
   Readable.from(framesOf(Readable.from(chunks.map((one) => Buffer.from(one))))).toArray();
 
 describe('frames', () => {
-  test('are the same wherever the network cuts them', async () => {
+  test('are parsed the same however the network splits them', async () => {
     const bytes = utf8('1  {"a":"ä b"}\n\n22 200 []\n3 unfinished');
     const frames = [
       { number: 1, head: '', json: '{"a":"ä b"}' },
@@ -43,7 +43,7 @@ describe('frames', () => {
     );
   });
 
-  test('without end leave others their turns', async () => {
+  test('that never stop coming do not block the event loop', async () => {
     const flood = read('\n'.repeat(100_000));
     expect(await Promise.race([flood, setImmediate('another turn')])).toBe('another turn');
     await flood;
@@ -102,7 +102,7 @@ describe('between two nodes', () => {
     expect(await first).toEqual(statementOf('at last'));
   });
 
-  test('asks that are given up cost no handshake', async () => {
+  test('abandoned asks do not cause a new handshake', async () => {
     const { ask, handshakes } = await twoNodes((word) => (word === 'late' ? new Promise(() => undefined) : word));
     const before = handshakes();
     for (let i = 0; i < 10; i += 1) {
@@ -115,7 +115,7 @@ describe('between two nodes', () => {
     expect(handshakes()).toBe(before);
   });
 
-  test('asks go as requests when the stream has gone silent, until a new one is open', async () => {
+  test('asks fall back to HTTP requests when the stream has gone silent, until a new one is open', async () => {
     const slow = Promise.withResolvers<string>();
     const { ask, streamed } = await twoNodes((word) => (word === 'slow' ? slow.promise : word));
     const first = ask('slow');
@@ -152,7 +152,7 @@ describe('between two nodes', () => {
 const connection = ({ isRead = true } = {}) => new Duplex({ read: () => undefined, write: (_, __, done) => isRead && done() });
 
 describe('a node that asks', () => {
-  test('leaves a stream that was silent while it waited, but hears it out for those who still wait', async () => {
+  test('sends no new asks on a stream that went silent, but still reads the answers to pending ones', async () => {
     const socket = connection();
     const stream = new AskingStream(socket);
     const [first, second] = [stream.ask('', '1'), stream.ask('', '2')];
@@ -170,7 +170,7 @@ describe('a node that asks', () => {
     ['ends', null],
     ['brings nonsense', 'nonsense\n'],
     ['brings more answers than there were asks', '7 200 {}\n8 200 {}\n'],
-  ] as const)('waits no longer when the stream %s', async ([, bytes]) => {
+  ] as const)('stops waiting when the stream %s', async ([, bytes]) => {
     const socket = connection();
     const { answer } = new AskingStream(socket).ask('', '{}');
     socket.push(bytes);
@@ -203,7 +203,7 @@ describe('a node that answers', () => {
     expect(running).toHaveLength(6);
   });
 
-  test('reads no further while the peer takes no answers', async () => {
+  test('stops reading while the peer does not read its answers', async () => {
     const socket = connection({ isRead: false });
     const served = new AnsweringStreams(async () => ({ status: 200, json: 'x'.repeat(1000) }), 5).serve(socket);
     socket.push(flood);

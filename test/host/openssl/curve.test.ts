@@ -6,7 +6,7 @@ import { refusalOf } from '../../refusal.ts';
 
 const points = [curve.GENERATOR, curve.negate(curve.GENERATOR), ...[2n, 3n, 0xffffn].map((k) => curve.multiply(curve.GENERATOR, k))];
 
-test('a point has the same two forms as in JavaScript', () => {
+test('OpenSSL gives the same two encodings of a point as JavaScript', () => {
   expect(GENERATOR).toEqual(curve.encodeUncompressed(curve.GENERATOR));
   for (const point of points) {
     expect(uncompress(curve.encodePoint(point))).toEqual(curve.encodeUncompressed(point));
@@ -14,7 +14,7 @@ test('a point has the same two forms as in JavaScript', () => {
   }
 });
 
-test('points off the curve, the identity and other forms are refused', () => {
+test('points off the curve, the identity and other encodings are refused', () => {
   const raw = curve.encodeUncompressed(curve.GENERATOR);
   const off = raw.map((byte, i) => (i === 64 ? byte ^ 1 : byte));
   const hybrid = Uint8Array.of(7, ...raw.subarray(1));

@@ -11,7 +11,7 @@ import { blind } from '../../../src/protocol/oprf/oprf.ts';
 import { encodePoint, GENERATOR } from '../../../src/protocol/oprf/point.ts';
 import { ORDER } from '../../../src/protocol/oprf/scalar.ts';
 
-test('the same elements are proven, and no others', () => {
+test("the native check of an element's proof accepts exactly what the JavaScript one accepts", () => {
   const same = (one: Uint8Array) => expect(fastIsProven(one)).toBe(isProven(one));
   const { element, blind: by } = blind(new Secret(new TextEncoder().encode('271828')), systemRandom);
   const checked = addCheck(element, by);

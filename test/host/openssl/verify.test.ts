@@ -70,7 +70,7 @@ describe('OpenSSL and JavaScript agree about', () => {
     ['another prefix', changed(publicKey, 0).map((byte, i) => (i === 0 ? 5 : byte))],
     ['32 bytes', publicKey.subarray(1)],
     ['the identity', Uint8Array.of(0)],
-  ])('a key %s, which they refuse by name', (_, key) => {
+  ])('a key %s, which they refuse with a specific error', (_, key) => {
     expect(() => verify(key, bytes, signature)).toThrow(expect.objectContaining({ code: 'malformed' }));
     expect(() => verifyP256(key, bytes, signature)).toThrow(expect.objectContaining({ code: 'malformed' }));
   });

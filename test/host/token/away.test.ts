@@ -38,7 +38,7 @@ async function until(what: () => boolean): Promise<void> {
 }
 
 describe('a token that disappears', () => {
-  it('fails calls while it is away, and works again with all its counts when it is back', async () => {
+  it('fails calls while it is unavailable, and works again with all its counts when it is back', async () => {
     const token = await open();
     const { foundSequence } = token.counters;
     const before = await vote(token);
@@ -77,7 +77,7 @@ describe('a token that disappears', () => {
 });
 
 describe('a token with a second owner', () => {
-  it('belongs to that owner, and the first one notices before it answers anything, and stops for good', async () => {
+  it('belongs to the second owner; the first notices before it answers anything, and stops for good', async () => {
     const first = await open();
     await vote(first);
     const second = await open();
@@ -89,7 +89,7 @@ describe('a token with a second owner', () => {
 });
 
 describe('an unsuitable token', () => {
-  it('is refused at start by name', async () => {
+  it('is refused at start with a specific error', async () => {
     await expect(openToken({ ...config, label: 'nobody' })).rejects.toMatchObject({ code: 'token-unavailable' });
     await expect(openToken({ ...config, profile: 'nobody' })).rejects.toMatchObject({ code: 'configuration' });
     await expect(openToken({ ...config, pin: new Secret('000000') })).rejects.toMatchObject({ code: 'pin-refused' });

@@ -18,7 +18,7 @@ const trial = ({ trials }: HsmReport, name: string) => trials.find(({ what }) =>
 const failed = ({ trials }: HsmReport) => trials.filter(({ works }) => works === false).map(({ what }) => what);
 
 describe('a check of a device', () => {
-  it('says for how many accounts a node can run, and leaves nothing behind', async () => {
+  it('says how many accounts a node can hold on it, and leaves nothing behind', async () => {
     const report = await checkHsm(config);
     expect(failed(report)).toEqual([X963]);
     expect(report.verdict).toMatchObject({ suitable: true, accounts: expect.any(Number) });
@@ -62,7 +62,7 @@ describe.each<[keyof typeof DEVICES, string[]]>([
   });
 });
 
-it('a node counts on a device whose objects hold less than one batch of commits', async () => {
+it('a node can keep counters on an HSM whose objects are smaller than one batch of commits', async () => {
   const small = { ...hsm.config('small'), module: makeDevice(hsm.folder, 'nShield') };
   createNodeKeys({ ...small, pages: 4 });
   const slots = Array.from({ length: 300 }, (_, i) => toHex(createHash('sha256').update(`${i}`).digest()) as Id);

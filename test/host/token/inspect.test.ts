@@ -35,7 +35,7 @@ describe('the report on a token', () => {
     expect(inspectToken(hsm.config('node')).counters).toHaveProperty('found.sequence', 0n);
   });
 
-  it('tries what the token should forbid: SoftHSM forbids all but a readable value from the sealing key', () => {
+  it('tries operations that a token should forbid: SoftHSM forbids all except deriving a readable value from the sealing key', () => {
     const { misuse } = inspectToken(hsm.config('node'));
     expect(misuse.length).toBeGreaterThan(20);
     expect(misuse.filter(({ refused }) => !refused).map(({ attempt }) => attempt)).toEqual([

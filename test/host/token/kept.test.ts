@@ -29,7 +29,7 @@ afterAll(async () => {
 const data = { [P11.CKA_CLASS]: P11.CKO_DATA, [P11.CKA_TOKEN]: true, [P11.CKA_PRIVATE]: true };
 const objects = () => session.find({ [P11.CKA_CLASS]: P11.CKO_DATA }).length;
 
-it('a token keeps the last value of each name, and no other', async () => {
+it('a token keeps only the last value stored under each name', async () => {
   expect(await signers.kept('one')).toEqual([]);
   await signers.keep('one', utf8('a'));
   await signers.keep('two', utf8('b'));
@@ -37,7 +37,7 @@ it('a token keeps the last value of each name, and no other', async () => {
   expect([await signers.kept('one'), await signers.kept('two'), objects()]).toEqual([[utf8('c')], [utf8('b')], 2]);
 });
 
-it('a token gives both values after a crash between making one and destroying the other, and removes what was left half made', async () => {
+it('after a crash between creating a value and destroying the old one, a token returns both, and removes incomplete ones', async () => {
   session.create({ ...data, [P11.CKA_LABEL]: 'holdfast-kept', [P11.CKA_APPLICATION]: 'one', [P11.CKA_VALUE]: utf8('d') });
   session.create({ ...data, [P11.CKA_LABEL]: '' });
   expect((await signers.kept('one')).map((value) => Buffer.from(value).toString()).sort()).toEqual(['c', 'd']);
@@ -45,7 +45,7 @@ it('a token gives both values after a crash between making one and destroying th
   expect([await signers.kept('one'), objects()]).toEqual([[utf8('e')], 2]);
 });
 
-it('a token has the value after a restart', async () => {
+it('a token keeps a stored value across a restart', async () => {
   await signers.close();
   signers = await openSigners(hsm.config('signer'), [spec]);
   expect(await signers.kept('one')).toEqual([utf8('e')]);

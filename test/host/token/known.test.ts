@@ -8,7 +8,7 @@ const slot = toId('5'.repeat(64));
 const tried = (attempt: number): Counters => ({ ...NEW_COUNTERS, tried: attempt });
 const later = <T>() => Promise.withResolvers<T>();
 
-describe('a process relies on remembered counters', () => {
+describe('a process uses its cached counters', () => {
   it('after it read or committed them', async () => {
     const known = new KnownCounters();
     expect(known.of(slot)).toBeUndefined();
@@ -18,7 +18,7 @@ describe('a process relies on remembered counters', () => {
     expect(known.of(slot)).toEqual(tried(2));
   });
 
-  it('not while a commit is under way, nor after one that failed', async () => {
+  it('except while a commit is under way, and after one that failed', async () => {
     const known = new KnownCounters();
     await known.reading(slot, async () => tried(1));
     const { promise, reject } = later<bigint>();
@@ -29,7 +29,7 @@ describe('a process relies on remembered counters', () => {
     expect(known.of(slot)).toBeUndefined();
   });
 
-  it('never because of a read that began before a commit and ended after it', async () => {
+  it('unless they come from a read that began before a commit and ended after it', async () => {
     const known = new KnownCounters();
     const { promise, resolve } = later<Counters>();
     const read = known.reading(slot, () => promise);

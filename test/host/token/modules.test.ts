@@ -40,7 +40,7 @@ const pinFile = (pin: string): string => {
 const check = (module: string, pin: string, ...more: string[]) =>
   holdfast('token', 'check', '--module', module, '--pin-file', pinFile(pin), ...more);
 
-it('a wrong PIN is called one, and ends with 7', async () => {
+it('a wrong PIN is reported as wrong, and the command exits with 7', async () => {
   const { code, err } = await check(SOFTHSM, '654321', '--label', 'node');
   expect({ code, err }).toEqual({
     code: 7,
@@ -48,7 +48,7 @@ it('a wrong PIN is called one, and ends with 7', async () => {
   });
 });
 
-it('a token that is not there is named, with those that are', async () => {
+it('the error for a missing token names it, and lists the tokens that exist', async () => {
   const { code, err } = await check(SOFTHSM, PIN, '--label', 'nobody');
   expect({ code, err }).toEqual({
     code: 1,
@@ -56,7 +56,7 @@ it('a token that is not there is named, with those that are', async () => {
   });
 });
 
-it('the report on a device holds what was tried, its keys and misuse, and no PIN, and the token is empty again', async () => {
+it('the report on an HSM lists the checks, keys and misuse attempts but no PIN, and the token is empty afterwards', async () => {
   const report = join(hsm.folder, 'report.json');
   const { code, out } = await check(makeDevice(hsm.folder, 'nShield'), PIN, '--label', 'node', '--full', report);
   expect({ code, out }).toEqual({ code: 0, out: expect.stringContaining('It holds no keys and no counters of a node.') });
@@ -90,24 +90,21 @@ it.skipIf(!existsSync(P11_KIT))('p11-kit: its client hides mechanisms of the tok
   expect({ code, out }).toEqual({ code: 1, out: expect.stringMatching(/the token lacks CKM_ECDH1_DERIVE/) });
 });
 
-it.skipIf(!existsSync(TPM))(
-  'an emulated TPM: it has no ECDH, and a device that refuses a login in between still gets its verdict',
-  async () => {
-    const folder = join(hsm.folder, 'tpm');
-    mkdirSync(folder);
-    const port = await portsInARow();
-    const at = ['--tpmstate', `dir=${folder}`, '--server', `type=tcp,port=${port}`, '--ctrl', `type=tcp,port=${port + 1}`];
-    servers.push(spawn('swtpm', ['socket', '--tpm2', ...at, '--flags', 'not-need-init,startup-clear'], { stdio: 'ignore' }));
-    Object.assign(process.env, { TPM2_PKCS11_STORE: folder, TPM2_PKCS11_TCTI: `swtpm:port=${port}`, TSS2_LOG: 'all+NONE' });
-    const tool = (...command: string[]) =>
-      execFileSync('pkcs11-tool', ['--module', TPM, '--so-pin', '12345678', ...command], { stdio: 'ignore' });
-    await vi.waitFor(() => tool('--init-token', '--slot-index', '0', '--label', 'node'), { timeout: 60_000, interval: 200 });
-    tool('--init-pin', '--login', '--login-type', 'so', '--new-pin', PIN, '--token-label', 'node');
-    const { code, out } = await check(TPM, PIN, '--label', 'node');
-    expect({ code, out }).toEqual({ code: 1, out: expect.stringMatching(/the token lacks CKM_ECDH1_DERIVE/) });
-    expect(out).toMatch(/What it holds could not be read: .*C_Login.*\n\nA node cannot run with this HSM/);
-  },
-);
+it.skipIf(!existsSync(TPM))('an emulated TPM: it has no ECDH, and the check reaches a verdict even if a login fails midway', async () => {
+  const folder = join(hsm.folder, 'tpm');
+  mkdirSync(folder);
+  const port = await portsInARow();
+  const at = ['--tpmstate', `dir=${folder}`, '--server', `type=tcp,port=${port}`, '--ctrl', `type=tcp,port=${port + 1}`];
+  servers.push(spawn('swtpm', ['socket', '--tpm2', ...at, '--flags', 'not-need-init,startup-clear'], { stdio: 'ignore' }));
+  Object.assign(process.env, { TPM2_PKCS11_STORE: folder, TPM2_PKCS11_TCTI: `swtpm:port=${port}`, TSS2_LOG: 'all+NONE' });
+  const tool = (...command: string[]) =>
+    execFileSync('pkcs11-tool', ['--module', TPM, '--so-pin', '12345678', ...command], { stdio: 'ignore' });
+  await vi.waitFor(() => tool('--init-token', '--slot-index', '0', '--label', 'node'), { timeout: 60_000, interval: 200 });
+  tool('--init-pin', '--login', '--login-type', 'so', '--new-pin', PIN, '--token-label', 'node');
+  const { code, out } = await check(TPM, PIN, '--label', 'node');
+  expect({ code, out }).toEqual({ code: 1, out: expect.stringMatching(/the token lacks CKM_ECDH1_DERIVE/) });
+  expect(out).toMatch(/What it holds could not be read: .*C_Login.*\n\nA node cannot run with this HSM/);
+});
 
 it.skipIf(!existsSync(OPENCRYPTOKI) || !mayIsolate)('openCryptoki: its software token has no elliptic curves', async () => {
   const command = [process.execPath, MAIN, 'token', 'check', '--module', OPENCRYPTOKI, '--pin-file', pinFile(PIN), '--label', 'node'];

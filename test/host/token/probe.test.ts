@@ -79,7 +79,7 @@ describe('a device profile', () => {
     expect(chooseProfile(info('Unheard of'))).toMatchObject({ name: 'generic', class: 'host', tried: false });
   });
 
-  it('never describes a simulation as a device', () => {
+  it('never describes a simulation as real hardware', () => {
     for (const { name, simulated } of profiles) {
       if (simulated) expect(chooseProfile(info('SoftHSM project'), name).simulated).toBe(true);
       else expect(() => chooseProfile(info('SoftHSM project'), name)).toThrow(/must not take the profile of an HSM/);

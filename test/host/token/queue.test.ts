@@ -64,7 +64,7 @@ describe('the queue of a token', () => {
     }
   });
 
-  it('gives up late calls, and never runs those that were given up while they waited', async () => {
+  it('abandons calls that time out, and never runs those that timed out in the queue', async () => {
     const server = slowServer();
     const queue = queueWith(server.serve, 1, { queueMax: 3, deadlineMs: 20 });
     const running = queue.submit('lane', 1);

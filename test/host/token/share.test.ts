@@ -58,7 +58,7 @@ describe('a token that evaluates', () => {
     for (let i = 0; i < 50; i += 1) await gives(k, sealed, times(random()), times(random()));
   });
 
-  it('handles elements and results that meet K or G, and shares that are 1 or -1', async () => {
+  it('handles elements and results that equal K or G, and shares that are 1 or -1', async () => {
     for (const k of [random(), 1n, ORDER - 1n, 2n]) {
       const { sealed } = seal(k);
       const K = times(k);

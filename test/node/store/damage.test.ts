@@ -44,7 +44,7 @@ test.each([
   ['header', () => overwrite(file, 0, 100)],
   ['page', () => overwrite(file, 2 * PAGE, statSync(file).size - 2 * PAGE)],
   ['length', () => truncateSync(file, 5 * PAGE)],
-])('with a damaged %s it is refused, until the node heals from the others', async (_, damage) => {
+])('a store with a damaged %s is refused until the node heals from the others', async (_, damage) => {
   damage();
   await expect(open()).rejects.toMatchObject(damaged);
   const { store, tables } = await open(true);
@@ -58,7 +58,7 @@ test.each([
   await (await open()).store.close();
 });
 
-test('whose damage shows in use ends the process, and is refused at the next start', async () => {
+test('a store that turns out to be damaged while in use ends the process, and is refused at the next start', async () => {
   const { store, tables } = await open();
   truncateSync(file, 5 * PAGE);
   await expect(readAll(store)).rejects.toMatchObject(damaged);
@@ -68,7 +68,7 @@ test('whose damage shows in use ends the process, and is refused at the next sta
   await expect(open()).rejects.toMatchObject(damaged);
 });
 
-test('with a damaged log it is as it was before, and nothing is half written', async () => {
+test('a store with a damaged write-ahead log returns to its earlier state, with nothing half written', async () => {
   const { store } = await open();
   const [{ slot, record }] = saved as [(typeof saved)[0]];
   const changed = { ...record, erased: true };
@@ -85,7 +85,7 @@ test('with a damaged log it is as it was before, and nothing is half written', a
   await again.store.close();
 });
 
-test('that a node uses is not free to be moved', async () => {
+test('a store cannot be moved while a node uses it', async () => {
   const { store } = await open();
   expect(() => requireUnused(folder)).toThrow(expect.objectContaining({ code: 'store-unavailable' }));
   await store.close();
@@ -98,6 +98,6 @@ test.each([
   ['3.51.3', 'accepted'],
   ['3.53.0', 'accepted'],
   ['4.0', 'accepted'],
-])('is not left to an SQLite that can damage it: with %s, %s', (version, verdict) => {
+])('a store refuses SQLite versions that can corrupt it: version %s gives %s', (version, verdict) => {
   expect(refusalOf(() => requireSafeSqlite(version))).toBe(verdict);
 });

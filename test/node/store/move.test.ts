@@ -13,7 +13,7 @@ const believed = (_: unknown, why: string) => expect.fail(why);
 test.each([
   [sqlite, postgres],
   [postgres, sqlite],
-])('from $name', async (from, to) => {
+])('a store can be moved from $name to the other database', async (from, to) => {
   const [source, target] = [await from.site(), await to.site()];
   const store = await openRecords(await openSite(source), tagOf('token'), believed);
   const all = Array.from({ length: 5 }, () => anyRecord());
@@ -44,7 +44,7 @@ test.each([
   await left.close();
 });
 
-test('a node that starts from an unfinished copy heals, and the copy can go on', async () => {
+test('a node that starts from an unfinished copy heals, and the copy can continue', async () => {
   const [source, target] = [await sqlite.site(), await postgres.site()];
   const store = await openRecords(await openSite(source), tagOf('token'), believed);
   const { slot, record } = anyRecord();

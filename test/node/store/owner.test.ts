@@ -97,7 +97,7 @@ test('a database that was put back is noticed at the next write, and the node mu
   await next.store.close();
 });
 
-test('a store that was moved away is empty at once, also while a backup reads the database', async () => {
+test('a store that was moved away is empty at once, even while a backup reads the database', async () => {
   const place = await server.database('moved');
   const { tables, store } = await open(place);
   await store.save(anyRecord().slot, anyRecord().record);
@@ -111,7 +111,7 @@ test('a store that was moved away is empty at once, also while a backup reads th
   await next.store.close();
 });
 
-test('a database that was put back to before this process started is not taken for a takeover', async () => {
+test('a database that was put back to before this process started is not mistaken for a takeover', async () => {
   const place = await server.database('older');
   const { store } = await open(place);
   await store.save(anyRecord().slot, anyRecord().record);

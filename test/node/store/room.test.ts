@@ -3,7 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { watchRoom } from '../../../src/node/store/room.ts';
 import { HoldfastError } from '../../../src/protocol/base/errors.ts';
 
-test('a full disk is tried again until it takes a write, and then no more', async () => {
+test('a store retries a full disk until a write succeeds, and then stops retrying', async () => {
   vi.useFakeTimers();
   try {
     let left = 3;

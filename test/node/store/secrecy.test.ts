@@ -61,7 +61,7 @@ function recordOf(at: Place): SlotRecord {
   };
 }
 
-test("a node's disk reveals no subjects and no times, before or after a clean end", async () => {
+test("a node's disk reveals no subjects and no times, before or after a clean shutdown", async () => {
   for (const at of CUSTOMERS.flatMap(placesOf)) {
     const slot = slotId(at);
     await store.save(slot, recordOf(at), TIME, {
@@ -87,7 +87,7 @@ test("a node's disk reveals no subjects and no times, before or after a clean en
   expect(await store.load(slotId(placesOf(CUSTOMERS[1]!)[0]!)), 'the token opens it').toBeDefined();
 });
 
-test('the same search finds every customer in an unsealed store', () => {
+test('the search for subjects does find every customer in an unsealed store', () => {
   const bare = Buffer.concat(CUSTOMERS.flatMap(placesOf).map((at) => Buffer.from(JSON.stringify({ slot: slotId(at) }))));
   expect(foundOn(bare)).toEqual(CUSTOMERS);
 });

@@ -72,7 +72,7 @@ describe.each([sqliteKind(), postgresKind()])('on $name,', (kind) => {
   });
 
   describe('a store of records', () => {
-    test('loads what was saved last, also after a restart', async () => {
+    test('loads what was saved last, even after a restart', async () => {
       const { slot, record } = anyRecord();
       expect(await store.load(slot)).toBeUndefined();
       await store.save(slot, record);
@@ -97,7 +97,7 @@ describe.each([sqliteKind(), postgresKind()])('on $name,', (kind) => {
       expect(await store.counts()).toEqual({ slots: 1, due: 0 });
     });
 
-    test('counts the accounts of each tenant, each once, also after a restart', async () => {
+    test('counts the accounts of each tenant, each once, even after a restart', async () => {
       const begin = async (tenant: string) => {
         const { slot, record } = anyRecord({ ...anyPlace(), tenant });
         await store.save(slot, record);
@@ -274,7 +274,7 @@ describe.each([sqliteKind(), postgresKind()])('on $name,', (kind) => {
     });
   });
 
-  test('a store that is closed writes what waits, and refuses later calls', async () => {
+  test('closing a store flushes pending writes, and later calls are refused', async () => {
     const { slot, record } = anyRecord();
     const saved = store.save(slot, record);
     await store.close();

@@ -15,7 +15,7 @@ describe('base64url', () => {
     );
   });
 
-  test('refuses any text that is not the only encoding of some bytes', () => {
+  test('refuses any text that is not the canonical encoding of some bytes', () => {
     const letters = fc.constantFrom(...'ABYZabyz0189-_+/= \n\u00e9\u{1f511}');
     fc.assert(
       fc.property(fc.string({ unit: letters, maxLength: 8 }), (text) => {

@@ -78,11 +78,11 @@ test('unknown members that a later release adds to an answer are ignored', () =>
   expect(decodeJson(errorBody, { error: { ...error, mood: 'bad' }, weather: 'rain' }, 'error')).toEqual({ error });
 });
 
-describe('a body is refused as malformed with', () => {
+describe('a body is refused as malformed', () => {
   const spelled = () => encodeJson(requests.attempt, attempt) as Record<string, unknown>;
   const refused = (change: Record<string, unknown>) => () => decodeJson(requests.attempt, { ...spelled(), ...change }, 'body');
 
-  test('nothing changed: it is accepted', () => {
+  test('only if it was changed: the original is accepted', () => {
     expect(refused({})).not.toThrow();
   });
 
@@ -99,21 +99,21 @@ describe('a body is refused as malformed with', () => {
     ],
     ['an unknown way in', { way: { kind: 'fingerprint', name: '' } }],
     ['a missing statement', { request: undefined }],
-  ])('%s', (_, change) => {
+  ])('with %s', (_, change) => {
     expect(refused(change)).toThrow(expect.objectContaining({ code: 'malformed' }));
   });
 
-  test('a wrong member, and the message names it but repeats no value', () => {
+  test('with a wrong member, and the message names it but quotes no value', () => {
     expect(refused({ element: 'secret-secret' })).toThrow(/^body: element: /);
     expect(refused({ element: 'secret-secret' })).not.toThrow(/secret/);
   });
 
-  test('more statements than a fleet has nodes', () => {
+  test('with more statements than a fleet has nodes', () => {
     const many = { ...(encodeJson(envelope, reply) as object), said: Array.from({ length: 8 }, () => ({ node })) };
     expect(() => decodeJson(envelope, many, 'reply')).toThrow(/said/);
   });
 
-  test('an invalid code', () => {
+  test('with an invalid code', () => {
     const error = { code: 'non sense', message: '', evidence: {}, next: '' };
     expect(() => decodeJson(errorBody, { error }, 'reply')).toThrow(/error.code/);
   });

@@ -47,7 +47,7 @@ test('an entry keeps the attestation of a sealing key with its node, as in the g
 describe('an entry is refused', () => {
   const good = () => JSON.parse(readFileSync(goldenFile, 'utf8'));
 
-  test('not as the golden file has it', () => {
+  test('only if it was changed: the golden file is accepted', () => {
     expect(refusalOf(() => parseEntry(JSON.stringify(good())))).toBe('accepted');
   });
 
@@ -108,7 +108,7 @@ describe('an entry is refused', () => {
     expect(refusalOf(() => parseEntry(JSON.stringify(value)))).toBe('unrecognised');
   });
 
-  test('in another spelling of the same JSON', () => {
+  test('in a non-canonical form of the same JSON', () => {
     const line = readFileSync(goldenFile, 'utf8').trimEnd();
     expect(refusalOf(() => parseEntry(line.replace('"sequence":1', '"sequence": 1')))).toBe('malformed');
     expect(refusalOf(() => parseEntry(line.replace('"sequence":1', '"sequence":1.0')))).toBe('malformed');

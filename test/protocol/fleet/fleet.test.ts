@@ -8,7 +8,7 @@ const refused = expect.objectContaining({ name: 'HoldfastError', code: 'malforme
 const point = (byte: number) => Uint8Array.of(3, ...new Uint8Array(32).fill(byte));
 const keys = (size: number) => Array.from({ length: size }, (_, i) => ({ identityKey: point(i + 1), sealingKey: point(i + 101) }));
 
-describe('the numbers of a fleet', () => {
+describe('the parameters of a fleet', () => {
   test.each([
     [3, 2],
     [3, 3],
@@ -22,7 +22,7 @@ describe('the numbers of a fleet', () => {
     expect(fleet.nodes.map((node) => shareIndex(fleet, node.id))).toEqual(fleet.nodes.map((_, i) => i + 1));
   });
 
-  test.each([1, 2, 4, 6, 8])('may not be those of %i nodes', (size) => {
+  test.each([1, 2, 4, 6, 8])('are refused for %i nodes', (size) => {
     const quorum = Math.floor(size / 2) + 1;
     expect(() => makeFleet('ns', quorum, quorum, keys(size))).toThrow(refused);
   });

@@ -8,7 +8,7 @@ const golden = (name: string) => readFileSync(join(import.meta.dirname, `golden/
 const later = () => JSON.parse(golden('later'));
 const refused = (code: string, words: string) => expect.objectContaining({ code, message: expect.stringContaining(words) });
 
-test('members that an entry names as ignorable change nothing else', () => {
+test('JSON members that an entry names as ignorable change nothing else', () => {
   const [entry, before] = [parseEntry(golden('later')), parseEntry(golden('entry'))];
   expect(entry.ignored).toEqual(['fleets.nodes.colour', 'motto']);
   expect(activeFleet(entry, { allowSimulated: true })).toEqual(activeFleet(before, { allowSimulated: true }));
@@ -45,7 +45,7 @@ describe('an entry is refused', () => {
   });
 });
 
-test('whoever signs or admits an entry ignores none of its members', () => {
+test('whoever signs or admits an entry may not ignore any of its JSON members', () => {
   expect(requireKnown(parseEntry(golden('entry'))).digest).toBe(parseEntry(golden('entry')).digest);
   expect(() => requireKnown(parseEntry(golden('later')))).toThrow(refused('unrecognised', 'update this program first'));
 });

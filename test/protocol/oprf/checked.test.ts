@@ -43,7 +43,7 @@ describe('a checked element', () => {
     expect(isProven(new Uint8Array(CHECKED_BYTES))).toBe(false);
   });
 
-  test('is not proven unless its points are on the curve, in their only encoding', () => {
+  test('is not proven unless its points are on the curve, in their canonical encoding', () => {
     const offCurve = Uint8Array.of(2, ...new Uint8Array(32).fill(7));
     // p + 5, where 5 is the x of a point.
     const notBelowP = Uint8Array.of(2, ...Buffer.from('ffffffff00000001000000000000000000000001000000000000000000000004', 'hex'));

@@ -67,7 +67,7 @@ test('the output depends on the key and the input, and not on the blind', () => 
   );
 });
 
-test('an answer that is no point, and an input above the bound, are refused', () => {
+test('an answer that is not a point, and an input above the bound, are refused', () => {
   const input = secret('00');
   const { blind: blinding, element } = blind(input, systemRandom);
   expect(() => finalize(input, blinding, new Uint8Array(33))).toThrow(expect.objectContaining({ code: 'malformed' }));

@@ -77,7 +77,7 @@ test('subtraction undoes addition, and a point minus itself is the identity', ()
   expect(isIdentity(multiplyPublic(GENERATOR, 0n))).toBe(true);
 });
 
-test('bytes that are not the only encoding of a point are refused, and so is the identity', () => {
+test('bytes that are not the canonical encoding of a point are refused, and so is the identity', () => {
   const good = encodePoint(GENERATOR);
   const flat = encodeUncompressed(GENERATOR);
   for (const bytes of [

@@ -45,7 +45,7 @@ test('any t answers, in any order, combine to k * B', () => {
   );
 });
 
-test('share number 0 or 8, a repeated share number, and bytes that are no point are refused', () => {
+test('share number 0 or 8, a repeated share number, and bytes that are not a point are refused', () => {
   const { pieces } = answered(3, 5);
   const [first, second, third] = pieces as [Piece, Piece, Piece];
   const refused = (sent: Piece[]) => expect(() => combineElements(sent)).toThrow(expect.objectContaining({ code: 'malformed' }));
@@ -81,7 +81,7 @@ test('shares of the key zero are refused', () => {
   );
 });
 
-test('a threshold or number of shares out of range, and a key that is no scalar, are refused', () => {
+test('a threshold or number of shares out of range, and a key that is not a scalar, are refused', () => {
   for (const [t, n] of [
     [0, 3],
     [4, 3],

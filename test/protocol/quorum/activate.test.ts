@@ -23,7 +23,7 @@ beforeEach(() => {
   bench.stand(first);
 });
 
-it('acknowledges an activation with the final counts of the old registration, and starts the new one at zero', () => {
+it('a member acknowledges an activation with the final counts of the old registration, and starts the new one at zero', () => {
   const [a, b] = bench.members;
   bench.votes(first, 1, element(1), [a, b]);
   const standing = bench.standing(second, bench.replacing(second, first));
@@ -32,7 +32,7 @@ it('acknowledges an activation with the final counts of the old registration, an
   expect(a.counters.get(first.registration.slot)).toMatchObject({ active: 2, tried: 0, cleared: 0 });
 });
 
-it('answers a repeated activation with the same acknowledgement, and changes no counter', () => {
+it('a member answers a repeated activation with the same acknowledgement, and changes no counter', () => {
   const [a, b] = bench.members;
   const standing = bench.standing(second, bench.replacing(second, first));
   const ack = said(a.ask({ op: 'activate', standing }));
@@ -42,13 +42,13 @@ it('answers a repeated activation with the same acknowledgement, and changes no 
   expect(a.counters.get(first.registration.slot)).toMatchObject({ active: 2, tried: 1 });
 });
 
-it('stores the new registration before the token ends the old one, and signs after both', () => {
+it('a member stores the new registration before the token ends the old one, and signs after both', () => {
   const [a] = bench.members;
   said(a.ask({ op: 'activate', standing: bench.standing(second, bench.replacing(second, first)) }));
   expect(a.did.filter((kind) => ['save', 'commit', 'sign'].includes(kind))).toEqual(['save', 'commit', 'sign', 'save']);
 });
 
-it('takes the room for a new slot in a nearly full token before it stores the registration', () => {
+it('a member reserves space for a new slot in a nearly full token before it stores the registration', () => {
   const fresh = new Bench();
   const [, , c] = fresh.members;
   c.hasRoom = false;
@@ -56,7 +56,7 @@ it('takes the room for a new slot in a nearly full token before it stores the re
   expect(c.did.indexOf('commit')).toBeLessThan(c.did.indexOf('save'));
 });
 
-it('does not refill the guesses when the store lost the record', () => {
+it('a member does not refill the guesses when the store lost the record', () => {
   const [a, b] = bench.members;
   const standing = bench.standing(second, bench.replacing(second, first));
   for (const member of [a, b]) said(member.ask({ op: 'activate', standing }));
@@ -67,7 +67,7 @@ it('does not refill the guesses when the store lost the record', () => {
   expect(a.counters.get(first.registration.slot)).toMatchObject({ active: 2, tried: 1 });
 });
 
-it('keeps its vote for a later generation when an earlier one comes into force', () => {
+it('a member keeps its vote for a later generation when an earlier one comes into force', () => {
   const [a] = bench.members;
   const standing = bench.standing(second, bench.replacing(second, first));
   const third = bench.deal(3);
@@ -76,7 +76,7 @@ it('keeps its vote for a later generation when an earlier one comes into force',
   expect(a.counters.get(first.registration.slot)).toMatchObject({ voted: 3, active: 2 });
 });
 
-it('commits the activation again when a power cut took it from the token and left the record', () => {
+it('a member commits the activation again if a power cut erased it from the token but not from the record', () => {
   const [a] = bench.members;
   const { slot } = first.registration;
   const before = a.counters.get(slot) ?? expect.fail('no counters');
@@ -87,7 +87,7 @@ it('commits the activation again when a power cut took it from the token and lef
   expect(a.counters.get(slot)).toMatchObject({ active: 2 });
 });
 
-it('refuses an activation whose shares a coordinator removed, and keeps the old passcode working', () => {
+it('a member refuses an activation whose shares a coordinator removed, and keeps the old passcode working', () => {
   const [a, b] = bench.members;
   const standing = bench.standing(second, bench.replacing(second, first));
   const registration = dropShares(second.registration, bench.fleet).bytes;
@@ -102,7 +102,7 @@ it('refuses an activation whose shares a coordinator removed, and keeps the old 
   said(a.ask({ op: 'activate', standing }));
 });
 
-it('restores a missing share in its record without changing a counter or losing a vote', () => {
+it('a member restores a missing share in its record without changing a counter or losing a vote', () => {
   const [a, b] = bench.members;
   const { slot } = first.registration;
   const votes = bench.guess(first, 1, element(1), [a, b]);
@@ -116,7 +116,7 @@ it('restores a missing share in its record without changing a counter or losing 
   expect(a.records.get(slot)?.attempt?.votes).toEqual(votes);
 });
 
-it('does not restore an erased share, and accepts a registration without shares if a lock explains it', () => {
+it('a member does not restore an erased share, and accepts a registration without shares if a lock explains it', () => {
   const [a, b, c] = bench.members;
   const { slot, core } = second.registration;
   const standing = bench.standing(second, bench.replacing(second, first));
@@ -133,7 +133,7 @@ it('does not restore an erased share, and accepts a registration without shares 
   expect(c.counters.get(slot)).toMatchObject({ active: 2, tried: 3, locked: true });
 });
 
-it('says in its acknowledgement whether its share opened', () => {
+it('a member says in its acknowledgement whether its share opened', () => {
   const [, , c] = bench.members;
   const { registration } = second;
   const anothers = registration.shares[0] ?? expect.fail('no share');
@@ -143,7 +143,7 @@ it('says in its acknowledgement whether its share opened', () => {
   expect(decodeMessage('node/activation-ack', said(c.ask({ op: 'activate', standing })).bytes)).toMatchObject({ opened: false });
 });
 
-it("records each registration, replacement and deletion in the account's events", () => {
+it("a member records each registration, replacement and deletion in the account's events", () => {
   const [a] = bench.members;
   bench.stand(second, bench.replacing(second, first));
   const gone = bench.deal(3, true);
@@ -151,7 +151,7 @@ it("records each registration, replacement and deletion in the account's events"
   expect(a.events).toEqual(['registered', 'replaced', 'deleted']);
 });
 
-it('refuses an activation with too few votes, with another registration, or with an earlier generation', () => {
+it('a member refuses an activation with too few votes, with another registration, or with an earlier generation', () => {
   const [a, , c] = bench.members;
   const standing = bench.standing(second, bench.replacing(second, first));
   expect(() => a.ask({ op: 'activate', standing: { ...standing, votes: standing.votes.slice(1) } })).toThrow(
@@ -167,7 +167,7 @@ it('refuses an activation with too few votes, with another registration, or with
   expect(c.changed).toBe(false);
 });
 
-it('refuses another registration under the generation in force, even if a quorum voted for it', () => {
+it('a member refuses another registration under the generation in force, even if a quorum voted for it', () => {
   const [a, b, c] = bench.members;
   const { registration, unlock } = bench.deal(1);
   const { slot, generation, digest, bytes } = registration;
@@ -178,7 +178,7 @@ it('refuses another registration under the generation in force, even if a quorum
   expect(c.records.get(slot)?.standing?.registration).toEqual(first.registration.bytes);
 });
 
-it('refuses an activation that the right unlock key signed for another registration', () => {
+it('a member refuses an activation that the right unlock key signed for another registration', () => {
   const [a] = bench.members;
   const standing = bench.standing(second, bench.replacing(second, first));
   const { slot, generation } = second.registration;
@@ -188,7 +188,7 @@ it('refuses an activation that the right unlock key signed for another registrat
   expect(a.changed).toBe(false);
 });
 
-it('votes for a replacement only if the owner key approves it or the waiting time is over', () => {
+it('a member votes for a replacement only if the owner key approves it or the waiting time is over', () => {
   const [a] = bench.members;
   expect(codeOf(a.ask(bench.register(second)))).toBe('cooling-off');
   expect(a.records.get(first.registration.slot)?.announcements).toHaveLength(1);

@@ -88,7 +88,7 @@ describe('an account that is empty in this fleet', () => {
     expect(outcome(first, [...nothing(), ...there], approved(first, first))).toBe('accepted');
   });
 
-  it('has nothing to delete, so a thief with the login cannot use up the numbers of its first deposit', () => {
+  it('has nothing to delete, so a thief with the login cannot use up the generation numbers of its first deposit', () => {
     const gone = bench.deal(1, true, { by: 'thief' });
     expect([[], nothing()].map((owners) => outcome(gone, owners))).toEqual(['not-found', 'not-found']);
     expect(outcome(bench.deal(1, true, { by: 'thief', way: RECOVERY_CODE }), [])).toBe('not-found');
@@ -118,7 +118,7 @@ describe('a member does not believe', () => {
     expect(a.changed).toBe(false);
   });
 
-  it('a statement of last year, if somebody sets the clock back to then', () => {
+  it('a statement from last year, even if somebody sets the clock back to that time', () => {
     bench.setClock(-YEAR_MS);
     expect(outcome(first, nothing([0, 1, 2], now - YEAR_MS / 1000))).toBe('held-elsewhere');
     expect(outcome(first, nothing())).toBe('accepted');
@@ -138,7 +138,7 @@ describe('a member that is asked who owns an account', () => {
     bench.elsewhere = [];
   });
 
-  it('names nobody, then the owners of all ways in, then nobody again', () => {
+  it('names nobody before a deposit, the owners of all ways in after it, and nobody after deletion', () => {
     expect(owners()).toEqual([]);
     bench.stand(first);
     const code = bench.deal(1, false, { way: RECOVERY_CODE });
@@ -152,7 +152,7 @@ describe('a member that is asked who owns an account', () => {
     expect(owners()).toEqual([]);
   });
 
-  it('dates its answer correctly, if somebody sets its clock forward', () => {
+  it('dates its answer correctly, even if somebody sets its clock forward', () => {
     bench.setClock(YEAR_MS);
     expect(decodeMessage('node/owners', said(a.ask({ op: 'owners', ...asking() })).bytes).time).toBe(BigInt(now));
   });
@@ -181,7 +181,7 @@ describe('a client', () => {
     expect(phone.drive(askOwners(phone.client))).toEqual([]);
   });
 
-  it("shows them only for an empty account, and drops a registration that the other fleet's owner did not approve", () => {
+  it("sends the other fleet's statements only for an empty account, and drops a registration that the other fleet's owner did not approve", () => {
     const phone = new Phone(bench, (generation) => bench.deal(generation));
     phone.elsewhere = owned(thief());
     expect(phone.drive(deposit(phone.client))).toMatchObject({ kind: 'refused' });

@@ -35,7 +35,7 @@ describe('a member that votes on a guess', () => {
     expect(a.changed).toBe(false);
   });
 
-  it('votes anew for the same guess, and for no other, when its store lost the vote, and tells of it again', () => {
+  it('votes again only for the same guess if its store lost the vote, and records the event again', () => {
     const [a] = bench.members;
     const before = new Map(a.records);
     said(a.ask(bench.attempt('attempt-vote', deal, 1, element(1))));
@@ -82,7 +82,7 @@ describe('a member that votes on a guess', () => {
     expect(one.changed).toBe(false);
   });
 
-  it('after a restart, votes anew for the same guess only, once others have vouched for its token', () => {
+  it('after a restart, votes again for the same guess only, once others have vouched for its token', () => {
     const [one, other, third] = bench.members;
     said(one.ask(bench.attempt('attempt-vote', deal, 1, element(1))));
     one.sequence = 2n << 32n;
@@ -115,7 +115,7 @@ describe('a member that votes on a guess', () => {
   });
 });
 
-describe('a guess whose element is no point, or whose check is not proven', () => {
+describe('a guess whose element is not a point, or whose check is not proven', () => {
   it('is not counted anywhere', () => {
     const [a] = bench.members;
     expect(refusalOf(() => a.ask(bench.attempt('attempt-vote', deal, 1, element(BAD))))).toBe('malformed');
@@ -179,7 +179,7 @@ describe('a member that answers a guess', () => {
     }
   });
 
-  it('answers again only the very guess that it answered under this number', () => {
+  it('repeats an answer only for the exact guess that it answered under this number', () => {
     const [a, b, c] = bench.members;
     const before = [a, b].map((member) => new Map(member.counters));
     const old = bench.votes(deal, 1, element(2), [a, b]);

@@ -84,7 +84,7 @@ describe('somebody with only a login', () => {
     expect(a.records.get(first.registration.slot)?.announcements).toEqual([]);
   });
 
-  it('can have at most eight announcements waiting, and pushes out none', () => {
+  it('can have at most eight announcements waiting, and cannot evict any', () => {
     for (let generation = 2; generation < 10; generation += 1) expect(outcome(thief(generation))).toBe('cooling-off');
     expect(outcome(thief(10))).toBe('overloaded');
     expect(outcome(thief(9))).toBe('overloaded');
@@ -143,7 +143,7 @@ describe('the holder of the backup key', () => {
     expect(outcome(other, bench.replacing(other, first))).toBe('accepted');
   });
 
-  it('objects to what waits, and overrules an objection', () => {
+  it('can object to a pending change, and can overrule an objection', () => {
     const announced = bench.deal(2, false, { by: 'thief' });
     expect(outcome(announced)).toBe('cooling-off');
     expect(object(announced, first)).toBe(true);
@@ -155,7 +155,7 @@ describe('the holder of the backup key', () => {
     expect(outcome(own, bench.replacing(own, first))).toBe('accepted');
   });
 
-  it('makes room by objecting; the latest objections are kept', () => {
+  it('makes room for announcements by objecting; the latest objections are kept', () => {
     const { slot } = first.registration;
     const last = bench.deal(2, false, { by: 'thief' });
     expect(outcome(last)).toBe('cooling-off');
@@ -174,7 +174,7 @@ describe('the holder of the backup key', () => {
     expect(object(bench.deal(2), gone, gone.unlock)).toMatchObject({ refused: 'not-allowed' });
   });
 
-  it('objects for good, whatever comes into force meanwhile', () => {
+  it('makes objections that last, whatever comes into force meanwhile', () => {
     const announced = bench.deal(3, false, { by: 'thief' });
     expect(outcome(announced)).toBe('cooling-off');
     expect(object(announced, first)).toBe(true);
@@ -206,7 +206,7 @@ describe('the holder of the backup key', () => {
     expect(at(code.registration.core.place, by)).toThrow(expect.objectContaining({ code: 'malformed' }));
   });
 
-  it('is not known while the store is behind the token, so the member decides nothing', () => {
+  it('is not recognised while the store is behind the token, so the member decides nothing', () => {
     a.records.delete(first.registration.slot);
     const code = bench.deal(1, false, { way: RECOVERY_CODE });
     expect(outcome(code, bench.replacing(code, first))).toBe('unknown-generation');
@@ -234,7 +234,7 @@ describe('when the record of what is in force is lost, a member', () => {
     expect(a.changed).toBe(false);
   });
 
-  it('lets somebody with the login deposit anew, after the longest time that the owner could have chosen', () => {
+  it('lets somebody with the login deposit again, after the longest time that the owner could have chosen', () => {
     const deal = next();
     expect(asked(deal)).toMatchObject({ refused: 'cooling-off', evidence: { secondsLeft: 90 } });
     bench.pass(89_999);
@@ -263,7 +263,7 @@ describe('when the record of what is in force is lost, a member', () => {
     expect(decodeMessage('node/owners', said(owners()).bytes).owners).toEqual([]);
   });
 
-  it('lets somebody with the login announce the deletion of a passkey, and adds none', () => {
+  it('lets somebody with the login announce the deletion of a passkey, but not add one', () => {
     const way = PASSKEYS[0] as WayIn;
     expect(asked(bench.deal(1, true, { way }))).toMatchObject({ refused: 'cooling-off', evidence: { secondsLeft: 90 } });
     expect(asked(bench.deal(1, false, { way, credential: CREDENTIAL }))).toMatchObject({ refused: 'not-allowed' });
@@ -291,7 +291,7 @@ describe('a member', () => {
     expect(() => a.ask(ask as Parameters<typeof a.ask>[0])).toThrow(expect.objectContaining({ code: 'malformed' }));
   });
 
-  it('with a full token refuses new slots, and goes on with the slots that it counts', () => {
+  it('with a full token refuses new slots, and continues with the slots that it counts', () => {
     bench.stand(first);
     a.hasRoom = false;
     const [code, next] = [bench.deal(1, false, { way: RECOVERY_CODE }), bench.deal(2)];
@@ -315,7 +315,7 @@ describe('a member', () => {
     expect(outcome(other, bench.replacing(other, first))).toBe('stale-generation');
   });
 
-  it('votes once for each generation, and follows at most sixteen generations ahead', () => {
+  it('votes once for each generation, and accepts at most sixteen generations ahead', () => {
     bench.stand(first);
     const [one, two] = [bench.deal(2), bench.deal(2)];
     expect(outcome(one, bench.replacing(one, first))).toBe('accepted');

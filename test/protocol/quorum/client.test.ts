@@ -133,7 +133,7 @@ describe('a client that deposits', () => {
       expect(phone.sent('register')).toEqual([]);
     });
 
-    it('finishes it also with the recovery code, which counts its own generations', () => {
+    it('finishes such an activation with the recovery code too, whose generations are separate', () => {
       phone.hears('activate', []);
       phone.drive(deposit(phone.client));
       phone.instead = () => undefined;
@@ -181,13 +181,13 @@ describe('a client that deposits', () => {
     expect(phone.memo.deposit).toBeUndefined();
   });
 
-  describe('after an earlier command did not deposit', () => {
+  describe('after an earlier command left a deposit unfinished', () => {
     let terms: { waits: number; by?: string };
     beforeEach(() => {
       phone = new Phone(bench, (generation) => bench.deal(generation, false, terms));
     });
 
-    it('begins anew, if nodes never accept what that one asked for', () => {
+    it('starts over if nodes will never accept the earlier deposit', () => {
       terms = { waits: bench.coolingOff.maxSeconds + 1 };
       expect(phone.drive(deposit(phone.client))).toMatchObject({ kind: 'refused' });
       terms = { waits: 60 };
@@ -195,7 +195,7 @@ describe('a client that deposits', () => {
       expect(phone.drive(deposit(phone.client))).toMatchObject({ kind: 'deposited' });
     });
 
-    it('begins anew, if a node refuses that one and too few live to agree with it', () => {
+    it('starts over if one node refuses the earlier deposit and too few others are up to confirm the refusal', () => {
       terms = { waits: bench.coolingOff.maxSeconds + 1 };
       phone.drive(deposit(phone.client, {}, false));
       const earlier = phone.memo.deposit?.registration;
@@ -214,7 +214,7 @@ describe('a client that deposits', () => {
         bench.pass(60_000);
       });
 
-      it('keeps the time that has passed while nodes refuse everything', () => {
+      it('keeps the elapsed waiting time while nodes refuse everything', () => {
         const busy = { refused: 'overloaded', message: 'busy' } as const;
         phone.instead = (call) => (call.op === 'register' ? heard(bench.members, () => busy as ReturnType<BenchMember['ask']>) : undefined);
         expect(phone.drive(deposit(phone.client))).toMatchObject({ kind: 'refused' });
@@ -231,7 +231,7 @@ describe('a client that deposits', () => {
     });
   });
 
-  it('does not give up the deposit because as many members say so as may lie', () => {
+  it('does not abandon the deposit on the word of so few members that all could be lying', () => {
     const cancelled = { refused: 'cancelled', message: 'cancelled' } as const;
     const saying = (members: readonly BenchMember[]) => (call: Call) =>
       call.op === 'register' ? heard(members, () => cancelled as ReturnType<BenchMember['ask']>) : undefined;
@@ -259,7 +259,7 @@ describe('a client that asks for the status of an account', () => {
     expect(() => phone.drive(askStatus(phone.client))).toThrow(expect.objectContaining({ code: 'no-quorum' }));
   });
 
-  it('says why the nodes refuse if more of them agree than may lie, and how wrong the clock of its device is', () => {
+  it('says why the nodes refuse if enough agree that one must be honest, and how far off its own clock is', () => {
     const refusing = (members: readonly BenchMember[], refusal: Refusal) =>
       altered((now) => ({ ...now, said: [], refused: members.map(({ key }) => ({ node: key.id, refusal })) }));
     const ask = () => phone.drive(askStatus(phone.client));
@@ -318,7 +318,7 @@ describe('a client that asks for the status of an account', () => {
       expect(locked([a, b].map((by) => statement(by, other)))).toBe(false);
     });
 
-    it('not with a lock that a liar completed after a success that a quorum accepted', () => {
+    it('but not with a lock that a liar completed after a quorum accepted a success', () => {
       const votes = bench.guess(deal, 1, new Uint8Array(33).fill(1), [a, b, c]);
       for (const member of [b, c]) said(member.ask(bench.confirm(deal, 1, votes)));
       expect(locked([a, b].map((by) => statement(by, deal)))).toBe(false);
@@ -327,7 +327,7 @@ describe('a client that asks for the status of an account', () => {
 });
 
 describe('a client that objects', () => {
-  it('succeeds when a quorum says so itself', () => {
+  it('succeeds when a quorum of members confirms the objection', () => {
     bench.stand(deal);
     const announced = bench.deal(2);
     const { slot, generation, digest, core } = announced.registration;

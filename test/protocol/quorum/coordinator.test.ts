@@ -99,7 +99,7 @@ describe('a coordinator that carries a guess', () => {
   it.each([
     ['vote', (node: Id) => node],
     ['hello', startsOf],
-  ])('leaves out a vote from before a restart that this node knows of by a %s', (_, under) => {
+  ])('leaves out a vote from before a restart, if a %s told this node of the restart', (_, under) => {
     const { votes } = attempt(1, { seen: new Map([[under(a.key.id), 2n * EPOCH]]) });
     expect(voters(votes)).toEqual([b.key.id, c.key.id]);
   });
@@ -111,13 +111,13 @@ describe('a coordinator that carries a guess', () => {
     expect(asked).toEqual(['attempt-vote']);
   });
 
-  it('goes on with a member that has not heard of the number', () => {
+  it('continues with a member that has not heard of the number', () => {
     bench.guess(deal, 1, element(1), [a, b]);
     expect(voters(attempt(2, { reached: [b, c] }).votes)).toEqual([b.key.id, c.key.id]);
   });
 });
 
-it('a coordinator asks for the status again after it taught a member that was behind', () => {
+it('a coordinator asks for the status again after it updated a member that was behind', () => {
   const votes = bench.guess(deal, 1, element(1), [a, b]);
   expect(votes).toHaveLength(2);
   const { slot } = deal.registration;
@@ -142,7 +142,7 @@ describe('a coordinator that seeks a lock', () => {
   const lock = (around: Around = {}) =>
     converse(coordinateLock(bench.fleet, bench.keys.verify, deal.registration.core.place, patience), around);
 
-  it('first hears the successes of more other members than may lie', () => {
+  it('first asks for successes from enough other members that one must be honest', () => {
     for (const attempt of [1, 2, 3]) bench.guess(deal, attempt, element(attempt), [a, b, c]);
     expect(lock({ tell: 1 })).toBeUndefined();
     expect(bench.members.every((member) => !member.counters.get(deal.registration.slot)?.locked)).toBe(true);

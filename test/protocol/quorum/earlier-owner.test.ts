@@ -27,18 +27,18 @@ describe('between the votes for the owner’s first deposit and its activation',
     standing = bench.standing(own);
   });
 
-  it('a thief gets no votes for a deposit, a recovery code or a deletion of his', () => {
+  it('a thief gets no votes for a deposit, a recovery code or a deletion', () => {
     expect(outcome(thief(2))).toBe('cooling-off');
     expect(outcome(thief(1, { way: RECOVERY_CODE }))).toBe('not-allowed');
     expect(outcome(bench.deal(2, true, { by: 'thief' }))).toBe('cooling-off');
   });
 
-  it('the owner deals anew under a later number', () => {
+  it('the owner can deposit again under a later generation', () => {
     const again = bench.deal(2);
     expect(outcome(again, bench.replacing(again, own))).toBe('accepted');
   });
 
-  it('somebody else begins after an hour, in which the owner’s deposit did not come into force', () => {
+  it('somebody else can register if the owner’s deposit has not come into force after an hour', () => {
     const other = thief(2);
     expect(outcome(other)).toBe('cooling-off');
     bench.pass(3_599_999);
@@ -47,7 +47,7 @@ describe('between the votes for the owner’s first deposit and its activation',
     expect(outcome(other)).toBe('accepted');
   });
 
-  it('what a thief announced waits anew once the owner is there, who can object now', () => {
+  it('a thief’s announcement must wait again once the owner has registered and can object', () => {
     const other = thief(2);
     expect(outcome(other)).toBe('cooling-off');
     bench.pass(3_600_000);
@@ -81,7 +81,7 @@ describe('a thief who registers before the owner does, and leaves again,', () =>
     expect(outcomes()).toEqual(['accepted', 'accepted']);
   });
 
-  it('keeps no votes for a recovery code: it is deleted before the account begins anew', () => {
+  it('cannot use withheld votes for a recovery code, because it is deleted before the account starts over', () => {
     const code = thief(1, { way: RECOVERY_CODE });
     const standing = bench.standing(code, bench.replacing(code, thiefs));
     leave();
@@ -92,7 +92,7 @@ describe('a thief who registers before the owner does, and leaves again,', () =>
   });
 });
 
-it('whoever had the old backup key keeps no votes for a recovery code when the owner takes another key', () => {
+it('a holder of the old backup key cannot use withheld votes for a recovery code after the owner changes the key', () => {
   const [first, code] = [bench.deal(1), bench.deal(1, false, { way: RECOVERY_CODE })];
   bench.stand(first);
   bench.standing(code, bench.replacing(code, first));
@@ -104,7 +104,7 @@ it('whoever had the old backup key keeps no votes for a recovery code when the o
   expect(outcome(other, bench.replacing(other, first))).toBe('accepted');
 });
 
-it('a thief who registered first keeps no votes for a recovery code when the owner’s announced replacement stands', () => {
+it('a thief who registered first cannot use withheld votes for a recovery code once the owner’s announced replacement is in force', () => {
   const [first, code] = [thief(1), thief(1, { way: RECOVERY_CODE })];
   bench.stand(first);
   bench.standing(code, bench.replacing(code, first));
@@ -119,7 +119,7 @@ it('a thief who registered first keeps no votes for a recovery code when the own
   expect(outcome(own)).toBe('accepted');
 });
 
-describe('whoever had the old backup key keeps no votes when its last way in goes', () => {
+describe('a holder of the old backup key cannot use withheld votes after its last way in is gone,', () => {
   let [first, second]: Deal[] = [];
   const anew = (generation: number, way: WayIn) => bench.deal(generation, false, { by: 'ada anew', way });
 
@@ -135,7 +135,7 @@ describe('whoever had the old backup key keeps no votes when its last way in goe
   it.each([
     ['replaced', () => anew(2, RECOVERY_CODE)],
     ['deleted', () => bench.deal(2, true, { way: RECOVERY_CODE })],
-  ])('because it is %s only when the owner has replaced what the votes are for', (_, next) => {
+  ])('because that way in is %s only after the owner has replaced what the votes are for', (_, next) => {
     const thiefs = bench.deal(3);
     bench.standing(thiefs, bench.replacing(thiefs, first as Deal));
     const last = next();
@@ -146,7 +146,7 @@ describe('whoever had the old backup key keeps no votes when its last way in goe
   });
 });
 
-it('whoever had the old backup key keeps no votes for a passkey when the owner removes another passkey of that key', () => {
+it('a holder of the old backup key cannot use withheld votes for a passkey after the owner removes another passkey of that key', () => {
   const first = bench.deal(1);
   bench.stand(first);
   const passkey = (at: number) => bench.deal(1, false, { way: PASSKEYS[at] as WayIn, credential: CREDENTIAL });
@@ -171,7 +171,7 @@ describe('between the votes for a new backup key and its activation, whoever has
     standing = bench.standing(next, bench.replacing(next, first));
   });
 
-  it('gets no votes for a deposit, another way in or a deletion, which would count after it', () => {
+  it('gets no votes for a deposit, another way in or a deletion, because they would still count after the activation', () => {
     expect(byOld(thief(3))).toBe('cooling-off');
     expect(byOld(bench.deal(3))).toBe('cooling-off');
     expect(byOld(thief(1, { way: RECOVERY_CODE }))).toBe('cooling-off');
@@ -180,7 +180,7 @@ describe('between the votes for a new backup key and its activation, whoever has
     expect(bench.members[0].changed).toBe(false);
   });
 
-  it('gets none when another registration comes into force meanwhile', () => {
+  it('gets no votes when another registration comes into force meanwhile', () => {
     const [second, third] = [bench.deal(3), bench.deal(4, false, { by: 'ada anew' })];
     bench.pass(3_600_000);
     const earlier = bench.standing(second, bench.replacing(second, first as Deal));
@@ -189,18 +189,18 @@ describe('between the votes for a new backup key and its activation, whoever has
     expect(byOld(thief(5))).toBe('cooling-off');
   });
 
-  it('gets none after it either, and the new key decides at once', () => {
+  it('gets no votes after the activation either, when the new key takes control at once', () => {
     for (const member of bench.members) member.ask({ op: 'activate', standing });
     expect(byOld(thief(3))).toBe('cooling-off');
     const code = bench.deal(1, false, { by: 'ada anew', way: RECOVERY_CODE });
     expect(outcome(code, bench.replacing(code, next as Deal))).toBe('accepted');
   });
 
-  it('still approves the new key under another number, which the owner’s device needs if its own was taken', () => {
+  it('can still approve the new key under another generation, in case the first one was taken', () => {
     expect(byOld(bench.deal(3, false, { by: 'ada anew' }))).toBe('accepted');
   });
 
-  it('decides again after an hour, because the device with the new key may be lost', () => {
+  it('regains control after an hour, because the device with the new key may be lost', () => {
     bench.pass(3_599_999);
     expect(byOld(bench.deal(3))).toBe('cooling-off');
     bench.pass(1);
@@ -208,7 +208,7 @@ describe('between the votes for a new backup key and its activation, whoever has
     expect(byOld(bench.deal(4)), 'with the key in force nothing goes').toBe('accepted');
   });
 
-  it('keeps nobody waiting who only announced a replacement', () => {
+  it('is not blocked if the new key was only announced, not approved', () => {
     bench = new Bench();
     first = bench.deal(1);
     bench.stand(first);
@@ -220,7 +220,7 @@ describe('between the votes for a new backup key and its activation, whoever has
   });
 });
 
-it('the owner deletes everything, whatever votes are open', () => {
+it('the owner can delete everything, whatever votes are outstanding', () => {
   const [first, code] = [bench.deal(1), bench.deal(1, false, { way: RECOVERY_CODE })];
   bench.stand(first);
   bench.standing(code, bench.replacing(code, first));

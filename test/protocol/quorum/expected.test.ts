@@ -4,7 +4,7 @@ import { answerTo, type Counted } from '../../../src/protocol/quorum/coordinator
 import type { Signed } from '../../../src/protocol/statements/signed.ts';
 import { Bench, said } from './bench.ts';
 
-it('counts an answer only if the member that sent it signed it, for exactly this question', () => {
+it('a coordinator counts an answer only if the member that sent it signed it, for exactly this question', () => {
   const bench = new Bench();
   const deal = bench.deal(1);
   const standing = bench.stand(deal);
@@ -31,7 +31,7 @@ it('counts an answer only if the member that sent it signed it, for exactly this
   }
 });
 
-it('refuses an answer to an earlier request', () => {
+it('a coordinator refuses an answer to an earlier request', () => {
   const bench = new Bench();
   bench.stand(bench.deal(1));
   const [a] = bench.members;

@@ -58,7 +58,7 @@ describe('an act of two people of the tenant', () => {
     expect(outcome(bench.deal(2), act)).toBe('accepted');
   });
 
-  it('serves nobody but the owner, whose device it names', () => {
+  it('can be used only by the owner, whose device it names', () => {
     const mine = bench.deal(2, false, { by: 'thief' });
     const approvals = [
       bench.replacing(mine, mine),
@@ -99,7 +99,7 @@ describe('an act of two people of the tenant', () => {
     expect(outcome(next, undefined, bench.replacing(next, own))).toBe('accepted');
   });
 
-  it('also lets the owner delete the account, and counts no more after that', () => {
+  it('also lets the owner delete the account, and is no longer valid after that', () => {
     for (const member of bench.members) member.ask(ask(bench.deal(2, true), act));
     bench.pass(DAY_MS);
     const gone = bench.deal(2, true);
@@ -134,7 +134,7 @@ describe('an act of two people of the tenant', () => {
     it.each([
       ['when it is in force', () => bench.members.map((member) => said(member.ask({ op: 'activate', standing: code })))],
       ['when the thief holds the votes back', () => undefined],
-    ])("requires the owner to delete it first, and then the thief's owner key never decides again: %s", (_, before) => {
+    ])("requires the owner to delete that way in first, after which the thief's owner key has no authority: %s", (_, before) => {
       before();
       for (const member of bench.members) member.ask(ask(bench.deal(2), act));
       bench.pass(DAY_MS);
@@ -166,7 +166,7 @@ describe('an act of two people of the tenant', () => {
     expect(outcome(bench.deal(2), [other, one, other])).toBe('accepted');
   });
 
-  it('expires when nobody uses it within as much time again', () => {
+  it('expires if nobody uses it within a second waiting time', () => {
     outcome(bench.deal(2), act);
     bench.pass(2 * DAY_MS);
     expect(outcome(bench.deal(2), act)).toBe('request-expired');
@@ -189,19 +189,19 @@ describe('an act of two people of the tenant', () => {
     expect(() => outcome(bench.deal(2), act)).toThrow(expect.objectContaining({ code: 'not-signed' }));
   });
 
-  it('cannot be announced after its end, if somebody sets the clocks back', () => {
+  it('cannot be announced after it expires, even if somebody sets the clocks back', () => {
     bench.pass(2 * DAY_MS);
     bench.setClock(-2 * DAY_MS);
     expect(outcome(bench.deal(2), act)).toBe('request-expired');
   });
 
-  it.each([-1, 86_401])('cannot be announced %i seconds before its end, because it could then count twice', (seconds) => {
+  it.each([-1, 86_401])('cannot be announced %i seconds before it expires, because it could then count twice', (seconds) => {
     expect(outcome(bench.deal(2), sign(people, seconds))).toBe('request-expired');
     expect(a.changed).toBe(false);
   });
 });
 
-it('is kept by the client with what it announced, and any later command goes on with both', () => {
+it('the client saves an act with the change that it announced, and any later command continues with both', () => {
   const phone = new Phone(bench, (generation) => bench.deal(generation));
   expect(phone.drive(deposit(phone.client, { freed: sign(people, -1), owner: device }))).toMatchObject({ kind: 'refused' });
   expect(phone.drive(deposit(phone.client, { freed: act, owner: device }))).toMatchObject({ kind: 'waiting', secondsLeft: 86_400 });

@@ -19,7 +19,7 @@ const told = (happened: readonly Happened[], announced = waiting(), way: WayKind
   happened.reduce<readonly SlotEvent[]>((history, one, i) => remember(history, one, 1000 + i, announced, way), []);
 
 describe('the history of a slot', () => {
-  it('tells all guesses since the last success as one line, with their number and the first and last time', () => {
+  it('reports all guesses since the last success as one line, with their number and the first and last time', () => {
     const history = told([guess(1), { ...say('success'), attempt: 1 }, ...Array.from({ length: 99 }, (_, i) => guess(i + 2, 1))]);
     expect(history).toEqual([
       { ...say('guess'), attempt: 2, count: 99, firstTime: 1002, time: 1100 },

@@ -60,7 +60,7 @@ describe('a member that learns of a certified attempt', () => {
     expect(attemptOf(c)).toBeUndefined();
   });
 
-  it('keeps a later attempt in its place', () => {
+  it('does not overwrite a later attempt with it', () => {
     const first = bench.guess(deal, 1, element(1), [a, b]);
     const second = bench.guess(deal, 2, element(2), [a, b]);
     c.learn({ attempt: { votes: second } });
@@ -94,7 +94,7 @@ describe('a member that learns of a certified attempt', () => {
   });
 });
 
-it('a member keeps the latest success for those that missed it, and writes it down once', () => {
+it('a member keeps the latest success for those that missed it, and records it once', () => {
   for (const attempt of [1, 2]) {
     const votes = bench.guess(deal, attempt, element(attempt), [a, b]);
     said(c.ask(bench.confirm(deal, attempt, votes)));
@@ -105,7 +105,7 @@ it('a member keeps the latest success for those that missed it, and writes it do
   expect(decodeMessage('unlock/confirm', confirm.bytes).attempt).toBe(2);
 });
 
-it('a status shows a later vote apart from what is in force', () => {
+it('a status reports a vote for a later generation separately from the generation in force', () => {
   const next = bench.deal(2);
   said(c.ask(bench.register(next, bench.replacing(next, deal))));
   const [status] = bench.statuses(deal, [c]);
@@ -120,7 +120,7 @@ it('a member learns from an activation what its voters counted', () => {
   for (const member of [a, b]) expect(c.seen.get(member.key.id)).toBeGreaterThan(EPOCH);
 });
 
-describe('a member in quarantine votes', () => {
+describe('a member in quarantine', () => {
   const votes = (newSince: ReadonlyMap<Id, bigint>): boolean => {
     c.standing = { newSince };
     return !isRefusal(c.ask(bench.attempt('attempt-vote', deal, 1, element(1))));
@@ -134,22 +134,22 @@ describe('a member in quarantine votes', () => {
       }),
     );
 
-  it('on a registration if all its voters voted for it after the quarantine began', () => {
+  it('votes on a registration if all its voters voted for it after the quarantine began', () => {
     expect(votes(new Map([...sequences()].map(([signer, sequence]) => [signer, sequence - 1n])))).toBe(true);
   });
 
-  it('on no registration that one of them voted for earlier', () => {
+  it('does not vote on a registration that one of its voters voted for before the quarantine', () => {
     const [first, second] = [...sequences()] as [[Id, bigint], [Id, bigint]];
     expect(votes(new Map([first, [second[0], second[1] - 1n]]))).toBe(false);
     expect(c.changed).toBe(false);
   });
 
-  it('on no registration while one of them has not answered yet', () => {
+  it('does not vote on a registration while one of its voters has not answered yet', () => {
     const [[signer, sequence]] = [...sequences()] as [[Id, bigint]];
     expect(votes(new Map([[signer, sequence - 1n]]))).toBe(false);
   });
 
-  it('on nothing before it knows whether its token was put back, and says so', () => {
+  it('does not vote before it knows whether its token was put back, and says so', () => {
     for (const standing of ['none', { newSince: new Map() }] as const) {
       c.standing = standing;
       expect(c.ask(bench.attempt('attempt-vote', deal, 1, element(1)))).toMatchObject({ refused: 'quarantined' });
@@ -158,7 +158,7 @@ describe('a member in quarantine votes', () => {
     }
   });
 
-  it('for no new registration', () => {
+  it('does not vote for a new registration', () => {
     c.standing = { newSince: new Map() };
     const next = bench.deal(2);
     expect(c.ask(bench.register(next, bench.replacing(next, deal)))).toMatchObject({ refused: 'quarantined' });

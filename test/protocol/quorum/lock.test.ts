@@ -169,7 +169,7 @@ describe('a member erases a share', () => {
     expect(erased(c), 'once').toBe(false);
   });
 
-  it('not if a quorum acknowledged the last guess, although one of them lied and stated the lock too', () => {
+  it('unless a quorum acknowledged the last guess as a success, even if one of them lied and also stated the lock', () => {
     const votes = bench.votes(deal, 3, element(3), [a, b]);
     expect(isRefusal(c.ask(bench.confirm(deal, 3, votes))), 'without the acknowledgements').toBe(true);
     said(c.ask(bench.confirm(deal, 3, votes, acknowledged())));
@@ -178,7 +178,7 @@ describe('a member erases a share', () => {
     expect(c.counters.get(deal.registration.slot)).toMatchObject({ cleared: 3, locked: false });
   });
 
-  it('also if an earlier success is acknowledged to it late', () => {
+  it('even if it learns late that an earlier success was acknowledged', () => {
     const { slot } = deal.registration;
     const votes = bench.votes(deal, 3, element(3), [a, b]);
     c.counters.set(slot, { ...countersOf(c), cleared: 3, tried: 6 });
@@ -188,7 +188,7 @@ describe('a member erases a share', () => {
     expect(erased(c)).toBe(true);
   });
 
-  it('not because of the lock of an earlier registration', () => {
+  it('but not because of the lock of an earlier registration', () => {
     const { lock } = recordOf(c);
     const next = bench.deal(2);
     bench.stand(next, bench.replacing(next, deal));

@@ -39,7 +39,7 @@ describe('a member that is asked to vote under a new number', () => {
     expect(counts(ask(a, 1))).toBe(true);
   });
 
-  it('goes on after a number that a quorum certified, and after a success', () => {
+  it('continues after a number that a quorum certified, and after a success', () => {
     const votes = bench.guess(deal, 1, element(1), [a, b]);
     expect(counts(ask(a, 2))).toBe(true);
     said(c.ask(bench.confirm(deal, 1, votes)));
@@ -60,14 +60,14 @@ describe('a member that is asked to vote under a new number', () => {
     expect(a.changed).toBe(false);
   });
 
-  it('goes on after a split vote if more members say so than may lie', () => {
+  it('continues after a split vote if enough members report it that one must be honest', () => {
     said(ask(a, 1, [], 1));
     said(ask(b, 1, [], 2));
     const shown = bench.statuses(deal, [a, b]);
     for (const member of [a, b, c]) expect(counts(ask(member, 2, shown))).toBe(true);
   });
 
-  it('skips numbers that more members show than may lie, up to a bound', () => {
+  it('skips numbers, up to a limit, if enough members report them that one must be honest', () => {
     bench.guess(deal, 1, element(1), [a, b]);
     const early = bench.statuses(deal, [a, b]);
     bench.guess(deal, 2, element(2), [a, b]);
@@ -136,7 +136,7 @@ describe('a member that learns of a certified attempt', () => {
 describe('a client', () => {
   const fleet = () => bench.fleet;
 
-  it('takes the number that more members show than may lie', () => {
+  it('takes a number that so many members report that one must be honest', () => {
     expect(nextNumber([10, 0, 0], fleet())).toBe(1);
     expect(nextNumber([3, 3, 0], fleet())).toBe(4);
   });

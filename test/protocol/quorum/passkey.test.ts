@@ -46,12 +46,12 @@ describe('a passkey is registered', () => {
     expect(register(passkey, bench.replacing(passkey, first))).toBe('accepted');
   });
 
-  it('never first in an account', () => {
+  it('only if the account already has another way in', () => {
     expect(register(passkey, bench.replacing(passkey, passkey))).toBe('not-allowed');
     expect(a.changed).toBe(false);
   });
 
-  it('and its owner key decides like any other, also when the passcode is gone', () => {
+  it('and its owner key has the same authority as any other, even after the passcode is gone', () => {
     bench.stand(first);
     bench.stand(passkey, bench.replacing(passkey, first));
     const gone = bench.deal(2, true);
@@ -69,20 +69,20 @@ describe('a passkey is removed', () => {
     bench.stand(passkey, bench.replacing(passkey, first));
   });
 
-  it('at once with the owner key; a login alone announces it', () => {
+  it('at once with the owner key, while a login alone can only announce the removal', () => {
     const gone = dealt(2, {}, true);
     expect(register(gone)).toBe('cooling-off');
     expect(register(gone, bench.replacing(gone, first))).toBe('accepted');
   });
 
-  it('only where there is one: a login alone takes no further place in the token', () => {
+  it('only if it exists, so that a login alone cannot use up slots in the token', () => {
     const nothing = dealt(1, { way: PASSKEYS[1] as WayIn }, true);
     expect(register(nothing)).toBe('not-allowed');
     expect(a.changed).toBe(false);
   });
 });
 
-describe('a member answers an assertion', () => {
+describe('for a passkey, a member', () => {
   beforeEach(() => {
     bench.stand(first);
     bench.stand(passkey, bench.replacing(passkey, first));
@@ -101,13 +101,13 @@ describe('a member answers an assertion', () => {
     return a.ask({ op: 'assert', ...authorised, element, assertion: assertion(changed) });
   };
 
-  it('with its share, and counts nothing', () => {
+  it('answers an assertion with its share, and counts no guess', () => {
     const answer = decodeMessage('node/answer', said(show()).bytes);
     expect(answer).toMatchObject({ digest: passkey.registration.digest, attempt: 0, element: hash(ELEMENT) });
     expect(a.did).not.toContain('commit');
   });
 
-  it('after it wrote the use down for the owner, once for each element', () => {
+  it('records the use for the owner before it answers, once for each element', () => {
     said(show());
     expect(a.did.indexOf('save')).toBeLessThan(a.did.indexOf('evaluate'));
     expect(a.events.at(-1)).toBe('success');
@@ -118,7 +118,7 @@ describe('a member answers an assertion', () => {
     expect(codeOf(show())).toBe('passkey-refused');
   });
 
-  it('but none that it was asked for before, and could not write down', () => {
+  it('refuses a repeated assertion whose first use it could not record', () => {
     a.spent = 'again';
     expect(codeOf(show())).toBe('passkey-refused');
     expect(a.did).not.toContain('evaluate');
@@ -131,7 +131,7 @@ describe('a member answers an assertion', () => {
     ['for a passcode', 'not-allowed', {}, () => show({ offered: [first.registration.digest] }, first)],
     ['of a device that asks without end', 'rate-limited', { paceMs: 1 }, show],
     ['while its token may have forgotten a removal', 'quarantined', { standing: 'none' }, show],
-  ])('but none %s', (_, code, state, ask) => {
+  ])('refuses an assertion %s', (_, code, state, ask) => {
     Object.assign(a, state);
     const reply = ask();
     expect(codeOf(reply)).toBe(code);
@@ -139,20 +139,20 @@ describe('a member answers an assertion', () => {
     expect(a.did).not.toContain('evaluate');
   });
 
-  it('over the challenge of its own fleet and of the device that asks: what was signed for others is worth nothing here', () => {
+  it('accepts only an assertion over the challenge of its own fleet and the requesting device', () => {
     show();
     const { clientKeyId: clientKey } = bench.request('assert', passkey.registration, 0, hash(ELEMENT)).caller;
     expect(a.challenge).toEqual(challengeOf({ ...assertion(), fleet: bench.fleet.id, clientKey }));
   });
 
-  it('but none of a passkey that was removed', () => {
+  it('refuses an assertion after the passkey was removed', () => {
     const gone = dealt(2, {}, true);
     bench.stand(gone, bench.replacing(gone, first));
     expect(codeOf(show())).toBe('stale-generation');
     expect(codeOf(show({ offered: [gone.registration.digest] }, gone))).toBe('not-found');
   });
 
-  it('for the element that the client signed for, and for no other', () => {
+  it('answers only for the element that the client signed', () => {
     const authorised = bench.request('assert', passkey.registration, 0, hash(ELEMENT));
     const swapped = () => a.ask({ op: 'assert', ...authorised, element: new Uint8Array(162).fill(4), assertion: assertion() });
     expect(swapped).toThrow(expect.objectContaining({ code: 'malformed' }));
@@ -176,7 +176,7 @@ describe('a member answers an assertion', () => {
       [0, 0],
       ['success', 'success'],
     ],
-  ])('also where the signature counter goes %j, and tells the owner of one that does not rise', (counts, events) => {
+  ])('answers when the signature counter goes %j, and tells the owner if it does not rise', (counts, events) => {
     a.events = [];
     for (const signCount of counts) {
       a.verdict = { signCount };
@@ -185,13 +185,13 @@ describe('a member answers an assertion', () => {
     expect(a.events).toEqual(events);
   });
 
-  it('and takes no guess at a passkey', () => {
+  it('refuses guesses', () => {
     const guess = (op: 'attempt-vote' | 'answer') => codeOf(a.ask(bench.attempt(op as 'attempt-vote', passkey, 1, ELEMENT)));
     expect(guess('attempt-vote')).toBe('not-allowed');
     expect(a.changed).toBe(false);
   });
 
-  it('and gives a nonce to whoever is logged in, for this request', () => {
+  it('gives anybody who is logged in a nonce for their request', () => {
     const authorised = bench.request(
       'nonce',
       { ...first.registration, generation: 0, digest: '0'.repeat(64) as Id },

@@ -13,7 +13,7 @@ const counters = (tried: number, cleared = 0, active = 1) => ({ ...NEW_COUNTERS,
 const FIRST = registration(1);
 
 describe('when a member first touches a slot after a readmission', () => {
-  it('it leaves a few guesses, and never more than there were', () => {
+  it('it leaves only a few guesses, and never more than were left before', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 10 }), fc.nat({ max: 30 }), fc.nat({ max: 10 }), (guesses, cleared, wrong) => {
         const before = counters(cleared + Math.min(wrong, guesses), cleared);
@@ -31,7 +31,7 @@ describe('when a member first touches a slot after a readmission', () => {
   });
 });
 
-describe('after that', () => {
+describe("after a member has raised a slot's count for a readmission", () => {
   const raised = raiseFor(7, counters(2), BARE, FIRST)!;
 
   it('it does not raise the count again for the same entry, even after a success', () => {
@@ -43,7 +43,7 @@ describe('after that', () => {
     expect(raiseFor(8, counters(8, 8), raised.record, FIRST)?.counters.tried).toBe(15);
   });
 
-  it('it raises the count again if the token was put back to before, whatever the disk says', () => {
+  it('it raises the count again if the token was put back to an earlier state, whatever the disk says', () => {
     expect(raiseFor(7, counters(2), raised.record, FIRST)?.counters.tried).toBe(7);
   });
 

@@ -37,13 +37,13 @@ const recalled = (found: Partial<Counters> = {}, of: SlotRecord = record()) =>
   recall(a.member, { ...NEW_COUNTERS, ...found }, of, deal.registration);
 const cut = <T extends { readonly votes: readonly Signed[] }>(proof: T) => ({ ...proof, votes: proof.votes.slice(1) });
 
-it('brings back the generation, the success and the guesses', () => {
+it("a stored record restores the token's generation, success and guesses", () => {
   guess(1, 2, 3);
   succeed(2);
   expect(recalled()).toMatchObject({ voted: 2, active: 2, cleared: 2, tried: 3, locked: false });
 });
 
-it('changes nothing that the token has, or has in a later generation', () => {
+it('a stored record changes nothing if the token already has its counters, or a later generation', () => {
   guess(1, 2);
   succeed(1);
   for (const found of [{ active: 2, cleared: 1, tried: 2 }, { active: 3 }]) {
@@ -52,14 +52,14 @@ it('changes nothing that the token has, or has in a later generation', () => {
   }
 });
 
-it('counts no guess and no success without the votes of a quorum', () => {
+it('a stored record restores no guess and no success without the votes of a quorum', () => {
   guess(1, 2);
   succeed(1);
   const { attempt, confirmation } = record();
   expect(recalled({}, { ...record(), attempt: cut(attempt!), confirmation: cut(confirmation!) })).toMatchObject({ cleared: 0, tried: 0 });
 });
 
-it('gives no guesses back for a success that somebody without the unlock key signed', () => {
+it('a stored record refills no guesses for a success that the unlock key did not sign', () => {
   guess(1);
   const { unlock } = bench.deal(2, false, { by: 'thief' });
   const forged = bench.confirm({ ...deal, unlock }, 1, votes[1]!);
@@ -67,13 +67,13 @@ it('gives no guesses back for a success that somebody without the unlock key sig
   expect(recalled({}, { ...record(), confirmation: forged.confirmed })).toMatchObject({ cleared: 0, tried: 1 });
 });
 
-it('gives no guesses back to a member that stated a lock', () => {
+it('a stored record refills no guesses at a member that stated a lock', () => {
   guess(1, 2, 3);
   succeed(2);
   expect(recalled({ active: 2, tried: 3, locked: true })).toMatchObject({ cleared: 0, locked: true });
 });
 
-it('brings back a lock that a quorum stated, for this registration only', () => {
+it('a stored record restores a lock that a quorum stated, for this registration only', () => {
   guess(1, 2, 3);
   const certificate = lock();
   expect(recalled()).toMatchObject({ tried: 3, locked: true });

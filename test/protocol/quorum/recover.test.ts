@@ -144,7 +144,7 @@ describe('a client that recovers', () => {
     expect(a.counters.get(deal.registration.slot)).toMatchObject({ cleared: 3, locked: false });
   });
 
-  it('goes on with the same guess after an interruption', () => {
+  it('continues with the same guess after an interruption', () => {
     phone.instead = (call) => (call.op === 'attempt' ? { said: [], refused: [] } : undefined);
     expect(phone.drive(recover(phone.client)).kind).toBe('unfinished');
     const [first] = phone.sent('attempt');
@@ -227,7 +227,7 @@ describe('a client that recovers', () => {
     expect(new Set(guesses).size).toBe(1);
   });
 
-  it('shows the members who has counted the number before', () => {
+  it('shows the members proof of who counted the previous number', () => {
     bench.votes(deal, 1, new Uint8Array(33).fill(1), [a]);
     bench.votes(deal, 1, new Uint8Array(33).fill(2), [b]);
     expect(phone.drive(recover(phone.client)).kind).toBe('opened');

@@ -131,7 +131,7 @@ describe('a member that starts', () => {
     expect(start({ found: sequence, started: 2n * EPOCH }).kind).toBe('rejoined');
   });
 
-  it('is not condemned by its own new votes when it votes from the start', () => {
+  it('is not quarantined because of its own new votes when it votes from the start', () => {
     const found = useVote();
     const [a, b] = bench.members;
     const started = 2n * EPOCH;
@@ -144,7 +144,7 @@ describe('a member that starts', () => {
     expect(sequence).toBeGreaterThan(started);
   });
 
-  it('that lost the record of a start, but no vote, goes on above that start without quarantine', () => {
+  it('that lost the record of a start, but no vote, continues with a higher start number without quarantine', () => {
     const sequence = useVote();
     const lost = 2n * EPOCH + 7n;
     expect(start({ found: sequence, started: lost, reached: [bench.members[1]] }).kind).toBe('undecided');
@@ -165,7 +165,7 @@ describe('a member that starts', () => {
 });
 
 describe('a member whose token was put back by more than one start', () => {
-  it('learns above which start it must go on, because nobody would accept its votes otherwise', () => {
+  it('learns which start number it must exceed, because nobody would accept its votes otherwise', () => {
     const sequence = useVote();
     const [a, b, c] = bench.members;
     a.sequence = 4n * EPOCH;
@@ -241,7 +241,7 @@ describe('what members remember of each other', () => {
     expect(b.seen.get(startsOf(a.key.id))).toBe(3n * EPOCH + 1n);
   });
 
-  it("takes in nothing without its signer's signature, and nothing older than it has", () => {
+  it('accepts nothing unsigned, and nothing older than what is already known', () => {
     const sequence = useVote();
     const [a, b, c] = bench.members;
     const vote = b.memory.get(a.key.id) as Signed;

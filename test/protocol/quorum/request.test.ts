@@ -45,7 +45,7 @@ describe('a member accepts a request', () => {
     expect(status({ caller, request: { ...signed, signature: new Uint8Array(64) } })).toBe('not-signed');
   });
 
-  it('only within a minute after it was signed, and not long before', () => {
+  it('only within a minute after it was signed, and not if it is dated far ahead', () => {
     const old = request();
     bench.pass(60_000);
     expect(status(old)).toBe('request-expired');

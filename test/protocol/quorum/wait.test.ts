@@ -43,7 +43,7 @@ describe('a member that is asked to count a guess', () => {
     guess(2);
   });
 
-  it('refuses it too soon, with a signed statement of the delay, and counts it when the delay is over', () => {
+  it('refuses it if it comes too soon, with a signed statement of the delay, and counts it when the delay is over', () => {
     guess(1);
     guess(2);
     a.sinceCountedMs = 1_000;
@@ -171,7 +171,7 @@ describe('a client that is told to wait', () => {
   const believed = (...ms: readonly number[]) =>
     believedMs({ fleet: bench.fleet, place: deal.registration.core.place, verify: () => true }, waits(...ms));
 
-  it('ignores waiting times that only as many members state as may lie', () => {
+  it('ignores a waiting time from so few members that all could be lying', () => {
     expect(believed(86_400_000)).toBe(0);
     expect(believed(86_400_000, 0, 0)).toBe(0);
     expect(believed(86_400_000, 4_000)).toBe(4_000);

@@ -53,7 +53,7 @@ it('a waiting time advances by no more than the time that the machine was on, an
   );
 });
 
-it('with unchanged clocks, a member that notes progress often loses only the time since its last note at each power-off', () => {
+it('with unchanged clocks, a power-off costs a member only the waiting time since it last saved its progress', () => {
   const quiet = fc.array(
     fc.oneof(
       fc.record({ what: fc.constant('passes' as const), ms: fc.nat({ max: NOTE_MS }) }),
@@ -74,13 +74,13 @@ it('with unchanged clocks, a member that notes progress often loses only the tim
   );
 });
 
-it('a clock that is set back and corrected does not stop what the steady clock measures', () => {
+it('a clock that is set back and corrected does not stop what the monotonic clock measures', () => {
   const waited = beginWaiting(START);
   expect(passedMs(waited, { ...START, wallMs: START.wallMs - 1e10, steadyMs: 5000 })).toBe(0);
   expect(passedMs(waited, { ...START, wallMs: START.wallMs + 6000, steadyMs: 6000 })).toBe(6000);
 });
 
-it("a member notes the waiting time of a tenant's act like any other", () => {
+it("a member saves the elapsed waiting time of a tenant's act like any other", () => {
   const digest = 'f'.repeat(64) as Id;
   const now = { ...START, wallMs: START.wallMs + NOTE_MS, steadyMs: NOTE_MS };
   const record = noteProgress({ ...recordOf(undefined), freeing: { digest, waited: beginWaiting(START) } }, now);

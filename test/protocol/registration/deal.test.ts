@@ -59,7 +59,7 @@ test('dealt keys and shares cannot be printed', () => {
   expect(JSON.stringify({ key: dealt.key, shares: dealt.shares })).toBe('{"key":"[secret]","shares":["[secret]","[secret]","[secret]"]}');
 });
 
-test('a repeated sealing key, a sealing key that is no point, and a threshold out of range are refused', () => {
+test('a repeated sealing key, a sealing key that is not a point, and a threshold out of range are refused', () => {
   const { sealingKeys } = nodes(3);
   const [first, second] = sealingKeys as [Uint8Array, Uint8Array];
   expect(() => deal(2, [first, second, first], systemRandom)).toThrow(malformed);

@@ -64,7 +64,7 @@ test('another output, salt or parameter changes all keys', async () => {
   expect(new Set(variants.flat()).size).toBe(variants.flat().length);
 });
 
-test('parameters below the minimum, above the maximum or not whole are refused before any work is done', async () => {
+test('parameters below the minimum, above the maximum or not integers are refused before any work is done', async () => {
   for (const bound of [KDF_MIN, KDF_MAX, DEFAULT_KDF, NONE]) checkKdfParameters(bound);
   const names = fc.constantFrom('memoryKiB' as const, 'passes' as const, 'parallelism' as const);
   fc.assert(

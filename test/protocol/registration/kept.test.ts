@@ -12,23 +12,23 @@ const registration: KeptFor = { slot: toHex(random(32)) as Id, unlockKey: random
 const keys = { oprfKey: new Secret(random(32)), unlock: new Secret(random(32)) };
 const kept = sealKept(backupKey, registration, keys, random);
 
-test('opens with the backup key, and gives the OPRF key and the unlock key', () => {
+test('the keys that a registration keeps open with the backup key: the OPRF key and the unlock key', () => {
   const opened = openKept(backupKey, registration, kept);
   expect(kept).toHaveLength(KEPT_BYTES);
   expect(opened?.oprfKey.reveal()).toEqual(keys.oprfKey.reveal());
   expect(opened?.unlock.reveal()).toEqual(keys.unlock.reveal());
 });
 
-test('does not open with another backup key', () => {
+test('the kept keys do not open with another backup key', () => {
   expect(openKept(new Secret(random(32)), registration, kept)).toBeUndefined();
 });
 
-test.each(['slot', 'unlockKey', 'salt', 'secret'] as const)('does not open in a registration with another %s', (part) => {
+test.each(['slot', 'unlockKey', 'salt', 'secret'] as const)('the kept keys do not open in a registration with another %s', (part) => {
   const other = part === 'slot' ? (toHex(random(32)) as Id) : random(registration[part].length);
   expect(openKept(backupKey, { ...registration, [part]: other }, kept)).toBeUndefined();
 });
 
-test('does not open with a byte changed, lost or added', () => {
+test('the kept keys do not open with a byte changed, lost or added', () => {
   fc.assert(
     fc.property(fc.nat(KEPT_BYTES - 1), fc.integer({ min: 1, max: 255 }), (at, difference) => {
       const changed = kept.map((byte, i) => (i === at ? byte ^ difference : byte));
@@ -39,6 +39,6 @@ test('does not open with a byte changed, lost or added', () => {
   expect(openKept(backupKey, registration, Uint8Array.of(...kept, 0))).toBeUndefined();
 });
 
-test('has other bytes each time it is made', () => {
+test('the kept keys encrypt to different bytes each time', () => {
   expect(sealKept(backupKey, registration, keys, random)).not.toEqual(kept);
 });

@@ -76,7 +76,7 @@ test('OpenSSL opens a sealed share with the sealing key and the context, to the 
   );
 });
 
-test.for(SEALING_SUITES)('the share that devices are tried with is sealed by %s as every other', (by) => {
+test.for(SEALING_SUITES)('the share for testing HSMs is sealed by %s like any other', (by) => {
   const { ecdh } = sealingKeyPair();
   const boundTo = systemRandom(32);
   const sealed = sealTestShare(ecdh.getPublicKey(), by, boundTo);
@@ -121,7 +121,7 @@ test('a share is sealed with a context that names its ephemeral key, which is ne
   expect(sent[0]).not.toBe(sent[1]);
 });
 
-test('a share that is no scalar is refused', () => {
+test('a share that is not a scalar is refused', () => {
   const { sealingKey } = sealingKeyPair();
   const share = new Secret(encodeScalar(5n));
   const sealing = { share, sealingKey, suite: 'aes-cbc' as const, context: () => new Uint8Array(32), random: systemRandom };

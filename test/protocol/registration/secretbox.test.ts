@@ -21,7 +21,7 @@ test('a sealed secret opens with the same keys, and with OpenSSL', () => {
   );
 });
 
-test('another commitment means a wrong passcode and is no error, whatever the ciphertext is', () => {
+test('another commitment means a wrong passcode and is not an error, whatever the ciphertext is', () => {
   fc.assert(
     fc.property(keys, keys, thirtyTwo, (own, other, secret) => {
       fc.pre(hex(own.commitment) !== hex(other.commitment));

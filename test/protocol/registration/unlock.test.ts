@@ -75,7 +75,7 @@ test('a signature of another message, key or length, with a changed byte, or of 
   }
 });
 
-test('a public key that is no point, and a scalar out of range, are refused', () => {
+test('a public key that is not a point, and a scalar out of range, are refused', () => {
   const malformed = expect.objectContaining({ code: 'malformed' });
   expect(() => verifyP256(new Uint8Array(33), utf8('sample'), bytes(rfc6979.sample))).toThrow(malformed);
   expect(() => signWithUnlock(new Secret(new Uint8Array(32)), utf8('sample'))).toThrow(malformed);

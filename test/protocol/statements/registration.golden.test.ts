@@ -87,7 +87,7 @@ describe('the golden file of registrations has', () => {
   });
 });
 
-describe('the golden file of ids has those', () => {
+describe('the golden file has the ids', () => {
   test('of the fleet and its nodes', () => {
     const nodes = KEYS.map(({ identityKey, sealingKey }) => concatBytes(Buffer.from(sha256(identityKey), 'hex'), identityKey, sealingKey));
     const expected = sha256(counted('holdfast/v1/fleet', 1), SUITE, counted('vault.example'), Uint8Array.of(3, 2, 2, 3), ...nodes);

@@ -95,7 +95,7 @@ describe('cosignatures', () => {
     expect(new TextDecoder().decode(cosignatureMessage(body, 1679315147))).toBe(`cosignature/v1\ntime 1679315147\n${body}`);
   });
 
-  test('tell who signed and when, and the latest of each counts', async () => {
+  test('say who signed and when, and the latest of each counts', async () => {
     const note = parseNote(await signed());
     expect(cosignatureTime(note, witness.vkey)).toBe(TIME);
     expect(cosignatureTime(note, operator.vkey)).toBe(TIME + 60);
@@ -161,7 +161,7 @@ describe('proofs', () => {
     expect(formatProof(parseProof(withExtra))).toBe(withExtra);
   });
 
-  test('are valid for no other leaf, place or tree', async () => {
+  test('are valid for no other leaf, index or tree', async () => {
     const good = await proof();
     expect(refusalOf(() => verifyProof(good, leaves[3]!, log.vkey))).toBe('not-signed');
     expect(refusalOf(() => verifyProof({ ...good, index: 5 }, leaves[4]!, log.vkey))).toBe('not-signed');

@@ -135,12 +135,12 @@ beforeAll(async () => {
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 describe('notes', () => {
-  test('of ours are opened by Go, which finds the signatures of log and cosigner', () => {
+  test('that we sign open in Go, which finds the signatures of log and cosigner', () => {
     expect(go.Text).toBe(parseNote(note).text);
     expect(go.Signers.sort()).toEqual([log.vkey.name, witness.vkey.name].sort());
   });
 
-  test('of Go are opened by us, with the vkey that Go made', () => {
+  test('that Go signs open in our code, with the vkey that Go made', () => {
     const vkey = parseVkey(go.Vkey);
     const read = parseNote(go.Note);
     expect(isSignedBy(read, vkey)).toBe(true);
@@ -148,7 +148,7 @@ describe('notes', () => {
     expect(parseCheckpoint(read.text).size).toBe(SIZE);
   });
 
-  test('that Go refuses are refused by us', () => {
+  test('that Go refuses are refused by our code too', () => {
     const ours = candidates.map((candidate) => {
       try {
         const read = parseNote(candidate);
@@ -181,7 +181,7 @@ describe('trees', () => {
     expect(await treeRoot(SIZE, read)).toEqual(rootOf(SIZE));
   });
 
-  test('have inclusion proofs that Go accepts, and makes the same', async () => {
+  test('have inclusion proofs that Go accepts, and that equal its own', async () => {
     expect(go.RecordsHold.length).toBeGreaterThan(70);
     expect(go.RecordsHold).not.toContain(false);
     for (const { Index: index, Size: size, Proof: proof } of go.Records) {
@@ -190,7 +190,7 @@ describe('trees', () => {
     }
   });
 
-  test('have consistency proofs that Go accepts, and makes the same', async () => {
+  test('have consistency proofs that Go accepts, and that equal its own', async () => {
     expect(go.TreesHold.length).toBeGreaterThan(70);
     expect(go.TreesHold).not.toContain(false);
     for (const { Old: oldSize, Size: size, Proof: proof } of go.Trees) {

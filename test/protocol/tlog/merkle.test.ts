@@ -55,7 +55,7 @@ const SIZE_MAX = 33;
 const whole = treeOf(SIZE_MAX);
 const roots = await Promise.all(Array.from({ length: SIZE_MAX + 1 }, (_, size) => treeRoot(size, whole.read)));
 
-test('the roots are the known ones', async () => {
+test('the tree roots match the known test vectors', async () => {
   const tree = new MemoryTree();
   expect(toHex(await treeRoot(0, tree.read))).toBe(ROOTS[0]);
   for (const [i, leaf] of LEAVES.entries()) {
@@ -65,7 +65,7 @@ test('the roots are the known ones', async () => {
 });
 
 describe('an inclusion proof', () => {
-  test('is valid for every leaf of every tree, and for no other place', async () => {
+  test('is valid for every leaf of every tree, and for no other index', async () => {
     for (let size = 1; size <= SIZE_MAX; size += 1) {
       for (let index = 0; index < size; index += 1) {
         const proof = await inclusionProof(index, size, whole.read);
@@ -94,7 +94,7 @@ describe('an inclusion proof', () => {
     );
   });
 
-  test.each([-1, 0.5, Number.NaN, 2 ** 60])('at place %d is refused', (index) => {
+  test.each([-1, 0.5, Number.NaN, 2 ** 60])('at index %d is refused', (index) => {
     expect(verifyInclusion({ leaf: roots[1]!, index, size: 1, root: roots[1]!, proof: [] })).toBe(false);
   });
 });
@@ -136,7 +136,7 @@ describe('a consistency proof', () => {
 
 describe('sizes that a double would round', () => {
   // Math.log2(2 ** 49 + 1) is 49.
-  test('are not taken for powers of two', () => {
+  test('are not mistaken for powers of two', () => {
     const size = 2 ** 49 + 1;
     expect(verifyConsistency({ oldSize: size, oldRoot: roots[1]!, size: size + 1, root: roots[2]!, proof: [] })).toBe(false);
   });

@@ -34,12 +34,9 @@ describe('base64', () => {
     );
   });
 
-  test.each(['AB==', 'AAB=', 'AA', 'AA=', 'A===', 'AAAA====', 'AA==AA==', '-_==', 'AA\n==', ' AAAA', 'ÄAAA'])(
-    'does not include %j',
-    (text) => {
-      expect(refusalOf(() => fromBase64(text))).toBe('malformed');
-    },
-  );
+  test.each(['AB==', 'AAB=', 'AA', 'AA=', 'A===', 'AAAA====', 'AA==AA==', '-_==', 'AA\n==', ' AAAA', 'ÄAAA'])('refuses %j', (text) => {
+    expect(refusalOf(() => fromBase64(text))).toBe('malformed');
+  });
 });
 
 describe('vkeys', () => {

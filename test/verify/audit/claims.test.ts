@@ -42,7 +42,7 @@ describe('VERIFY.txt', () => {
   );
 
   it(
-    'gives commands that print something else when any of their files was exchanged',
+    'gives commands that print something else when any of their files was replaced',
     async () => {
       const other = new PublishedWorld();
       await other.publish({ fleets: [goodFleet(3, 121)] });

@@ -31,7 +31,7 @@ const filesIn = (folder: string): string[] =>
 
 describe('published evidence', () => {
   it(
-    'is accepted by the command as the folder of all, as one publication, and at an address',
+    'is accepted by the command as a folder of all publications, as one publication, and as a URL',
     async () => {
       for (const place of [site.folder, site.newest]) expect(await site.verify(place)).toMatchObject({ outcome: 'good', wrong: [] });
       const server = createServer(({ url = '' }, response) => {
@@ -74,7 +74,7 @@ describe('published evidence', () => {
   );
 
   it(
-    'is refused if a file and its line in the list changed, when the file follows from the bundle',
+    'is refused if a file derived from the bundle was changed together with its line in the list',
     async () => {
       for (const file of ['fleets', 'signatures', 'entry.json', 'publication.json']) {
         const here = site.copy();
@@ -105,7 +105,7 @@ describe('published evidence', () => {
   );
 
   it(
-    'is signed by the operator, so that nobody can exchange a file together with its line in the list',
+    'is signed by the operator, so that nobody can replace a file together with its line in the list',
     async () => {
       for (const path of ['VERIFY.txt', 'index.html', 'verify.html']) {
         const here = site.copy();
@@ -149,7 +149,7 @@ describe('published evidence', () => {
   );
 
   it(
-    'says on its page and in VERIFY.txt that it is unsigned, and then never counts as good, nor does a signed one with a new list',
+    'says on its page and in VERIFY.txt if it is unsigned, and then never counts as good, nor does signed evidence with a new list',
     async () => {
       const world = new PublishedWorld();
       await world.publish({ fleets: [evidentFleet()] });
@@ -173,14 +173,14 @@ describe('published evidence', () => {
     BUSY_MS,
   );
 
-  it('has a signature that cannot be taken for a checkpoint of a log', async () => {
+  it('has a signature that cannot be mistaken for a checkpoint of a log', async () => {
     const { text } = parseNote(readFileSync(join(site.newest, 'SHA256SUMS.note'), 'utf8'));
     expect(text.split('\n')[0]).toBe('holdfast/evidence-list/v1');
     expect(() => parseCheckpoint(text)).toThrow(expect.objectContaining({ code: 'malformed' }));
   });
 
   it(
-    'is refused with a file too many, a file too few, or a malicious list',
+    'is refused with an extra file, a missing file, or a malicious list',
     async () => {
       const more = site.copy();
       writeFileSync(join(more, 'files', 'letter.txt'), 'trust us\n');
@@ -198,7 +198,7 @@ describe('published evidence', () => {
   );
 
   it(
-    'has a past that nobody can rewrite: exchanged publications, a shorter index and changed pages are found',
+    'has a history that nobody can rewrite: replaced publications, a shorter index and changed pages are detected',
     async () => {
       const [first = ''] = readdirSync(site.folder).sort();
       const rewritten = site.copy(site.folder);

@@ -223,7 +223,7 @@ const statementOf = (node: number, nonce: string): Promise<string> => textAt(`${
 
 describe('verify --live', () => {
   it(
-    'is good if every token signs, just now, that its node serves this entry',
+    'is good if every token freshly signs that its node serves this entry',
     async () => {
       const report = await live(urls[0]!);
       expect({ code: report.code, results: results(report) }).toEqual({ code: 0, results: ['noted', 'noted', 'noted'] });

@@ -52,9 +52,9 @@ const copy = (): string => {
 };
 
 describe(
-  'the audit of a log that is in order',
+  'the audit of a valid log',
   () => {
-    it('is good, and shows which keys came and what changed', async () => {
+    it('is good, and shows which keys were added and what changed', async () => {
       const report = await audit(folder);
       expect(report).toMatchObject({ code: 0, outcome: 'good' });
       expect(names(report.findings)).toEqual([

@@ -201,7 +201,7 @@ function exchangedSealingKey(): Promise<string> {
 }
 
 describe(
-  'verifying is bad, with the check that finds it, for',
+  'verification fails, and names the failed check, for',
   () => {
     it.each(attacks)('%s (%s)', async (_what, check, bundle) => {
       const report = await verify(file(await bundle()));
@@ -209,7 +209,7 @@ describe(
       expect(names(report.findings.filter(({ result }) => result === 'bad'))[0]).toBe(check);
     });
 
-    it('a log that was rolled back since the last look (sequence)', async () => {
+    it('a log that was rolled back since the last run (sequence)', async () => {
       const newer = new PublishedWorld();
       await newer.publish();
       await newer.publish();
@@ -221,7 +221,7 @@ describe(
       expect(JSON.parse(readFileSync(seen, 'utf8'))).toMatchObject({ sequence: 2, size: 2 });
     });
 
-    it('a split view, in which two nodes show two pasts (views)', async () => {
+    it('a split view, in which two nodes show two histories (views)', async () => {
       const other = await ours({ fleets: [goodFleet(3, 101)] });
       const report = await verify(file(await good()), '--url', ...(await both(other)));
       expect(report).toMatchObject({

@@ -61,8 +61,8 @@ test('an entry is valid for at most 400 days, and must be valid now', () => {
   expect(checkValidity(until(401), NOW_MS)?.words).toContain('too long');
 });
 
-describe('a key that stood in one fleet', () => {
-  test('may stand in every entry of that fleet', () => {
+describe('a key that was used in one fleet', () => {
+  test('may appear in every entry of that fleet', () => {
     expect(checkKeys(second, [first])).toBeUndefined();
     expect(checkKeys(entry({ sequence: 2, fleets: [one, two] }), [first])).toBeUndefined();
   });
@@ -114,7 +114,7 @@ describe('a fleet in the log', () => {
     expect(checkContinuity(entry({ sequence: 3, fleets: [retired, two] }), admitted)).toBeUndefined();
   });
 
-  test('the first entry follows nothing', () => {
+  test('the first entry has no predecessor', () => {
     expect(checkContinuity(first, [])).toBeUndefined();
   });
 });

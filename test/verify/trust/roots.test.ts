@@ -63,7 +63,7 @@ describe('a rotation of the roots', () => {
     expect(follows(signedBy({ version: 2, release: newRelease }, signers))).toContain('not-signed: too few keys of root version 1');
   });
 
-  test('that the new keys did not sign is refused, because nobody has shown to hold them', () => {
+  test('that the new keys did not sign is refused, because nobody has proved possession of them', () => {
     const plan = { version: 2, operatorRootKeys: newOperators.map((one) => one.publicKey) };
     expect(follows(signedBy(plan, [...operatorRoots, ...witnessRoots]))).toContain('too few keys of root version 2 signed');
     expect(follows(signedBy(plan, [...operatorRoots, ...witnessRoots, ...newOperators]))).toBe('accepted');
@@ -183,7 +183,7 @@ describe('a root is refused', () => {
     expect(refusalText(() => makeRoot(world.rootPlan({ release: { threshold: 1, keys: [both] } })))).toContain('two places');
   });
 
-  test('in another spelling of the same JSON', () => {
+  test('in a non-canonical form of the same JSON', () => {
     expect(refusalText(() => parseRoot(JSON.stringify(value(), null, 1)))).toContain('one spelling');
     expect(refusalText(() => parseRoot(pinned.replace('"version":1', '"version":2,"version":1')))).toContain('one spelling');
     expect(refusalText(() => parseRoot(pinned.replace('"root"', '"\\u0072oot"')))).toContain('one spelling');
@@ -202,7 +202,7 @@ describe('a root is refused', () => {
     );
   });
 
-  test('without the signatures of both sides in a ceremony, or if the bytes are no root', () => {
+  test('without the signatures of both sides in a ceremony, or if the bytes are not a root', () => {
     const bytes = makeRoot(world.rootPlan({ version: 2 }));
     const by = (keys: readonly RootKey[]) => keys.map(({ publicKey, sign }) => ({ publicKey, signature: sign(bytes) }));
     expect(refusalText(() => assembleRoot(bytes, by([...operatorRoots, ...witnessRoots]), openRoot(pinned)))).toBe('accepted');

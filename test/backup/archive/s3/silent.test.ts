@@ -46,7 +46,7 @@ it('a deletion that the store refuses is not reported as done', async () => {
   await expect(target.remove('version', 'header')).rejects.toMatchObject({ code: 'configuration' });
 });
 
-describe('a backup ends with the reason if the store accepts the connection and', () => {
+describe('a backup fails with the cause if the store accepts the connection and', () => {
   it('never answers', async () => {
     const target = await store((socket) => void socket.resume());
     await expect(target.look('name')).rejects.toMatchObject(refused);
@@ -81,7 +81,7 @@ describe('a backup ends with the reason if the store accepts the connection and'
   });
 });
 
-it('a restore goes on where the connection broke', async () => {
+it('a restore resumes where the connection broke', async () => {
   const whole = Buffer.from('0123456789');
   const target = await store((socket) =>
     socket.once('data', (request) => {
@@ -142,7 +142,7 @@ it('a backup waits for a store that takes a part slowly, and sends the part once
   expect([requests, told.at(-1)]).toEqual([1, total]);
 });
 
-it('an endless error document is cut', async () => {
+it('an endless error document is truncated', async () => {
   const target = await store((socket) => {
     socket.once('data', () => {
       socket.write('HTTP/1.1 400 Bad Request\r\ntransfer-encoding: chunked\r\n\r\n');

@@ -33,7 +33,7 @@ async function listen(bounds: Pick<Acceptance, 'clientCertificate' | 'connection
 }
 
 test.each(['none', 'any', 'known'] as const)(
-  'strangers who begin no TLS handshake, or hang up during or right after it, keep nobody out (client certificate: %s)',
+  'strangers who begin no TLS handshake, or hang up during or right after it, do not block others (client certificate: %s)',
   async (clientCertificate) => {
     const { port, close, serves } = await listen({ clientCertificate, connectionsMax: PLACES, handshakeLimitMs: 3_000 });
     const hangUp = async (call: () => Socket) => {
@@ -57,7 +57,7 @@ test.each(['none', 'any', 'known'] as const)(
   },
 );
 
-test('a process without descriptors for one more connection keeps the others', async () => {
+test('a process that has no file descriptor for a new connection keeps its existing connections', async () => {
   const { close, call, serves } = await listen({ clientCertificate: 'none', connectionsMax: 100, handshakeLimitMs: 60_000 });
   const first = await call();
   const limit = (most: number) => execFileSync('prlimit', [`--pid=${process.pid}`, `--nofile=${most}:`]);

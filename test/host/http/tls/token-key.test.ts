@@ -92,13 +92,13 @@ async function until(holds: () => boolean): Promise<void> {
 }
 
 describe('a TLS key in a token', () => {
-  it('proves itself over TLS 1.3 and 1.2, to clients that prefer another digest too', async () => {
+  it('authenticates a server over TLS 1.3 and 1.2, even to clients that prefer another digest', async () => {
     expect(await shake()).toBe('TLSv1.3');
     expect(await shake({ maxVersion: 'TLSv1.2' })).toBe('TLSv1.2');
     expect(await shake({ maxVersion: 'TLSv1.2', sigalgs: 'ECDSA+SHA384:ECDSA+SHA256' })).toBe('TLSv1.2');
   });
 
-  it('proves who a client is', async () => {
+  it('authenticates a client', async () => {
     const address = { host: '127.0.0.1', port: listener.address.port };
     const context = { ...credentials.current(), ca };
     const socket = await tlsThread().connect(context, { address, name: 'localhost', limitMs: 10_000 });
@@ -107,7 +107,7 @@ describe('a TLS key in a token', () => {
     expect(Buffer.concat(await socket.toArray()).toString()).toMatch(/^HTTP\/1.1 200 OK[\s\S]*hello/);
   });
 
-  it('shares no secret that quantum computers can find, with a client or another node', async () => {
+  it('is used with a post-quantum key exchange, with clients and with other nodes', async () => {
     /** What the server says in clear. */
     let said = Buffer.alloc(0);
     const relay = createRelay({}, (socket) => {
@@ -136,7 +136,7 @@ describe('a TLS key in a token', () => {
     }
   });
 
-  it('works again as soon as its device does, whatever the device forgot', async () => {
+  it('works again as soon as its HSM does, whatever state the HSM lost', async () => {
     for (const action of ['close-sessions', 'log-out'] as const) {
       shim.set({ action, times: 1 });
       await expect(shake()).rejects.toThrow();
@@ -145,7 +145,7 @@ describe('a TLS key in a token', () => {
     }
   });
 
-  it('holds up nobody else for long while its device hangs', async () => {
+  it('does not block open connections for long while its HSM hangs', async () => {
     const address = { host: '127.0.0.1', port: listener.address.port };
     const before = await tlsThread().connect({ ca }, { address, name: 'localhost', limitMs: 10_000 });
     shim.set({ function: 'C_Sign', action: 'hang', value: 5_000, times: 1 });

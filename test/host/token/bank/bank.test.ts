@@ -55,13 +55,13 @@ describe('a counter bank', () => {
     expect(heldBy(openBank(shelf, options), 50)).toEqual(held);
   });
 
-  it('is made once', () => {
+  it('is created only once', () => {
     const shelf = newBank();
     expect(failure(() => createBank(shelf, PAGES, PAGE_BYTES))).toMatchObject({ code: 'configuration' });
     expect(failure(() => createBank(new MemoryShelf(), PAGES_MAX + 1, PAGE_BYTES))).toMatchObject({ code: 'configuration' });
   });
 
-  it('is made again if it was interrupted before any write, and never after it was opened once', () => {
+  it('is created again if its creation was interrupted before any write, but never after it was opened', () => {
     // With large pages, a few objects prove that a full bank fits.
     const pageBytes = 16 * PAGE_BYTES;
     for (let fuse = 0; ; fuse += 1) {

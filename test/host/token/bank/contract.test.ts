@@ -8,7 +8,7 @@ import { failure, slot, voted } from './small.ts';
 const owner = new Uint8Array(16).fill(7);
 
 describe.each(sites)('a counter bank with $name', ({ make }) => {
-  it('takes a slot for new if it never saw it, and only then', () => {
+  it('treats a slot as new only if it has never seen it', () => {
     const bank = make().open();
     expect(bank.read(slot(1))).toEqual(NEW_COUNTERS);
     bank.commit([{ slot: slot(1), counters: voted(1) }]);
@@ -86,7 +86,7 @@ describe.each(sites)('a counter bank with $name', ({ make }) => {
     expect(site.open().state).toMatchObject({ quarantined: true, readmitted: 5 });
   });
 
-  it('refuses a token that came back with less than was known', () => {
+  it('refuses a token that comes back with older counters than the process knew', () => {
     const site = make();
     const bank = site.open({ owner });
     const older = site.copy();

@@ -37,7 +37,7 @@ describe('a process that is killed', () => {
     expect(objectFiles().length).toBeLessThan(7 + BANK_OPTIONS.objectsMax);
   }, 600_000);
 
-  it('at any instruction loses nothing that was acknowledged, and leaves no growing litter', async () => {
+  it('at any instruction loses nothing that was acknowledged, and leftover objects do not pile up', async () => {
     let round = restart().read(SLOTS[0]!).voted;
     for (let i = 0; i < 12; i += 1) round = judge(await kill({ from: round, whenMs: 3 + 7 * i }));
     // PKCS#11 does not see a file that was torn while it was written, and the file stays. That happens at most once for
@@ -47,7 +47,7 @@ describe('a process that is killed', () => {
 });
 
 describe('a torn object file', () => {
-  it('loses nothing or is refused by name, and only the last commit of a host that does not sync can be lost', () => {
+  it('loses nothing or is refused with a specific error, and only the last commit of a host that does not sync can be lost', () => {
     const voted = (n: number) => SLOTS.map((slot) => ({ slot, counters: { ...NEW_COUNTERS, voted: n } }));
     const bank = restart();
     const start = bank.read(SLOTS[0]!).voted;

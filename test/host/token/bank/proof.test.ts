@@ -28,7 +28,7 @@ describe('the proof of a counter bank', () => {
     return { shelf, proven, entry, append, refusal: () => failure(() => inspectBank(shelf)).message };
   };
 
-  it('takes the next commit', () => {
+  it('accepts the next commit', () => {
     const { shelf, entry, append } = used();
     append(entry(voted(3)));
     expect(openBank(shelf).read(slot(1))).toEqual(voted(3));

@@ -23,7 +23,7 @@ describe('the counter rule', () => {
     expect(decrease(base, { ...base, tried: 4, guess: 8n })).toBeUndefined();
   });
 
-  it('starts tried, cleared and locked anew with a new generation', () => {
+  it('resets `tried`, `cleared` and `locked` for a new generation', () => {
     expect(
       decrease({ voted: 5, active: 5, tried: 9, cleared: 9, locked: true, guess: 7n }, { ...NEW_COUNTERS, voted: 6, active: 6 }),
     ).toBeUndefined();

@@ -19,7 +19,7 @@ describe('a bank with damaged objects', () => {
   };
   const refusal = (shelf: MemoryShelf) => failure(() => openBank(shelf)).message;
 
-  it('is refused by name without a root, with a missing page or journal object, with two roots, and with parts of two banks', () => {
+  it('is refused with a specific error without a root, with a missing page or journal object, with two roots, and with parts of two banks', () => {
     const noRoot = used().shelf;
     for (const name of kinds(noRoot, 'root')) noRoot.objects.delete(name);
     expect(refusal(noRoot)).toContain('no whole root');

@@ -94,7 +94,7 @@ async function recover(): Promise<void> {
   token = await openToken(config);
 }
 
-it('a function that answers every call with an error is named, until it works again', async () => {
+it('a PKCS#11 function that fails on every call is reported until it works again', async () => {
   shim.set({ function: 'C_Sign', action: 'answer', value: CKR.DEVICE_ERROR });
   while (token.failing === undefined) await token.sign(element).catch(() => new Promise((resolve) => setTimeout(resolve, 20)));
   expect(token.failing).toEqual({ call: 'C_Sign', returned: '0x30' });
@@ -104,7 +104,7 @@ it('a function that answers every call with an error is named, until it works ag
   expect(token.failing).toBeUndefined();
 });
 
-it('a device that opens no share is named, no registration is to blame, and the token comes back with it', async () => {
+it('an HSM that cannot open any share is reported as failing, no registration is blamed, and the token recovers when the HSM does', async () => {
   shim.set({ function: 'C_UnwrapKey', action: 'answer', value: CKR_WRAPPED_KEY_INVALID });
   while (token.failing === undefined) {
     await expect(token.open(share.sealed, CONTEXT, share.publicShare)).rejects.toMatchObject({ code: 'token-unavailable' });
@@ -118,7 +118,7 @@ it('a device that opens no share is named, no registration is to blame, and the 
 });
 
 describe.each(tried)('when %s', (call, fault) => {
-  it(`${fault}, a token refuses with a reason or answers rightly, and recovers with all that it acknowledged`, async () => {
+  it(`${fault}, a token refuses with a reason or answers correctly, and recovers with all that it acknowledged`, async () => {
     if (RETURNING.includes(call)) {
       shim.set({ function: 'C_SignInit', action: 'answer', value: CKR.DEVICE_REMOVED, times: 1 });
       await expect(token.sign(element)).rejects.toMatchObject({ code: 'token-unavailable' });

@@ -46,12 +46,12 @@ const leaves = (site: TreeSite) =>
 const write = (site: TreeSite, path: number, node: Uint8Array) =>
   site.database.prepare('UPDATE nodes SET node = ? WHERE path = ?').run(node, path);
 
-describe('an attacker with the disk of the counters', () => {
-  it('who changes nothing has all counters read', () => {
+describe('when an attacker controls the disk with the counters,', () => {
+  it('all counters are read if nothing was changed', () => {
     expect(readAll(used().site)).toEqual({ right: SLOTS, refused: 0 });
   });
 
-  it('who puts back the whole disk puts the node into quarantine', () => {
+  it('rolling back the whole disk puts the node into quarantine', () => {
     const { site, older } = used();
     const back = new TreeSite(site.shelf, older);
     const { state } = back.open();
@@ -60,7 +60,7 @@ describe('an attacker with the disk of the counters', () => {
     expect(back.open().read(slot(1))).toEqual(voted(1));
   });
 
-  it('who puts back one node, forges one, swaps two or removes one gets these slots refused', () => {
+  it('rolling back, forging, swapping or removing tree nodes makes the node refuse the affected slots', () => {
     const { site, older } = used();
     const [a, b, c, d, e] = leaves(site) as [{ path: number; node: Uint8Array }, ...{ path: number; node: Uint8Array }[]];
     const old = older.prepare('SELECT node FROM nodes WHERE path = ?').get(a.path)?.['node'] as Uint8Array;
@@ -76,7 +76,7 @@ describe('an attacker with the disk of the counters', () => {
     expect(readAll(site)).toEqual({ right: SLOTS - refused, refused });
   });
 
-  it('who adds a write to the log has it dropped', () => {
+  it('a write that is appended to the log is dropped', () => {
     const { site } = used();
     const sealed = site.database.prepare('SELECT sealed FROM base').get()?.['sealed'] as Uint8Array;
     const entry = leaves(site)[0]!.node.slice(0, 41);
@@ -85,7 +85,7 @@ describe('an attacker with the disk of the counters', () => {
     expect(readAll(site)).toEqual({ right: SLOTS, refused: 0 });
   });
 
-  it('who changes one node has the node begin anew in quarantine if it heals', () => {
+  it('changing one tree node makes a healing node start over in quarantine', () => {
     const { site } = used();
     expect(site.open({ heal: true }).state).toMatchObject({ quarantined: false, slots: SLOTS });
     const [{ path, node }] = leaves(site) as [{ path: number; node: Uint8Array }];
@@ -94,20 +94,20 @@ describe('an attacker with the disk of the counters', () => {
     expect(site.open().read(slot(1))).toEqual(NEW_COUNTERS);
   });
 
-  it('who removes all nodes gets every slot refused', () => {
+  it('removing all tree nodes makes the node refuse every slot', () => {
     const { site } = used();
     site.database.exec('DELETE FROM nodes');
     expect(readAll(site)).toEqual({ right: 0, refused: SLOTS });
   });
 
-  it('who removes everything stops the node, until it heals in quarantine', () => {
+  it('removing everything stops the node until it heals in quarantine', () => {
     const site = new TreeSite(used().site.shelf);
     expect(() => site.open()).toThrow(/countersDir: the counters of this token are not there/);
     expect(site.open({ heal: true }).state).toMatchObject({ quarantined: true, slots: 0 });
     expect(site.open().state.quarantined).toBe(true);
   });
 
-  it("who brings another token's disk stops the node, which erases nothing there", () => {
+  it("swapping in another token's disk stops the node, which erases nothing on that disk", () => {
     const other = used().site;
     const paged = newBank();
     for (const shelf of [used().site.shelf, paged]) {

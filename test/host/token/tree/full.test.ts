@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { slot, voted } from '../bank/small.ts';
 import { TreeSite } from './site.ts';
 
-it('a full disk refuses commits, keeps what was counted, and goes on when it has space', () => {
+it('on a full disk the bank refuses commits, keeps its counts, and continues when there is space', () => {
   const site = new TreeSite();
   const bank = site.open();
   bank.commit([{ slot: slot(0), counters: voted(1) }]);

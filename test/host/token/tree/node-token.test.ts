@@ -25,7 +25,7 @@ afterAll(() => {
   rmSync(data, { recursive: true });
 });
 
-it('a token keeps its counters when they move out of it, and then needs their folder', async () => {
+it('counters keep their values when they move from the token to disk, and the token then needs their folder', async () => {
   await within(device, async ({ counters }) => void (await counters.commit(slot(1), voted(1))));
   await within({ ...device, outside }, async ({ counters }) => {
     expect(await counters.read(slot(1))).toEqual(voted(1));
@@ -37,7 +37,7 @@ it('a token keeps its counters when they move out of it, and then needs their fo
   await within({ ...device, outside }, async ({ counters }) => expect(await counters.read(slot(3))).toEqual(voted(2)));
 });
 
-it('damaged counters cost their own slots, and not the token', async () => {
+it('damaged counters make only their own slots unusable, not the whole token', async () => {
   const database = new DatabaseSync(join(outside.folder, 'counters.sqlite'));
   database.exec('UPDATE nodes SET node = zeroblob(41)');
   database.close();

@@ -18,7 +18,7 @@ it('a second process cannot open the folder, until the first one has closed it',
   openDisk(join(folder, 'counters')).close();
 });
 
-it('a damaged file is refused with the way back', () => {
+it('a damaged file is refused, and the error says how to recover', () => {
   mkdirSync(join(folder, 'damaged'));
   writeFileSync(join(folder, 'damaged', 'counters.sqlite'), 'no database '.repeat(1000));
   expect(failure(() => openDisk(join(folder, 'damaged')))).toMatchObject({
@@ -27,7 +27,7 @@ it('a damaged file is refused with the way back', () => {
   });
 });
 
-it('a second host that takes the token ends the first one, at its next write', () => {
+it('when a second host takes over the token, the first one stops at its next write', () => {
   const site = new TreeSite();
   const first = site.open();
   first.commit([{ slot: slot(1), counters: voted(1) }]);

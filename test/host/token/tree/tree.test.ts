@@ -22,14 +22,14 @@ function topOf(size: number, order: readonly Buffer[]): string {
   return toHex(tree.top);
 }
 
-it('the same counters have the same top, in whatever batches and order they were written', () => {
+it('the same counters have the same top hash, in whatever batches and order they were written', () => {
   const top = topOf(SLOTS, keys);
   expect(top).toBe('fe82ca4e74dcf6c307bb38991ef38a1ea5cfd129032db61b126759335fa4dcac');
   expect(topOf(100, keys)).toBe(top);
   expect(topOf(7, keys.toReversed())).toBe(top);
 });
 
-it('a tree that keeps few nodes in memory never takes a leaf for the inner node that it became', () => {
+it('a tree with a small cache never returns a stale leaf in place of the inner node that replaced it', () => {
   const disk = new Map<number, Uint8Array>();
   const tree = new Tree((path) => disk.get(path), NOTHING, { inner: 2, leaves: 64 });
   for (const key of keys) {

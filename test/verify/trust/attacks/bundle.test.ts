@@ -91,7 +91,7 @@ describe('the roots in a bundle', () => {
     expectRefused(check(world, stolen, { seen }), 'witness');
   });
 
-  test('are refused when they have expired, and a recovery is warned', async () => {
+  test('are refused when they have expired, but a recovery only gets a warning', async () => {
     const world = await published({ validUntil: isoTime(NOW_MS + 900 * DAY_MS) });
     const nowMs = Date.UTC(2028, 0, 1);
     const { line } = await world.bundle({ cosignedAtMs: nowMs - DAY_MS });

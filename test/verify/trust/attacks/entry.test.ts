@@ -90,7 +90,7 @@ describe('an entry', () => {
     expectRefused(check(world, (await world.bundle({ entry: more.text })).line), 'inclusion');
   });
 
-  test('that is not valid now is refused, and a recovery is warned', async () => {
+  test('that is not valid now is refused, but a recovery only gets a warning', async () => {
     const world = await published({ validUntil: isoTime(NOW_MS - DAY_MS / 2) });
     const { line } = await world.bundle();
     expectRefused(check(world, line), 'validity');
@@ -114,15 +114,18 @@ describe('a fleet', () => {
     expectRefused(check(world, line, named), 'fleet');
   });
 
-  test.each(['region', 'operator'] as const)('with too many nodes in one %s is refused, and a recovery is warned', async (what) => {
-    const fleet = goodFleet();
-    const world = await published({
-      fleets: [{ ...fleet, nodes: fleet.nodes.map((node, i) => (i < 2 ? { ...node, [what]: 'Here' } : node)) }],
-    });
-    const { line } = await world.bundle();
-    expectRefused(check(world, line), 'spread');
-    expect(namesOf(check(world, line, recover(world)), 'warning')).toEqual(['spread']);
-  });
+  test.each(['region', 'operator'] as const)(
+    'with too many nodes in one %s is refused, but a recovery only gets a warning',
+    async (what) => {
+      const fleet = goodFleet();
+      const world = await published({
+        fleets: [{ ...fleet, nodes: fleet.nodes.map((node, i) => (i < 2 ? { ...node, [what]: 'Here' } : node)) }],
+      });
+      const { line } = await world.bundle();
+      expectRefused(check(world, line), 'spread');
+      expect(namesOf(check(world, line, recover(world)), 'warning')).toEqual(['spread']);
+    },
+  );
 
   test('on simulated tokens is refused unless that is allowed explicitly', async () => {
     const fleet = goodFleet();

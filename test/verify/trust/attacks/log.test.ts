@@ -78,7 +78,7 @@ describe('a log', () => {
     expectRefused(check(world, (await world.bundle({ origin: 'log.example/elsewhere' })).line), 'inclusion');
   });
 
-  test('with old cosignatures is refused, because a proof must not last for ever, and a recovery is warned', async () => {
+  test('with old cosignatures is refused, because a proof must not last for ever, but a recovery only gets a warning', async () => {
     const world = await published();
     const { line } = await world.bundle({ cosignedAtMs: NOW_MS });
     expect(check(world, line, { nowMs: NOW_MS + 14 * DAY_MS }).trusted).toBe(true);
@@ -161,7 +161,7 @@ describe('a client that saw the log before', () => {
     expectRefused(check(world, second, { seen, consistency: [] }), 'log-forward');
   });
 
-  test('begins anew with another log that the roots name', async () => {
+  test('starts over with another log that the roots name', async () => {
     const world = await published();
     const { seenAfter: seen } = requireTrusted(check(world, (await world.bundle()).line));
     const moved = noteKey('log.witness.example/second');

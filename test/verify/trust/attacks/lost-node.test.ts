@@ -21,7 +21,7 @@ describe('a lost node', () => {
   /** What the node signed under this entry. */
   const kept = (under: FleetEntry) => third((fleet, node) => signAsNode(node, nodeStatement(under, fleet, node)));
 
-  test('is accepted if the entry states it as absent and has what it signed before, and the client reports that', async () => {
+  test('is accepted if the entry states it as absent and includes its earlier signature, and the client reports that', async () => {
     const world = await published();
     const first = world.leaves[0]!.entry;
     await world.publish({ fleets: [without(goodFleet(), first.digest, 2)] });
@@ -58,7 +58,7 @@ describe('a lost node', () => {
     }
   });
 
-  test('is not accepted with another’s signature, with one for another entry, or with none', async () => {
+  test('is not accepted with another node’s signature, with one for another entry, or with none', async () => {
     const world = await published();
     const first = world.leaves[0]!.entry;
     const other = world.entry({ validUntil: isoTime(NOW_MS + 150 * DAY_MS) });
@@ -81,7 +81,7 @@ describe('a lost node', () => {
     expectRefused(check(world, (await world.bundle()).line), 'nodes');
   });
 
-  test('must leave a quorum of others, or nothing is registered, so that old signatures alone revive no fleet', async () => {
+  test('blocks registrations unless a quorum of others remains, so that old signatures alone cannot revive a fleet', async () => {
     const world = await published();
     const { digest } = world.leaves[0]!.entry;
     await world.publish({ fleets: [without(goodFleet(), digest, 1, 2)] });
