@@ -88,7 +88,7 @@ export class PasskeyClient extends VaultClient {
    * @example
    * const relyingParty = { id: 'example.org', name: 'Example' };
    * const user = { name: 'alice', displayName: 'Alice' };
-   * await client.addPasskey(key, { name: 'blue YubiKey', relyingParty, user });
+   * await client.addPasskey(new Secret(key), { name: 'blue YubiKey', relyingParty, user });
    * @throws `passkey-unsuitable` if the passkey or the browser cannot protect a key; `passkey-refused` if the person
    *   cancelled; `not-allowed` for a ninth passkey, for a name that another one has, and for one
    *   that would be the only way in

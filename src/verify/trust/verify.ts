@@ -12,7 +12,7 @@ export { type Policy, requireTrusted, type Trusted, type Verdict, type VerifyOpt
  * @param text the bundle, from anyone; invalid contents are reported as results and not thrown
  * @returns one result for each of `checkNames`; pass it to `requireTrusted` before you use a key
  * @example
- * const purpose = { kind: 'register' };
+ * const purpose = { kind: 'register' } as const;
  * const verdict = verifyBundle(text, { roots, policy, nowMs: Date.now(), purpose, verify: verifyP256 });
  * const { fleet } = requireTrusted(verdict);
  */

@@ -1,0 +1,73 @@
+/** The `@example` blocks of docstrings compile, using only what the packages export. */
+import { spawnSync } from 'node:child_process';
+import { globSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { packages } from '../../scripts/packages/packages.ts';
+
+const PROJECT = join(import.meta.dirname, '../..');
+const ENTRIES = packages.flatMap(({ entries }) => Object.values(entries)).map((file) => join(PROJECT, file));
+
+/** What the examples expect the surrounding program to have. */
+const GIVEN = `
+import { readFile, writeFile } from 'node:fs/promises';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import type * as C from '${PROJECT}/src/client/index.ts';
+import type * as V from '${PROJECT}/src/verify/index.ts';
+import type { Id, Known, Memo } from '${PROJECT}/src/client/index.ts';
+declare const line: string, text: string, old: string, mine: string, theirs: string, url: string, urls: string[];
+declare const key: Uint8Array, bytes: Uint8Array, signature: Uint8Array, backup: Uint8Array;
+`;
+
+const GIVEN_TO_CLIENT = `
+declare const client: C.PasskeyClient, oldClient: C.VaultClient, options: C.ClientOptions, clientKey: C.ClientKey;
+declare const tenant: string, name: string, typed: string, pass: C.Secret<string>, input: C.Secret<Uint8Array>;
+declare const root: string, policy: C.TrustPolicy, trusted: C.Trusted, learned: C.LearnedFleet, oldFleetId: Id;
+declare const known: C.KnownStore, memos: C.MemoStore, oldMemos: C.MemoStore, slot: Id, generation: number, digest: Id;
+declare const events: C.SeenEvent[], recovered: Extract<C.Recovered, { kind: 'opened' }>, node: { identityKey: Uint8Array };
+declare const stores: Awaited<ReturnType<typeof openBrowserStores>>, web: ReturnType<typeof fetchWith>;
+declare const authenticators: C.Authenticators;
+declare const creationOptions: PublicKeyCredentialCreationOptions, requestOptions: PublicKeyCredentialRequestOptions;
+declare const database: { get(key: string): Promise<string | undefined>; put(key: string, text: string): Promise<void> };
+declare const login: (jwk?: object) => Promise<string>, askForPasscode: () => Promise<string>;
+declare const decrypt: (backup: Uint8Array, key: Uint8Array) => void;
+declare const showWait: (seconds: number) => void, showRetry: (message: string) => void, tryAgainLater: () => void;
+`;
+
+const GIVEN_TO_VERIFY = `
+declare const root: string, roots: V.VerifyOptions['roots'], policy: V.Policy, options: V.VerifyOptions;
+declare const entry: V.FleetEntry, verdict: V.Verdict, findings: V.Finding[], served: { url: string; text: string }[];
+declare const log: V.LogSource, source: V.PublicationPlace;
+declare const fetchText: V.LiveOptions['fetchText'], random: V.LiveOptions['random'];
+`;
+
+/** An example ends at the next tag, or with its comment. */
+const examplesIn = (file: string): string[] =>
+  [...readFileSync(join(PROJECT, file), 'utf8').matchAll(/@example\n(.*?)^ *\*(?:\/| @)/gms)].map(([, lines = '']) =>
+    lines.replace(/^ *\*/gm, ''),
+  );
+
+it('every example in a docstring compiles', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'holdfast-examples-'));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  const imports = new Map<string, string>();
+  for (const entry of ENTRIES)
+    for (const name of Object.keys(await import(entry))) imports.set(name, `import { ${name} } from '${entry}';`);
+
+  const files = globSync('src/**/*.ts', { cwd: PROJECT }).filter((file) => examplesIn(file).length > 0);
+  expect(files).toEqual(expect.arrayContaining(['src/client/vault-client.ts', 'src/verify/trust/verify.ts']));
+  for (const file of files) {
+    const given = file.startsWith('src/verify/') ? GIVEN_TO_VERIFY : GIVEN_TO_CLIENT;
+    const program = [...imports.values(), GIVEN, given, ...examplesIn(file).map((example) => `{\n${example}}`)];
+    writeFileSync(join(folder, `${file.replaceAll('/', '_')}.mts`), program.join('\n'));
+  }
+  symlinkSync(join(PROJECT, 'node_modules'), join(folder, 'node_modules'));
+  const compilerOptions = { noUnusedLocals: false, incremental: false, tsBuildInfoFile: null };
+  const config = { extends: join(PROJECT, 'tsconfig.json'), compilerOptions, include: ['*.mts'] };
+  writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify(config));
+  const { status, stdout } = spawnSync(join(PROJECT, 'node_modules/.bin/tsc'), [], { cwd: folder, encoding: 'utf8' });
+  expect(stdout).toBe('');
+  expect(status).toBe(0);
+});
