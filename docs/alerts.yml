@@ -12,7 +12,7 @@ groups:
         expr: holdfast_ready == 0
         for: 5m
         annotations:
-          summary: '{{ $labels.instance }} serves nobody. Its /ready says why. See "At three in the morning".'
+          summary: '{{ $labels.instance }} serves nobody. Its /ready says why. See "Troubleshooting".'
       - alert: HoldfastFleetDown
         # Without any answer there is no holdfast_ready: all nodes wait for custodians after a power cut, for instance.
         expr: sum(holdfast_ready) == 0 or sum(up{job="holdfast"}) == 0
@@ -20,7 +20,7 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: 'No node is ready: nobody gets a backup key back. See "At three in the morning".'
+          summary: 'No node is ready: nobody gets a backup key back. See "Troubleshooting".'
       - alert: HoldfastTrouble
         expr: holdfast_trouble == 1
         for: 15m

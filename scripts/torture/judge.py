@@ -213,7 +213,8 @@ def thief_wins(acts):
 def lost_for_good(acts, final):
     """Once everything has healed, the owner gets in, unless the guesses are used up or the key was removed."""
     tries = [act for act in acts if act.begin >= final and act.act == "recover"]
-    # Votes on the last guess may be split, so that no quorum states the lock (docs/design.md, "Locked alone").
+    # Votes on the last guess may be split, so that no quorum states the lock
+    # (docs/design.md, "When only one member states a lock").
     is_used_up = any(act.outcome == "last-guess" and possible_guesses([one for one in acts if one.outcome != "last-guess" or one.begin < final], act) >= GUESSES for act in tries)
     if not is_used_up and not any(act.outcome in ("opened", "locked", "nothing") for act in tries):
         yield f"the owner does not get in any more; the last try was {tries[-1] if tries else 'never made'}"

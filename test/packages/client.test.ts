@@ -128,7 +128,7 @@ it('a program can do every task of docs/sdk.md as the document says', async () =
     'The key is in the fleet: make the first backup.',
     'Wrong. 9 guesses are left; the next counts in 0 s.',
     'deposited',
-    expect.stringMatching(/^Somebody has a key here already[.] Yours stands in [0-9]+ s/),
+    expect.stringMatching(/^Somebody has a key here already[.] Yours takes effect in [0-9]+ s/),
     'announced',
     'refused',
     'deleted',

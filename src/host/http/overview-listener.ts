@@ -21,7 +21,7 @@ export interface OverviewListenerOptions extends KnownClientsOptions {
 
 /** For a person whose browser has no certificate, or another one. Programs get the error. */
 const STRANGER =
-  'This page is for operators whose TLS certificate it knows.\nImport yours into this browser, and start the browser again. docs/operations.md, "See how a fleet is", has the commands.\n';
+  'This page is for operators whose TLS certificate it knows.\nImport yours into this browser, and start the browser again. docs/operations.md, "Monitor a fleet", has the commands.\n';
 
 const tellStranger: ErrorRequestHandler = (error, request, response, next) => {
   if (!(error instanceof HoldfastError && error.code === 'not-signed' && request.accepts('json', 'html') === 'html')) return next(error);

@@ -52,8 +52,8 @@ export const registration = binary(REGISTRATION_BYTES_MAX);
 export const requests = {
   status: z.strictObject(authorised),
   /**
-   * `owners`: what nodes of other fleets say about an account that begins here (docs/design.md, "Who decides about an
-   * account").
+   * `owners`: what nodes of other fleets say about an account that begins here
+   * (docs/design.md, "Who controls an account").
    */
   register: z.strictObject({
     ...authorised,

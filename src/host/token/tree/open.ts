@@ -5,7 +5,7 @@
  *   the disk has one write more than the token      it was never acknowledged, and is dropped
  *   the disk lacks writes that the token knows      it was put back: the node goes on in quarantine
  *   the disk has nothing that the token has sealed, the node does not start, unless it may heal: then it begins with no
- *   or it may heal and a node is damaged            counters, in quarantine (docs/operations.md, "The way back")
+ *   or it may heal and a node is damaged            counters, in quarantine (docs/operations.md, "Downgrade")
  *   the token has older summits than the disk, or   a power cut took them, or the token was put back: the disk counts.
  *   none                                            The others find out what is missing (docs/design.md, "Rollback")
  *   the disk has counters of another token          the node does not start, and changes nothing

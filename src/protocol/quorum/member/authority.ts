@@ -1,6 +1,5 @@
 /**
- * Decides who may put a registration in force in a slot of an account (docs/design.md, "Who decides about an
- * account").
+ * Decides who may put a registration in force in a slot of an account (docs/design.md, "Who controls an account").
  *
  * The owner of the backup key has the account's owner key, and decides at once. Somebody who only has a login must
  * announce a registration and wait, and the owner can object during this time. So a login alone neither replaces a
