@@ -182,7 +182,7 @@ describe('verifying a transcript', () => {
     ],
     ['counters that were used before', 'node-1/pages', (facts) => ({ ...facts, sequence: '7' }), /nothing was ever counted/],
     [
-      'a device that lets more happen than is known of it',
+      'an HSM that allows more misuse than expected',
       'node-3/misuse',
       (facts) => ({ ...facts, open: [...(facts['open'] as string[]), 'read the value of the sealing key'] }),
       /known to succeed/,

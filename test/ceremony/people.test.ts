@@ -161,9 +161,13 @@ describe('a plan is refused before anything runs', () => {
   it.each<[string, () => Step<Site>[], RegExp]>([
     ['with two steps of one name', () => [step('a'), step('a')], /two steps are called a/],
     ['with a step that waits for a later one', () => [step('a', { before: ['b'] }), step('b')], /a waits for b/],
-    ['with a step after which nothing must be true', () => [step('a', { after: [] })], /nothing that must be true/],
+    ['with a step that has no postcondition', () => [step('a', { after: [] })], /nothing that must be true/],
     ['with a role that nobody has', () => [step('a', { role: 'custodian' })], /wants a custodian/],
-    ['with two steps that make the same', () => [step('a', { makes: ['x'] }), step('b', { makes: ['x'] })], /b makes x, which a makes/],
+    [
+      'with two steps that make the same thing',
+      () => [step('a', { makes: ['x'] }), step('b', { makes: ['x'] })],
+      /b makes x, which a makes/,
+    ],
     ['with a key that is not read back', () => [step('a', { makes: [key] })], /does not read back CKA_LOCAL, .*CKA_ALLOWED_MECHANISMS/],
     ['with a token on which nothing is tried', () => [step('a', { makes: [key] })], /nobody tries what node-1 must refuse/],
     [

@@ -124,7 +124,7 @@ describe('nodes refuse an assertion', () => {
   it.each<[string, Forged]>([
     ['of another origin', { origin: 'https://evil.example' }],
     ['for another relying party', { relyingParty: 'evil.example' }],
-    ['without a check of the person', { flags: 1 }],
+    ['without user verification', { flags: 1 }],
     ['over another challenge', { challenge: randomBytes(32) }],
     ['by another key', { key: generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey }],
   ])('%s', async (_, forged) => {

@@ -73,9 +73,9 @@ describe('the rule for parsers', () => {
 
   it.each([
     ['another spelling', parser(() => Uint8Array.of(1)), /another spelling was read/],
-    ['a value that reads otherwise when it is spelled again', parser((bytes) => Uint8Array.of(...bytes, 0), 'many'), /reads otherwise/],
+    ['a value that changes in a round trip', parser((bytes) => Uint8Array.of(...bytes, 0), 'many'), /reads otherwise/],
     [
-      'an exception that is no refusal',
+      'an exception that is not a refusal',
       parser(() => {
         throw new TypeError('x is undefined');
       }),
@@ -83,7 +83,7 @@ describe('the rule for parsers', () => {
     ],
     ['an alarm', refusing('alarm', 'impossible'), /refused with alarm/],
     [
-      'a message as long as the input likes',
+      'a message that grows with the input',
       parser(() => {
         // HoldfastError shortens its message. This error acts as if it did not.
         throw Object.defineProperty(new HoldfastError('malformed', ''), 'message', { value: 'x'.repeat(2000) });

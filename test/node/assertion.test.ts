@@ -42,8 +42,8 @@ it.each<[string, Forged]>([
   ['for another relying party', { relyingParty: 'evil.example' }],
   ['over another challenge', { challenge: randomBytes(32) }],
   ['that makes a passkey', { type: 'webauthn.create' }],
-  ['without a person', { flags: 4 }],
-  ['without a check of the person', { flags: 1 }],
+  ['without user presence', { flags: 4 }],
+  ['without user verification', { flags: 1 }],
   ['by another key', { key: generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey }],
 ])('an assertion %s is refused, and the answer says why', async (_, forged) => {
   expect(await verdictOn(forged)).toEqual({ why: expect.stringMatching(/./) });

@@ -156,8 +156,8 @@ describe('a bundle', () => {
       },
     ],
     ['with white space', 'untrusted-bundle bundle-form', async () => `${(await world.bundle()).line} `],
-    ['that is none', 'untrusted-bundle bundle-form', async () => '{"type":"holdfast/bundle/v1"}'],
-    ['that is no JSON', 'untrusted-bundle bundle-form', async () => '\u0000'],
+    ['that is not a bundle', 'untrusted-bundle bundle-form', async () => '{"type":"holdfast/bundle/v1"}'],
+    ['that is not JSON', 'untrusted-bundle bundle-form', async () => '\u0000'],
     ['that is too large', 'too-large', async () => `"${'x'.repeat(256 * 1024)}"`],
   ])('is refused and changes nothing if it is one %s', async (_, code, make) => {
     const good = (await world.bundle()).line;
@@ -240,7 +240,7 @@ describe('a node that is asked to sign an entry', () => {
       /sealing suite/,
       () => changed(({ nodes }) => (nodes[0]!.sealing = 'x963')),
     ],
-    ['that calls the node otherwise', 'untrue-entry', /name/, () => changed(({ nodes }) => (nodes[0]!.name = 'node-9'))],
+    ['that gives the node another name', 'untrue-entry', /name/, () => changed(({ nodes }) => (nodes[0]!.name = 'node-9'))],
     ['without the code that it runs', 'untrue-entry', /measurements/, () => changed((fleet) => (fleet.measurements = []))],
     [
       'with a sealing key of somebody else in its place',
@@ -272,7 +272,7 @@ describe('a node that is asked to sign an entry', () => {
           .text,
     ],
     [
-      'that is over',
+      'that has expired',
       'untrue-entry',
       /valid/,
       async () => {
@@ -287,7 +287,7 @@ describe('a node that is asked to sign an entry', () => {
       /update this program first/,
       async () => (await world.sign(world.entry({ motto: 'later', ignorable: ['motto'] } as object), { nodes: () => undefined })).text,
     ],
-    ['that is no note', 'malformed', /note/, async () => 'x'],
+    ['that is not a note', 'malformed', /note/, async () => 'x'],
   ])('does not sign one %s', async (_, code, words, make) => {
     expect(await refusal(await make())).toMatchObject({ code, message: expect.stringMatching(words) });
   });

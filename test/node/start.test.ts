@@ -67,7 +67,7 @@ const status = (path: string, member = first, agent: Agent | false = false) =>
 
 describe('a node refuses to start, naming the configuration key,', () => {
   test.each<[string, RegExp, (config: ConfigFile) => Partial<ConfigFile>]>([
-    ['as another node than the token is of', /the entry calls this node by another name/, () => ({ self: 'node-2' })],
+    ['as a node that does not own the token', /the entry calls this node by another name/, () => ({ self: 'node-2' })],
     ['with the token of another node', /pinFile|self|token/, (config) => ({ token: { ...config.token, label: 'node-2' } })],
     ['without the address of a peer', /peers: the address of node-2 is missing/, () => ({ peers: { 'node-3': '127.0.0.1:1' } })],
     [
@@ -77,7 +77,7 @@ describe('a node refuses to start, naming the configuration key,', () => {
     ],
     ['without a TLS certificate', /public.tlsCertificateFile/, (c) => ({ public: { ...c.public, tlsCertificateFile: 'nowhere.pem' } })],
     ['without an entry', /entryFile: .*nowhere.json cannot be read/, () => ({ entryFile: 'nowhere.json' })],
-    ['with what is no JWK set', /jwksFile: .* holds no JWK set/, (c) => offline(c, 'pin')],
+    ['with an invalid JWK set', /jwksFile: .* holds no JWK set/, (c) => offline(c, 'pin')],
     ['from source where the entry names releases', /started from source, and the fleet entry permits measured code only/, measuredOnly],
     ['as a device that the token is not', /profile|class of token/, (c) => ({ token: { ...c.token, profile: 'thales-luna' } })],
   ])('%s', async (_, message, change) => {

@@ -88,7 +88,7 @@ describe('a manifest', () => {
       /main: expected one of the files/,
       (text) => text.replace('"main":"src/cli/main.ts"', '"main":"src/cli/other.ts"'),
     ],
-    ['that is no JSON', /not a JSON object/, () => 'null'],
+    ['that is not JSON', /not a JSON object/, () => 'null'],
     ['without files', /files: expected a list/, (text) => text.replace(/"files":.*/, '"files":7}')],
   ])('%s is refused', (_, why, change) => {
     expect(change(good())).not.toBe(good());

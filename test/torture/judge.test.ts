@@ -153,7 +153,12 @@ it.each<[string, readonly Act[], RegExp, Parameters<typeof judge>[1]?]>([
     { generations: [1, 2] },
   ],
   ['an owner who waits', [DEPOSIT, phone('deposit', 'two', { outcome: 'waiting' })], /the owner had to wait/],
-  ['an owner who is out', [DEPOSIT], /the owner does not get in any more/, { last: phone('recover', 'one', { outcome: 'unfinished' }) }],
+  [
+    'an owner who is locked out',
+    [DEPOSIT],
+    /the owner does not get in any more/,
+    { last: phone('recover', 'one', { outcome: 'unfinished' }) },
+  ],
   [
     'a passkey that opens nothing',
     [DEPOSIT, PASSKEY, phone('open passkey', '', { outcome: 'nothing' })],
@@ -191,7 +196,7 @@ it.each<[string, readonly Act[], RegExp, Parameters<typeof judge>[1]?]>([
   ],
   ['a node that ended', [DEPOSIT], /node 3 ended by itself/, { more: [{ line: 'dead', node: 3, why: 'alarm' }] }],
   [
-    'a node that stays ill',
+    'a node that stays unhealthy',
     [DEPOSIT],
     /node-3 is not well/,
     { more: [{ line: 'node', name: 'node-3', ready: false, standing: 'starting' }] },

@@ -121,7 +121,7 @@ it.each<[string, typeof answering, number?]>([
 it.each([
   ['asks for the same entries again', ['5\n2\n\n', '5\n2\n\n']],
   ['keeps only one entry of a package', ['5\n2\n\n', '5\n3\n\n']],
-  ['has all entries and asks on', ['5\n5\n\n', '5\n5\n\n']],
+  ['has all entries and keeps asking', ['5\n5\n\n', '5\n5\n\n']],
   ['asks for entries that do not exist', ['5\n6\n\n']],
   ['waits for another tree', ['4\n2\n\n']],
   ['answers nonsense', ['5\n2\n']],

@@ -163,19 +163,16 @@ describe('a restored folder', () => {
     expect(lstatSync(join(back, 'a.txt')).mode & 0o7777).toBe(0o755);
   });
 
-  it.skipIf(process.getuid?.() !== 0)(
-    'keeps owners and set-id bits with --owners, and warns root otherwise',
-    async () => {
-      chownSync(join(folder, 'a.txt'), 1234, 5678);
-      chmodSync(join(folder, 'a.txt'), 0o6755);
-      const made = await backup();
-      expect(await bringOwn(made)).toEqual([{ path: '.', why: expect.stringMatching(/^1 files.*--owners/) }]);
-      rmSync(back, { recursive: true });
-      expect(await bringOwn(made, { owners: true })).toEqual([]);
-      const { uid, gid, mode } = lstatSync(join(back, 'a.txt'));
-      expect([uid, gid, mode & 0o7777]).toEqual([1234, 5678, 0o6755]);
-    },
-  );
+  it.skipIf(process.getuid?.() !== 0)('keeps owners and set-id bits with --owners, and warns root otherwise', async () => {
+    chownSync(join(folder, 'a.txt'), 1234, 5678);
+    chmodSync(join(folder, 'a.txt'), 0o6755);
+    const made = await backup();
+    expect(await bringOwn(made)).toEqual([{ path: '.', why: expect.stringMatching(/^1 files.*--owners/) }]);
+    rmSync(back, { recursive: true });
+    expect(await bringOwn(made, { owners: true })).toEqual([]);
+    const { uid, gid, mode } = lstatSync(join(back, 'a.txt'));
+    expect([uid, gid, mode & 0o7777]).toEqual([1234, 5678, 0o6755]);
+  });
 });
 
 describe('a backup of unusual files', () => {

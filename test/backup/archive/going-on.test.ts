@@ -98,7 +98,7 @@ describe('an interrupted restore', () => {
   it.each<[string, (file: string) => Promise<void>]>([
     ['cut', async (file) => truncateSync(file, FILES * FILE_BYTES)],
     [
-      'replaced by one of somebody else',
+      'replaced by a foreign one',
       async (file) => {
         cpSync(file, path('genuine'));
         await backUp();

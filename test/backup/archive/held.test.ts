@@ -43,7 +43,7 @@ async function headerOf(type: string, size: number): Promise<Buffer> {
 describe('a restore uses little memory to refuse a tar stream with endless data', () => {
   it.each([
     ['an extended header', 'x'],
-    ['an extended header for all', 'g'],
+    ['a global extended header', 'g'],
     ['a long name', 'L'],
     ['a link with content', '2'],
   ])('in %s', async (_, type) => {

@@ -66,7 +66,7 @@ describe('a payload is refused if it is', async () => {
 
   it.each<[string, Uint8Array]>([
     ['empty', new Uint8Array(0)],
-    ['no age file', Buffer.alloc(70_000, 'a')],
+    ['not an age file', Buffer.alloc(70_000, 'a')],
     ['cut in the header', sealed.subarray(0, 50)],
     ['cut in the nonce', sealed.subarray(0, body - 3)],
     ['cut before the first chunk', head],

@@ -69,7 +69,7 @@ describe('a restore refuses, as a whole,', () => {
     ['a file without its content', () => [file('./f', 'abc')], (tar) => tar.subarray(0, -endBytes - 512)],
     ['a file with half its content', () => [file('./f', 'x'.repeat(3000))], (tar) => tar.subarray(0, -endBytes - 2000)],
     ['a damaged header', () => [file('./f', 'abc')], (tar) => Buffer.concat([tar.subarray(0, -endBytes), Buffer.alloc(512, 1)])],
-    ['what is no tar stream', () => [], () => Buffer.alloc(100_000, 'x')],
+    ['data that is not a tar stream', () => [], () => Buffer.alloc(100_000, 'x')],
     ['nothing', () => [], () => Buffer.alloc(0)],
   ])('%s', async (_, entries, change) => {
     await storeTar([dot, ...entries()], change);

@@ -44,7 +44,7 @@ describe('a pass', () => {
     expect(verdict(await status(await mint({})))).toBe('said by 3');
   });
   refused([
-    ['that is none', '401 pass-refused', () => status(undefined)],
+    ['that is missing', '401 pass-refused', () => status(undefined)],
     ['that is no JWT', '401 pass-refused', () => status('a.b.c')],
     ['of another person', '401 pass-refused', () => status(mallory.pass)],
     ['with a changed byte', '401 pass-refused', () => status(`${alice.raw.pass.slice(0, -10)}AAAAAAAAAA`)],

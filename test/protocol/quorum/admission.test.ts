@@ -106,7 +106,7 @@ describe('a member does not believe', () => {
 
   it.each([
     ['nobody', () => []],
-    ['as many as may lie', () => nothing([0, 1])],
+    ['so few members that all may lie', () => nothing([0, 1])],
     ['one member that says it three times', () => nothing([0, 0, 0])],
     ['members that say different things', () => [...nothing([0, 1]), ...owned(thief(), [2])]],
     ['what was said six minutes ago', () => nothing([0, 1, 2], now - 360)],
