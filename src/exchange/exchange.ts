@@ -1,9 +1,10 @@
 /**
- * Puts the client keys of devices into passes where an OpenID provider cannot (DPoP, RFC 9449). People sign in at the
- * provider as usual. Their devices send the token request here, with a proof of their key. The exchange asks the
+ * Binds passes to the client keys of devices, for an OpenID provider that cannot do so (DPoP, RFC 9449). People sign in
+ * at the provider as usual. Their devices send the token request here, with a proof of their key. The exchange asks the
  * provider, and replaces the access token in its answer by a pass for that key.
  *
- * Whoever controls the exchange can log in as anyone, as whoever controls the provider can. That opens nothing.
+ * Whoever controls the exchange can log in as anyone, as whoever controls the provider can. A login alone opens no
+ * backup.
  */
 import { errors, jwtVerify } from 'jose';
 import { z } from 'zod';
@@ -31,7 +32,7 @@ const UNDOCUMENTED = 'the provider does not answer as documented';
 /** RFC 6749, section 5.2. */
 const refuse = (error: string, why: string, status = 400): Answer => ({ status, body: { error, error_description: why } });
 
-/** @param secret of the application at the provider */
+/** @param secret the application's client secret at the provider */
 export function exchangeFor({ issuer, clientId, audience, url }: Config, secret: string | undefined, keys: Keys) {
   const provider = issuerKeys(
     { issuer },
@@ -39,7 +40,7 @@ export function exchangeFor({ issuer, clientId, audience, url }: Config, secret:
   );
   const here = `${url.replace(/\/$/, '')}/token`;
 
-  /** Asks the provider in place of the device. */
+  /** Sends the token request to the provider on the device's behalf. */
   async function ask(form: URLSearchParams): Promise<Response> {
     const signal = AbortSignal.timeout(PROVIDER_MS);
     const { token_endpoint: at } = await metadataOf(issuer, { signal });
@@ -48,7 +49,7 @@ export function exchangeFor({ issuer, clientId, audience, url }: Config, secret:
     return fetch(at, { method: 'POST', body: form, redirect: 'error', signal });
   }
 
-  /** @returns the refresh token of the provider, if it was given for this key */
+  /** @returns the refresh token of the provider, if it was issued for this key */
   async function refreshOf(sealed: string, jkt: string): Promise<string | undefined> {
     try {
       const { refresh, jkt: owner } = await keys.open(sealed);
@@ -59,7 +60,7 @@ export function exchangeFor({ issuer, clientId, audience, url }: Config, secret:
     }
   }
 
-  /** The provider takes a code once. So the exchange asks only if it has the keys that verify the answer. */
+  /** The provider accepts a code only once. So the exchange asks only if it has the keys that verify the answer. */
   async function hasKeys(): Promise<boolean> {
     if (Date.now() - (provider.fetchedMs() ?? 0) < DAY_MS / 2) return true;
     return provider.refresh().then(
@@ -68,7 +69,7 @@ export function exchangeFor({ issuer, clientId, audience, url }: Config, secret:
     );
   }
 
-  /** @returns nothing if the ID token does not verify */
+  /** @returns undefined if the ID token does not verify */
   async function passFor(idToken: string, jkt: string): Promise<string | undefined> {
     const expected = { issuer, audience: clientId, requiredClaims: ['sub'], clockTolerance: CLOCKS_DIFFER };
     const verified = await jwtVerify(idToken, provider.find, expected).catch(() => undefined);
@@ -92,8 +93,8 @@ export function exchangeFor({ issuer, clientId, audience, url }: Config, secret:
     const response = (await hasKeys()) ? await ask(form).catch(() => undefined) : undefined;
     const body: unknown = await response?.json().catch(() => undefined);
     if (response === undefined || response.status >= 500) return refuse('temporarily_unavailable', 'the provider does not answer', 503);
-    // These concern the exchange. (Attack: somebody sends invented codes until the provider refuses it for a while. The
-    // devices of others must not take that for the end of their logins.)
+    // These errors are about the exchange, not the device. (Attack: somebody sends invented codes until the provider
+    // blocks the exchange for a while. Other people's devices must not conclude that their logins have ended.)
     if (response.status === 429 || Object(body).error === 'invalid_client')
       return refuse('temporarily_unavailable', 'the provider refuses this exchange', 503);
     if (!response.ok) return { status: response.status, body: Object(body) };

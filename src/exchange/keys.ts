@@ -18,9 +18,9 @@ export interface Keys {
   /** RFC 7517, section 5. */
   readonly published: { readonly keys: readonly JWK[] };
   sign(claims: object, lifetime: string): Promise<string>;
-  /** Encrypts what only this exchange may read, for somebody else to keep. */
+  /** Encrypts claims, so that somebody else can store them and only this exchange can read them. */
   seal(claims: Readonly<Record<string, string>>): Promise<string>;
-  /** @throws an error of jose for what this exchange did not seal */
+  /** @throws a jose error if this exchange did not seal the value */
   open(sealed: string): Promise<Readonly<Record<string, unknown>>>;
 }
 

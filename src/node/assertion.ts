@@ -39,7 +39,7 @@ export async function verifyAssertion(
       // Does not compare the counter. A counter that does not rise is reported, not refused (quorum/member/passkey.ts).
       credential: { id, publicKey: isoCBOR.encode(coseKey(credential)), counter: 0 },
     });
-    // The verifier lets them pass if the browser does not name the outer site.
+    // The verifier accepts assertions from a frame if the browser does not name the outer site.
     if (isFramed(clientData)) return { why: 'the page was shown inside another site' };
     return verified ? { signCount: authenticationInfo.newCounter } : { why: 'the signature is not by the registered passkey' };
   } catch (error) {

@@ -58,7 +58,7 @@ function forgetting({ grace }: SlotRecord, current: Registration | undefined, { 
   ];
 }
 
-/** Deleted slots get a note once a day. A fleet that people have left holds one for each of them. */
+/** Deleted slots store their progress only once a day, because a fleet holds one for every person who has left. */
 const NOTE_DELETED_MS = 86_400_000;
 
 function nextNoteMs({ noted }: Waited, now: Moment, eachMs = NOTE_MS): number {
@@ -66,8 +66,8 @@ function nextNoteMs({ noted }: Waited, now: Moment, eachMs = NOTE_MS): number {
 }
 
 /**
- * A waiting time that is over needs no more notes, because progress never goes back. The tenant's act lapses after
- * the same time again (member/freeing.ts).
+ * Schedules the saving of each waiting time's progress. A finished wait needs none, because progress never goes back. A
+ * tenant's act lapses after twice the waiting time (member/freeing.ts).
  */
 function notes({ announcements = [], lock, grace, erased, freeing }: SlotRecord, { now, waitMaxMs }: AttentionRules): readonly Attention[] {
   const waiting = announcements.map(({ waited }) => waited).filter((one) => passedMs(one, now) < waitMaxMs);

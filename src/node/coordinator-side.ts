@@ -1,6 +1,6 @@
 /**
- * This node as the coordinator of a client. It decides nothing. It asks all members, also this one, and returns what
- * they said. The client verifies and counts.
+ * This node as the coordinator of a client. It decides nothing. It asks all members, including this one, and returns
+ * what they said. The client verifies and counts.
  */
 
 import type { Id } from '../protocol/base/bytes.ts';
@@ -191,9 +191,10 @@ export class CoordinatorSide implements CoordinatorPort {
 }
 
 /**
- * Refuses statements about another account than the one that the pass names. They prove themselves, but every node
- * must verify them. (Attack: somebody with one login sends other people's statements through all nodes again and
- * again.) @throws `pass-refused`
+ * Refuses statements about another account than the one that the pass names. They are self-authenticating, but every
+ * node must verify them. (Attack: somebody with one login sends other people's statements through all nodes again and
+ * again.)
+ * @throws `pass-refused`
  */
 function mustBeOf(place: Place, slot: Id): void {
   if (slotId(place) !== slot) fail('pass-refused', 'the pass is for another account or way in');

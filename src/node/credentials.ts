@@ -11,8 +11,7 @@ const RENEW_MS = LEAF_LIFE_MS / 7;
 const LOOK_MS = 60_000;
 
 /**
- * Also renews a leaf after somebody set the clock right. It was issued by the wrong clock, and no peer would take it
- * now.
+ * Also renews a leaf after the clock was corrected, because no peer would accept its dates.
  * @param onFailure called when a renewal fails; the old leaf stays in use
  */
 export async function leafCredentials(request: LeafRequest, key: TlsKey, onFailure: (error: unknown) => void): Promise<Renewing> {

@@ -1,13 +1,13 @@
 /**
- * Tells whether the system lets this process have as many connections as its configuration says. Node has raised the
- * limit as far as it may.
+ * Tells whether the system lets this process have as many connections as its configuration says. Node.js has already
+ * raised the descriptor limit to its maximum.
  */
 import { readFileSync } from 'node:fs';
 import { fail } from '../protocol/base/errors.ts';
 
 /** The connection itself, and the pair of sockets between the TLS thread and the main thread. */
 const PER_CONNECTION = 3;
-/** Files, the token's module and the database take fewer. */
+/** An upper bound for the descriptors of files, the token's module and the database. */
 const OTHERS = 200;
 
 /** @param limits as in /proc/self/limits */
@@ -17,7 +17,10 @@ export function descriptorsMax(limits: string): number {
 
 const own = (): string => readFileSync('/proc/self/limits', 'utf8');
 
-/** @throws `configuration` if a node cannot start. Otherwise its token or a listener fails, and does not know why. */
+/**
+ * @throws `configuration` if the limit is too low to start. Without this check, the token or a listener would fail with
+ *   an unclear error.
+ */
 export function requireDescriptors(limits = own()): void {
   const limit = descriptorsMax(limits);
   if (limit < OTHERS)

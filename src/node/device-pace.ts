@@ -3,7 +3,7 @@
  * costs the token as much as a recovery. Each device has its own limit, by the client key that its pass names, so that
  * a stranger's guesses do not delay the owner.
  *
- * The process counts on a clock that nobody can set. After a restart each device gets a new burst.
+ * The process counts on a monotonic clock. After a restart each device gets a new burst.
  */
 import type { Id } from '../protocol/base/bytes.ts';
 
@@ -16,13 +16,10 @@ const KNOWN_MAX = 65_536;
 
 export class DevicePace {
   readonly #clock: () => number;
-  /**
-   * For each device, the time until which its guesses are used up at one guess per interval. The latest guess comes
-   * last.
-   */
+  /** For each device, the time when its full burst is available again. Ordered by last guess, the oldest first. */
   readonly #usedUntilMs = new Map<string, number>();
 
-  /** @param clock milliseconds of a clock that nobody can set */
+  /** @param clock a monotonic clock, in milliseconds */
   constructor(clock = () => performance.now()) {
     this.#clock = clock;
   }

@@ -1,6 +1,6 @@
 /**
  * Runs a member's protocol machines (quorum/member) with a real token, store and clock. The machines make all
- * decisions. This file only decides what to believe from the disk: it uses a stored registration only if its proof
+ * decisions. This file only decides what to trust on the disk: it uses a stored registration only if its proof
  * verifies.
  */
 
@@ -57,11 +57,11 @@ export interface MemberParts {
   readonly lockDelayMs: number;
   /** Returns the rules of a tenant; without a name, or for one that left, the longest times of all. */
   readonly rulesOf: (tenant?: string) => TenantRules;
-  /** Whether a tenant's service is told what happens to accounts. By default none is. */
+  /** Whether a tenant's service gets notices about accounts. By default none does. */
   readonly tells?: (tenant: string) => boolean;
-  /** Milliseconds of a clock that nobody can set. By default that of this process. */
+  /** A monotonic clock, in milliseconds. By default that of this process. */
   readonly monotonicMs?: () => number;
-  /** By default the timers of the machine. */
+  /** By default the system's timers. */
   readonly timer?: Timer;
   /** By default the machines of the protocol. */
   readonly machines?: Machines;
@@ -76,7 +76,7 @@ export class Driver {
   readonly locks = new SlotLocks();
   /** Whether this member votes. tasks/rejoin.ts sets it. */
   standing: VotingStanding = 'none';
-  /** Whether enough others have told what they remember since this process started. tasks/rejoin.ts sets it. */
+  /** Whether enough others have reported what they remember since this process started. tasks/rejoin.ts sets it. */
   merged = false;
   /** When this process found that the token had lost a start, in milliseconds since 1970. tasks/rejoin.ts sets it. */
   startLostMs: number | undefined;
@@ -153,7 +153,7 @@ export class Driver {
     return rest;
   }
 
-  /** Tells what support may know of a slot. */
+  /** Returns what support may know of a slot. */
   async show(slot: Id): Promise<WayShown | undefined> {
     const [counters, record] = await Promise.all([this.#body.token.counters.read(slot), this.load(slot)]);
     return record && showWay(record, record.standing && this.#registration(slot, record.standing), counters, this.#now());
@@ -225,8 +225,8 @@ export class Driver {
   }
 
   /**
-   * Updates a slot before anybody looks at it: the token takes back what it lost, a readmission may raise its guesses,
-   * and its waiting times progress.
+   * Updates a slot before it is read. Restores counters that the token lost, raises the guess count after a
+   * readmission, and advances the waiting times.
    */
   async #refreshed(slot: Id, inToken: Counters, stored: SlotRecord): Promise<{ counters: Counters; record: SlotRecord }> {
     const { token } = this.#body;
@@ -262,8 +262,8 @@ export class Driver {
   }
 
   /**
-   * Stores the progress of a slot's waiting times, as every look at the slot does. @returns whether the slot exists
-   * here
+   * Stores the progress of a slot's waiting times, as every read of the slot does.
+   * @returns whether the slot exists here
    */
   async note(slot: Id): Promise<boolean> {
     const { record } = await this.locks.hold([slot], () => this.#view(slot, new Map()));

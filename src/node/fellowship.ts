@@ -1,4 +1,4 @@
-/** Access to all members of the fleet, also this one: who answered when, and what they know of a slot. */
+/** Access to all members of the fleet, including this one: who answered when, and what they know of a slot. */
 
 import type { Id } from '../protocol/base/bytes.ts';
 import { HoldfastError } from '../protocol/base/errors.ts';
@@ -49,7 +49,7 @@ export class Fellowship implements Floor {
     return this.#heardMs.get(node);
   }
 
-  /** Why a member is out of reach; undefined if it answered last. */
+  /** Why a member is out of reach; undefined if it answered the last call. */
   silence(node: Id): string | undefined {
     return this.#silent.get(node);
   }

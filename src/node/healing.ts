@@ -5,8 +5,8 @@
  * while another's token is rolled back, and vouches for it out of ignorance.) Heal one node at a time: if all nodes had
  * empty stores at once, every share would be lost.
  *
- * A node also heals when it is told to, over a store that was put back from a backup. The store keeps that healing is
- * not finished, so it goes on after a restart.
+ * A node also heals when it is told to, over a store that was put back from a backup. The store records that healing is
+ * unfinished, so it resumes after a restart.
  */
 import type { CounterBank } from '../host/token/index.ts';
 import { fail } from '../protocol/base/errors.ts';

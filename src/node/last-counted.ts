@@ -1,7 +1,7 @@
 /**
- * Remembers when a member last counted a guess in a slot. It uses the clock of this process, which nobody can set,
- * and stores nothing that somebody could roll back. A guess from before the start of the process counts as made at
- * the start (quorum/member/wait.ts).
+ * Remembers when a member last counted a guess in a slot. It uses this process's monotonic clock, and stores nothing
+ * that somebody could roll back. A guess from before the start of the process counts as made at the start
+ * (quorum/member/wait.ts).
  */
 import type { Id } from '../protocol/base/bytes.ts';
 import type { Counters } from '../protocol/quorum/counters.ts';
@@ -15,7 +15,7 @@ export class LastCounted {
 
   /**
    * @param keptMs the longest time that anybody asks about
-   * @param clock milliseconds of a clock that nobody can set
+   * @param clock a monotonic clock, in milliseconds
    */
   constructor(keptMs: number, clock = () => performance.now()) {
     this.#keptMs = keptMs;
@@ -36,7 +36,7 @@ export class LastCounted {
     }
   }
 
-  /** Milliseconds since the last counted guess, at least. */
+  /** A lower bound on the milliseconds since the last counted guess. */
   sinceMs(slot: Id): number {
     return this.#clock() - (this.#atMs.get(slot) ?? this.#beganMs);
   }

@@ -1,5 +1,5 @@
 /**
- * A vault node: makes token, store, vault and listeners from a configuration. `holdfast node start` and tests call
+ * A vault node: builds the token, store, vault and listeners from a configuration. `holdfast node start` and tests call
  * it. A node refuses to start if the token is not the one in the fleet entry. It may be killed at any instruction,
  * because token and store hold everything that it acknowledged.
  */

@@ -14,7 +14,7 @@ import { concatBytes, equalBytes, type Id, idToBytes, toHex } from '../protocol/
 import { fail } from '../protocol/base/errors.ts';
 import { u64 } from '../protocol/statements/field.ts';
 
-/** WebAuthn, section 15.1, recommends that a browser waits five to ten minutes for a person at most. */
+/** WebAuthn, section 15.1, recommends a timeout of five to ten minutes. */
 const LIFETIME_MS = 600_000;
 const USED_MAX = 262_144;
 /**
@@ -31,7 +31,7 @@ export class Nonces {
   readonly #used = new Map<string, { readonly account: Id; readonly element: Id; readonly untilMs: number }>();
   readonly #usedBy = new Map<Id, number>();
 
-  /** @param clock milliseconds of a clock that nobody sets and that never goes back */
+  /** @param clock a monotonic clock, in milliseconds */
   constructor(clock = () => performance.now()) {
     this.#clock = clock;
   }

@@ -55,7 +55,7 @@ export function checkBundle(text: string, policy: PublicationPolicy, how: 'offer
   if (how === 'offered') requirePassed(verdict.checks);
   const { bundle, entry, roots } = trusted;
   const { oldest } = verdict.checks.find(({ name }) => name === 'freshness')?.evidence ?? {};
-  // Without a time the log has a newer entry, and clients register nothing with this one.
+  // The time is missing if the log has a newer entry. Clients then register nothing with this one.
   const freshUntilMs = oldest === undefined ? 0 : Date.parse(String(oldest)) + policy.freshnessMs;
   return {
     bundle: { text: bundle.line, digest: bundle.digest, freshUntilMs },

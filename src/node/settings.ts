@@ -1,6 +1,6 @@
 /**
- * What a node's configuration names beside itself: key files, roots, the node in the fleet entry, the addresses of the
- * others. An error names the key of the configuration.
+ * Resolves what a node's configuration refers to: key files, roots, the node in the fleet entry, and the other nodes'
+ * addresses. Errors name the configuration key.
  */
 import { readNamed } from '../host/files/configuration.ts';
 import type { Address } from '../host/http/listen.ts';
@@ -26,8 +26,8 @@ export function publicationPolicy({ transparency }: Config): PublicationPolicy |
 }
 
 /**
- * Finds this node in the entry by the token's identity key. @throws `configuration` if the entry or the configuration
- * does not fit the token
+ * Finds this node in the entry by the token's identity key.
+ * @throws `configuration` if the entry or the configuration does not match the token
  */
 export function whoAmI(entry: FleetEntry, own: OwnFacts): EntryFleet {
   const standing = ownPartIn(entry, own.self);

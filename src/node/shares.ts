@@ -3,9 +3,8 @@
  * to know this before people move. Each member lists its slots in ascending order. This reads all inventories side by
  * side, one page at a time, so a fleet of any size needs only a few megabytes.
  *
- * The numbers are exact while nobody registers. Changes during the count may or may not be included. The count
- * believes what each node says about itself, because it is for the operator of these nodes, and no client relies on
- * it.
+ * The numbers are exact while nobody registers. Changes during the count may or may not be included. The count trusts
+ * what each node says about itself, because it is for the operator of these nodes, and no client relies on it.
  */
 
 import type { ShareCounts } from '../host/http/ports.ts';

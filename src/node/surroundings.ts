@@ -1,6 +1,6 @@
 /**
- * What a node needs of its host and cannot get by itself: a TLS certificate that people's devices accept, room on the
- * disk, and free file descriptors. `/ready` and the metrics say how these are.
+ * Monitors the host resources that a node depends on: a TLS certificate that people's devices accept, room on the disk,
+ * and free file descriptors. `/ready` and the metrics report them.
  */
 import { X509Certificate } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, statfsSync } from 'node:fs';
@@ -25,25 +25,25 @@ export function watchSurroundings({ dataDir, public: { proxies } }: Config, cert
       descriptorsUsed: descriptorsUsed(),
     };
   };
-  // With a database, nobody else may have made it yet.
+  // If the store is in a database, this folder may not exist yet.
   mkdirSync(dataDir, { recursive: true, mode: 0o700 });
   const seen = look();
   const timer = setInterval(() => {
     try {
       Object.assign(seen, look());
     } catch {
-      // The system has nothing left, not even for this. What was seen last stays, and the node goes on.
+      // The system lacks the resources even for this check. Keep the last values and continue.
     }
   }, LOOK_MS).unref();
   return Object.assign(seen, { stop: () => clearInterval(timer) });
 }
 
-/** @returns the part of all file descriptors that this process may have, from 0 to 1 */
+/** @returns the fraction of this process's file descriptor limit that is in use, from 0 to 1 */
 function descriptorsUsed(): number {
   try {
     return readdirSync('/proc/self/fd').length / descriptorsMax(readFileSync('/proc/self/limits', 'utf8'));
   } catch (error) {
-    // To count them takes one.
+    // Counting descriptors needs a free descriptor.
     if ((error as NodeJS.ErrnoException).code === 'EMFILE') return 1;
     throw error;
   }

@@ -15,7 +15,7 @@ import { type Timer, within } from './timers.ts';
 export interface Floor {
   readonly clock: Clock;
   readonly timer: Timer;
-  /** Any member, also this one. */
+  /** Any member, including this one. */
   at(node: Id, signal: AbortSignal): MemberPort;
   seen(node: Id): Promise<bigint>;
   /** Brings a member up to date with the slot, as far as this node can. */

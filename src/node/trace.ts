@@ -7,7 +7,7 @@ import { openTrace, type TraceOutput } from '../host/files/trace.ts';
 import { requestId } from '../host/http/request-id.ts';
 import type { FleetEntry } from '../protocol/fleet/entry.ts';
 
-/** `peer` is the id of another node, and its name in the trace. Each line has the name of this one as `node`. */
+/** Pass another node's id as `peer`, and the trace shows its name. Each line has this node's name as `node`. */
 export type Trace = (what: TraceWord, fields: Readonly<Record<string, string | number | boolean>> & { readonly node?: never }) => void;
 
 export type TraceWord =
@@ -44,10 +44,10 @@ export type TraceWord =
   | 'clock-differs'
   /** A peer reports code that the fleet entry does not permit (code.ts). */
   | 'peer-runs-other-code'
-  /** The keys of an account service cannot be fetched. Those at hand stay good for a while. */
+  /** The keys of an account service cannot be fetched. The cached keys stay valid for a while. */
   | 'account-service-away'
   | 'account-service-back'
-  /** The service of a tenant does not take notices, and they wait (notices/deliver.ts). */
+  /** The service of a tenant does not accept notices, so they queue up (notices/deliver.ts). */
   | 'notices-wait'
   | 'notices-taken'
   /** The service of a tenant answered one notice with errors for too long. */
@@ -69,14 +69,14 @@ export function traceOf(node: string, level: string, names: Names): TraceOutput 
   return openTrace({ level, base: { node }, mixin, redact, serializers: { peer: (peer) => names.get(peer) ?? peer } });
 }
 
-/** What people call the nodes, by their ids. */
+/** The names of the nodes, by id. */
 export type Names = ReadonlyMap<unknown, string>;
 
 export function namesIn({ fleets }: FleetEntry): Names {
   return new Map(fleets.flatMap(({ nodes }) => nodes.map(({ id, name }) => [id, name])));
 }
 
-/** What to trace of an error that ends nothing. */
+/** Returns the text to trace for an error that is not fatal. */
 export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : 'unknown');
 
 const WARNINGS: ReadonlySet<TraceWord> = new Set([

@@ -1,7 +1,7 @@
 /**
  * The operator's configuration for `holdfast operator publish`, `refresh` and `retire`: one JSON file. Paths are
- * relative to the file's folder. It names tokens and files, and contains no secret. Each key states what somebody who
- * controls it can do at most. The table in docs/operator.md is made from this file, and a test compares them.
+ * relative to the file's folder. It names tokens and files, and contains no secret. Each key states the worst that an
+ * attacker who controls it can do. The table in docs/operator.md is made from this file, and a test compares them.
  */
 import { z } from 'zod';
 import { placeAt, tokenPlace } from '../host/custody/place.ts';

@@ -18,7 +18,7 @@ export const VALID_DAYS_MAX = 400;
 /** A fleet from its transcript, with its published evidence. */
 export type Planned = Omit<FleetInput, 'state' | 'since'>;
 
-/** Clients of older releases register with the first active fleet. They lose nothing by that. */
+/** Clients of older releases ignore weights and register with the first active fleet, which is harmless. */
 const WEIGHT = 'fleets.weight';
 
 export interface Change {
@@ -126,7 +126,7 @@ export function saysTheSame(a: FleetEntry, b: FleetEntry): boolean {
   return JSON.stringify(fleetsOf(a)) === JSON.stringify(fleetsOf(b));
 }
 
-/** Returns the fleets as the entry's line spells them. */
+/** Returns the fleets as the entry's line encodes them. */
 export function fleetsOf({ line }: FleetEntry): readonly FleetInput[] {
   return (JSON.parse(line) as { readonly fleets: readonly FleetInput[] }).fleets;
 }

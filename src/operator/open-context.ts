@@ -24,7 +24,8 @@ import { connectWitness } from './witness.ts';
 export interface Surroundings {
   /**
    * Derives the entry from the transcript of a ceremony (src/ceremony/verify.ts). Returns undefined if the ceremony
-   * made no fleet. @throws if the transcript does not verify
+   * made no fleet.
+   * @throws if the transcript does not verify
    */
   readonly entryOf: (transcript: string) => FleetEntry | undefined;
   readonly report: (progress: Progress) => void;

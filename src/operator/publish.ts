@@ -4,7 +4,7 @@
  *   look -> draft -> release keys -> nodes -> submit -> look -> countersign -> cosignatures -> bundle -> deliver
  *
  * A command may be interrupted at every arrow. The next one continues with the same entry, and finds in the log what
- * was submitted. The operator countersigns only a log that `look` (watch.ts) has just found in order.
+ * was submitted. The operator countersigns only a log that `look` (watch.ts) has just verified.
  */
 import type { Id } from '../protocol/base/bytes.ts';
 import { fail } from '../protocol/base/errors.ts';

@@ -1,4 +1,6 @@
-/** The TLS certificate that a server shows. Whatever it is: nothing is sent to that server. */
+/**
+ * Fetches the TLS certificate that a server presents. It accepts any certificate, because it sends the server no data.
+ */
 import type { X509Certificate } from 'node:crypto';
 import { connect } from 'node:tls';
 

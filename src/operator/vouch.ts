@@ -1,5 +1,5 @@
 /**
- * Makes a bundle for clients from a log that was found in order. It countersigns the checkpoint, waits for the
+ * Makes a bundle for clients from a log that watch.ts has verified. It countersigns the checkpoint, waits for the
  * cosignatures of the witness and the third parties, adds the proof, and makes every check that a client will make.
  */
 import { fail } from '../protocol/base/errors.ts';
@@ -19,8 +19,8 @@ const POLL_MS = 1_000;
 const YOUNG_MS = FRESHNESS_MS / 2;
 
 /**
- * @param watched from watch.ts just now, because nothing else may be countersigned @throws `unreachable` if
- *   cosignatures are missing
+ * @param watched from watch.ts just now, because nothing else may be countersigned
+ * @throws `unreachable` if cosignatures are missing
  */
 export async function vouch(context: OperatorContext, watched: Watched): Promise<Bundle> {
   const { roots, clock, witness, state, report } = context;

@@ -13,7 +13,7 @@ export interface WebOptions {
   /** The TLS certificate and key for servers that require them. */
   readonly credentials?: { readonly cert: string; readonly key: string };
   readonly limitMs?: number;
-  /** Who answers there, for the error if nobody does. */
+  /** The server's name, for the error message if it does not answer. */
   readonly who?: string;
 }
 

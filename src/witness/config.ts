@@ -1,8 +1,8 @@
 /**
  * A witness's configuration: one JSON file, read once at the start. Paths are relative to the file's folder. Each key
- * states what it is for, and what somebody who controls it can do at most. The table in docs/witness.md is made from
- * this file, and a test compares them. With the section `log`, the witness keeps its own log. Without it, it cosigns
- * the logs of others.
+ * states what it is for, and the worst that an attacker who controls it can do. The table in docs/witness.md is made
+ * from this file, and a test compares them. With the section `log`, the witness keeps its own log. Without it, it
+ * cosigns the logs of others.
  *
  * A witness refuses to start with an invalid configuration, and names the key.
  */

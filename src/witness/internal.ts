@@ -1,5 +1,5 @@
 /**
- * Keeps a witness from requesting addresses inside of its own network. (Attack: an entry names evidence at
+ * Keeps a witness from requesting addresses inside its own network. (Attack: an entry names evidence at
  * http://10.0.0.1/, or at a name that resolves to it, and its author learns from the refusal what answers there.)
  */
 import { lookup as lookUp } from 'node:dns';

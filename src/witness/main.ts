@@ -1,7 +1,7 @@
 /**
- * Runs a witness: makes token, folder, cosigner, log and listeners from a configuration. `holdfast witness start`
- * calls it. It refuses to start if the folder was not set up for the token's keys, if another process uses the
- * folder, or if the log was rolled back.
+ * Runs a witness: builds the token, folder, cosigner, log and listeners from a configuration. `holdfast witness start`
+ * calls it. It refuses to start if the folder was not set up for the token's keys, if another process uses the folder,
+ * or if the log was rolled back.
  */
 import { Files } from '../host/files/files.ts';
 import { openTrace } from '../host/files/trace.ts';
@@ -31,7 +31,7 @@ import { openTlsKey } from './tls-key.ts';
 export interface RunningWitness {
   /** The name in its cosignatures. */
   readonly name: string;
-  /** The actual address, also if the configured port was 0. */
+  /** The actual address, even if the configured port was 0. */
   readonly public: Address;
   /** Only if the witness keeps a log. */
   readonly operator?: Address;

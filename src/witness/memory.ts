@@ -43,8 +43,8 @@ function spell({ size, root }: TreeHead): Uint8Array {
 }
 
 /**
- * @param recorded from the folder, which is written before the token @throws `alarm` if the token knows a later tree,
- *   or another one
+ * @param recorded from the folder, which is written before the token
+ * @throws `alarm` if the token knows a later tree, or another one
  */
 export function requireNotBehind(origin: string, recorded: TreeHead, remembered: TreeHead | undefined): void {
   if (remembered === undefined || recorded.size > remembered.size) return;

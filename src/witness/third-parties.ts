@@ -87,7 +87,7 @@ export class ThirdParties {
     // One limit for all requests, because the log admits nothing meanwhile.
     const limit = new AbortController();
     const timer = setTimeout(() => limit.abort(), this.#limitMs);
-    // undici does not heed a signal while it connects.
+    // undici ignores an abort signal while it connects.
     const late = once(limit.signal, 'abort').then(() => Promise.reject(new Error(`no cosignature within ${this.#limitMs} ms`)));
     try {
       const { status, text, size = 0 } = await Promise.race([late, submit(one, tree, limit.signal)]);
@@ -121,7 +121,10 @@ async function submit(one: Asked, tree: Tree, signal: AbortSignal): Promise<Answ
   return one.party.mirror ? await addEntries(one, tree, signal) : answer;
 }
 
-/** Sends only the log's signature. Some witnesses take just 10 KiB, and a cosignature by ML-DSA-44 has more than 3. */
+/**
+ * Sends only the log's signature. Some witnesses accept only 10 KiB, and one ML-DSA-44 cosignature takes more than 3
+ * KiB.
+ */
 async function addCheckpoint(one: Asked, { text, checkpoint, size, read }: Tree, signal: AbortSignal): Promise<Answer> {
   const signed = formatNote({ text, signatures: parseNote(checkpoint).signatures.slice(0, 1) });
   const body = formatAddCheckpoint(one.size, await consistencyProof(one.size, size, read), signed);
@@ -130,7 +133,9 @@ async function addCheckpoint(one: Asked, { text, checkpoint, size, read }: Tree,
   return { ...answer, size: parseDecimal(answer.text.replace(/\n$/, ''), 'the size that a third party answers with') };
 }
 
-/** Begins without entries, so that the mirror says which it lacks. It keeps whole packages if the time runs out. */
+/**
+ * Begins without entries, so that the mirror says which it lacks. The mirror keeps whole packages if the time runs out.
+ */
 async function addEntries(one: Asked, { text, size, leaves, read }: Tree, signal: AbortSignal): Promise<Answer> {
   const { origin } = parseCheckpoint(text);
   let info: MirrorInfo = { size, next: size, ticket: new Uint8Array() };

@@ -13,11 +13,11 @@ const config = z.strictObject({
   audience: word,
   /** Relative to this file. */
   dataDir: z.string(),
-  /** The fleet entry, to verify what nodes tell of accounts; relative to this file. */
+  /** The fleet entry that verifies the nodes' notices. Relative to this file. */
   entryFile: z.string().default('../fleet-entry.json'),
   /** Web origins whose pages may log in. */
   origins: z.array(z.url()).max(64).default([]),
-  /** The web client of the fleet, served beside; `profileFile` relative to this file. */
+  /** Also serves the fleet's web client. `profileFile` is relative to this file. */
   vaultPage: z.strictObject({ port, profileFile: z.string() }).exactOptional(),
 });
 

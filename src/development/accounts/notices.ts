@@ -1,9 +1,9 @@
 /**
- * Takes the notices of a development fleet (docs/events.md), and shows what happened to whom: `holdfast dev events`. It
- * forgets them when it ends.
+ * Receives the notices of a development fleet (docs/events.md), and shows what happened to whom: `holdfast dev events`.
+ * It keeps them only in memory.
  *
  *   POST /events    notices of one node, signed by it
- *   GET  /events    what was told so far
+ *   GET  /events    the events received so far
  */
 import { readFileSync } from 'node:fs';
 import { z } from 'zod';
@@ -26,14 +26,14 @@ const message = z.object({
   ),
 });
 
-/** An event with the names of the nodes that told of it. */
+/** An event with the names of the nodes that reported it. */
 export interface TellingEvent {
-  /** As the account service knows them; the account's id if they did not log in since this service started. */
+  /** The person's user name, or the account id if they have not logged in since this service started. */
   readonly person: string;
   readonly event: string;
   readonly way: string;
   readonly attempt: number;
-  /** In milliseconds since 1970, as the first node said. */
+  /** In milliseconds since 1970, from the first node's notice. */
   readonly time: number;
   readonly nodes: string[];
 }
@@ -50,12 +50,12 @@ export class Notices {
     this.#issuer = issuer;
   }
 
-  /** In the order in which they were told first. */
+  /** The events in the order in which they were first reported. */
   get events(): readonly TellingEvent[] {
     return [...this.#events.values()];
   }
 
-  /** Learns whose account it is. */
+  /** Records a user name, so that events can show it in place of the account id. */
   knows(subject: string): void {
     this.#people.add(subject);
   }

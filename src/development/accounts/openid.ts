@@ -6,7 +6,7 @@
  *   GET  /.well-known/openid-configuration
  *   GET  /authorize    asks for a name, and nothing else: for development only
  *   POST /token        a code or a refresh token, with a DPoP proof -> access token, ID token, refresh token
- *   GET  /logout       an ID token: its refresh tokens give nothing any more (OpenID Connect RP-Initiated Logout 1.0)
+ *   GET  /logout       an ID token: revokes its refresh tokens (OpenID Connect RP-Initiated Logout 1.0)
  */
 import { createHash, randomBytes, randomUUID } from 'node:crypto';
 import type { JWTPayload } from 'jose';
@@ -16,17 +16,17 @@ import { signInPage } from './page.ts';
 
 export interface OpenIdOptions {
   readonly issuer: string;
-  /** Where codes may go: pages of these origins. */
+  /** Web origins that may receive authorization codes. */
   readonly origins: readonly string[];
   /** Signs a token under the service's key. */
   readonly sign: (claims: JWTPayload, lifetime: string) => Promise<string>;
   /** @throws for a token that this service did not sign for that audience */
   readonly verify: (token: string, audience: string) => Promise<JWTPayload>;
-  /** Of the passes. */
+  /** `aud` of the passes. */
   readonly audience: string;
 }
 
-/** An answer to a browser: a document, or a way to go on. */
+/** A response to a browser: JSON, a page, or a redirect. */
 export type Reply =
   | { readonly json: unknown; readonly status?: number; readonly dpopNonce?: string }
   | { readonly html: string; readonly status?: number }
@@ -35,7 +35,7 @@ export type Reply =
 const PASS_SECONDS = 900;
 const CODE_MS = 60_000;
 const CODES_MAX = 1000;
-/** Of a session: it ends when its refresh token does. */
+/** A session ends when its refresh token expires. */
 const SESSION_LIFETIME = '12h';
 
 const asked = z.object({
@@ -46,7 +46,7 @@ const asked = z.object({
   code_challenge_method: z.literal('S256'),
   state: z.string().max(1024).optional(),
   nonce: z.string().max(1024).optional(),
-  /** What the person typed; nothing on the first visit. */
+  /** What the person typed; absent on the first visit. */
   user: z.string().trim().max(64).optional(),
 });
 
@@ -60,7 +60,10 @@ const leaving = z.object({
 
 export class OpenId {
   readonly #options: OpenIdOptions;
-  /** Every proof must have it (RFC 9449, section 8): many providers want one, so the page's sign-in must manage it. */
+  /**
+   * Every DPoP proof must contain this nonce (RFC 9449, section 8). Many providers require one, so the page's sign-in
+   * must handle it.
+   */
   readonly #nonce = randomBytes(16).toString('base64url');
   readonly #codes = new Map<string, Asked & { readonly untilMs: number }>();
   readonly #endedSessions = new Set<unknown>();
@@ -90,12 +93,12 @@ export class OpenId {
     };
   }
 
-  /** Asks who it is; with a name in the query, sends the browser back with a code. */
+  /** Asks for a user name. If the query has one, redirects the browser back with a code. */
   authorize(query: URLSearchParams): Reply {
     const read = asked.safeParse(Object.fromEntries(query));
     if (!read.success) return { status: 400, html: signInPage({ problem: z.prettifyError(read.error) }) };
     const { redirect_uri: back, state, user } = read.data;
-    // (Attack: a link that has the code of a person who is signed in sent to another site.)
+    // (Attack: a crafted link sends a signed-in person's code to another site.)
     if (!this.#options.origins.includes(new URL(back).origin)) {
       return { status: 400, html: signInPage({ problem: `Pages of ${new URL(back).origin} may not sign in here.` }) };
     }
@@ -154,7 +157,7 @@ export class OpenId {
     return `${this.#options.issuer}/token`;
   }
 
-  /** A code is good once, for who holds the verifier of its challenge. */
+  /** A code can be redeemed once, and only with the PKCE verifier of its challenge. */
   #redeem(form: URLSearchParams): Asked | undefined {
     const code = form.get('code') ?? '';
     const given = this.#codes.get(code);

@@ -1,4 +1,4 @@
-/** The page on which the development account service asks who somebody is. It needs no script. */
+/** The sign-in page of the development account service. It needs no script. */
 
 const STYLE = `:root{color-scheme:light dark;font:1rem/1.6 system-ui,sans-serif}
 body{margin:0;min-height:100vh;display:grid;place-items:center;background:light-dark(#f6f5f2,#141619);color:light-dark(#1b1d21,#eceae6)}
@@ -10,7 +10,7 @@ form{display:grid;gap:1rem}button{border:0;font-weight:600;cursor:pointer;backgr
 const ESCAPES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' };
 const escaped = (text: string): string => text.replace(/[&<>"]/g, (one) => ESCAPES[one] ?? one);
 
-/** @param asked the query to come back with, or what is wrong with it */
+/** @param asked the query that the form sends back, or what is wrong with it */
 export function signInPage(asked: { readonly query: URLSearchParams } | { readonly problem: string }): string {
   const body =
     'problem' in asked

@@ -5,7 +5,7 @@
  *   POST /login {"user", "clientKey": public JWK}    -> {"pass": JWT}
  *   GET  /.well-known/jwks.json                       the public key
  *   openid.ts                                         the same for web pages, by OpenID Connect
- *   notices.ts                                        what nodes tell of accounts
+ *   notices.ts                                        the nodes' notices about accounts
  *
  * A pass (RFC 7519) is signed with ES256, is valid for 15 minutes, and names the client key by its thumbprint
  * (`cnf.jkt`, RFC 9449, section 6.1).
@@ -23,13 +23,13 @@ import { OpenId, type OpenIdOptions, type Reply } from './openid.ts';
 
 export interface AccountsConfig {
   readonly host: string;
-  /** 0 takes any free port. */
+  /** 0 picks any free port. */
   readonly port: number;
   readonly issuer: string;
   readonly audience: string;
   /** The folder of the signing key, which is created at the first start. */
   readonly dataDir: string;
-  /** The fleet entry, which verifies what nodes tell. */
+  /** The fleet entry that verifies the nodes' notices. */
   readonly entryFile: string;
   /** Web origins whose pages may log in. Browsers hide passes from other origins. */
   readonly origins: readonly string[];
@@ -130,7 +130,7 @@ async function logIn(body: string, { audience }: AccountsConfig, { sign }: Token
 
 type Tokens = Pick<OpenIdOptions, 'sign' | 'verify'>;
 
-/** What this service signs, passes among it. */
+/** Signs and verifies this service's JWTs, including passes. */
 function tokensOf({ issuer }: AccountsConfig, key: JWK, notices: Notices): Tokens {
   const { d: _, ...publicKey } = key;
   return {
@@ -148,8 +148,8 @@ function tokensOf({ issuer }: AccountsConfig, key: JWK, notices: Notices): Token
 }
 
 /**
- * CORS of the Fetch standard: without these headers, a browser does not send a page's login, or hides the answer from
- * it.
+ * Sets the CORS headers (Fetch standard). Without these headers, a browser does not send a page's login, or hides the
+ * answer from it.
  */
 function allowOrigin({ headers: { origin } }: IncomingMessage, response: ServerResponse, origins: readonly string[]): void {
   response.setHeader('vary', 'origin');

@@ -1,6 +1,6 @@
 /**
- * Serves the web client of a development fleet: the built files, and a `vault.json` that follows from the fleet's
- * profile. In a real deployment any web server does this, and an operator writes that file.
+ * Serves the web client of a development fleet: the built files, and a `vault.json` derived from the fleet's profile.
+ * In a real deployment any web server does this, and an operator writes that file.
  *
  *   GET      /...                         share/vault, as `npm run vault-page` builds it
  *   GET      /vault.json                  which fleet, and where people sign in
@@ -19,7 +19,7 @@ import { listen } from '../../host/http/listen.ts';
 export interface VaultPageOptions {
   readonly host: string;
   readonly port: number;
-  /** What people set their devices up with. */
+  /** The fleet's profile, which people use to set up their devices. */
   readonly profileFile: string;
 }
 
@@ -45,7 +45,7 @@ const profileFields = z.looseObject({
   urls: z.array(z.string()).optional(),
 });
 
-/** @returns how to end it @throws `configuration` when the port is taken */
+/** @returns a function that stops the server @throws `configuration` when the port is taken */
 export async function startVaultPage({ host, port, profileFile }: VaultPageOptions): Promise<() => Promise<void>> {
   const agent = new Agent({ keepAlive: true });
   const profile = () => profileFields.parse(JSON.parse(readFileSync(profileFile, 'utf8')));
@@ -73,7 +73,7 @@ export async function startVaultPage({ host, port, profileFile }: VaultPageOptio
   };
 }
 
-/** As src/web/vault/settings.ts reads it. */
+/** Returns the settings in the format that src/web/vault/settings.ts reads. */
 function settingsOf({ accounts, tenant, entryFile, rootFile, urls }: z.output<typeof profileFields>): object {
   const keys = rootFile === undefined ? { entry: readFileSync(entryFile ?? '', 'utf8') } : { root: readFileSync(rootFile, 'utf8'), urls };
   return { ...keys, tenant, issuer: accounts, clientId: CLIENT_ID, allowSimulated: true, relay: 'relay/' };

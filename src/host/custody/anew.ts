@@ -1,8 +1,8 @@
 /**
- * Restarts a program from within and keeps the PINs that it has. The service manager sees the same process, and no
- * custodian is called.
+ * Restarts a program in place and keeps its PINs. The service manager sees the same process, and no custodian is
+ * called.
  *
- * A thread that crashed may leave anything behind in the process. Only a new program image is free of it. The PINs are
+ * A thread that crashed may leave the process in any state. Only a new program image clears that state. The PINs are
  * passed on by standard input. They appear in no argument, no environment variable and no named file: the file in
  * memory is unlinked before anything is written to it, and emptied as soon as it is read.
  */
@@ -12,12 +12,12 @@ import { Secret } from '../../protocol/base/secret.ts';
 /** Says that the PINs are on standard input. */
 const MARK = 'HOLDFAST_PINS_ON_STDIN';
 
-/** By what it is the PIN of: the label of a token. */
+/** PINs by token label. */
 type Pins = Map<string, Secret<string>>;
 
-/** What this program was given before it began anew. */
+/** The PINs that this program had before it restarted. */
 const inherited: ReadonlyMap<string, Secret<string>> = readInherited();
-/** What it hands on if it begins anew. */
+/** The PINs to pass on at the next restart. */
 const pins: Pins = new Map(inherited);
 
 function readInherited(): Pins {
@@ -35,12 +35,12 @@ function readInherited(): Pins {
 
 let isRare = inherited.size > 0;
 
-/** Whether a new process could not get its PINs without people, or from whoever started this one. */
+/** Whether a new process would need custodians, or whoever started this process, to get its PINs. */
 export function hasRarePins(): boolean {
   return isRare;
 }
 
-/** @param rare whether nobody can read this PIN again where it came from */
+/** @param rare true if the PIN cannot be read from its source again */
 export function keepPin(label: string, pin: Secret<string>, rare: boolean): void {
   pins.set(label, pin);
   isRare ||= rare;
@@ -51,8 +51,9 @@ export function inheritedPin(label: string): Secret<string> | undefined {
 }
 
 /**
- * Replaces this program by itself, with the same arguments. Close everything first: nothing of this process goes on.
- * @throws what the system refuses with; then this process goes on
+ * Executes this program again in the same process, with the same arguments. Close everything first, because no code
+ * runs after a successful call.
+ * @throws the system's error; this process then continues
  */
 export function beginAnew(): void {
   const name = `/dev/shm/holdfast-${process.pid}`;
@@ -60,8 +61,8 @@ export function beginAnew(): void {
   unlinkSync(name);
   writeSync(memory, JSON.stringify([...pins].map(([label, pin]) => [label, pin.reveal()])));
   closeSync(0);
-  // Takes the lowest free number, which is standard input. Node lets the next image inherit only the descriptors 0, 1
-  // and 2.
+  // Takes the lowest free descriptor, which is standard input. Node lets the next image inherit only the descriptors 0,
+  // 1 and 2.
   openSync(`/proc/self/fd/${memory}`, 'r+');
   process.execve?.(process.execPath, [process.execPath, ...process.execArgv, ...process.argv.slice(1)], {
     ...(process.env as Record<string, string>),

@@ -9,8 +9,8 @@ import { readRow, rowsOf } from './rows.ts';
 import { codeOf, type Entrusted, PREFIX, readCode, type Share } from './shares.ts';
 
 /**
- * Formats a share as a card, to print or to keep as a file: in words what it is a share of, the code in rows for
- * typing, and the same code as a QR code, for a scanner that types it.
+ * Formats a share as a card, to print or to keep as a file. The card names the PIN in words, and shows the code twice:
+ * in rows for typing, and as a QR code for a scanner.
  */
 export function cardOf(share: Share): Secret<string> {
   const { ceremony, token, pin, index, count, threshold, custodian, set } = share;
@@ -48,7 +48,7 @@ export function readCard(card: string): Share {
   return { ...readCode(codeOn(card), { ceremony, token, pin }), custodian };
 }
 
-/** Parses the cards of one custodian from one file or print. @throws `malformed` if there is none */
+/** Parses the cards of one custodian from one file or printout. @throws `malformed` if there is none */
 export function readCards(text: string): Share[] {
   const cards = text.split(/^(?=HOLDFAST CUSTODIAN)/m).filter((card) => card.trim() !== '');
   return cards.length === 0 ? fail('malformed', 'there is no card') : cards.map(readCard);

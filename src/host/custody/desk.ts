@@ -2,8 +2,9 @@
  * The desk: a Unix socket where custodians give their shares to a program that waits for a token's PIN. Nodes and
  * witnesses open it when they start (pin.ts). visit.ts is the custodian's side.
  *
- * The desk does not ask who connects, because a share proves itself and the desk reveals nothing. But nobody else may
- * write to the socket's folder. (Attack: somebody puts their own socket there, and custodians give it their shares.)
+ * The desk does not authenticate visitors, because it can verify the shares, and the desk reveals nothing. But nobody
+ * else may write to the socket's folder. (Attack: somebody puts their own socket there, and custodians give it their
+ * shares.)
  */
 import { chmodSync, existsSync, lstatSync, mkdirSync, rmSync } from 'node:fs';
 import { connect, createServer, type Server, type Socket } from 'node:net';
@@ -14,7 +15,9 @@ import type { Gathering } from './gathering.ts';
 import { CUSTODY_TYPE, type DeskState, given, linesOf, PATIENCE_MS, readLine, spellLine } from './speech.ts';
 
 export interface Desk {
-  /** Resolves with the last share that is needed. It never resolves if the desk is closed before that. */
+  /**
+   * Resolves with the PIN when the last required share arrives. It never resolves if the desk is closed before that.
+   */
   readonly pin: Promise<Secret<string>>;
   /** Closes the desk and removes the socket. */
   close(): Promise<void>;
@@ -81,7 +84,7 @@ export async function openDesk(path: string, gathering: Gathering, told: Told): 
 
 function requireOwnFolder(folder: string): void {
   try {
-    // Everybody may write to the volumes of a pod, but not to this folder in one.
+    // A pod's volumes are world-writable, so create a private folder inside the volume.
     if (!existsSync(folder)) mkdirSync(folder, 0o700);
   } catch (error) {
     fail('configuration', `${folder} is missing, and cannot be made: the custodians' socket needs a folder of its own`, {}, error);

@@ -15,8 +15,8 @@ export async function sealCards(cards: Secret<string>, recipient: string): Promi
 }
 
 /**
- * @param identities the text of an age identity file: lines of "AGE-SECRET-KEY-1..."; comments begin with # @throws
- *   `malformed`
+ * @param identities the text of an age identity file: lines of "AGE-SECRET-KEY-1..."; comments begin with #
+ * @throws `malformed`
  */
 export async function openCards(sealed: Uint8Array, identities: Secret<string>): Promise<string> {
   const lines = identities

@@ -1,10 +1,11 @@
 /**
- * Collects the shares of a token's PIN until there are enough. It knows neither socket nor token: the desk (desk.ts)
- * calls it.
+ * Collects the shares of a token's PIN until there are enough. It uses no socket and no token. The desk (desk.ts) calls
+ * it.
  *
  * It never tries a PIN on a token, because tokens lock after a few wrong PINs. Instead each share has a checksum and
- * names what it is a share of, and the PIN holds a check that all shares must agree on (shares.ts). It keeps shares
- * of different splittings apart, so that an old card cannot block the right ones. It overwrites shares after use.
+ * names the PIN that it belongs to, and the PIN holds a check that all shares must agree on (shares.ts). It keeps
+ * shares of different splittings apart, so that an old card cannot block the right ones. It overwrites shares after
+ * use.
  */
 import { fail } from '../../protocol/base/errors.ts';
 import type { Secret } from '../../protocol/base/secret.ts';
@@ -14,9 +15,9 @@ import { combineShares, type Entrusted, readCode, type Share } from './shares.ts
 type Given = Omit<Share, 'custodian'> & { readonly custodian: string };
 
 export interface Progress {
-  /** The shares of the splitting that needs the fewest more. */
+  /** The shares of the splitting that is closest to its threshold. */
   readonly given: readonly { readonly index: number; readonly custodian: string }[];
-  /** How many shares give the PIN. 0 before the first share, which names the number. */
+  /** How many shares are needed. 0 until the first share arrives, which states the threshold. */
   readonly needed: number;
 }
 

@@ -1,7 +1,7 @@
 /**
- * Gets a token's PIN from the source that the configuration names (place.ts): a file descriptor, a systemd
- * credential, or m of n custodians who come to a socket. For development it may be a file. The PIN stays only in this
- * process's memory. If the token comes back after a failure, the program opens it again with that PIN.
+ * Gets a token's PIN from the source that the configuration names (place.ts): a file descriptor, a systemd credential,
+ * or m of n custodians who connect to a socket. For development it may be a file. The PIN stays only in this process's
+ * memory. If the token comes back after a failure, the program opens it again with that PIN.
  */
 import { closeSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,14 +1,14 @@
 /**
- * The configuration of a token: where it is, and where its PIN comes from. Nodes, witnesses and operators share it,
- * and pin.ts gets the PIN. The PIN itself never stands in a configuration, an argument or the environment, which
- * others on the machine can read.
+ * The configuration of a token: where it is, and where its PIN comes from. Nodes, witnesses and operators share it, and
+ * pin.ts gets the PIN. The PIN itself never appears in a configuration, an argument or the environment, which others on
+ * the machine can read.
  */
 import { z } from 'zod';
 import { told } from '../files/configuration.ts';
 
 const word = z.string().min(1).max(255);
 
-/** What somebody who controls each key can do at most. It depends on whose token it is. */
+/** The worst that an attacker who controls each configuration key can do. It depends on whose token it is. */
 export interface AtMost {
   readonly module: string;
   readonly label: string;

@@ -1,6 +1,6 @@
 /**
- * The code on a custodian's card in rows (docs/formats.md, "Custodian's card"). Each row ends with two letters that
- * check it, so that somebody who types a card learns at once in which row a letter is wrong.
+ * The code on a custodian's card in rows (docs/formats.md, "Custodian's card"). Each row ends with two check letters,
+ * so that somebody who types a card learns at once in which row a letter is wrong.
  */
 import { idToBytes, utf8 } from '../../protocol/base/bytes.ts';
 import { fail } from '../../protocol/base/errors.ts';
@@ -12,7 +12,7 @@ const ROW_LETTERS = 20;
 const CHECK_LETTERS = 2;
 const ROW = new RegExp(`^[${LETTERS}]{${CHECK_LETTERS + 1},${ROW_LETTERS + CHECK_LETTERS}}$`);
 
-/** @param number of the row, from 1; so two rows that change places are noticed */
+/** @param number the row's number, from 1; the check covers it to detect swapped rows */
 function checkOf(number: number, letters: string): string {
   const [a = 0, b = 0] = idToBytes(hash(utf8(`holdfast/v1/custody/row ${number} ${letters}`)));
   return `${LETTERS[a & 31]}${LETTERS[b & 31]}`;
@@ -27,7 +27,7 @@ export function rowsOf(code: string): string[] {
 /**
  * Reads a row as somebody typed it, with or without its number. Case and spaces do not matter.
  * @returns its letters without the check
- * @throws `malformed`, which tells a typing error from an answer to another question
+ * @throws `malformed`; the message distinguishes a typing error from input that is not a row
  */
 export function readRow(typed: string, number: number): string {
   const row = typed

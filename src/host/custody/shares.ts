@@ -29,14 +29,14 @@ export interface Share extends Entrusted {
   /** 1 to `count`. */
   readonly index: number;
   readonly count: number;
-  /** How many shares give the PIN. */
+  /** How many shares are needed to recover the PIN. */
   readonly threshold: number;
-  /** Names the splitting, 8 hex digits. All shares of one splitting have the same. */
+  /** Identifies the splitting: 8 hex digits that all its shares have in common. */
   readonly set: string;
   readonly value: Secret<Uint8Array>;
 }
 
-/** What each code begins with, and the cards leave out. */
+/** The prefix of every code. Cards do not print it. */
 export const PREFIX = 'hfs1';
 const FORMAT = 1;
 const CHECK_BYTES = 8;
@@ -154,7 +154,7 @@ export function readCode(typed: string, expected: Entrusted): Omit<Share, 'custo
   return { ...expected, ...numbers, set: Buffer.from(set).toString('hex'), value: new Secret(value) };
 }
 
-/** Whether this is a whole code, which somebody may still have from a card of another token. */
+/** Whether the text is a complete code. It may still belong to another token. */
 export function isCode(typed: string): boolean {
   return decoded(codeIn(typed)) !== undefined;
 }

@@ -20,7 +20,7 @@ export const deskState = z.strictObject({
   ceremony: z.string(),
   token: z.string(),
   given: z.array(z.strictObject({ index: z.int(), custodian: z.string() })).readonly(),
-  /** How many shares give the PIN. 0 before the first share, which names the number. */
+  /** How many shares are needed. 0 until the first share arrives, which states the threshold. */
   needed: z.int(),
 });
 export type DeskState = z.output<typeof deskState>;

@@ -8,14 +8,15 @@ import type { Secret } from '../../protocol/base/secret.ts';
 import { type DeskState, deskState, linesOf, PATIENCE_MS, readLine, refusal, spellLine } from './speech.ts';
 
 /**
- * Asks for the state of the desk. @throws `missing` if no program waits there; `malformed` if it has another
- * version
+ * Asks for the state of the desk.
+ * @throws `missing` if no program waits there; `malformed` if it has another version
  */
 export const askDesk = (path: string): Promise<DeskState> => visit(path, undefined);
 
 /**
- * Gives a share. @returns the state of the desk after it @throws the reason why the share was refused, or as
- * `askDesk`
+ * Gives a share.
+ * @returns the state of the desk after it
+ * @throws the reason why the share was refused, or as `askDesk`
  */
 export const giveShare = (path: string, share: Secret<string>): Promise<DeskState> => visit(path, share);
 

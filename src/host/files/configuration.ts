@@ -8,8 +8,8 @@ import { z } from 'zod';
 import { fail } from '../../protocol/base/errors.ts';
 
 /**
- * Adds the description of a key for docs/configuration.md. @param atMost what somebody who controls the key can do at
- * most
+ * Adds the description of a key for docs/configuration.md.
+ * @param atMost the worst that an attacker who controls the key can do
  */
 export const told = <T extends z.ZodType>(type: T, description: string, atMost: string): T => type.meta({ description, atMost }) as T;
 
@@ -18,7 +18,7 @@ export const word = z.string().min(1).max(255);
 export const count = z.int().min(1).max(1_000_000);
 export const ms = z.int().min(1).max(86_400_000);
 
-/** The proxies in front of a listener for many people. */
+/** The proxies in front of a public listener. */
 export const proxies = told(
   z
     .array(z.union([z.ipv4(), z.ipv6(), z.cidrv4(), z.cidrv6()], 'expected an address or a subnet, as 10.0.0.0/8'))
@@ -28,7 +28,7 @@ export const proxies = told(
   'escape or misdirect the limits of one address',
 );
 
-/** The keys that every long-running program has. @param name the program, as in "the node" */
+/** The configuration keys that every long-running program has. @param name the program, as in "the node" */
 export const running = (name: string, { deny, see }: { readonly deny: string; readonly see: string }) => ({
   metrics: z
     .strictObject({
@@ -58,7 +58,7 @@ export interface ReadConfiguration<T> {
 export function readConfiguration<T extends z.ZodType>(file: string, schema: T): ReadConfiguration<z.output<T>> {
   const read = schema.safeParse(parse(file));
   if (read.success) return { value: read.data, at: (path) => resolve(dirname(file), path) };
-  // A misspelt key is named, and not the one that it should be.
+  // Report a misspelt key as unknown, instead of reporting the intended key as missing.
   const issue = read.error.issues.find(({ code }) => code === 'unrecognized_keys') ?? read.error.issues[0];
   return fail('configuration', `${file}: ${issue?.path.join('.') || 'the file'}: ${issue?.message ?? 'not as documented'}`);
 }

@@ -27,7 +27,10 @@ export function readRoots(folder: string, key: string): RootChain {
   return chain;
 }
 
-/** Adds the roots that were put into the folder since. @throws `configuration` naming the file that does not follow */
+/**
+ * Adds the roots that were put into the folder since it was last read.
+ * @throws `configuration` naming the file that does not continue the chain
+ */
 export function followRoots(chain: RootChain, folder: string, key: string): RootChain {
   const version = newestOf(chain).version + 1;
   if (!existsSync(fileOf(folder, version))) return chain;

@@ -3,7 +3,7 @@ import { fail } from '../../protocol/base/errors.ts';
 
 /** The security release of 9 December 2026, which fixed how TLS authenticates peers. */
 const SAFE_NODE = '24.24.0';
-/** This line was no longer maintained by then. */
+/** This release line was no longer maintained on that date. */
 const ABANDONED = '25.';
 
 /** @throws `configuration` */

@@ -1,19 +1,18 @@
 /**
- * The trace of a program that runs for long, on standard error. It never waits for its reader: with a pipe that nobody
- * empties, a program that waits answers nobody and does not even end when it is asked to. Lines that find no room are
- * dropped and counted.
+ * The trace of a long-running program, on standard error. Writing never blocks: a program that blocks on a full pipe
+ * answers no requests and cannot even shut down. Lines that do not fit into the buffer are dropped and counted.
  */
 import { type Logger, type LoggerOptions, pino } from 'pino';
 
-/** How much may wait for a reader that is slow. */
+/** How many bytes to buffer for a slow reader. */
 const WAITING_BYTES_MAX = 1_048_576;
 
-/** What a trace needs of standard error. Node writes at once if the reader takes it, and keeps the rest. */
+/** The part of standard error that a trace uses. Node writes what the reader accepts, and buffers the rest. */
 export type Out = Pick<NodeJS.WriteStream, 'write' | 'writableLength' | 'on'>;
 
 export interface TraceOutput {
   readonly logger: Logger;
-  /** Lines that nobody can read, since this program started. */
+  /** Number of lines lost since this program started. */
   readonly dropped: number;
 }
 

@@ -1,8 +1,8 @@
-/** A limit per name (a token bucket): a few calls at once, and then so many in a second. */
+/** A rate limit per name (a token bucket): it allows a burst of calls, and then a fixed number per second. */
 
 /**
  * @param burst calls that one name may make at once
- * @param clock milliseconds of a clock that nobody can set
+ * @param clock a monotonic clock, in milliseconds
  * @returns a function that takes one call from the allowance of a name, and returns false if none is left
  */
 export function allowance(burst: number, perSecond: number, clock: () => number = () => performance.now()): (name: string) => boolean {

@@ -25,7 +25,7 @@ export function jsonBody(bytesMax: number): RequestHandler[] {
   return [boundLength(bytesMax), express.json({ limit: bytesMax, inflate: false, strict: false, type: isJson })];
 }
 
-/** Refuses a body that says it is too long before it comes. The parsers of Express would read all of it first. */
+/** Refuses a body by its declared length, before it arrives. Express's parsers would read all of it first. */
 export function boundLength(bytesMax: number): RequestHandler {
   return ({ headers }, _, next) => {
     if (Number(headers['content-length'] ?? 0) > bytesMax) fail('too-large', TOO_LARGE, { bytesMax });
@@ -78,7 +78,7 @@ function coded(thrown: unknown): HoldfastError {
   const { type, status, code, syscall } = thrown as { type?: unknown; status?: unknown } & NodeJS.ErrnoException;
   if (syscall !== undefined && EXHAUSTED.has(code ?? ''))
     return new HoldfastError('overloaded', 'this server has no room for the request', { code: `${code}` });
-  // Errors of body-parser. Their messages may repeat the body, so they get our own words.
+  // Errors of body-parser. Their messages may repeat the body, so replace them with our own.
   if (type === 'entity.too.large') return new HoldfastError('too-large', TOO_LARGE);
   if (type === 'encoding.unsupported') return new HoldfastError('malformed', 'compressed bodies are not accepted');
   if (typeof status === 'number' && status < 500)

@@ -1,7 +1,7 @@
 /**
- * Converts asks between members from their form in the program (quorum/ask.ts) to JSON (codec/peers.ts) and back. The
- * caller is sent as pass, way in and client key. The receiving node makes its own `Caller` from them, so that a
- * coordinator cannot vouch for one.
+ * Converts asks (requests between members) from their form in the program (quorum/ask.ts) to JSON (codec/peers.ts) and
+ * back. The caller is sent as pass, way in and client key. The receiving node makes its own `Caller` from them, so that
+ * a coordinator cannot vouch for one.
  */
 import type { PeerAsk } from '../../protocol/codec/peers.ts';
 import type { Fleet } from '../../protocol/fleet/fleet.ts';

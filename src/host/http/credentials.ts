@@ -25,13 +25,13 @@ const FILE_POLL_MS = 15_000;
 
 export interface TlsFiles {
   readonly tlsCertificateFile: string;
-  /** By default the key `key`. */
+  /** If absent, the `key` argument is used. */
   readonly tlsKeyFile?: string | undefined;
 }
 
 /**
- * @param onFailure called when a renewal fails; the old pair stays in use @throws `configuration` if a file cannot be
- *   read at the start
+ * @param onFailure called when a renewal fails; the old pair stays in use
+ * @throws `configuration` if a file cannot be read at the start
  */
 export async function fileCredentials(files: TlsFiles, key: TlsKey, onFailure: (error: unknown) => void): Promise<Renewing> {
   const { tlsCertificateFile, tlsKeyFile } = files;

@@ -1,7 +1,6 @@
 /**
  * Limits the connections from one address, for every public listener. It closes the ones beyond the limit before they
- * cost a TLS handshake. (Attack: one machine opens all connections that the listener takes, and everybody else
- * waits.)
+ * cost a TLS handshake. (Attack: one machine opens all connections that the listener allows, and everybody else waits.)
  */
 import { BlockList, isIP, type Socket } from 'node:net';
 import type { Server, TLSSocket } from 'node:tls';

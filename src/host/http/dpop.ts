@@ -2,13 +2,13 @@
 import { calculateJwkThumbprint, EmbeddedJWK, jwtVerify } from 'jose';
 
 const AGE = '1 minute';
-/** The clock of a device may be off. A proof that somebody repeats only brings a token for the key of its owner. */
+/** The clock of a device may be off. A replayed proof only yields a token that is bound to its owner's key. */
 const CLOCKS_DIFFER = '5 minutes';
 
 /**
- * Section 4.3.
+ * Verifies a proof (RFC 9449, section 4.3).
  * @param url where the client posts its request
- * @returns the thumbprint of the key that signed the proof, and its nonce; nothing for a wrong one
+ * @returns the thumbprint of the key that signed the proof, and its nonce; neither if the proof is invalid
  */
 export async function provenKey(proof: string, url: string): Promise<{ readonly jkt?: string; readonly nonce?: unknown }> {
   try {
@@ -17,7 +17,7 @@ export async function provenKey(proof: string, url: string): Promise<{ readonly 
     if (payload['htm'] !== 'POST' || payload['htu'] !== url || protectedHeader.jwk === undefined) return {};
     return { jkt: await calculateJwkThumbprint(protectedHeader.jwk), nonce: payload['nonce'] };
   } catch {
-    // All of it comes from a stranger, also a key that is no key.
+    // The whole proof is untrusted input. Even its key may be malformed.
     return {};
   }
 }

@@ -15,12 +15,12 @@ import { textBody } from './text-body.ts';
 export interface ExchangePort {
   /** A JWK set. */
   readonly published: object;
-  /** @param proof of the header DPoP */
+  /** @param proof the value of the DPoP header */
   token(form: URLSearchParams, proof: string): Promise<{ readonly status: number; readonly body: object }>;
 }
 
 export interface ExchangeListenerOptions extends Pick<FrontOptions, 'address' | 'proxies' | 'requestsPerMinute' | 'trace'> {
-  /** Web origins whose pages may ask. */
+  /** Web origins whose pages may send requests. */
   readonly origins: readonly string[];
 }
 

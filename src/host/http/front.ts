@@ -17,7 +17,7 @@ import { serveTls } from './tls/serve.ts';
 export interface FrontOptions {
   readonly address: Address;
   readonly credentials: TlsCredentials;
-  /** Addresses and subnets of the proxies in front, whose X-Forwarded-For is believed. */
+  /** Addresses and subnets of the proxies in front, whose X-Forwarded-For is trusted. */
   readonly proxies: readonly string[];
   readonly requestsPerMinute: number;
   readonly connectionsMax: number;
@@ -30,7 +30,7 @@ export interface FrontOptions {
 
 const MINUTE_MS = 60_000;
 /**
- * More than load balancers keep an idle connection: 60 s (AWS, nginx) or 75 s. Otherwise one would send a request just
+ * Longer than the idle timeout of load balancers: 60 s (AWS, nginx) or 75 s. Otherwise one would send a request just
  * when this side closes, and answer 502. `headersTimeout` may be shorter: Node does not count the time between
  * requests.
  */
@@ -39,8 +39,7 @@ const KEEP_ALIVE_MS = 90_000;
 const IDLE_MS = 2 * MINUTE_MS;
 
 /**
- * An Express application that reveals nothing about itself, believes only the configured proxies, and traces
- * requests.
+ * An Express application that reveals nothing about itself, trusts only the configured proxies, and traces requests.
  */
 export function frontApp({ proxies, trace }: Pick<FrontOptions, 'proxies' | 'trace'>): Express {
   const app = express();
@@ -48,7 +47,7 @@ export function frontApp({ proxies, trace }: Pick<FrontOptions, 'proxies' | 'tra
   app.disable('x-powered-by');
   app.set('trust proxy', [...proxies]);
   app.set('query parser', false);
-  // One spelling of each path, so that a filter in front sees the same paths as this program.
+  // Accept only one spelling of each path, so that a filter in front sees the same paths as this program.
   app.enable('case sensitive routing');
   app.enable('strict routing');
   app.use((request, _, next) => serving(request, next));
@@ -73,16 +72,16 @@ export function frontApp({ proxies, trace }: Pick<FrontOptions, 'proxies' | 'tra
   return app;
 }
 
-/** RFC 9112, section 3.2. (Attack: a proxy reads the one, and this program the other.) */
+/** Refuses duplicate Host headers (RFC 9112, section 3.2). (Attack: a proxy reads one, and this program the other.) */
 const oneHost: RequestHandler = ({ rawHeaders }, _, next) => {
   const hosts = rawHeaders.filter((name, i) => i % 2 === 0 && name.toLowerCase() === 'host');
   next(hosts.length > 1 ? new HoldfastError('malformed', 'the request has more than one Host header') : undefined);
 };
 
 /**
- * Some clients wait before they send a body (RFC 9110, section 10.1.1). They are told to go on when a route begins to
- * read, so after it has seen their pass and the length. The connection then ends, because a client that was refused may
- * still send the body.
+ * Some clients wait before they send a body (RFC 9110, section 10.1.1). They get "100 Continue" only when a route
+ * begins to read, after it has checked their pass and the length. The connection then ends, because a client that was
+ * refused may still send the body.
  */
 function askForBodies(server: Server): void {
   server.on('checkContinue', (request: IncomingMessage, response: ServerResponse) => {

@@ -11,7 +11,7 @@ const BURST = 8;
 const PER_SECOND = 2;
 
 /**
- * @param clock milliseconds of a clock that nobody can set
+ * @param clock a monotonic clock, in milliseconds
  * @returns a function to call for each hello; it throws `rate-limited` if the node says hello too often
  */
 export function limitHellos(clock?: () => number): (node: Id) => void {

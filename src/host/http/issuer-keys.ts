@@ -2,7 +2,7 @@
  * The public keys with which an account service signs passes, fetched from its URL. A node looks for new ones
  * regularly, and at once when a pass names an unknown key.
  *
- * If the account service does not answer, the keys that were fetched stay good for a configured time, also after this
+ * If the account service does not answer, the keys that were fetched stay valid for a configured time, even after this
  * node restarts. So an outage of the account service stops nobody who holds a pass.
  */
 import {
@@ -19,7 +19,10 @@ import { fail } from '../../protocol/base/errors.ts';
 import { whyFetchFailed } from '../../protocol/base/why-fetch-failed.ts';
 
 const ANSWER_MS = 3_000;
-/** Time between two looks for unknown keys. (Attack: passes that name invented keys keep the account service busy.) */
+/**
+ * Minimum time between two fetches for unknown keys. (Attack: passes that name invented keys keep the account service
+ * busy.)
+ */
 const LOOK_MS = 1_000;
 
 const fetched = z.object({ uat: z.number(), jwks: z.object({ keys: z.array(z.looseObject({ kty: z.string() })) }) });
@@ -30,7 +33,7 @@ export interface IssuerKeysOptions {
    * puts a key of their own there, and logs in as anyone.)
    */
   readonly kept: { read(): string | undefined; write(text: string): void };
-  /** How long fetched keys stay good while the account service does not answer. */
+  /** How long fetched keys stay valid while the account service does not answer. */
   readonly keptMs: number;
   /** Called when the account service stops answering, with the reason, and when it answers again. */
   readonly told: (why: string | undefined) => void;
@@ -47,7 +50,7 @@ export interface IssuerKeys {
   readonly fetchedMs: () => number | undefined;
 }
 
-/** @param text a JWK set (RFC 7517, section 5) @throws if it is none */
+/** @param text a JWK set (RFC 7517, section 5) @throws if the text is not a JWK set */
 export function keysIn(text: string): IssuerKeys {
   return {
     find: createLocalJWKSet(JSON.parse(text)),
@@ -59,7 +62,7 @@ export function keysIn(text: string): IssuerKeys {
 
 const metadataUrl = (issuer: string): string => `${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`;
 
-/** @returns what the issuer says of itself (OpenID Connect Discovery 1.0, section 4) */
+/** @returns the issuer's metadata (OpenID Connect Discovery 1.0, section 4) */
 export async function metadataOf(issuer: string, options: RequestInit) {
   const { protocol } = new URL(issuer);
   const url = z.url().refine((text) => new URL(text).protocol === protocol, 'expected a URL that TLS protects');
@@ -73,7 +76,7 @@ function keysOf(issuer: string): FetchImplementation {
   return async (_, options) => fetch((await metadataOf(issuer, options)).jwks_uri, options);
 }
 
-/** @param from where the keys are, or the issuer that says so */
+/** @param from the URL of the keys, or the issuer whose metadata names it */
 export function issuerKeys(
   from: { readonly url: string } | { readonly issuer: string },
   { kept, keptMs, told }: IssuerKeysOptions,
@@ -99,7 +102,7 @@ export function issuerKeys(
         kept.write(JSON.stringify(cache));
         savedMs = cache.uat;
       } catch {
-        // The disk is full. The keys are good all the same, and the next use tries again to keep them.
+        // The disk is full. The keys are still valid, and the next use tries again to store them.
       }
     }
     return found;
@@ -119,15 +122,17 @@ export function issuerKeys(
     trouble: () => trouble,
     fetchedMs: () => cache.uat,
     find: async (header, token) => {
-      // A clock that was ahead when the keys were fetched makes them come from the future. They are as old as they look
-      // young: otherwise nothing would fetch new ones until that time comes.
+      // If the clock was ahead when the keys were fetched, their fetch time is in the future. Use the absolute
+      // difference as their age. Otherwise nothing would refresh them until that time.
       if (Math.abs(Date.now() - (cache.uat ?? 0)) > keptMs) await refresh();
       return fetching(remote(header, token));
     },
   };
 }
 
-/** What has another form, perhaps of another release, is as good as nothing: the keys are fetched again. */
+/**
+ * Parses the cache. One in another format, perhaps from another release, counts as empty: the keys are fetched again.
+ */
 function cacheIn(text = '{}'): z.output<typeof fetched> | Record<string, never> {
   const read = fetched.safeParse(JSON.parse(text));
   return read.success ? read.data : {};

@@ -33,7 +33,7 @@ export function spkiDigest({ publicKey }: X509Certificate): string {
 
 /**
  * Put it before all routes.
- * @param list what names these clients, for the answer
+ * @param list the name of the list of clients, for the error message
  * @throws `not-signed` for another TLS key
  */
 export function onlyFrom(clients: readonly string[], list: string): RequestHandler {

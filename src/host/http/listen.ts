@@ -5,7 +5,7 @@ import { fail } from '../../protocol/base/errors.ts';
 
 export interface Address {
   readonly host: string;
-  /** 0 takes any free port. */
+  /** 0 picks any free port. */
   readonly port: number;
 }
 

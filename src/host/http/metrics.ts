@@ -1,9 +1,9 @@
 /**
  * Metrics for operators, on their own listener, which should stay on the loopback interface. Whoever reads them sees
- * how many people use the vault and when, and nothing about anybody.
+ * how many people use the vault and when, and nothing about any individual.
  *
  *   GET /metrics   in the text format of Prometheus
- *   GET /ready     as the public listener answers it, with details, also while the HSM signs no handshake
+ *   GET /ready     as the public listener answers it, with details, even while the HSM signs no handshake
  *   POST /account  what support may know of an account, for people whose keys the tenant names (node/support/desk.ts)
  *   GET /shares    how many slots have all shares, and how many have fewer (JSON); asks all nodes and takes a while
  */
@@ -37,7 +37,8 @@ export function processRegistry(): Registry {
   const registry = new Registry();
   // The default measures delays of the event loop a hundred times a second, which keeps an idle process busy.
   collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: 1000 });
-  // What is measured so seldom shows the second between two looks, and no delay. nodejs_eventloop_lag_seconds stays.
+  // At this sampling rate these metrics show the one-second interval instead of the delay, so remove them.
+  // nodejs_eventloop_lag_seconds stays.
   for (const part of ['min', 'max', 'mean', 'stddev', 'p50', 'p90', 'p99'])
     registry.removeSingleMetric(`nodejs_eventloop_lag_${part}_seconds`);
   return registry;
@@ -244,7 +245,7 @@ interface Page {
   readonly text: (received: Received) => Promise<Answer>;
 }
 
-/** A text alone has the status 200. */
+/** A plain string is sent with status 200. */
 export type Answer = string | { readonly status: number; readonly text: string };
 
 const BODY_BYTES_MAX = 4_096;

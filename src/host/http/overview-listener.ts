@@ -19,7 +19,7 @@ export interface OverviewListenerOptions extends KnownClientsOptions {
   readonly trace: Diagnostics;
 }
 
-/** For a person whose browser has no certificate, or another one. Programs get the error. */
+/** The answer for a browser with a missing or unknown certificate. Programs get the error. */
 const STRANGER =
   'This page is for operators whose TLS certificate it knows.\nImport yours into this browser, and start the browser again. docs/operations.md, "Monitor a fleet", has the commands.\n';
 

@@ -1,13 +1,13 @@
 /**
- * Passes: JWTs (RFC 7519) by which the account service says who asks. Every node checks every pass itself, at both
- * listeners, before it does anything else. A pass names a client key (`cnf.jkt`) and counts only together with that
- * key's signature, so a coordinator that sees a pass cannot use it.
+ * Passes: JWTs (RFC 7519) by which the account service identifies the caller. Every node checks every pass itself, at
+ * both listeners, before it does anything else. A pass names a client key (`cnf.jkt`) and is valid only together with
+ * that key's signature, so a coordinator that sees a pass cannot use it.
  *
  * Whoever has the signing key of the account service can log in as anyone. They can spend guesses, and announce
  * replacements, which the owner can cancel. A pass reveals no secret of a backup.
  *
- * Refused are passes of another issuer, audience or application, with an algorithm that is not listed, without `exp`,
- * `sub` or `cnf.jkt`, or for another client key. Errors never repeat the pass or the values of its claims.
+ * A node refuses passes of another issuer, audience or application, with an algorithm that is not listed, without
+ * `exp`, `sub` or `cnf.jkt`, or for another client key. Errors never repeat the pass or the values of its claims.
  */
 import { hash } from 'node:crypto';
 import { decodeJwt, errors, type JWTVerifyGetKey, jwtVerify } from 'jose';
@@ -20,26 +20,26 @@ import { thumbprintOf } from '../../protocol/registration/client-key.ts';
 import { accountId, type WayIn } from '../../protocol/registration/slot.ts';
 import { uncompress } from '../openssl/curve.ts';
 
-/** An account service, and which passes of it count. */
+/** An account service, and which of its passes a node accepts. */
 export interface Issuer {
-  /** `iss` of its passes. No two account services have the same. */
+  /** `iss` of its passes. It is unique among the account services. */
   readonly issuer: string;
   /** `aud` of its passes. */
   readonly audience: string;
   /**
-   * The applications for which its passes count (`azp`, or `client_id` of RFC 9068). Empty for all. (Attack: another
-   * application of the same account service asks for passes for this audience.)
+   * The applications for which its passes are accepted (`azp`, or `client_id` of RFC 9068). Empty for all. (Attack:
+   * another application of the same account service asks for passes for this audience.)
    */
   readonly clients: readonly string[];
   /** The tenant to whom its accounts belong. */
   readonly tenant: string;
   /** Finds the public key of a pass. */
   readonly keys: JWTVerifyGetKey;
-  /** How long a pass may be valid from now on. (Attack: a pass that was stolen once, and never ends.) */
+  /** The maximum remaining lifetime of a pass. (Attack: somebody steals a pass that never expires.) */
   readonly lifeMaxMs: number;
 }
 
-/** Only signatures with a public key. With HMAC on this list, a node could make passes for other nodes. */
+/** Only public-key signatures. With HMAC on this list, a node could make passes for other nodes. */
 const PASS_ALGORITHMS = ['ES256', 'ES384', 'EdDSA', 'PS256', 'RS256'];
 
 /** Verified passes to remember. A pass serves several requests, and each verification costs a signature check. */

@@ -101,7 +101,7 @@ function memberOver(link: Link, signal: AbortSignal): MemberPort {
 type RequestTo<Op extends PeerOperation> = ReturnType<(typeof peerOperations)[Op]['request']['parse']>;
 type ReplyOf<Op extends PeerOperation> = ReturnType<(typeof peerOperations)[Op]['reply']['parse']>;
 
-/** More than a connection in use is idle. */
+/** Longer than a connection in use ever stays idle. */
 const IDLE_MS = 120_000;
 
 class Link {
@@ -174,8 +174,9 @@ class Link {
         return { status: got.statusCode, json: await got.body.text() };
       },
       (error) => {
-        // If the peer's machine is gone, nobody closed the stream, and the next vote would be lost in it. Other
-        // calls than those for the feed are also given up when a conversation ends, which says nothing of the peer.
+        // If the peer's machine is gone, the stream still looks open and would lose the next vote, so retire it. An
+        // aborted call counts only if it reads the feed. Other calls are also aborted when a conversation ends, which
+        // says nothing about the peer.
         if (!ended.signal.aborted || operation === 'changes') stream?.retire();
         throw error;
       },

@@ -1,14 +1,15 @@
 /**
  * Compares this node's clock with those of the other nodes. Every answer over HTTP says when it was made, to the second
- * (RFC 9110, section 6.6.1). A wrong clock makes nodes refuse people and each other, so operators should know before.
+ * (RFC 9110, section 6.6.1). A wrong clock makes nodes refuse people and each other, so operators need an early
+ * warning.
  */
 import type { Id } from '../../protocol/base/bytes.ts';
 
-/** Differences below this disturb nobody: requests are valid for minutes. */
+/** Smaller differences are harmless, because requests are valid for minutes. */
 export const DIFFERS_MS = 5_000;
 
 export interface PeerClocks {
-  /** How far each other node's clock is ahead at least, in milliseconds; negative if it is behind. */
+  /** A lower bound on how far each other node's clock is ahead, in milliseconds; negative if it is behind. */
   readonly aheadMs: ReadonlyMap<Id, number>;
   /** Reads the header `Date` of an answer. */
   hear(node: Id, date: string | undefined, sentMs: number, gotMs: number): void;
@@ -22,7 +23,7 @@ export function comparePeerClocks(told: (node: Id, aheadMs: number) => void): Pe
     hear(node, date, sentMs, gotMs) {
       const secondMs = Date.parse(date ?? '');
       if (Number.isNaN(secondMs)) return;
-      // The answer was made at some moment of that second, and of the time that this node waited.
+      // The peer answered at some moment within that second, and between `sentMs` and `gotMs` on this node's clock.
       const ahead = Math.max(secondMs - gotMs, 0) + Math.min(secondMs + 999 - sentMs, 0);
       const before = aheadMs.get(node) ?? 0;
       aheadMs.set(node, ahead);
@@ -31,7 +32,7 @@ export function comparePeerClocks(told: (node: Id, aheadMs: number) => void): Pe
   };
 }
 
-/** How far the clocks of most other nodes are ahead of this one; 0 if they do not agree that it is wrong. */
+/** The median of how far the other nodes' clocks are ahead; 0 unless most of them differ in the same direction. */
 export function mostAhead({ aheadMs }: Pick<PeerClocks, 'aheadMs'>): number {
   const sorted = [...aheadMs.values()].sort((a, b) => a - b);
   const [low = 0, high = 0] = [sorted[Math.floor((sorted.length - 1) / 2)], sorted[Math.ceil((sorted.length - 1) / 2)]];

@@ -4,7 +4,7 @@
  * throughput, and only nodes of the fleet get this far. Each node gets an equal part of the connections, and may have
  * one request at a time on each. It may have as many asks at a time in its streams (stream/answering.ts).
  *
- * Whoever has the TLS key of a node can make this node read records that prove themselves, and ask for what clients
+ * Whoever has the TLS key of a node can make this node read self-authenticating records, and ask for what clients
  * signed. They can do nothing else.
  */
 import { createServer, type IncomingMessage, type RequestListener } from 'node:http';
@@ -80,7 +80,7 @@ async function readJson(request: IncomingMessage): Promise<string> {
   return fromUtf8(Buffer.concat(chunks));
 }
 
-/** More than the listener leaves a connection idle. */
+/** Longer than the listener's keep-alive timeout. */
 const IDLE_MS = 120_000;
 
 export async function startPeerListener(port: VaultPort, options: PeerListenerOptions): Promise<Listener> {
@@ -150,8 +150,9 @@ export async function startPeerListener(port: VaultPort, options: PeerListenerOp
 const REFUSAL_MS = 10_000;
 
 /**
- * (Attack: strangers who connect again and again fill the disk with the trace.)
- * @param tell gets how many refusals for the same cause were not told
+ * Throttles reports of refused connections, per cause. (Attack: strangers who connect again and again fill the disk
+ * with the trace.)
+ * @param tell also gets the number of suppressed reports with the same cause
  */
 function rarely(tell: (from: string, cause: string, untold: number) => void): (from: string, cause: string) => void {
   const toldOf = new Map<string, { readonly atMs: number; untold: number }>();

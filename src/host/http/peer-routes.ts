@@ -16,7 +16,7 @@ export interface PeerParts {
   readonly trace: Diagnostics & { readonly debug: Diagnostics['info'] };
 }
 
-/** Errors become answers. */
+/** Handles one call of a peer. Errors are returned as answers. */
 export type PeerRoutes = (peer: Id, operation: PeerOperation, json: string | Promise<string>) => Promise<Answer>;
 
 type Handlers = {

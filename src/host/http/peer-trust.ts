@@ -20,7 +20,7 @@ import { decodePoint, encodeUncompressed } from '../../protocol/oprf/point.ts';
 /** SubjectPublicKeyInfo of a P-256 key (RFC 5480, section 2) without its last 65 bytes, the point. */
 const SPKI_HEAD = Buffer.from('3059301306072a8648ce3d020106082a8648ce3d030107034200', 'hex');
 export const ECDSA_SHA256 = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
-/** An identity key lives as long as its fleet, so the anchor has no end (RFC 5280, section 4.1.2.5). */
+/** An identity key lives as long as its fleet, so the anchor never expires (RFC 5280, section 4.1.2.5). */
 const NO_END = new Date('9999-12-31T23:59:59Z');
 
 /** @param publicKey 33 bytes @returns SubjectPublicKeyInfo in DER */

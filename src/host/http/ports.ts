@@ -50,7 +50,7 @@ export interface Health {
     readonly behind?: number;
     /** The measurement in its last hello; undefined if this node did not hear it. */
     readonly measurement?: Id;
-    /** Why it cannot be reached; undefined if it answered last. */
+    /** Why it cannot be reached; undefined if it answered the last call. */
     readonly silence?: string;
   }[];
   /** Calls that are waiting for a slot now. */
@@ -68,7 +68,7 @@ export interface Health {
   readonly due: number;
 }
 
-/** How the node's token is (host/token). */
+/** The health of the node's token (host/token). */
 export interface TokenHealth {
   readonly state: 'up' | 'away' | 'dead';
   /** The function of the HSM that answers every call with an error, and that error. */
@@ -77,7 +77,7 @@ export interface TokenHealth {
   readonly calls: number;
   /** Number of calls that wait or run now. */
   readonly waiting: number;
-  /** How long all callers together waited for the token. */
+  /** Total time that callers waited for the token. */
   readonly spentMs: number;
 }
 
@@ -87,7 +87,7 @@ export interface VaultPort {
   readonly member: MemberPort;
   readonly clients: CoordinatorPort;
   health(): Promise<Health>;
-  /** Asks every member, also this one. */
+  /** Asks every member, including this one. */
   shares(): Promise<ShareCounts>;
 }
 
@@ -95,7 +95,7 @@ export interface ServedBundle {
   readonly text: string;
   /** SHA-256 of the text. */
   readonly digest: Id;
-  /** Until then clients register new keys with it. They recover later too. */
+  /** Clients register new keys with this bundle until this time. They can still recover with it afterwards. */
   readonly freshUntilMs: number;
 }
 
@@ -104,17 +104,17 @@ export interface PublicationPort {
   /** Undefined if no bundle was published, or if the fleet has no transparency log. */
   readonly served: ServedBundle | undefined;
   /**
-   * Verifies a bundle like any from a stranger. If it is newer than the served one, the node stores it durably and
-   * then serves it.
+   * Verifies a bundle as untrusted input. If it is newer than the served one, the node stores it durably and then
+   * serves it.
    * @returns whether the node took the bundle; false if it serves it already
    * @throws the reason if the bundle does not verify; `superseded` if it is older
    */
   offer(text: string): Promise<boolean>;
   /**
-   * Signs an entry that the release keys signed, if it tells the truth about this node. @throws `untrue-entry` naming
-   * the false statement
+   * Signs an entry that the release keys signed, if it tells the truth about this node.
+   * @throws `untrue-entry` naming the false statement
    */
   signEntry(candidate: Candidate): Promise<Signed>;
-  /** Signs what this node runs and serves. @param nonce 32 bytes */
+  /** Signs a statement of what this node runs and serves. @param nonce 32 bytes */
   live(nonce: Uint8Array): Promise<Signed>;
 }

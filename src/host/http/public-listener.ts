@@ -18,7 +18,7 @@ import { addPublicRoutes, type PublicParts } from './public-routes.ts';
 import { COSTLY_PER_MINUTE } from './publication-routes.ts';
 
 export interface PublicListenerOptions extends FrontOptions {
-  /** Web origins whose pages may ask. Browsers hide the answers from other origins. */
+  /** Web origins whose pages may send requests. Browsers hide the answers from other origins. */
   readonly origins: readonly string[];
   readonly meter: Meter;
 }
@@ -45,7 +45,8 @@ export function publicApp(parts: PublicParts, options: Omit<PublicListenerOption
     exposedHeaders: ['retry-after', 'x-request-id'],
     maxAge: 600,
   });
-  // Public statements prove themselves and need no login. So a page from any origin may read them to audit the fleet.
+  // Public statements are self-authenticating and need no login. So a page from any origin may read them to audit the
+  // fleet.
   const anyone = cors({ origin: '*', methods: ['GET'] });
   app.use((request, response, next) => (isForEveryone(request) ? anyone : configured)(request, response, next));
   app.use('/v1', limitRate(requestsPerMinute));

@@ -113,7 +113,7 @@ export function addPublicRoutes(app: Express, parts: PublicParts, costly: Reques
   });
   app.get('/ready', async (_, response) => {
     const state = await readinessOf(parts);
-    // Strangers ask here. The listener of the metrics names tenants, nodes and reasons.
+    // This route is public, so it omits details. The metrics listener names tenants, nodes and reasons.
     const troubles = state.troubles && { troubles: troublesIn(state) };
     response.status(state.ready ? 200 : 503).json({ ...state, ...troubles });
   });

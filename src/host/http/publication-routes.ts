@@ -1,6 +1,6 @@
 /**
  * The routes that publish a fleet's keys: read or replace the bundle, have a candidate signed, and have the node sign
- * what it runs. They need no login, because what they take proves itself, and what they return is public. Each costs
+ * what it runs. They need no login, because their input is self-authenticating, and their output is public. Each costs
  * signatures, so they have their own rate limit.
  */
 import express, { type Express, type RequestHandler } from 'express';

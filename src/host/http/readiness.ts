@@ -1,6 +1,6 @@
 /**
  * Whether a node is ready to answer clients. The public listener tells everybody, and the metrics listener tells the
- * operator, also while no client can connect because the HSM does not sign.
+ * operator, even while no client can connect because the HSM does not sign.
  */
 import type { Clock } from '../../protocol/base/ports.ts';
 import type { Readiness } from '../../protocol/codec/bodies.ts';
@@ -8,7 +8,7 @@ import type { Diagnostics } from './answer.ts';
 import { DIFFERS_MS, mostAhead, type PeerClocks } from './peer-clocks.ts';
 import type { Health, PublicationPort, TokenHealth, VaultPort } from './ports.ts';
 
-/** How the services of the tenants are, as this node sees them. */
+/** The health of the tenants' services, as this node sees it. */
 export interface TenantsHealth {
   readonly accountServices: () => readonly AccountServiceHealth[];
   readonly notices: () => readonly NoticesHealth[];
@@ -22,23 +22,23 @@ export interface AccountServiceHealth {
   readonly fetchedMs?: number | undefined;
 }
 
-/** What a tenant's service was told of (docs/events.md). */
+/** The state of notice delivery to a tenant's service (docs/events.md). */
 export interface NoticesHealth {
   readonly tenant: string;
   readonly waiting: number;
-  /** Since this node started. */
+  /** Number of notices lost since this node started. */
   readonly lost: number;
-  /** Why the service takes none now. */
+  /** Why the service does not accept notices now. */
   readonly trouble: string | undefined;
 }
 
-/** What a node needs of its host (node/surroundings.ts). */
+/** The host resources that a node depends on (node/surroundings.ts). */
 export interface Surroundings {
-  /** The one of the public listener. `isShown`: people's devices see it, and not that of a proxy. */
+  /** The public listener's TLS certificate. `isShown` is true if devices see this certificate instead of a proxy's. */
   readonly certificate: { readonly endsMs: number; readonly lifeMs: number; readonly isShown: boolean };
-  /** Where the store is. */
+  /** Free space on the store's disk. */
   readonly diskFreeBytes: number;
-  /** The part of all file descriptors that this process may have, from 0 to 1. */
+  /** The fraction of this process's file descriptor limit that is in use, from 0 to 1. */
   readonly descriptorsUsed: number;
 }
 
@@ -54,7 +54,7 @@ export interface NodeHealth {
   readonly deaf: () => string | undefined;
   readonly surroundings: Surroundings;
   readonly publication: Pick<PublicationPort, 'served'>;
-  /** What people call the nodes, by their ids. */
+  /** The names of the nodes, by id. */
   readonly names: ReadonlyMap<unknown, string>;
   readonly trace: { readonly dropped: number };
 }
@@ -85,7 +85,7 @@ export async function readinessOf(node: NodeHealth): Promise<Readiness> {
   return { ready, token, standing, inReach, quorum, measurement, ...more };
 }
 
-/** Each has a section in docs/operations.md. With the first three nobody is served. */
+/** The problems that a node can report. Each has a section in docs/operations.md. The first three stop all service. */
 export const TROUBLES = [
   'deaf',
   'disk-full',
@@ -103,7 +103,7 @@ export const TROUBLES = [
 
 const tell = (what: (typeof TROUBLES)[number], words: string): string => `${what}: ${words}`;
 
-/** Long enough that the nodes show it together if somebody puts back one token after the other. */
+/** How long a node reports a lost start. The reports must overlap if somebody rolls back one token after another. */
 const START_LOST_SHOWN_MS = 86_400_000;
 
 function troublesOf(node: NodeHealth, { isFull, peers, startLostMs }: Health): string[] {
@@ -124,7 +124,7 @@ function troublesOf(node: NodeHealth, { isFull, peers, startLostMs }: Health): s
   ];
 }
 
-/** A certificate that is renewed in time never comes to the last tenth of its life. */
+/** A certificate that is renewed in time never reaches the last tenth of its life. */
 const LATE = 0.1;
 const MANY_DESCRIPTORS = 0.9;
 
@@ -143,7 +143,7 @@ function clockTrouble({ clocks }: NodeHealth): readonly string[] {
   return [tell('clock-differs', `this node is ${seconds} s ${aheadMs > 0 ? 'ahead of' : 'behind'} most others`)];
 }
 
-/** The operator renews a bundle long before. */
+/** Warn this long before a bundle goes stale. The operator normally renews it much earlier. */
 const SPARE_MS = 3 * 86_400_000;
 
 function bundleTrouble({ publication: { served }, clock }: NodeHealth): readonly string[] {
@@ -163,14 +163,14 @@ function tenantTroubles({ accountServices, notices }: TenantsHealth): readonly s
   ];
 }
 
-/** What troubles a node, without whom or how. */
+/** Returns the kinds of problems that a node has, without names or details. */
 export function troublesIn({ troubles = [] }: Readiness): readonly string[] {
   return [...new Set(troubles.map((one) => one.replace(/:.*/s, '')))];
 }
 
 const LOOK_MS = 5_000;
 
-/** Traces when a node becomes ready, or is no longer, and when something new troubles it. @returns what ends this */
+/** Traces each change of a node's readiness, and each new problem. @returns a function that stops the tracing */
 export function traceReadiness(node: NodeHealth, trace: Pick<Diagnostics, 'info' | 'warn'>): () => void {
   let before = '';
   const look = async (): Promise<void> => {

@@ -5,12 +5,12 @@ import { newRequestId, REQUEST_ID_HEADER, requestIdIn } from '../../protocol/cod
 
 const served = new AsyncLocalStorage<string>();
 
-/** Runs what serves the request. */
+/** Runs `serve` with the request's id as the current one. */
 export function serving<T>({ headers }: IncomingMessage, serve: () => T): T {
   return servingAs(String(headers[REQUEST_ID_HEADER] ?? ''), serve);
 }
 
-/** Runs what serves an ask of a stream, which has no headers. */
+/** Like `serving`, for an ask that came over a stream and so has no headers. */
 export function servingAs<T>(traceparent: string, serve: () => T): T {
   return served.run(requestIdIn(traceparent) ?? newRequestId(), serve);
 }

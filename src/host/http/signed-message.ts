@@ -1,8 +1,8 @@
 /**
  * Requests with a signed JSON body: HTTP Message Signatures (RFC 9421) over the body's digest (RFC 9530). A node signs
- * what it tells a tenant's service with its identity key, and a person of the tenant what they ask a node.
+ * its notices to a tenant's service with its identity key. The tenant's staff sign their requests to a node.
  *
- * What is signed begins with `"content-digest"`, and no other statement begins with a quotation mark
+ * The signed bytes begin with `"content-digest"`, and no other statement begins with a quotation mark
  * (protocol/statements/message.ts). So neither can pass for the other.
  */
 import { hash, verify } from 'node:crypto';
@@ -37,7 +37,7 @@ export interface Received {
 }
 
 /**
- * @param keys whose signatures count
+ * @param keys the public keys whose signatures are accepted
  * @returns the id of the key that signed @throws `not-signed`
  */
 export async function signerOf({ headers, body }: Received, keys: readonly Uint8Array[]): Promise<Id> {

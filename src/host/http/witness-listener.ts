@@ -1,7 +1,7 @@
 /**
  * The public listener of a witness: everybody reads its log here, and other logs ask for cosignatures. It is HTTPS,
- * open to any web page, with the limits of front.ts. All that it serves proves itself. Whoever controls it can only
- * withhold data or serve old data.
+ * open to any web page, with the limits of front.ts. Everything that it serves is self-authenticating. Whoever controls
+ * it can only withhold data or serve old data.
  *
  *   GET  /checkpoint  /tile/...                    c2sp.org/tlog-tiles; only if the witness keeps a log
  *   GET  /policy  /roots/<version>.root.json       the admission policy; the roots

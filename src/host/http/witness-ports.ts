@@ -48,7 +48,7 @@ export type Submitted =
   | { readonly failed: Judged; readonly items: readonly Judged[] };
 
 export interface SubmitPort {
-  /** @param entry the signed entry as it came */
+  /** @param entry the signed entry as received */
   submit(entry: string): Promise<Submitted>;
   /**
    * Adds the operator's cosignature to the published checkpoint.

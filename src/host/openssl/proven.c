@@ -1,6 +1,6 @@
 /*
- * Arithmetic on P-256 by the OpenSSL of Node, for proven.ts. It is for public numbers only: its time depends on
- * them. scripts/build-provider compiles this file.
+ * Arithmetic on P-256 by the OpenSSL of Node, for proven.ts. It is for public numbers only: it does not run in constant
+ * time. scripts/build-provider compiles this file.
  */
 #include <node_api.h>
 #include <openssl/ec.h>
@@ -23,7 +23,10 @@ static BIGNUM *scalar(const EC_GROUP *group, const unsigned char *bytes) {
   return BN_free(read), (BIGNUM *)0;
 }
 
-/* z*B + y*G - c*B' of B | B' | c | z | y. Returns 0 if one of them is invalid, or if the sum is the identity. */
+/*
+ * Computes z*B + y*G - c*B' from B | B' | c | z | y. Returns 0 if one of them is invalid, or if the sum is the
+ * identity.
+ */
 static int commit(const EC_GROUP *group, const unsigned char *checked, unsigned char sum[POINT_BYTES]) {
   const unsigned char *scalars = checked + 2 * POINT_BYTES;
   BN_CTX *context = BN_CTX_new();
@@ -46,7 +49,7 @@ static napi_value commitment_in(napi_env env, napi_callback_info info) {
   if (!group) group = EC_GROUP_new_by_curve_name(NID_X9_62_prime256v1);
   napi_get_cb_info(env, info, &count, given, 0, 0);
   for (int i = 0; i < 2; i++) napi_get_typedarray_info(env, given[i], 0, &lengths[i], &bytes[i], 0, 0);
-  /* Node takes errors that are left behind for those of its next call. */
+  /* Leave no errors in OpenSSL's queue. Node would attribute them to its next call. */
   ERR_set_mark();
   napi_get_boolean(env, group && lengths[0] == CHECKED_BYTES && lengths[1] == POINT_BYTES && commit(group, bytes[0], bytes[1]), &is_valid);
   ERR_pop_to_mark();

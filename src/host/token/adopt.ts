@@ -1,6 +1,6 @@
 /**
- * Takes over a token that its maker's tool initialised: HSMs without C_InitToken, or with a security officer
- * elsewhere. The token must be empty, and gets another PIN, so whoever knew the old one has nothing.
+ * Takes over a token that its maker's tool initialised: HSMs without C_InitToken, or with a security officer elsewhere.
+ * The token must be empty, and gets another PIN, so whoever knew the old one loses access.
  */
 import { fail, HoldfastError } from '../../protocol/base/errors.ts';
 import type { Secret } from '../../protocol/base/secret.ts';

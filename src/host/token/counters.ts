@@ -1,4 +1,4 @@
-/** Opens the counters of a token where they are: in its pages, or outside of it. */
+/** Opens the counters of a token, whether they are in its pages or on disk. */
 import { fail } from '../../protocol/base/errors.ts';
 import type { Bank } from './bank/bank.ts';
 import { openBank } from './bank/open.ts';
@@ -16,7 +16,8 @@ export interface Outside {
 
 /**
  * @param outside moves counters that are still in the token to this folder
- * @throws `configuration` if the counters are outside, and nobody says where; else as `openBank` and `openTree`
+ * @throws `configuration` if the counters are outside, and `outside` is not given; otherwise as `openBank` and
+ *   `openTree`
  */
 export function openCounters(shelf: Shelf, outside: Outside | undefined, claim: Claim): Bank {
   if (outside === undefined) {

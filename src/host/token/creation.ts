@@ -36,7 +36,7 @@ export interface SlotConfig extends Pick<TokenConfig, 'module' | 'label' | 'seri
   readonly slot?: number;
 }
 
-/** What a token tells before the login. */
+/** The token information that is available without a login. */
 export interface SlotFacts {
   readonly initialised: boolean;
   /** Empty if the token was never initialised. */
@@ -61,13 +61,13 @@ export interface Creation {
   /** Creates the counters: first the pages, then the root. The tag secret must exist. */
   createPages(pages?: number): void;
   /**
-   * @returns undefined if there is no bank, or only an interrupted creation @throws `token-unsuitable` if the bank is
-   *   incomplete
+   * @returns undefined if there is no bank, or only an interrupted creation
+   * @throws `token-unsuitable` if the bank is incomplete
    */
   readBackPages(): PagesFacts | undefined;
   /**
-   * Tries what the token should forbid to somebody with its PIN. @param targets the keys to try it on; by default
-   * those of a node, which must all exist
+   * Tries what the token should forbid to somebody with its PIN.
+   * @param targets the keys to try it on; by default those of a node, which must all exist
    */
   tryMisuse(targets?: Targets): Misuse[];
   /** Number of objects of any kind in the token. */
@@ -80,7 +80,7 @@ export interface Creation {
   close(): void;
 }
 
-/** Reads what the token tells before the login. @throws `token-unavailable`, `configuration` */
+/** Reads the token information that needs no login. @throws `token-unavailable`, `configuration` */
 export function lookAtSlot({ module: path, label, serial, slot: number, initString }: SlotConfig, hook?: CallHook): SlotFacts {
   const { info } = findOrEmpty(new Module(path, initString, hook), { label, serial, slot: number });
   return {
@@ -119,7 +119,7 @@ export function initialiseToken(
 /** @param config with the user's PIN, not that of the security officer @throws `configuration`, `token-unavailable` */
 export function openCreation(config: TokenConfig, hook?: CallHook): Creation {
   const module = new Module(config.module, config.initString, hook);
-  // Not by the slot: SoftHSM moves a token to another one when it is initialised.
+  // Do not search by slot: SoftHSM moves a token to another one when it is initialised.
   const { slot, info } = findToken(module, { label: config.label, serial: config.serial });
   const session = module.openSession({ slot, info }, config.pin);
   const { pageBytes } = chooseProfile(info, config.profile);
@@ -128,8 +128,8 @@ export function openCreation(config: TokenConfig, hook?: CallHook): Creation {
     try {
       run();
     } catch (error) {
-      // SoftHSM forgets an object that it could not destroy until it is loaded anew. Without this, the next look would
-      // find that a key is gone, although it is still there.
+      // SoftHSM forgets an object that it could not destroy until it is reloaded. Without this, the next search would
+      // report that a key is gone, although it is still there.
       module.finalize();
       isOpen = false;
       throw error;
@@ -160,7 +160,7 @@ export function openCreation(config: TokenConfig, hook?: CallHook): Creation {
   };
 }
 
-/** The profile of an HSM that nobody has tried only guesses how large an object may be. */
+/** The profile of an untested HSM only estimates the maximum object size. */
 function createPages(session: Session, pages: number, pageBytes: number): void {
   try {
     createBank(new TokenShelf(session), pages, pageBytes);

@@ -1,11 +1,11 @@
 /**
- * Finds out which function of the HSM answers every call with an error, for people who look after the node. One
- * error says little, because HSMs fail now and then.
+ * Finds out which function of the HSM answers every call with an error, for the node's operators. One error says
+ * little, because HSMs fail now and then.
  */
 import type { Evidence } from '../../protocol/base/errors.ts';
 
 export interface FailingCall {
-  /** As `C_Sign`. */
+  /** The function's name, such as `C_Sign`. */
   readonly call: string;
   /** The HSM's answer, CKR_* in hexadecimal. */
   readonly returned: string;
@@ -15,7 +15,7 @@ export interface FailingCall {
 const IN_A_ROW = 3;
 
 export class Failures {
-  /** By what the token was asked to do. */
+  /** Consecutive failures, by operation. */
   readonly #inARow = new Map<string, { readonly times: number; readonly last: FailingCall }>();
 
   /** @param evidence of the refusal; undefined for a success */

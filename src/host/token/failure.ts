@@ -15,7 +15,7 @@ const GONE: ReadonlySet<number> = new Set([
   P11.CKR_SESSION_HANDLE_INVALID,
   P11.CKR_USER_NOT_LOGGED_IN,
   P11.CKR_CRYPTOKI_NOT_INITIALIZED,
-  // Our objects vanish from a session only if the HSM did.
+  // Our object handles become invalid only if the HSM went away.
   P11.CKR_OBJECT_HANDLE_INVALID,
   P11.CKR_KEY_HANDLE_INVALID,
   P11.CKR_GENERAL_ERROR,

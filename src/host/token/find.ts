@@ -3,16 +3,16 @@ import { fail } from '../../protocol/base/errors.ts';
 import type { Secret } from '../../protocol/base/secret.ts';
 import { type FoundToken, type Module, P11, unpadded } from './pkcs11.ts';
 
-/** Names a token. Everything that is given must fit. */
+/** Names a token. All given fields must match. */
 export interface TokenName {
   readonly label?: string | undefined;
   /** From CK_TOKEN_INFO. Tells tokens with the same label apart. */
   readonly serial?: string | undefined;
-  /** CK_SLOT_ID. Many modules number their slots anew at each start. */
+  /** CK_SLOT_ID. Many modules renumber their slots at each start. */
   readonly slot?: number | undefined;
 }
 
-/** What it takes to open a token, however it is named. */
+/** The settings for opening a token, by label, serial number or slot. */
 export interface OpenConfig extends TokenName {
   readonly module: string;
   readonly pin: Secret<string>;
@@ -20,14 +20,14 @@ export interface OpenConfig extends TokenName {
   readonly initString?: string | undefined;
 }
 
-/** @throws `token-unavailable` if no token fits; `configuration` if several do */
+/** @throws `token-unavailable` if no token matches; `configuration` if several do */
 export function findToken(module: Module, name: TokenName): FoundToken {
   return only(module.tokens(), name);
 }
 
 /**
  * Finds the token with this label, or the one that is to get it: the token in the slot, or the only uninitialised one.
- * @throws `token-unavailable`; `configuration` if several fit
+ * @throws `token-unavailable`; `configuration` if several match
  */
 export function findOrEmpty(module: Module, { slot, ...name }: TokenName): FoundToken {
   const tokens = module.tokens();
@@ -42,7 +42,7 @@ export function findOrEmpty(module: Module, { slot, ...name }: TokenName): Found
 function only(tokens: readonly FoundToken[], { label, serial, slot }: TokenName): FoundToken {
   const fitting = tokens.filter((token) => fits(token, { label, serial, slot }));
   const [found, second] = fitting;
-  // Callers pass whole configurations, and the PIN in them must not become evidence.
+  // Callers pass whole configurations, and the PIN in them must not end up in an error's evidence.
   const wanted = { ...(label !== undefined && { label }), ...(serial !== undefined && { serial }), ...(slot !== undefined && { slot }) };
   if (second !== undefined)
     return fail('configuration', 'several tokens fit: name one by its serial number, or else its slot', {

@@ -1,6 +1,6 @@
 /**
  * The token: an HSM behind PKCS#11, and everything that this program does with one. Somebody who has its PIN can use
- * its keys as this code does, without counting first. That is why several tokens share a backup key.
+ * its keys as this code does, without counting the guess first. That is why several tokens share a backup key.
  */
 export { adoptToken } from './adopt.ts';
 export { checkHsm, type HsmReport } from './check/index.ts';

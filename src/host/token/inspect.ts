@@ -82,7 +82,7 @@ export function inspectToken(config: OpenConfig, keys: readonly KeySpec[] = Obje
   }
 }
 
-/** As `inspectToken`, for an HSM that may refuse even this. */
+/** Like `inspectToken`, but returns a refusal as a finding. */
 export const tryInspect = (config: OpenConfig): Finding<Contents> => finding(() => inspectToken(config));
 
 function finding<T>(look: () => T): Finding<T> {
@@ -106,7 +106,7 @@ function countersOf(session: Session): CountersReport {
   return { pages: pages.count, slots: pages.slots, sequence, quarantined };
 }
 
-/** Lists all objects of a token. They are read over a session of graphene, which is logged in as this process is. */
+/** Lists all objects of a token. They are read over a graphene session, which shares this process's login. */
 function objectsIn(module: Module, { info }: FoundToken): ObjectReport[] {
   // Some modules, such as the client of p11-kit, do not load twice. So graphene gets the library that is loaded.
   const slots = module.call('C_GetSlotList', (library) => new graphene.Module(library).getSlots(true));

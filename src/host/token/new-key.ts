@@ -1,6 +1,6 @@
 /**
- * Creates long-lived keys inside the token, with every attribute that confines them to their purpose and that the
- * HSM knows.
+ * Creates long-lived keys inside the token, with every attribute that restricts them to their purpose and that the HSM
+ * knows.
  *
  * CKA_DERIVE_TEMPLATE and CKA_UNWRAP_TEMPLATE are not set. Their value is an array of attributes with pointers, which
  * pkcs11js cannot pass, and SoftHSM does not know the first one.
@@ -48,7 +48,7 @@ export function createKey(session: Session, spec: KeySpec): void {
 /**
  * Tries each confining attribute alone, on temporary keys. HSMs answer with different codes, also with
  * CKR_GENERAL_ERROR, so only a key without the attribute shows that the attribute is the reason. They are token
- * objects, because NSS refuses an attribute for those alone.
+ * objects, because NSS refuses an attribute only for token objects.
  * @throws `HsmError` if the HSM does not create such a key at all
  */
 export function refusedAttributes(session: Session, kind: KeyKind): RefusedAttribute[] {

@@ -58,7 +58,7 @@ function returnedIn(message = ''): number {
   return value === undefined ? -1 : Number(value);
 }
 
-/** A token that was found, and what it says of itself. */
+/** A token that was found, and its CK_TOKEN_INFO. */
 export interface FoundToken {
   readonly slot: Handle;
   readonly info: TokenInfo;
@@ -119,14 +119,14 @@ export class Module {
   }
 
   /**
-   * Finalizes the module for every thread of the process. This finds an HSM again that went away: SoftHSM never
-   * retries what it failed to read once, and many network HSMs need it too.
+   * Finalizes the module for every thread of the process. This is needed to reconnect to an HSM that went away: SoftHSM
+   * never retries what it failed to read once, and many network HSMs need it too.
    */
   finalize(): void {
     this.tolerate([P11.CKR_CRYPTOKI_NOT_INITIALIZED], 'C_Finalize', (library) => library.C_Finalize());
   }
 
-  /** Names the library, as it names itself. */
+  /** Returns the library's own description. */
   describe(): string {
     const { manufacturerID, libraryDescription, libraryVersion } = this.call('C_GetInfo', (library) => library.C_GetInfo());
     return `${unpadded(manufacturerID)}, ${unpadded(libraryDescription)}, ${libraryVersion.major}.${libraryVersion.minor}`;
@@ -194,7 +194,7 @@ export class Module {
       try {
         session.close();
       } catch {
-        // What C_Login said counts: a refused PIN must be known as one.
+        // Report the error of C_Login instead, so that the caller can recognise a refused PIN.
       }
       throw error;
     }

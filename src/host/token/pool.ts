@@ -59,7 +59,7 @@ export class Pool {
   readonly #options: PoolOptions;
   readonly #queue: Queue<LaneName, Call, Value>;
   readonly #compute: readonly Thread[];
-  /** Signs for TLS only, so that no handshake waits behind the shares of others. */
+  /** Signs for TLS only, so that no handshake waits behind share evaluations. */
   readonly #greeter: Thread | undefined;
   readonly #writer: Thread | undefined;
   #state: PoolState = 'away';
@@ -79,7 +79,7 @@ export class Pool {
     this.#queue.addLane('compute', this.#compute.map(server), { batchMax: COMPUTED_AT_ONCE });
     const alone = (thread: Thread | undefined) => (thread === undefined ? [] : [server(thread)]);
     this.#queue.addLane('handshakes', alone(this.#greeter), { batchMax: 1 });
-    // The writer answers these also while it lets commits gather.
+    // The writer answers reads even while it waits for more commits.
     this.#queue.addLane('reads', alone(this.#writer), { batchMax: COMMITS_MAX });
     this.#queue.addLane('counters', alone(this.#writer), { batchMax: COMMITS_MAX, restMs: restAfterWriting });
     users.set(options.module, (users.get(options.module) ?? 0) + 1);
@@ -176,7 +176,7 @@ export class Pool {
     if (reply.kind !== 'ran') throw new Error('bug: run is answered by ran');
     if (reply.bank !== undefined) this.#keep(reply.bank);
     const outcomes = reply.outcomes.map((outcome) => ('value' in outcome ? outcome : { error: fromRefusal(outcome.refused) }));
-    // Once for each kind of call, because one mishap of the HSM fails a whole batch.
+    // Record one outcome for each kind of call, because a single HSM fault fails a whole batch.
     const last = new Map(outcomes.map((outcome, i) => [calls[i]?.op ?? '', 'error' in outcome ? outcome.error.evidence : undefined]));
     for (const [asked, evidence] of last) this.#failures.note(asked, evidence);
     if (reply.gone) this.#lose(outcomes.find((outcome) => 'error' in outcome)?.error);
@@ -216,7 +216,7 @@ export class Pool {
         if (error instanceof HoldfastError) this.#failures.note('connect', error.evidence);
         // A wrong PIN is never tried again, because that locks the token.
         const isRefused = error instanceof HoldfastError && error.code === 'pin-refused';
-        // An HSM that refuses calls may serve them again, even if it opens no share at the moment.
+        // An HSM that refuses calls may recover, even if it cannot open any share at the moment.
         const passing = error instanceof HoldfastError && (error.code === 'token-unavailable' || 'returned' in error.evidence);
         // A module may show outdated objects, so an error counts only after the module was loaded again.
         if (isRefused || (anew && !passing)) this.#die(error);

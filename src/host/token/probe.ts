@@ -119,7 +119,7 @@ export function probeShares(session: Session, has: ReadonlySet<number>, profile:
   return fail('token-unsuitable', 'no way of opening and using a sealed share works on this token', refusal?.evidence, refusal);
 }
 
-/** @returns undefined if the HSM does it right */
+/** @returns the HSM's refusal; undefined if shares work with this suite */
 function refusalOf(session: Session, suite: ShareSuite): HoldfastError | undefined {
   try {
     tryShares(session, suite);
@@ -133,7 +133,7 @@ function refusalOf(session: Session, suite: ShareSuite): HoldfastError | undefin
 
 /**
  * Seals a share on the host by the first of these suites, and opens and evaluates it in the token.
- * @throws if the HSM does not do it right
+ * @throws if the HSM fails or returns a wrong result
  */
 export function tryShares(session: Session, suite: ShareSuite): void {
   withTestShare(session, suite.sealings[0], (sealing, call) => {

@@ -25,7 +25,7 @@ export interface Profile {
   readonly wrapping: readonly number[];
   /** The forms of ECDH public data, in the order to try: plain SEC 1 bytes, or the same in a DER OCTET STRING. */
   readonly points: readonly ('raw' | 'der')[];
-  /** Attributes of a share that only this HSM wants (C_UnwrapKey). */
+  /** Attributes of a share that only this HSM requires (C_UnwrapKey). */
   readonly shareExtra?: Template;
   /** Maximum CKA_VALUE of a data object in bytes. It limits the size of a page of counters. */
   readonly pageBytes: number;

@@ -71,7 +71,7 @@ export class Queue<Lanes extends string, Q, R> {
     return this.#outstanding;
   }
 
-  /** How long all callers together waited for their answers. */
+  /** Total time that callers waited for their answers. */
   get spentMs(): number {
     return this.#spentMs;
   }

@@ -40,7 +40,7 @@ export interface ShareSuite {
   readonly wrapping: number;
   readonly points: 'raw' | 'der';
   readonly sealings: readonly [SealingSuite, ...SealingSuite[]];
-  /** What the HSM wants to be told of a share besides the standard's attributes. */
+  /** Attributes of a share that this HSM requires in addition to the standard ones. */
   readonly shareExtra?: Template | undefined;
 }
 
@@ -130,8 +130,8 @@ export function evaluate(session: Session, sealing: Handle, suite: ShareSuite, c
 }
 
 /**
- * Opens the share for one use. @throws `share-refused` with the HSM's answer, unless it contains a P-256 private
- * key
+ * Opens the share for one use.
+ * @throws `share-refused` with the HSM's answer, unless it contains a P-256 private key
  */
 function withShare<T>(session: Session, sealing: Handle, suite: ShareSuite, call: ShareCall, use: (share: Handle) => T): T {
   const { sealing: sealedBy, ephemeralKey, wrapped } = call.sealed;

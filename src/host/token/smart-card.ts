@@ -1,7 +1,7 @@
 /**
  * A custodian's own smart card, or any other token behind PKCS#11: it keeps texts behind a PIN that only they know. The
  * command `holdfast custodian` and ceremonies use it for custodians' cards. Each text is an object of its own, because
- * small HSMs take few kilobytes in one. Calls block.
+ * small HSMs allow only a few kilobytes per object. Calls block.
  */
 import { equalBytes, utf8 } from '../../protocol/base/bytes.ts';
 import { fail } from '../../protocol/base/errors.ts';

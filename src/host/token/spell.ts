@@ -1,6 +1,6 @@
 /**
- * Describes PKCS#11 calls in words for a ceremony's dry run: constants by their standard names, and templates
- * attribute by attribute. Of bytes it prints only the length, because they may be part of a key.
+ * Describes PKCS#11 calls in words for a ceremony's dry run: constants by their standard names, and templates attribute
+ * by attribute. For byte strings it prints only the length, because they may be part of a key.
  */
 type Constants = Readonly<Record<string, unknown>>;
 

@@ -5,16 +5,16 @@ import type { Token } from './token.ts';
 
 export interface Spent {
   readonly why: HoldfastError;
-  /** The program may begin anew at once, by itself: nothing that a person must look into has happened. */
+  /** Whether the program may restart itself at once, because nothing needs a person's attention. */
   readonly anew: boolean;
 }
 
 const WATCH_MS = 1_000;
 
 /**
- * Resolves when this process cannot serve any more: it must not use one of its tokens, because another process took it
- * or it came back with other keys or older counters, or the thread that ends TLS crashed. An HSM that is away is no
- * reason. The token's threads wait for it.
+ * Resolves when this process cannot serve any more. That happens if another process took one of its tokens, if a token
+ * came back with other keys or older counters, or if the TLS thread crashed. An unavailable HSM does not count, because
+ * the token's threads wait for it.
  *
  * @param program as in "start this node anew"
  */

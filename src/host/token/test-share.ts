@@ -1,6 +1,6 @@
 /**
- * A share of an OPRF key that everybody knows, from RFC 9497, sealed for a new key pair in the token. It tells whether
- * an HSM opens and uses shares. OpenSSL seals it, in the form of src/protocol/registration/seal.ts.
+ * The public test key of RFC 9497 as a share, sealed for a new key pair in the token. It tells whether an HSM opens and
+ * uses shares. OpenSSL seals it, in the form of src/protocol/registration/seal.ts.
  */
 import { createCipheriv, createECDH, createHash, createPrivateKey } from 'node:crypto';
 import { concatBytes } from '../../protocol/base/bytes.ts';

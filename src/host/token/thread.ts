@@ -10,7 +10,7 @@ interface Waiting {
 
 export class Thread {
   readonly #worker: Worker;
-  /** In the order of their orders. */
+  /** Callers that wait for a reply, the oldest first. */
   readonly #waiting: Waiting[] = [];
   #ended: HoldfastError | undefined;
 

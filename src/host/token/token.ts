@@ -3,7 +3,7 @@
  * counters. All details of PKCS#11 stay in this folder. Nothing here blocks, because calls wait in a bounded queue
  * for worker threads.
  *
- * Every call may fail with `overloaded`, `timeout` or `token-unavailable`, also while the HSM is away.
+ * Every call may fail with `overloaded`, `timeout` or `token-unavailable`, even while the HSM is away.
  */
 import type { Id } from '../../protocol/base/bytes.ts';
 import { assert, fail } from '../../protocol/base/errors.ts';
@@ -110,7 +110,7 @@ export interface Token {
   readonly calls: number;
   /** Number of calls that wait or run now. */
   readonly waiting: number;
-  /** How long all callers together waited for the token. */
+  /** Total time that callers waited for the token. */
   readonly spentMs: number;
   /** Signs SHA-256(bytes) with the identity key (ECDSA P-256). @returns r || s, 64 bytes */
   sign(bytes: Uint8Array): Promise<Uint8Array>;

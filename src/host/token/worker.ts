@@ -44,7 +44,7 @@ const port = parentPort;
 let open: Open | undefined;
 /** Names this process in the token. */
 const owner = randomBytes(16);
-/** The last sequence that anybody was told, kept over reconnections. */
+/** The last acknowledged sequence. It survives reconnections. */
 let knownSequence = 0n;
 
 port.on('message', (order: Order) => {
@@ -154,14 +154,17 @@ function computed({ session, suite, keys }: Open, call: Call): Value {
   }
 }
 
-/** Clients can send bad shares as often as they like, and each look costs as much as five good ones. */
+/**
+ * Minimum time between two checks of the HSM. Clients can send any number of bad shares, and each check costs as much
+ * as five good ones.
+ */
 const WORKING_MS = 1_000;
 let workedMs = Number.NEGATIVE_INFINITY;
 
 /**
  * Called after a share was refused. HSMs return the same codes for a bad share and when they are broken, so this
  * tries a good one.
- * @throws `HsmError` if the HSM is broken: nobody's registration is to blame
+ * @throws `HsmError` if the HSM is broken; the registration is then not at fault
  */
 function requireWorking(session: Session, suite: ShareSuite): void {
   if (performance.now() - workedMs < WORKING_MS) return;
@@ -209,6 +212,6 @@ function fold(): void {
   try {
     if (open?.bank?.foldSome() === true) setImmediate(fold);
   } catch {
-    // The bank is unsure now. The next call fails, and the token is opened again.
+    // The bank no longer knows what the token holds. The next call fails, and the token is opened again.
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Posts notices to a tenant's service, in their order, until it has taken each (docs/events.md). It takes them by an
- * answer with a status of 2xx. A message that got no such answer is sent again, later and later.
+ * Posts notices to a tenant's service, in order, until the service accepts each with a 2xx status (docs/events.md).
+ * Other messages are retried with growing pauses.
  *
  * If the service answers one notice with errors for an hour, that notice counts as lost, and the others get their turn.
  * The account's own history still has the event.
@@ -17,7 +17,7 @@ import type { TenantConfig } from '../tenants/config.ts';
 import { systemTimer } from '../timers.ts';
 import { messageOf, type Trace } from '../trace.ts';
 
-/** How long notices gather for one message, once there is one. */
+/** How long to wait after the first notice for more, so that they share one message. */
 const GATHER_MS = 500;
 /** A new notice ends this pause. */
 const IDLE_MS = 60_000;
@@ -41,7 +41,7 @@ export interface Delivery {
 export interface Deliverer {
   /** Sends once. @returns the time until the next turn, in milliseconds */
   turn(stop: AbortSignal): Promise<number>;
-  /** Why the service takes no notices now. */
+  /** Why the service does not accept notices now. */
   readonly trouble: string | undefined;
 }
 
@@ -74,7 +74,7 @@ export function deliverer({ tenant, url, fleet, outbox, signer, clock, trace }: 
       return trouble;
     },
     async turn(stop) {
-      // After an error the first notice goes alone: it may be the one that the service cannot take.
+      // After an error the first notice goes alone: it may be the one that the service rejects.
       const most = refused === undefined ? BATCH : 1;
       const notices = await outbox.next(tenant, most);
       if (notices.length === 0) return IDLE_MS;
@@ -115,7 +115,7 @@ export function tellTenants({ tenants, ...parts }: Telling): { readonly health: 
   const gathering = new Set<string>();
   outbox.whenWritten((tenant) => {
     const told = running.find((one) => one.tenant === tenant);
-    // While the service takes none, its pauses hold.
+    // While the service is failing, a new notice does not shorten the pause before the next retry.
     if (told === undefined || told.delivery.trouble !== undefined || gathering.has(tenant)) return;
     gathering.add(tenant);
     systemTimer(GATHER_MS, () => {

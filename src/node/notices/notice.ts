@@ -1,7 +1,7 @@
 /**
- * A notice tells the tenant's service that something happened to an account (docs/events.md). Each node gives notices
- * of what it recorded itself. Nodes name the same event by the same id, so the service can count it once, and see how
- * many nodes say so.
+ * A notice tells the tenant's service that something happened to an account (docs/events.md). Each node sends notices
+ * about what it recorded itself. Nodes name the same event by the same id, so the service can count it once, and see
+ * how many nodes say so.
  *
  * A notice names the account by its id, as the nodes know it. The service finds the person, because it knows all its
  * subjects.
@@ -19,9 +19,9 @@ export function noticeOf(slot: Id, { place, passkey, attemptVote }: SlotRecord, 
   // uses it under the number of an earlier guess, and the service drops the notice as one that it knows.)
   const isAtCode = kind === 'guess' && place.way.kind === 'recovery-code';
   const vote = isAtCode && attemptVote ? decodeMessage('node/attempt-vote', attemptVote.bytes) : undefined;
-  // The history counts guesses in one line, which begins after the last success.
+  // The history merges all guesses since the last success into one event with a count.
   const attempt = vote?.attempt ?? (kind === 'guess' ? event.attempt + count - 1 : event.attempt);
-  // Nodes count the uses of a passkey each for itself, and they answer the same element.
+  // Each node counts the uses of a passkey separately, but all see the same element. So the element identifies the use.
   const use = place.way.kind === 'passkey' && ['success', 'copied'].includes(kind) ? passkey?.element : vote?.element;
   const id = hash(utf8(JSON.stringify([slot, kind, generation, digest, attempt, use ?? ''])));
   return JSON.stringify({ id, account: place.account, event: kind, way: place.way.kind, generation, attempt, time });

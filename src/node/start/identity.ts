@@ -33,7 +33,7 @@ export async function identify(
   const trace = traceBy(logger);
   const { module, label, serial, profile, initString } = config.token;
   const pin = await obtainPin(config.token, { trace: logger, stop });
-  // The store comes first: who opens the token takes it away from another process.
+  // Open the store first, because opening the token takes it away from any other process.
   const waits = (why: string) => logger.warn({ why }, 'waiting for the store');
   const { database, dataDir, countersDir } = config;
   const tables = parts.add(await (database ? postgresTables(database, { standby, stop, waits }) : sqliteTables(dataDir, heal)), (it) =>

@@ -1,4 +1,4 @@
-/** The last step of a node's start: what answers others, and the tasks. */
+/** The last step of a node's start: the listeners and the background tasks. */
 import { setTimeout } from 'node:timers/promises';
 import type { Listener } from '../../host/http/listen.ts';
 import { makeMeter, startMetricsListener } from '../../host/http/metrics.ts';
@@ -21,7 +21,7 @@ import type { Links } from './links.ts';
 import type { Records } from './records.ts';
 import type { RunningNode } from './running.ts';
 
-/** Starts what answers others, and the tasks. */
+/** Starts the listeners and the background tasks. */
 export async function listen(node: Identified, { store, publication }: Records, links: Links, vault: VaultService): Promise<RunningNode> {
   const { config, clock, parts, lines, names, logger, trace, entry, services, tables, token, self, entryFleet, measurement } = node;
   const { passes } = services;
@@ -82,7 +82,7 @@ export async function listen(node: Identified, { store, publication }: Records, 
     public: clients.address,
     peer: peer.address,
     ...(metrics && { metrics: metrics.address }),
-    // A new process reads the store again, or learns who has it.
+    // A new process reads the store again, or finds out which process owns it.
     spent: Promise.race([whenSpent([token], 'node', parts, tlsThread()), tables.ended.then((why) => ({ why, anew: true }))]),
     close: async () => {
       logger.info({}, 'stopping');

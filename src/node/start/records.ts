@@ -13,7 +13,8 @@ export async function openRecords(node: Identified, { heal = false }: StartOptio
   const store = parts.add(await openStore(tables, token.tag, (slot, why) => trace('store-not-believed', { slot, why })), (it) =>
     it.close(),
   );
-  // Counts before the first account begins. It may take a minute, and everybody else is served meanwhile.
+  // Start counting accounts before the first new one needs the count. It may take a minute, and other requests are
+  // served meanwhile.
   const limited = config.tenants.find(({ accountsMax }) => accountsMax !== undefined);
   if (limited !== undefined) store.accounts(limited.name).catch((error: unknown) => trace('store-not-believed', { why: String(error) }));
   const healer = await healing(token.counters, tables, heal);

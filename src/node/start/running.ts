@@ -5,7 +5,7 @@ import type { Id } from '../../protocol/base/bytes.ts';
 
 export interface RunningNode {
   readonly self: Id;
-  /** The actual address, also if the configured port was 0. */
+  /** The actual address, even if the configured port was 0. */
   readonly public: Address;
   readonly peer: Address;
   readonly metrics?: Address;

@@ -1,4 +1,4 @@
-/** The fourth step of a node's start: the vault, which counts and answers. */
+/** The fourth step of a node's start: the vault, which counts guesses and answers requests. */
 
 import { type FastVerify, fastVerify } from '../../host/openssl/verify.ts';
 import type { Token } from '../../host/token/index.ts';

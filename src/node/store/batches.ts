@@ -21,7 +21,7 @@ interface Waiting {
 }
 
 export class Batches {
-  /** Resolves with the reason when nothing is written any more, unless the store was closed. */
+  /** Resolves with the reason when writing has stopped for good. Closing the store does not resolve it. */
   readonly ended: Promise<HoldfastError>;
   readonly #commit: Commit;
   #waiting: Waiting[] = [];
@@ -37,8 +37,9 @@ export class Batches {
   }
 
   /**
-   * Writes everything in one transaction. @throws `overloaded` if nothing was written, as when the disk is full;
-   * `alarm` if the write fails, and for every later write
+   * Writes everything in one transaction.
+   * @throws `overloaded` if nothing was written, as when the disk is full; `alarm` if the write fails, and for every
+   *   later write
    */
   write(writes: readonly Write[]): Promise<void> {
     if (this.#end !== undefined) return Promise.reject(this.#end);
@@ -59,7 +60,7 @@ export class Batches {
     this.#tellEnd(why);
   }
 
-  /** Writes what waits, and refuses later writes. */
+  /** Flushes pending writes, and refuses later writes. */
   async close(): Promise<void> {
     await this.#running;
     this.#end ??= new HoldfastError('alarm', 'the store was closed');

@@ -1,9 +1,9 @@
 /**
- * Copies a store from one database to another, with its cursors, so that peers read on where they were. Rows stay
+ * Copies a store from one database to another, with its cursors, so that peers can resume reading its feed. Rows stay
  * sealed, so this needs no token.
  *
- * The mark of the token comes last. A copy without it is unfinished: the next call goes on, and a node that starts from
- * it heals first, because it would vouch for others out of ignorance.
+ * The mark that binds the store to its token is copied last. A copy without it is unfinished: the next call resumes it,
+ * and a node that starts from it heals first, because it would vouch for others out of ignorance.
  */
 import { equalBytes } from '../../protocol/base/bytes.ts';
 import { fail } from '../../protocol/base/errors.ts';
@@ -14,7 +14,8 @@ const NOTICES_AT_ONCE = 5_000;
 
 /**
  * Copies nothing again if the copy is complete, so that an interrupted move can finish.
- * @returns the number of slots @throws `configuration` if there is nothing to copy, or another store in its place
+ * @returns the number of slots
+ * @throws `configuration` if there is nothing to copy, or the destination holds another store
  */
 export async function copyStore(from: Tables, to: Tables): Promise<number> {
   const [mark, there] = [await from.mark(), await to.mark()];

@@ -3,14 +3,14 @@
  * then ends, and does not start again from this file: a file named `damaged` says why. When it is told to heal, it sets
  * the file aside, and reads the records of the other nodes.
  *
- * SQLite drops the damaged end of its log without a word. The store is then as it was a little earlier, and the node
- * learns the rest from its peers. All counters are in the token.
+ * SQLite silently drops the damaged end of its log. The store is then as it was a little earlier, and the node learns
+ * the rest from its peers. All counters are in the token.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { HoldfastError } from '../../protocol/base/errors.ts';
 
-/** Result codes of SQLite (sqlite.org/rescode.html). The higher bits say more. */
+/** Result codes of SQLite (sqlite.org/rescode.html). The higher bits hold the extended code. */
 const [CORRUPT, NOT_A_DATABASE] = [11, 26];
 
 export function isDamage(error: unknown): boolean {
@@ -35,7 +35,7 @@ export function requireWhole(folder: string): void {
   if (existsSync(fileIn(folder))) throw damaged(folder, readFileSync(fileIn(folder), 'utf8'));
 }
 
-/** Moves the store's files into a folder beside them, for whoever looks for the cause. */
+/** Moves the store's files into a folder beside them, for later investigation. */
 export function setAside(folder: string): void {
   const aside = join(folder, `damaged-${Date.now()}`);
   mkdirSync(aside, { mode: 0o700 });

@@ -1,9 +1,9 @@
 /**
- * The notices that a tenant's service has not taken yet (notices/notice.ts). Each is written in one transaction with
+ * The notices that a tenant's service has not accepted yet (notices/notice.ts). Each is written in one transaction with
  * the record that it is about, so a node that is killed forgets none.
  *
- * Each tenant has a ring of places. When all are full, a new notice takes the place of the oldest, which counts as
- * lost. A notice that was taken is overwritten at once.
+ * Each tenant has a ring buffer. When it is full, a new notice replaces the oldest, which counts as lost. A notice that
+ * was accepted is overwritten at once.
  */
 import { fromUtf8, utf8 } from '../../protocol/base/bytes.ts';
 import { HoldfastError } from '../../protocol/base/errors.ts';
@@ -11,7 +11,7 @@ import { hash } from '../../protocol/statements/signed.ts';
 import type { Sealer } from './sealer.ts';
 import type { NoticeRow, Tables, Write } from './tables.ts';
 
-/** About 30 MB for each tenant whose service is away for long. */
+/** About 30 MB for each tenant during a long outage of its service. */
 const PLACES = 100_000;
 
 export interface Notice {
@@ -29,13 +29,13 @@ export interface Numbered {
 interface Ring {
   /** The sealed name of the tenant. */
   readonly queue: Uint8Array;
-  /** What the seals of its notices begin with. */
+  /** The prefix of the `place` for which its notices are sealed (sealer.ts). */
   readonly place: string;
   /** The number of the latest notice. */
   latest: number;
   /** The latest notice that was written. */
   written: number;
-  /** The latest notice that was taken or lost. */
+  /** The latest notice that was delivered or lost. */
   gone: number;
   lost: number;
 }
@@ -58,7 +58,7 @@ export class Outbox {
     this.#tellWritten = tell;
   }
 
-  /** Finds out what waits. */
+  /** Loads the state of each tenant's ring from the tables. */
   async read(): Promise<void> {
     for (const { queue, latest, waiting } of await this.#tables.rings()) {
       const tenant = this.#opened('queue', queue);
@@ -83,14 +83,14 @@ export class Outbox {
     return { write: this.#row(ring, number, this.#sealer.seal(sealedAt(ring, number), utf8(text))), written };
   }
 
-  /** Adds a notice that is about no record. It is durable when the promise resolves. */
+  /** Adds a notice that belongs to no record. It is durable when the promise resolves. */
   async tell(notice: Notice): Promise<void> {
     const { write, written } = this.add(notice);
     await this.#tables.write([write]);
     written();
   }
 
-  /** @returns the oldest notices that wait, in their order. Those that this token did not write are lost. */
+  /** @returns the oldest pending notices, in order. Those that this token did not write are lost. */
   async next(tenant: string, limit: number): Promise<readonly Numbered[]> {
     const ring = this.#ring(tenant);
     if (ring.written <= ring.gone) return [];
@@ -102,7 +102,7 @@ export class Outbox {
     return this.next(tenant, limit);
   }
 
-  /** Removes notices, up to this number. @param isLost whether nobody took them */
+  /** Removes notices, up to this number. @param isLost true if they were never delivered */
   async remove(tenant: string, notices: readonly Pick<Numbered, 'number'>[], isLost = false): Promise<void> {
     const ring = this.#ring(tenant);
     await this.#tables.write(notices.map(({ number }) => this.#row(ring, number, null)));
@@ -134,7 +134,7 @@ export class Outbox {
     return text === undefined ? undefined : { number, text };
   }
 
-  /** @returns nothing if this token did not seal it */
+  /** @returns undefined if this token did not seal it */
   #opened(place: string, sealed: Uint8Array): string | undefined {
     try {
       return fromUtf8(this.#sealer.open(place, sealed));
@@ -145,5 +145,8 @@ export class Outbox {
   }
 }
 
-/** (Attack: somebody who can write to the disk has the service of one tenant told of another's people.) */
+/**
+ * Binds a notice to its tenant and number. (Attack: somebody who can write to the disk redirects one tenant's notices
+ * to another tenant's service.)
+ */
 const sealedAt = ({ place }: Ring, number: number): string => `${place} ${number}`;

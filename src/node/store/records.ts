@@ -72,7 +72,7 @@ class Records implements StoreWithOutbox {
   #indexed: Promise<void> | undefined;
   /** Set as soon as somebody asked for the accounts of a tenant. From then on, new accounts are added. */
   #counted: Promise<Map<string, number>> | undefined;
-  /** The same, when all records were read. */
+  /** The result of `#counted`, once all records are read. */
   #accounts: ReadonlyMap<string, number> | undefined;
   /** The highest cursor that was given to a slot. */
   #latest = 0;
@@ -87,7 +87,7 @@ class Records implements StoreWithOutbox {
     this.#onUnreadable = onUnreadable;
   }
 
-  /** Reads what stays in memory. */
+  /** Loads the state that is kept in memory. */
   async read(): Promise<void> {
     this.#latest = await this.#tables.latest();
     for (const row of await this.#tables.due()) {
@@ -116,7 +116,7 @@ class Records implements StoreWithOutbox {
     if (kept !== undefined) return kept;
     const read = this.#read(slot);
     this.#keep(slot, read);
-    // Keeps only what was found. A write that came meanwhile has replaced this promise.
+    // Cache only records that exist. A write that came meanwhile has replaced this promise.
     const forget = () => this.#kept.get(slot) === read && this.#kept.delete(slot);
     read.then((record) => record ?? forget(), forget);
     return read;
@@ -124,7 +124,7 @@ class Records implements StoreWithOutbox {
 
   async save(slot: Id, record: SlotRecord, dueMs?: number, notice?: Notice): Promise<void> {
     const { tenant, way } = record.place;
-    // The count waits for the last record, and a new one for the count. So none is counted twice.
+    // Wait until a running count has read its last record, so that no account is counted twice.
     const counted = way.kind === 'passcode' && (await this.#counted);
     const isNew = counted && (await this.load(slot)) === undefined;
     const { proof, own } = encodeRow(record);

@@ -1,6 +1,6 @@
 /**
- * Knows whether the disk of a store takes writes. A full disk ends nothing: transactions fail until there is room
- * again. Without this, a node that nobody writes to would not notice that there is.
+ * Tracks whether a store's disk accepts writes. A full disk is not fatal: transactions fail until there is space again.
+ * Meanwhile this file retries a write, because an idle node would not notice the free space otherwise.
  */
 import { HoldfastError } from '../../protocol/base/errors.ts';
 import type { Commit } from './batches.ts';

@@ -1,7 +1,7 @@
 /**
- * Stores a slot's record as two JSON texts. `proof` holds what proves itself to others, and catch-up sends it
- * unchanged. `own` is for this member only. They are separate, so that peers do not get a record again if its proof
- * did not change.
+ * Stores a slot's record as two JSON texts. `proof` holds the parts that others can verify, and catch-up sends it
+ * unchanged. `own` is for this member only. They are separate, so that peers do not get a record again if its proof did
+ * not change.
  */
 
 import { fail } from '../../protocol/base/errors.ts';

@@ -31,7 +31,8 @@ const TABLES = `
 `;
 
 /**
- * What the tenants' services have not taken yet (outbox.ts). It came after the other tables, so a store may lack it.
+ * Notices that the tenants' services have not accepted yet (outbox.ts). It came after the other tables, so a store may
+ * lack it.
  */
 const OUTBOX = `
   CREATE TABLE IF NOT EXISTS notices (

@@ -46,7 +46,7 @@ export async function openStore(folder: string, tag: Tag, onUnreadable: OnUnread
 }
 
 /**
- * Checks that no node uses the folder: SQLite leaves its log only when nobody else has the file open.
+ * Checks that no node uses the folder: SQLite leaves WAL mode only when nobody else has the file open.
  * @throws `store-unavailable`
  */
 export function requireUnused(folder: string): void {
@@ -122,7 +122,7 @@ export async function sqliteTables(folder: string, heal = false): Promise<Tables
   const close = async () => {
     await batches.close();
     room.stop();
-    // The writer last: whoever closes last moves the log into the file, and a reader cannot.
+    // Close the writer last. The last connection to close checkpoints the log into the file, and a reader cannot.
     database.close();
     await writer.close();
   };
@@ -132,7 +132,7 @@ export async function sqliteTables(folder: string, heal = false): Promise<Tables
   };
   return {
     ended: batches.ended,
-    // The owner object in the token sees to it.
+    // The owner object in the token keeps other processes out.
     isCurrent: true,
     get isFull() {
       return room.isFull;

@@ -1,7 +1,7 @@
 /**
  * The interface of a member's store: its records, and what it saw of other members. records.ts implements it. Somebody
  * who controls the store can make the member forget, and then it refuses until it has caught up. They gain nothing
- * else: all counters are in the token, and records prove themselves or are checked against the token.
+ * else: all counters are in the token, and records are self-authenticating or are checked against the token.
  *
  * Somebody who has the disk without the token learns how many rows there are, how large they are, and which changed
  * last (sealer.ts).
@@ -23,7 +23,7 @@ export type Seen = Pick<Evidence, 'node' | 'sequence' | 'by'>;
  */
 export interface RecordPage {
   readonly records: readonly { readonly slot: Id; readonly record: SlotRecord }[];
-  /** Go on after this one; nothing at the end. */
+  /** The slot after which the next page starts; absent on the last page. */
   readonly next?: Id;
 }
 
@@ -66,9 +66,9 @@ export interface Store {
    * reads all records, about a minute for a million.
    */
   accounts(tenant: string): Promise<number>;
-  /** `accounts`: of each tenant, once they are counted. */
+  /** `accounts` has each tenant's number of accounts, once they are counted. */
   counts(): Promise<{ readonly slots: number; readonly due: number; readonly accounts?: ReadonlyMap<string, number> }>;
-  /** Writes what is waiting, and then closes. */
+  /** Flushes pending writes, and then closes. */
   close(): Promise<void>;
 }
 

@@ -2,8 +2,8 @@
  * The rows of a store, as a database holds them. records.ts makes a store of them. sqlite.ts keeps them in a folder,
  * and postgres/postgres.ts in a database that several hosts reach.
  *
- * All values that tell of an account are sealed before they come here (sealer.ts), so rows can be copied from one
- * database to another without the token.
+ * All values that reveal anything about an account are sealed before they come here (sealer.ts), so rows can be copied
+ * from one database to another without the token.
  */
 import type { HoldfastError } from '../../protocol/base/errors.ts';
 
@@ -33,7 +33,7 @@ export type Write =
   | { readonly kind: 'bundle'; readonly bundle: string }
   /** A known text that was sealed with the token of this store. */
   | { readonly kind: 'mark'; readonly mark: Blob }
-  /** Does nothing if the place has a later notice. `notice` is null once it was taken (outbox.ts). */
+  /** Does nothing if the place has a later notice. `notice` is null once it was delivered (outbox.ts). */
   | ({ readonly kind: 'notice'; readonly notice: Blob | null } & NoticePlace);
 
 interface NoticePlace {
@@ -52,7 +52,7 @@ export interface RingRow {
   readonly queue: Blob;
   /** The highest number so far. */
   readonly latest: number;
-  /** The lowest number of those that wait. */
+  /** The lowest number of a pending notice. */
   readonly waiting: number | null;
 }
 
@@ -68,9 +68,9 @@ export interface MemberRow {
 export interface Tables {
   /** Resolves with the reason when nothing can be written any more, except by another process. */
   readonly ended: Promise<HoldfastError>;
-  /** Look at it before you answer from memory. If it is false, another process may have changed the rows since. */
+  /** Check this before you answer from memory. If it is false, another process may have changed the rows since. */
   readonly isCurrent: boolean;
-  /** Whether the disk took no writes lately. Reading goes on. */
+  /** Whether recent writes failed because the disk is full. Reads still work. */
   readonly isFull: boolean;
   /** Returns one record for each name, in the same order. */
   slots(names: readonly Blob[]): Promise<readonly (SealedRecord | undefined)[]>;
@@ -83,7 +83,7 @@ export interface Tables {
   due(): Promise<readonly Pick<SlotRow, 'name' | 'due'>[]>;
   members(): Promise<readonly MemberRow[]>;
   rings(): Promise<readonly RingRow[]>;
-  /** Those that wait, in the order of their numbers. */
+  /** Returns pending notices, ordered by number. */
   notices(queue: Blob, after: number, limit: number): Promise<readonly NoticeRow[]>;
   bundle(): Promise<string | undefined>;
   mark(): Promise<Blob | undefined>;
@@ -92,12 +92,13 @@ export interface Tables {
   isHealing(): Promise<boolean>;
   keepHealing(isHealing: boolean): Promise<void>;
   /**
-   * Writes everything in one transaction, and resolves when it is durable. @throws `overloaded` if nothing was written
-   * and a later try may succeed; `alarm` if the database fails, and for every later write
+   * Writes everything in one transaction, and resolves when it is durable.
+   * @throws `overloaded` if nothing was written and a later try may succeed; `alarm` if the database fails, and for
+   *   every later write
    */
   write(writes: readonly Write[]): Promise<void>;
   /** Closes, and makes sure that no node starts from these rows again. */
   retire(): Promise<void>;
-  /** Writes what waits, and then closes. It may be called again. */
+  /** Flushes pending writes, and then closes. It may be called again. */
   close(): Promise<void>;
 }

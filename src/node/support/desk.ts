@@ -1,8 +1,8 @@
 /**
- * Tells a tenant's support what may be known of an account: counts, times, locks, and what is announced. Nothing in it
- * opens anything or identifies a device. `holdfast operator account` asks.
+ * Shows a tenant's support staff the state of an account: counts, times, locks, and what is announced. Nothing in it
+ * opens a backup or identifies a device. `holdfast operator account` sends the requests.
  *
- * Only people in the tenant's `supportKeys` may ask, and each look is on record before it is answered: in the trace,
+ * Only people in the tenant's `supportKeys` may ask, and each lookup is recorded before it is answered: in the trace,
  * and as a notice to the tenant's service, which can tell the owner. (Attack: somebody who reaches the metrics asks who
  * is a customer, or a colleague looks at accounts out of curiosity.)
  */
@@ -19,15 +19,15 @@ import type { TenantConfig } from '../tenants/config.ts';
 import type { Trace } from '../trace.ts';
 import type { WayShown } from './show.ts';
 
-/** Longer than clocks differ. An old question is no question: somebody else may have seen it. */
+/** The maximum age of a request, with room for clock skew. An older one is refused, because it may be a replay. */
 const FRESH_MS = 300_000;
 
-/** What support asks. All nodes get the same text. */
+/** A request from support. All nodes get the same text. */
 const question = z.strictObject({
   tenant: z.string().max(64),
   issuer: z.string().max(255),
   subject: z.string().max(255),
-  /** Such as the number of a ticket. */
+  /** Why support asks, such as a ticket number. */
   reason: z.string().min(1).max(255),
   /** Milliseconds since 1970. */
   time: z.int(),

@@ -5,14 +5,14 @@ import type { Moment, SlotRecord, Waited } from '../../protocol/quorum/record.ts
 import type { Registration } from '../../protocol/registration/registration.ts';
 import type { WayKind } from '../../protocol/registration/slot.ts';
 
-/** As one node sees it. */
+/** The state of a way in, as one node sees it. */
 export interface WayShown {
   readonly way: WayKind;
   readonly generation: number;
   readonly state: 'open' | 'locked' | 'erased' | 'deleted' | 'announced';
   readonly guessesUsed: number;
   readonly guessesLeft: number;
-  /** How long ago each replacement or deletion that waits was announced. */
+  /** How long ago each pending replacement or deletion was announced. */
   readonly announcedSeconds: readonly number[];
   /** How long ago two people of the tenant announced that they free or erase the account. */
   readonly freeingSeconds?: number;

@@ -32,7 +32,7 @@ export function startBundleTask({ publication, peers, fellows, intervalMs, limit
     try {
       if (await publication.offer(text)) trace('bundle-taken', { peer });
     } catch (error) {
-      // `overloaded` is a problem of this node and passes, so ask again later.
+      // `overloaded` is a transient problem of this node, so ask again later.
       if (!(error instanceof HoldfastError) || error.code === 'overloaded') throw error;
       refused.set(peer, text);
       if (error.code !== OLDER) trace('proof-refused', { peer, code: error.code, why: error.message });

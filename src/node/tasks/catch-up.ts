@@ -1,6 +1,6 @@
 /**
  * Learns what happened at one peer while this member was away or not asked. It reads the peer's change feed page by
- * page, and verifies each proof like one from a stranger.
+ * page, and verifies each proof as untrusted input.
  *
  * The saved cursor covers only changes that are durable here. A busy slot is set aside and tried again in each turn
  * while reading continues, so that one account does not delay all others. If a feed brings nothing valid, this reads
@@ -39,8 +39,8 @@ const DOUBLINGS_MAX = 6;
 const ASIDE_MAX = 256;
 
 /**
- * Errors of this member that pass, and say nothing about the proof. `token-full` is not among them because it does
- * not pass, and one slot without space must not keep this member from learning about the others.
+ * Transient errors of this member, which say nothing about the proof. `token-full` is not among them because it
+ * persists, and one slot without space must not keep this member from learning about the others.
  */
 const OWN_TROUBLE: ReadonlySet<Code> = new Set(['overloaded', 'timeout', 'token-unavailable', 'store-unavailable']);
 

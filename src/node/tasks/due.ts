@@ -17,7 +17,7 @@ export interface Attending {
   /** How long to wait after a failed lock, when too few members were up. */
   readonly retryMs: number;
   readonly limitMs: number;
-  /** Varies a time a little, so that members do not all ask at once. */
+  /** Adds jitter to a time, so that members do not all ask at once. */
   readonly about: (ms: number) => number;
 }
 

@@ -1,7 +1,7 @@
 /**
- * A node greets itself as clients do, by a TLS handshake with its public address. So it says that nobody can connect,
- * before somebody tries to. The token signs each handshake, so the attempt also finds an HSM that forgot its
- * sessions, and the token is opened again.
+ * A node checks itself with a TLS handshake to its public address, as a client would. So it can report that clients
+ * cannot connect before one tries. The token signs each handshake, so the check also detects an HSM that lost its
+ * sessions, and the token is then opened again.
  */
 import { connect } from 'node:tls';
 import type { Address } from '../../host/http/listen.ts';
@@ -9,9 +9,9 @@ import { messageOf, type Trace } from '../trace.ts';
 import { startLoop } from './loop.ts';
 
 const [EVERY_MS, AGAIN_MS] = [30_000, 2_000];
-/** A busy machine is slow, and not deaf. */
+/** Long enough that a busy machine does not count as unreachable. */
 const LIMIT_MS = 15_000;
-/** Failures in a row before the node calls itself deaf. The first one may have mended the token. */
+/** Consecutive failures before the node reports `deaf`. The first failure may have reopened the token. */
 const IN_A_ROW = 2;
 
 export interface Hearing {
@@ -42,7 +42,7 @@ export function startHearing(address: Address, trace: Trace, everyMs = EVERY_MS)
 
 function greet({ host, port }: Address, stop: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
-    // Only this process listens there, so its certificate says nothing new.
+    // Only this process listens there, so the certificate needs no check.
     const socket = connect({ host, port, rejectUnauthorized: false });
     const give = () => socket.destroy(new Error('no answer to a TLS handshake in time'));
     stop.addEventListener('abort', give, { once: true });

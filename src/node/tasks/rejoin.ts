@@ -27,8 +27,8 @@ export interface Rejoining {
   /** The measurement of the running code. Peers compare it, but nothing depends on it. */
   readonly measurement: Id;
   /**
-   * Called before others hear of a start, and before this member votes. It syncs the token's files, so that a power
-   * cut does not take the start.
+   * Called before others hear of a start, and before this member votes. It syncs the token's files, so that a power cut
+   * does not erase the record of the start.
    */
   readonly syncToken: () => void;
 }
@@ -65,11 +65,12 @@ export function rejoinTurn(
     how.syncToken();
   };
   const newSince = new Map<Id, bigint>();
-  /** As last traced: a member that waits for others for hours says so once. */
+  /** The number of answers that was last traced, so that a member that waits for hours reports it only once. */
   let answered: number | undefined;
   const others = fleet.nodes.length - 1;
   /**
-   * Whether a readmission is new to this member. It counts once for each entry. What is found later counts as usual.
+   * Whether a readmission is new to this member. It counts once for each entry. A rollback that is found later counts
+   * as usual.
    */
   const isNew = (act: Readmission | undefined) => act?.self === true && act.entry > token.counters.readmitted;
   return async (stop) => {

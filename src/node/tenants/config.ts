@@ -144,7 +144,7 @@ const tenant = z.strictObject(
     ),
   },
   {
-    // Only the tenant can say who of the people in the one list of earlier versions may erase.
+    // Earlier versions had a single list, `keys`. Only the tenant can decide which of those people may erase accounts.
     error: ({ code, keys }) =>
       code === 'unrecognized_keys' && (keys as string[]).includes('keys')
         ? 'instead of keys, expected supportKeys of people who may look at accounts, and erasureKeys of people who may erase them'

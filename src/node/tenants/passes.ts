@@ -17,7 +17,7 @@ import type { TenantConfig } from './config.ts';
 
 /** How long a key stays valid here after the account service withdrew it, while the service answers. */
 const REFRESH_MS = 30_000;
-/** The same while it does not answer. */
+/** Time between retries while the account service does not answer. */
 const RETRY_MS = 5_000;
 
 type AccountService = TenantConfig['accountServices'][number];
@@ -31,16 +31,16 @@ export interface AccountServices {
 
 export interface PassesParts {
   readonly tenants: readonly TenantConfig[];
-  /** Keeps the keys of account services. */
+  /** The folder that stores the keys of account services. */
   readonly dataDir: string;
-  /** Of this node's token. */
+  /** The MAC of this node's token. */
   readonly tag: Tag;
   readonly namespace: string;
   readonly clock: Clock;
   readonly trace: Trace;
 }
 
-/** Looks for new keys from now on. @throws `configuration` naming the file that holds no keys */
+/** Starts refreshing the keys regularly. @throws `configuration` naming the file that holds no keys */
 export async function accountServices({ tenants, dataDir, tag, namespace, clock, trace }: PassesParts): Promise<AccountServices> {
   const sealer = await Sealer.by(tag);
   const issuers = tenants.flatMap(({ name, accountServices: services }) =>
@@ -59,7 +59,7 @@ export async function accountServices({ tenants, dataDir, tag, namespace, clock,
     clock,
   );
   const turn = async () => {
-    // A failure was traced, and the keys at hand stay good.
+    // Failures are traced already, and the cached keys stay valid.
     await Promise.allSettled(issuers.map(({ keys }) => keys.refresh()));
     return issuers.some(({ keys }) => keys.trouble() !== undefined) ? RETRY_MS : REFRESH_MS;
   };
@@ -88,7 +88,7 @@ function keysOf({ issuer, jwksFile, jwksUrl, keysKeptMs }: AccountService, dataD
   }
 }
 
-/** One text in a file that only this token can write. What it did not write counts as nothing. */
+/** Stores one text in a file, sealed by this token. Content that the token did not seal is ignored. */
 function sealedFile(folder: string, name: string, sealer: Sealer, disbelieved: (why: string) => void): IssuerKeysOptions['kept'] {
   const file = join(folder, name);
   return {

@@ -5,7 +5,7 @@ const SPAN_MS = 10 * 60_000;
 /** One day. Use Prometheus to keep more. */
 const SAMPLES_MAX = 24 * 6;
 
-/** Metrics by their name and labels, spelled as the node spells them. */
+/** Metrics by their name and labels, exactly as the node writes them. */
 export type Numbers = ReadonlyMap<string, number>;
 
 export function parseMetrics(text: string): Numbers {

@@ -18,9 +18,9 @@ export interface EvidenceFile {
 export type Fetched = { readonly digest: Id; readonly bytes?: Uint8Array } | { readonly problem: string };
 
 /**
- * Lists the files to fetch before an entry is admitted: all files of fleets that are not retired, and of retired
- * fleets only those that no earlier entry named. (Files need not outlive their fleet. Otherwise a single host that
- * closes would end the log.)
+ * Lists the files to fetch before an entry is admitted: all files of fleets that are not retired, and of retired fleets
+ * only those that no earlier entry named. (Files need not outlive their fleet. Otherwise a single host that shuts down
+ * would block all new entries.)
  */
 export function filesOf({ fleets }: FleetEntry, admitted: readonly FleetEntry[]): readonly EvidenceFile[] {
   const known = new Set(admitted.flatMap(allFiles).map(keyOf));

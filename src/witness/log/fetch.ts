@@ -1,7 +1,7 @@
 /**
  * Fetches the evidence files that an entry names, with limits on size, time and number. It returns only digests, and
  * the bytes of attestations. Still, somebody who submits an otherwise valid entry learns whether a web server answers
- * at an address, with which status, and a file's digest. So it requests nothing inside of the witness's network
+ * at an address, with which status, and a file's digest. So it requests nothing inside the witness's network
  * (internal.ts). Redirects are followed only on the same host.
  */
 import { createHash } from 'node:crypto';
@@ -84,7 +84,7 @@ async function open(url: string, { signal, limits }: Budget, dispatcher: Agent):
   }
 }
 
-/** Names are judged by their addresses, when they are resolved. */
+/** Checks only the URL itself. Host names are checked by their addresses when they are resolved. */
 function isInside({ protocol, hostname }: URL): boolean {
   const host = hostname.replace(/^\[|\]$/g, '');
   return protocol === 'http:' || (isIP(host) !== 0 && isInternal(host));

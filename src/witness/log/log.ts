@@ -156,7 +156,7 @@ export class KeptLog implements LogPort, SubmitPort {
     });
   }
 
-  /** Renews the cosignatures, also those of third parties, because clients want recent ones. */
+  /** Renews the cosignatures, including those of third parties, because clients want recent ones. */
   refresh(): Promise<void> {
     return this.#inTurn(() => this.#cosign());
   }

@@ -4,7 +4,7 @@
  * files.
  *
  * An item that cannot be checked, because the entry is malformed or its evidence was not fetched yet, is `unchecked`,
- * which never counts as passed. Every item is checked, also after a failure, so that the operator sees all faults at
+ * which never counts as passed. Every item is checked, even after a failure, so that the operator sees all faults at
  * once.
  */
 
@@ -200,7 +200,7 @@ export function isAdmitted({ items: judged, signed }: Judgement): boolean {
 
 const failed = (item: string, { words, evidence }: NonNullable<Ruling>): Judged => ({ item, result: 'failed', words, evidence });
 
-/** Turns a HoldfastError into a ruling. Any other error is a bug of ours, and must not look like one. */
+/** Turns a HoldfastError into a ruling. Any other error is a bug of ours, and must not look like a ruling. */
 function ruled<T>(run: () => T): { readonly value: T } | { readonly wrong: NonNullable<Ruling> } {
   try {
     return { value: run() };

@@ -1,6 +1,6 @@
 /**
  * The roots of a log (docs/transparency.md, "Roots"): all files of a folder, which are published so that anybody can
- * follow the chain. The witness follows roots that are added while it runs before the next entry or cosignature,
+ * follow the chain. Roots may be added while the witness runs. It loads them before the next entry or cosignature,
  * without a restart.
  */
 
@@ -21,7 +21,7 @@ export class LogRoots {
   #told: string | undefined;
 
   /**
-   * @param refused called once for each added root that does not follow
+   * @param refused called once for each added root that does not continue the chain
    * @throws `configuration` naming the file, or if the newest root does not name exactly the keys of this token
    */
   constructor(folder: string, keys: WitnessKeys, refused: (why: string) => void) {
@@ -53,8 +53,8 @@ export class LogRoots {
   }
 
   /**
-   * Follows roots that were added. If one does not follow, or names other keys than this token has, it is reported
-   * and ignored.
+   * Follows roots that were added. If one does not continue the chain, or names other keys than this token has, it is
+   * reported and ignored.
    */
   follow(): void {
     try {

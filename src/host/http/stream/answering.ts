@@ -11,7 +11,7 @@ export class AnsweringStreams {
   readonly #answer: (ask: Frame) => Promise<Answer>;
   readonly #runningMax: number;
   readonly #sockets = new Set<Duplex>();
-  /** Streams that wait before they read on. */
+  /** Callbacks that resume the paused streams. */
   readonly #paused: (() => void)[] = [];
   #running = 0;
   #closing = false;
@@ -22,7 +22,10 @@ export class AnsweringStreams {
     this.#runningMax = runningMax;
   }
 
-  /** Accepts an upgrade, and answers until the connection ends. @throws what ended it, if not the peer itself */
+  /**
+   * Accepts an upgrade, and answers until the connection ends.
+   * @throws the error that ended it, unless the peer closed it
+   */
   async serve(socket: Duplex): Promise<void> {
     this.#sockets.add(socket);
     socket.on('drain', this.#changed).on('close', this.#changed);
@@ -40,7 +43,7 @@ export class AnsweringStreams {
     }
   }
 
-  /** Takes no more asks, and ends the streams when the others are answered. */
+  /** Accepts no more asks, and ends the streams once the running asks are answered. */
   close(): void {
     this.#closing = true;
     this.#changed();

@@ -13,16 +13,16 @@ export interface Answer {
 
 export interface Call {
   readonly answer: Promise<Answer>;
-  /** Rejects `answer`, unless it is there. */
+  /** Rejects `answer`, unless it has arrived already. */
   giveUp(why: Error): void;
 }
 
 /** (Attack: a peer answers one ask now and then, and the others fill this node's memory while they wait to be read.) */
 const UNANSWERED_MAX = 2048;
 const UNSENT_BYTES_MAX = 4 * 1024 * 1024;
-/** Less than listeners and load balancers leave a connection idle. */
+/** Shorter than the idle timeouts of listeners and load balancers. */
 const KEEP_ALIVE_MS = 30_000;
-/** A connection that owes answers and brings none for so long may be dead. TCP takes minutes to find out. */
+/** A connection with pending asks that stays silent this long may be dead. TCP takes minutes to find out. */
 const SILENT_MAX_MS = 3_000;
 
 export class AskingStream {
@@ -32,7 +32,7 @@ export class AskingStream {
   #answered = 0;
   #retired = false;
   #keptMs = performance.now();
-  /** When the last answer came, or the first ask after it went out if none was owed. */
+  /** When the last answer arrived. If no ask was pending then, when the next ask was sent. */
   #silentSinceMs = 0;
 
   constructor(socket: Duplex) {
@@ -40,7 +40,7 @@ export class AskingStream {
     void this.#read();
   }
 
-  /** Tells whether the stream takes an ask now. If it does not, it never will. */
+  /** Whether the stream accepts an ask now. Once false, it stays false. */
   takesAsks(): boolean {
     const owed = this.#asked - this.#answered;
     const isSilent = owed > 0 && performance.now() - this.#silentSinceMs > SILENT_MAX_MS;

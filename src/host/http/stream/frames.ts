@@ -19,7 +19,7 @@ export const STREAM_PROTOCOL = 'holdfast-asks/1';
 export const STOPPING = { status: 503, json: 'null' };
 
 export interface Frame {
-  /** Counts the asks of a stream. An answer has the number of its ask. */
+  /** The ask's sequence number in its stream. An answer has the number of its ask. */
   readonly number: number;
   readonly head: string;
   readonly json: string;

@@ -8,21 +8,23 @@ export type TlsContext = Pick<SecureContextOptions, 'cert' | 'key' | 'ca' | 'min
 
 export interface Acceptance {
   readonly address: Address;
-  /** `known`: one of the authorities in the context signed it. `any`: the caller looks at it. */
+  /** `known`: one of the authorities in the context signed it. `any`: the caller checks it. */
   readonly clientCertificate: 'none' | 'any' | 'known';
   readonly connectionsMax: number;
   readonly perAddress?: AddressBound;
   readonly handshakeLimitMs: number;
-  /** How long nothing may come or go on a connection. */
+  /** How long a connection may be idle. */
   readonly idleLimitMs: number;
 }
 
 export interface Destination {
   readonly address: Address;
-  /** `any`: only the authority in the context says who it is. */
+  /**
+   * The name expected in the server's certificate. With `any`, only the authority in the context identifies the server.
+   */
   readonly name: 'any' | string;
   readonly limitMs: number;
-  /** The connection ends when no byte has moved for so long. By default there is no limit. */
+  /** The connection ends when no byte has moved for this long. By default there is no limit. */
   readonly idleLimitMs?: number;
 }
 

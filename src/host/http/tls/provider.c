@@ -1,7 +1,7 @@
 /*
  * An OpenSSL provider for private keys that stay elsewhere. A key here is only a public point and a socket. OpenSSL
  * sends what a handshake has to sign through the socket, and gets the signature back (token-key.ts answers). So OpenSSL
- * needs no module, no session and no PIN of the token, and nothing of it grows old while an HSM is away.
+ * needs no module, no session and no PIN of the token, and holds no state that goes stale while an HSM is unavailable.
  *
  * See provider(7), provider-keymgmt(7), provider-signature(7) and provider-decoder(7). scripts/build-provider compiles
  * this file with the headers of the Node that loads it.
@@ -125,7 +125,7 @@ static int sign(void *context, unsigned char *der, size_t *length, size_t size, 
   struct key *key = *(struct key **)context;
   unsigned char request[2 + SIGNED_BYTES_MAX] = {count >> 8, count}, reply[1 + 2 * SCALAR_BYTES];
   if (!der) return *length = DER_BYTES_MAX, 1;
-  /* The main thread answers, so it would wait for itself. */
+  /* Refuse on the main thread: it answers these requests, so it would deadlock. */
   if (gettid() == getpid() || count > SIGNED_BYTES_MAX || size < DER_BYTES_MAX) return 0;
   memcpy(request + 2, bytes, count);
   if (send(key->socket, request, 2 + count, MSG_NOSIGNAL) != (ssize_t)(2 + count)) return 0;
@@ -140,7 +140,7 @@ static const OSSL_DISPATCH signatures[] = {
     IS(OSSL_FUNC_SIGNATURE_DIGEST_SIGN, sign),
     {0, 0}};
 
-/* Reads the form in which token-key.ts spells a key. Other decoders read all other keys. */
+/* Reads the form in which token-key.ts encodes a key. Other decoders read all other keys. */
 
 static void *decoder_new(void *provider) { return provider; }
 static void decoder_free(void *context) { (void)context; }

@@ -1,4 +1,4 @@
-/** Serves HTTP to everybody whom the TLS thread accepts, until it is closed within a deadline. */
+/** Serves HTTP on the connections that the TLS thread accepts, and closes them within a deadline. */
 import type { Server } from 'node:http';
 import type { TlsCredentials } from '../credentials.ts';
 import { type Address, cannotListen, type Listener } from '../listen.ts';
@@ -35,7 +35,7 @@ export async function serveTls(server: Server, serving: TlsServing): Promise<Lis
     .accept(current(), acceptance, { connection, refusal: onRefusal ?? (() => undefined) })
     .catch((error: NodeJS.ErrnoException) => cannotListen({ host, port }, error));
   credentials.onRenewal(() => accepting.renew(current()));
-  // Node watches over the time that requests take as soon as a server listens. This one never does by itself.
+  // Node enforces request timeouts only after the `listening` event. This server never listens itself, so emit it.
   server.emit('listening');
   return {
     address: { host, port: accepting.port },

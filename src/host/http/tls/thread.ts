@@ -1,13 +1,13 @@
 /**
- * The main thread's side of the TLS thread (worker.ts). A process has one. It never waits for an HSM: a handshake
- * does so elsewhere, and arrives here when it is done.
+ * The main thread's side of the TLS thread (worker.ts). A process has one TLS thread. The main thread never waits for
+ * an HSM: it gets a connection only after the handshake.
  */
 import { X509Certificate } from 'node:crypto';
 import { Socket } from 'node:net';
 import { Worker } from 'node:worker_threads';
 import type { Acceptance, Destination, Order, Report, Shown, TlsContext } from './orders.ts';
 
-/** The inside of a TLS connection. */
+/** The plaintext side of a TLS connection. */
 export class ClearSocket extends Socket {
   /** As on a TLS socket. Express reads it. */
   readonly encrypted = true;
@@ -16,7 +16,7 @@ export class ClearSocket extends Socket {
   constructor(fd: number, shown: Shown) {
     super({ fd, readable: true, writable: true, allowHalfOpen: true });
     this.#shown = shown;
-    // Of itself it would name nobody, because it leads to the TLS thread.
+    // This socket leads to the TLS thread, so it has no remote address of its own.
     Object.defineProperties(this, { remoteAddress: { value: shown.address }, remotePort: { value: shown.port } });
   }
 
@@ -35,7 +35,7 @@ interface Takes {
 export interface Accepting {
   readonly port: number;
   renew(context: TlsContext): void;
-  /** Accepts no more connections. The others stay. */
+  /** Accepts no more connections. Existing ones stay open. */
   close(): void;
 }
 
@@ -59,7 +59,7 @@ export class TlsThread {
     this.#worker.unref();
   }
 
-  /** It ends only through a bug. Then this process takes no connection any more. */
+  /** Whether the TLS thread has ended, which only a bug causes. The process then accepts no more connections. */
   get ended(): boolean {
     return this.#ended;
   }

@@ -1,6 +1,6 @@
 /**
  * TLS keys that stay in a token. OpenSSL gets a text in place of the key, and asks this file for each signature of a
- * handshake (provider.c). The token's own threads sign, so whatever brings them back after an outage brings TLS back.
+ * handshake (provider.c). The token's own threads sign, so TLS recovers with them after an outage.
  */
 import { Socket } from 'node:net';
 import { decodePoint, encodeUncompressed } from '../../../protocol/oprf/point.ts';
@@ -41,13 +41,13 @@ export function tokenKey(publicKey: Uint8Array, sign: (bytes: Uint8Array) => Pro
       });
     return Promise.race([signed, new Promise<Uint8Array>((resolve) => setTimeout(resolve, LIMIT_MS, refused).unref())]);
   };
-  // One request at a time comes in one piece: its length in two bytes, and what is to be signed.
+  // Requests arrive one at a time and in one piece: a two-byte length, then the bytes to sign.
   socket.on('data', (request) => void answer(request.subarray(2)).then((reply) => socket.writable && socket.write(reply)));
   socket.on('error', () => socket.destroy());
   const point = Buffer.from(encodeUncompressed(decodePoint(publicKey))).toString('hex');
   return {
     key: `-----BEGIN HOLDFAST TOKEN KEY-----\n${theirs} ${point}\n-----END HOLDFAST TOKEN KEY-----\n`,
-    // The other socket stays open, because a TLS context may still know its number.
+    // The other socket stays open, because a TLS context may still hold its descriptor.
     close: () => socket.destroy(),
   };
 }

@@ -1,7 +1,7 @@
 /**
- * The TLS thread. It ends TLS for every listener and connection of the process, and passes what is inside on to the
- * main thread (thread.ts), through a pair of sockets for each connection. A handshake waits for the HSM that holds
- * the TLS key. Here nobody else waits with it who does not need TLS.
+ * The TLS thread. It terminates TLS for every listener and connection of the process, and passes the plaintext to the
+ * main thread (thread.ts), through a pair of sockets for each connection. A handshake waits for the HSM that holds the
+ * TLS key. On this thread, that wait blocks only other TLS work.
  */
 import { isIP, Socket } from 'node:net';
 import { type ConnectionOptions, connect, createServer, type Server, type TLSSocket } from 'node:tls';
@@ -49,7 +49,8 @@ function listen({ id, context, acceptance }: Order & { kind: 'listen' }, failed:
   });
   server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
     const { remoteAddress = '', authorizationError } = socket;
-    // After `handshakeTimeout` Node only reports. (Attack: connections without a handshake take all places for good.)
+    // After `handshakeTimeout` Node reports an error, but leaves the socket open. (Attack: connections without a
+    // handshake use up the connection limit for good.)
     socket.destroy();
     // Node puts the reason for refusing a TLS certificate on the socket. The error only says that the socket was
     // closed.
@@ -74,7 +75,7 @@ function reach({ id, context, destination }: Order & { kind: 'connect' }, failed
   socket.once('secureConnect', () => {
     clearTimeout(late);
     socket.off('error', failed);
-    // Attack: the other side stops reading. The end from the main thread then waits behind unsent bytes for good.
+    // Attack: the other side stops reading. A close by the main thread then waits behind unsent bytes for good.
     socket.setTimeout(idleLimitMs, () => socket.destroy());
     const shown = shownBy(socket);
     passOn(
@@ -92,8 +93,8 @@ function shownBy(socket: TLSSocket): Shown {
 }
 
 /**
- * @param done gets the descriptor of the socket on which the main thread reads and writes what is inside of TLS
- * @param failed called if the process has no descriptors left. The others must not end with this connection.
+ * @param done gets the descriptor of the socket on which the main thread reads and writes the plaintext
+ * @param failed called if the process has no descriptors left. That must not end the other connections.
  */
 function passOn(outer: TLSSocket, done: (fd: number) => void, failed: (why: string) => void): void {
   let pair: [number, number];

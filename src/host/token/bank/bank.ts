@@ -1,7 +1,7 @@
 /**
- * The counter bank of a token in use: which commits it accepts, and what it records of its node. A medium keeps what
- * the bank writes: in the token (inside.ts), or outside of it under a root in the token (src/host/token/tree).
- * One writer (src/host/token/worker.ts) calls it.
+ * The counter bank of a token in use: which commits it accepts, and what it records of its node. A `Medium` stores what
+ * the bank writes: in the token (inside.ts), or outside of it under a root in the token (src/host/token/tree). One
+ * writer (src/host/token/worker.ts) calls it.
  */
 import { randomBytes } from 'node:crypto';
 import { type Id, toHex } from '../../../protocol/base/bytes.ts';
@@ -42,8 +42,8 @@ export interface Appended {
 }
 
 /**
- * Keeps the counters and the standing of a bank. If a write fails, the bank must be proven again, except after
- * `disk-full`: then nothing was written.
+ * Keeps the counters and the standing of a bank. If a write fails, the bank must be verified again (proof.ts), except
+ * after `disk-full`: then nothing was written.
  */
 export interface Medium {
   /** Whether there is space for new slots. Existing slots always keep their place. */
@@ -56,7 +56,7 @@ export interface Medium {
   read(key: Uint8Array): Counters;
   /** Reserves space for a new slot. @param fresh what the same batch has reserved so far @throws `token-full` */
   reserve(key: Uint8Array, fresh: Map<number, number>): void;
-  /** Returns when the write is durable, and still this process's to make. */
+  /** Returns once the write is durable and this process has checked that it still owns the bank. */
   append(written: Appended, standing: NodeMarks): void;
   /** Does one step of background work. @returns whether there is more to do */
   foldSome(): boolean;
@@ -105,12 +105,12 @@ export class Bank {
     const vouchedSequence = found.vouched === ALL_VOUCHED ? sequence : found.vouched;
     this.#medium = medium;
     this.#found = { foundSequence: sequence, vouchedSequence, tornFound };
-    // `vouched` is written in the same object as the start. Otherwise a second start would take the first one for
-    // what was vouched for. If this process only opens the token again, it knows that nothing is missing.
+    // `vouched` is written in the same object as the start. Otherwise a second start would treat the first one as
+    // vouched for. If this process only opens the token again, it knows that nothing is missing.
     this.#standing = { sequence, quarantined, readmitted, vouched: knownSequence > 0n ? found.vouched : vouchedSequence };
   }
 
-  /** Begins a new start, with a higher number than all starts in the token and than that of `above`. Durable. */
+  /** Durably records a new start. Its number is higher than that of every start in the token, and that of `above`. */
   restart(above: bigint): void {
     this.#checkSure();
     const { sequence } = this.#standing;

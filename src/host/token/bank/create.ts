@@ -52,7 +52,7 @@ export function isUnmade(found: readonly Found[]): boolean {
 }
 
 /**
- * Takes all the space that a full bank needs, and gives it back. Pages grow, and votes must always have space.
+ * Allocates all the space that a full bank needs, and frees it again. Pages grow, and votes must always have space.
  * @throws the error of the shelf if it is full
  */
 function proveRoom(shelf: Shelf, pages: number, pageBytes: number): void {

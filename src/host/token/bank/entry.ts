@@ -21,7 +21,7 @@ export const JOURNAL_ENTRY_BYTES = KEY_BYTES + COUNTERS_BYTES;
 const MAX = 0xffff_ffff;
 const NUMBERS = ['voted', 'active', 'tried', 'cleared'] as const;
 
-/** @throws `malformed` if a value does not fit into 32 bits. Counters refuse; they never wrap. */
+/** @throws `malformed` if a value does not fit into 32 bits. Counters never wrap around. */
 export function encodeCounters(counters: Counters): Uint8Array {
   const out = new Uint8Array(COUNTERS_BYTES);
   const view = new DataView(out.buffer);

@@ -1,6 +1,6 @@
 /**
- * Keeps a bank's counters inside of the token: pages behind a journal. When the bank is idle, it merges journal
- * objects, so that their number stays small.
+ * Keeps a bank's counters inside the token: pages behind a journal. When the bank is idle, it merges journal objects,
+ * so that their number stays small.
  *
  * The order of the token calls makes the counters survive a crash between any two of them:
  *   append   journal object; is our owner object still there?; only then return
@@ -28,7 +28,7 @@ import { type Created, type Shelf, slotKey } from './shelf.ts';
 export const OBJECTS_MAX = 140;
 const OTHER_OBJECTS = 12;
 const DESTROYED_PER_STEP = 4;
-/** A run is gathered if it has at least one RUNS_MOST-th of the journal's objects. */
+/** A run becomes a digest only if it has at least 1/RUNS_MOST of the journal's maximum number of objects. */
 const RUNS_MOST = 8;
 
 /** Number of commits that fit into one journal object. @param pageBytes maximum value of a data object */
@@ -140,7 +140,7 @@ export class Inside implements Medium {
   }
 
   close(): void {
-    // Everything is in the token.
+    // Nothing to close, because all data is in the token.
   }
 
   /** Does one short step, because a commit may wait for it. */
@@ -152,8 +152,8 @@ export class Inside implements Medium {
       for (const handle of some) this.#shelf.destroy(handle);
       return;
     }
-    // Leaves out the last object. If a power cut takes a digest, the proof must find a gap, and not a shorter journal
-    // that looks complete.
+    // Leaves out the last object. If a power cut destroys a digest, the proof must find a gap, and not a shorter
+    // journal that looks complete.
     const run = longestRun(this.#journal.slice(0, -1), this.#digestMax);
     // Short runs are not worth a digest. Then there are enough digests, and it is time to write a page.
     if (run.length > 1 && run.length * RUNS_MOST >= this.#journalMax) this.#gather(run);

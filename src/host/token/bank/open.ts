@@ -11,8 +11,8 @@ import { type Proven, prove } from './proof.ts';
 import type { Shelf } from './shelf.ts';
 
 /**
- * Reads and proves the bank without changing it or taking ownership. @throws `token-unsuitable` naming what is
- * missing
+ * Reads and proves the bank without changing it or taking ownership.
+ * @throws `token-unsuitable` naming what is missing
  */
 export function inspectBank(shelf: Shelf): Proven {
   return prove(shelf.findAll().flatMap(({ whole }) => whole ?? []));

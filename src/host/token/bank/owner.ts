@@ -21,8 +21,8 @@ const TAKEN = 'another process took this token: nothing more is counted here';
 
 /**
  * Replaces any other owner.
- * @throws `alarm` if this process was the owner and was replaced. (Otherwise a node whose network comes back takes the
- *   token from the standby that has its store.)
+ * @throws `alarm` if this process was the owner and was replaced. (Otherwise a node that reconnects would take the
+ *   token from the standby that now owns its store.)
  */
 export function takeOwnership(shelf: Shelf, bank: Uint8Array, { owner: nonce = randomBytes(16), knownSequence = 0n }: Claim): Created {
   const others = shelf.findAll('owner');

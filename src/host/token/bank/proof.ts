@@ -112,7 +112,7 @@ function journalAfter(root: Root, objects: readonly Whole[]): Link[] {
     const [next, ...others] = later.filter(({ previous }) => equalBytes(previous, at.end)).toSorted(laterStartThenLonger);
     if (next === undefined) break;
     // A process that lost the token to another one may have written one more object. It noticed that before it
-    // acknowledged anything, so the branch of the earlier start has nothing that anybody was told.
+    // acknowledged anything, so the branch of the earlier start holds no acknowledged commit.
     for (const other of others) {
       if (startOf(other.first) >= startOf(next.first) && !covers(next, other)) refuse('the journal forks', { sequence: `${next.first}` });
       dropped.add(other);

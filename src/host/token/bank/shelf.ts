@@ -56,7 +56,9 @@ export class TokenShelf implements Shelf {
     return this.#session.sign({ mechanism: P11.CKM_SHA256_HMAC }, this.#tags, message, 32);
   }
 
-  /** Finds the bank's objects of one kind. Without `kind` it finds all, also those that were created only in part. */
+  /**
+   * Finds the bank's objects of one kind. Without `kind` it finds all, including those that were created only in part.
+   */
   findAll(kind?: Kind): Found[] {
     const made = { [P11.CKA_CLASS]: P11.CKO_DATA, [P11.CKA_LABEL]: LABEL };
     const ours = this.#session.find(kind === undefined ? made : { ...made, [P11.CKA_APPLICATION]: applicationOf(kind) });

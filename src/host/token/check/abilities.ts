@@ -1,4 +1,4 @@
-/** Tries what an HSM can do with keys: derive, open shares, and take the attributes that confine a key. */
+/** Tests what an HSM can do with keys: derive, open shares, and accept the attributes that restrict a key. */
 import { SEALING_SUITES, type SealingSuite } from '../../../protocol/fleet/fleet.ts';
 import { GENERATOR } from '../../openssl/curve.ts';
 import { refusedAttributes } from '../new-key.ts';
@@ -35,7 +35,7 @@ export function tryAbilities(session: Session, has: ReadonlySet<number>, profile
   return { trials, ...(suite && { suite }) };
 }
 
-/** @param suite what works at all; undefined if nothing does, and then each suite was tried already */
+/** @param suite the combination that works; undefined if none does, in which case every suite was tried already */
 function trySuite(session: Session, name: SealingSuite, suite: ShareSuite | undefined): Result {
   if (suite === undefined) return { works: undefined, found: 'not tried alone, because no share opens' };
   tryShares(session, { ...suite, sealings: [name] });
@@ -62,7 +62,7 @@ function tryDerive(session: Session, { points }: Profile, template: Template, fo
   });
 }
 
-/** Tries the attributes that confine a key, one by one and for each kind of key. */
+/** Tests the attributes that restrict a key, one by one and for each kind of key. */
 function tryAttributes(session: Session): Result {
   const refused = new Map<string, string>();
   for (const kind of new Set(Object.values(NODE_KEYS).map((spec) => spec.kind)))

@@ -1,6 +1,6 @@
 /**
  * Finds out whether a node can run with an HSM, by trying everything that a node does, with temporary objects. The
- * parts that a node cannot do without are the functions with which it starts (src/host/token/probe.ts).
+ * required trials use the same functions as a node's start (src/host/token/probe.ts).
  *
  * `holdfast token check` prints the trials. A trial that fails never ends the check.
  */
@@ -65,7 +65,7 @@ async function check(config: CheckConfig): Promise<HsmReport> {
   const load = inUse ? NO_LOAD : await tryLoad({ ...config, slot: slot.readUInt32LE(0) }, session, profile, suite);
   trials.push(...load.trials);
   if (!inUse) trials.push(attempt('sessions', true, () => trySessions(open)));
-  // The last one, because it ends every session.
+  // This trial runs last, because it ends every session.
   trials.push(attempt('lost session', true, () => tryLostSession(open, () => module.closeSessions(slot))));
   return {
     label: unpadded(info.label),
@@ -91,7 +91,7 @@ const NO_LOAD: Load = {
   trials: [{ what: 'size, number, speed', needed: false, works: undefined, found: 'not tried, because a node may use this token' }],
 };
 
-/** Fills the token and keeps it busy. A node that uses it would feel that. */
+/** Fills the token and keeps it busy. This would disturb a node that uses the token. */
 async function tryLoad(config: CheckConfig & { slot: number }, session: Session, profile: Profile, suite?: ShareSuite): Promise<Load> {
   const { module, initString, slot, pin, full = false } = config;
   const { trials, largest, capacity } = tryStorage(session, profile.pageBytes, full ? Number.POSITIVE_INFINITY : FILLED_BYTES);

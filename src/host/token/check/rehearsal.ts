@@ -1,6 +1,6 @@
 /**
- * Makes what a node has in its token, inspects it, and removes it: for a report on an HSM that nobody has tried. It
- * shows which attributes the HSM gives to keys, and which misuse it allows.
+ * Creates a node's objects in a token, inspects them, and removes them, for a report on an untested HSM. It shows which
+ * attributes the HSM gives to keys, and which misuse it allows.
  */
 import { fail } from '../../../protocol/base/errors.ts';
 import { createNodeKeys, openCreation } from '../creation.ts';
@@ -8,7 +8,7 @@ import { type Contents, inspectToken } from '../inspect.ts';
 import { NODE_KEYS } from '../roles.ts';
 import type { TokenConfig } from '../token.ts';
 
-/** @throws `configuration` if anything is in the token: what is removed must be ours */
+/** @throws `configuration` if the token is not empty, because the cleanup must remove only our objects */
 export function rehearseNode(config: TokenConfig): Contents {
   const creation = openCreation(config);
   try {

@@ -1,4 +1,4 @@
-/** Tries how many sessions the HSM gives, and what happens to a program that loses its own. */
+/** Tests how many sessions the HSM allows, and what happens to a program that loses its sessions. */
 import { isGone } from '../failure.ts';
 import { HsmError, P11, type Session } from '../pkcs11.ts';
 import { type Result, refusalIn } from './trial.ts';
@@ -25,7 +25,7 @@ export function trySessions(open: () => Session): Result {
 }
 
 /**
- * Closes all sessions of this process, as an HSM does that restarts.
+ * Closes all sessions of this process, as a restart of the HSM does.
  * @param closeAll closes them
  */
 export function tryLostSession(open: () => Session, closeAll: () => void): Result {

@@ -1,4 +1,4 @@
-/** One thread of speed.ts: says that it is ready, and then evaluates for as many milliseconds as it is told. */
+/** A worker thread of speed.ts. It reports that it is ready, and then evaluates shares for the requested time. */
 import { parentPort, workerData } from 'node:worker_threads';
 import { assert } from '../../../protocol/base/errors.ts';
 import { Secret } from '../../../protocol/base/secret.ts';

@@ -61,7 +61,9 @@ export function tryCommits(session: Session, bytesMax: number): Result {
   return { works: true, found: `${objects} objects of ${bytes} bytes a second, each with up to ${commits} commits`, numbers: { objects } };
 }
 
-/** The same for counters outside of the token (src/host/token/tree). Then each batch writes one small object. */
+/**
+ * Like `tryCommits`, for counters outside of the token (src/host/token/tree). Then each batch writes one small object.
+ */
 export function tryOutside(session: Session): Result {
   const batches = rateOf(session, SUMMIT_BYTES);
   const found = `${batches} batches a second, each with up to ${COMMITS_MAX} commits; the disk limits the accounts`;

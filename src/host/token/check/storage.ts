@@ -1,5 +1,5 @@
 /**
- * Tries how the HSM keeps data objects, where the counters live: how large one may be, how many there is space for,
+ * Tests how the HSM stores data objects, where the counters live: how large one may be, how many there is space for,
  * and whether a new session finds them. It makes token objects, and destroys all of them.
  */
 import { equalBytes } from '../../../protocol/base/bytes.ts';

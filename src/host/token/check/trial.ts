@@ -1,4 +1,4 @@
-/** One thing that is tried on an HSM, and how its answer is put in words. */
+/** A trial: one test of an HSM, with its result in words. */
 import { HoldfastError } from '../../../protocol/base/errors.ts';
 import { HsmError, P11 } from '../pkcs11.ts';
 import { spellConstant } from '../spell.ts';
@@ -27,7 +27,7 @@ export function attempt(what: string, needed: boolean, run: () => Result): Trial
   }
 }
 
-/** Puts a refusal in words, with the HSM's answer. @throws anything else, which is a bug */
+/** Describes a refusal, with the HSM's answer. @throws anything else, which is a bug */
 export function refusalIn(error: unknown): string {
   if (error instanceof HsmError) return `${error.call} answers ${spellConstant(P11, 'CKR_', error.returned)}`;
   if (!(error instanceof HoldfastError)) throw error;

@@ -1,7 +1,7 @@
 /**
- * The part of a counter tree that is outside of the token: an SQLite file with the nodes, and a log of the latest
- * writes. Nothing here is secret, and nothing is believed before open.ts has compared it with the token. The file keeps
- * everything that it has returned from, also after a power cut.
+ * The part of a counter tree that is outside of the token: an SQLite file with the tree's nodes, and a log of the
+ * latest writes. Nothing here is secret, and nothing is trusted before open.ts has compared it with the token. Once a
+ * write has returned, it survives a power cut.
  *
  * One process at a time has the file open. So an old process can never write into the tree of a new one.
  */
@@ -23,11 +23,11 @@ const [SQLITE_BUSY, SQLITE_CORRUPT, SQLITE_FULL, SQLITE_NOTADB] = [5, 11, 13, 26
 /** Registrations are refused if the disk has less space, so that accounts that exist can still be counted. */
 const RESERVE_BYTES = 256 * 2 ** 20;
 
-/** A write that the nodes may lack. */
+/** A logged write that the tree's nodes may not include yet. */
 export interface Row {
   /** The sealed object of the token before this write. */
   readonly before: Uint8Array;
-  /** As in a leaf. */
+  /** The entries, in the format of a leaf. */
   readonly entries: Uint8Array;
 }
 
@@ -131,8 +131,8 @@ export function openDisk(folder: string): Disk {
 
 function prepare(database: DatabaseSync): void {
   try {
-    // cache_size and wal_autocheckpoint: in a large tree nearly every commit changes another page. Larger ones are
-    // written together.
+    // cache_size and wal_autocheckpoint: in a large tree nearly every commit changes another page. Larger values let
+    // SQLite write more pages together.
     database.exec('PRAGMA cache_size = -32768; PRAGMA wal_autocheckpoint = 16384;');
     // EXCLUSIVE: nobody else opens the file until this process closes it or ends. FULL: a write returns after fsync.
     database.exec('PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA trusted_schema = OFF;');

@@ -1,15 +1,16 @@
 /**
- * Opens a counter tree: takes the token from any other process, and finds the newest counters that the token has
- * sealed.
+ * Opens a counter tree. It takes the token from any other process, and finds the newest counters that the token has
+ * sealed. It handles these cases:
  *
- *   the disk has one write more than the token      it was never acknowledged, and is dropped
- *   the disk lacks writes that the token knows      it was put back: the node goes on in quarantine
- *   the disk has nothing that the token has sealed, the node does not start, unless it may heal: then it begins with no
- *   or it may heal and a node is damaged            counters, in quarantine (docs/operations.md, "Downgrade")
- *   the token has older summits than the disk, or   a power cut took them, or the token was put back: the disk counts.
- *   none                                            The others find out what is missing (docs/design.md, "Rollback")
- *   the disk has counters of another token          the node does not start, and changes nothing
- *   the token has pages                             the counters in them move to the disk, once
+ * - The disk has one write more than the token. That write was never acknowledged, and is dropped.
+ * - The disk lacks writes that the token knows. It was rolled back, so the node continues in quarantine.
+ * - The disk has nothing that the token has sealed. The node does not start, unless it may heal. Then it begins with no
+ *   counters, in quarantine (docs/operations.md, "Downgrade"). It does the same if it may heal and part of the tree
+ *   is damaged.
+ * - The token has older summits (outside.ts) than the disk, or none. A power cut destroyed them, or the token was
+ *   rolled back. The node uses the disk, and the others find out what is missing (docs/design.md, "Rollback").
+ * - The disk has the counters of another token. The node does not start, and changes nothing.
+ * - The token has pages. Their counters move to the disk, once.
  */
 import { concatBytes, equalBytes } from '../../../protocol/base/bytes.ts';
 import { alarm, fail, HoldfastError } from '../../../protocol/base/errors.ts';
@@ -28,24 +29,24 @@ export interface TreeOptions extends Claim {
   readonly heal?: boolean;
 }
 
-/** The counters to go on with. */
+/** The counters that the node continues with. */
 interface Settled {
   readonly tree: Tree;
   readonly summit: Summit;
 }
 
-/** What the disk has, without its last write. */
+/** The state on the disk before its last write, and that write. */
 interface Kept extends Settled {
   readonly last: Row | undefined;
 }
 
-/** The whole summits in the token, the newest first. There are none if the counters are in the token. */
+/** The intact summits in the token, the newest first. There are none if the counters are in the token. */
 function summitsIn(shelf: Shelf): Held[] {
   const summits = shelf.findAll('tree').filter(({ whole }) => whole !== undefined);
   return summits.toSorted((a, b) => (sequenceOf(a.whole) < sequenceOf(b.whole) ? 1 : -1));
 }
 
-/** @returns what the token says of counters that are outside of it, or undefined */
+/** @returns the token's summit of the counters on disk; undefined if it has none */
 export function inspectSummit(shelf: Shelf): Summit | undefined {
   const newest = summitsIn(shelf)[0]?.whole;
   return newest?.kind === 'tree' ? newest.body : undefined;
@@ -79,7 +80,10 @@ export function openTree(shelf: Shelf, disk: Disk, options: TreeOptions = {}): B
   return opened;
 }
 
-/** The name of the bank. A power cut may take all objects that a host has not synced, and leave the disk. */
+/**
+ * Returns the bank's id. A power cut may destroy all token objects that the host has not synced, and leave only the
+ * disk.
+ */
 function bankOf(shelf: Shelf, disk: Disk): Uint8Array {
   const held = shelf.findAll().find(({ whole }) => whole !== undefined)?.whole ?? unseal(shelf, disk.base());
   return held?.bank ?? fail('token-unsuitable', 'there are no counters in the token');
@@ -130,7 +134,10 @@ function choose(disk: Disk, shelf: Shelf, bank: Uint8Array, newest: Held | undef
   return { tree, summit: { ...latest, top: tree.top, slots: 0, quarantine: true, paged: false } };
 }
 
-/** Reads what the disk can prove. @returns undefined if it has nothing that the token has sealed, or only a part */
+/**
+ * Reads the state on the disk that verifies.
+ * @returns undefined if it has nothing that the token has sealed, or only a part
+ */
 function read(disk: Disk, shelf: Shelf, bank: Uint8Array): Kept | undefined {
   const log = disk.log();
   const last = log.pop();
@@ -146,7 +153,7 @@ function read(disk: Disk, shelf: Shelf, bank: Uint8Array): Kept | undefined {
   return equalBytes(tree.top, latest.body.top) ? { tree, summit: latest.body, last } : undefined;
 }
 
-/** Compares the disk with the summit in the token, and says which of the two was put back. */
+/** Compares the disk with the summit in the token to find out whether either was rolled back. */
 function compare({ tree, summit, last }: Kept, inToken: Summit | undefined): Settled {
   if (inToken === undefined || inToken.sequence <= summit.sequence) return { tree, summit };
   const growth = tree.grow(last?.entries ?? new Uint8Array());

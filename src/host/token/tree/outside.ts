@@ -53,7 +53,7 @@ export class Outside implements Medium {
   readonly #found: Found;
   readonly #tree: Tree;
   /**
-   * Makes the keys of slots on the host, because a MAC by the token for each slot would cost more than the commit.
+   * Derives the keys of slots on the host, because a MAC by the token for each slot would cost more than the commit.
    * Whoever learns this secret can tell which entry is whose. The node's store can tell that too.
    */
   readonly #places: KeyObject;
@@ -96,7 +96,7 @@ export class Outside implements Medium {
   }
 
   reserve(): void {
-    // A tree has space as long as the disk has, and the log is written first.
+    // Nothing to reserve: only the disk limits a tree, and the log is written first.
   }
 
   append({ commits = [] }: Appended, { sequence, quarantined: quarantine, readmitted, vouched }: NodeMarks): void {

@@ -1,7 +1,7 @@
 /**
- * A tree of counters whose nodes are on a disk that nobody trusts. The tree believes a node only if its parent names
- * its hash, and the token keeps the hash at the top. (Attacks: alter a node, put back an old one, put one in the place
- * of another, remove one.) Memory holds a bounded number of nodes, and those that are not on the disk yet.
+ * A tree of counters whose nodes are on an untrusted disk. The tree accepts a node only if its parent names its hash,
+ * and the token keeps the hash at the top. (Attacks: alter a node, put back an old one, put one in the place of
+ * another, remove one.) Memory holds a bounded number of nodes, and those that are not on the disk yet.
  */
 import { equalBytes, toHex } from '../../../protocol/base/bytes.ts';
 import { fail, HoldfastError } from '../../../protocol/base/errors.ts';
@@ -26,8 +26,8 @@ import {
 } from './node.ts';
 
 /**
- * Numbers of nodes that memory keeps: at most 64 and 20 MiB. Every commit needs inner nodes, and those of ten million
- * slots take 36 MiB. So leaves, of which each commit needs another, must not push them out.
+ * How many inner nodes and leaves to cache: at most 64 and 20 MiB. Every commit needs inner nodes, and those of ten
+ * million slots take 36 MiB. Each commit needs a different leaf, so leaves must not evict inner nodes.
  */
 const KEPT = { inner: 131_072, leaves: 8192 };
 
@@ -50,7 +50,7 @@ export class Tree {
   /**
    * @param load reads a node from the disk
    * @param top the hash of the top node
-   * @param kept how many nodes memory keeps
+   * @param kept how many nodes to cache
    */
   constructor(load: (path: number) => Uint8Array | undefined, top: Uint8Array, kept = KEPT) {
     this.#load = load;
@@ -67,7 +67,10 @@ export class Tree {
     return this.#fresh;
   }
 
-  /** @returns undefined for an unknown key @throws `token-unsuitable` if a node on the way to it is not what it was */
+  /**
+   * @returns undefined for an unknown key
+   * @throws `token-unsuitable` if a node on the path to it does not match its hash
+   */
   read(key: Uint8Array): Counters | undefined {
     let [path, hash] = [TOP_PATH, this.#top];
     for (let depth = 0; !isNothing(hash); depth += 1) {
@@ -82,7 +85,7 @@ export class Tree {
     return undefined;
   }
 
-  /** Whether all nodes are what they were. It reads every node. */
+  /** Whether all nodes match their hashes. It reads every node. */
   isWhole(): boolean {
     const check = (path: number, hash: Uint8Array): void => {
       if (isNothing(hash)) return;
@@ -128,7 +131,7 @@ export class Tree {
     return { top, added, nodes };
   }
 
-  /** Takes over what `grow` has computed on this tree. */
+  /** Applies what `grow` has computed on this tree. */
   adopt({ top, nodes }: Growth): void {
     this.#top = top;
     for (const [path, node] of nodes) this.#fresh.set(path, node);
@@ -146,7 +149,8 @@ export class Tree {
   }
 
   #keep(path: number, node: Uint8Array): Uint8Array {
-    // A leaf that is full becomes an inner node. Its last state must not come back when memory drops the inner node.
+    // A leaf that is full becomes an inner node. Drop the cached leaf, or it would reappear when the inner node is
+    // evicted.
     if (isInner(node)) this.#leaves.drop(path);
     (isInner(node) ? this.#inner : this.#leaves).keep(path, node);
     return node;

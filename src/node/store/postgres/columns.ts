@@ -13,7 +13,7 @@ export function columnsOf(writes: readonly Write[]): readonly unknown[] {
     ({ node }) => node,
   );
   const cursors = latest(ofKind('cursor'), ({ node }) => node);
-  // Ascending, so that the later notice stays in a place.
+  // Ascending, so that the later of two notices for one place wins.
   const notices = latest(
     ofKind('notice').toSorted((a, b) => a.number - b.number),
     ({ queue, place }) => utf8(`${place} ${toHex(queue)}`),
@@ -38,7 +38,7 @@ export function columnsOf(writes: readonly Write[]): readonly unknown[] {
   ];
 }
 
-/** One statement can write a row only once, so the last of the writes to a row stands for all. */
+/** One statement can write a row only once, so keep only the last write to each row. */
 function latest<T>(writes: readonly T[], rowOf: (write: T) => Uint8Array): readonly T[] {
   return [...new Map(writes.map((write) => [toHex(rowOf(write)), write])).values()];
 }

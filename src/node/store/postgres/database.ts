@@ -68,14 +68,14 @@ export class Database {
  */
 export type Trouble = 'full' | 'away' | 'refused';
 
-/** Classes and codes of SQLSTATE that pass by themselves (PostgreSQL, appendix A). */
+/** SQLSTATE classes and codes of transient errors (PostgreSQL, appendix A). */
 const PASSING = /^(08|40|53|57)|^25006$/;
 const DISK_FULL = '53100';
 
 export function troubleOf(error: unknown): Trouble {
   const code = codeOf(error);
   if (code === DISK_FULL) return 'full';
-  // Without an SQLSTATE, the error is of the connection.
+  // An error without an SQLSTATE is a connection error.
   return code === undefined || PASSING.test(code) ? 'away' : 'refused';
 }
 

@@ -2,14 +2,14 @@
  * Makes sure that one process at a time uses a store in a database. A standby on another host, with the same token and
  * database, takes the store when its owner falls silent.
  *
- * - The owner writes at least four times in `silenceMs`, if only an empty batch. Others watch the number of the batch
- *   on clocks of their own, so clocks need not agree.
+ * - The owner writes at least four times in `silenceMs`, even if the batch is empty. Others watch the batch number and
+ *   time it with their own clocks, so clocks need not agree.
  * - After `silenceMs` without an acknowledged batch, the owner answers nothing from memory: another may have the store.
  *   So no answer is stale.
  * - Every statement names its owner, so the database refuses one that was replaced, however late it wakes up.
  *
  * The token has an owner of its own (host/token/bank). A process takes the store first, and then the token. So a
- * standby that must wait takes nothing away.
+ * standby that must wait does not take the token from the owner.
  */
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
@@ -22,7 +22,7 @@ import { type Database, failBy, troubleOf } from './database.ts';
 import { MADE, type OwnerRow, owner, RETIRED, reads, TABLES, VERSION, WRITE } from './schema.ts';
 
 const RETRY_MS = 250;
-/** How much longer than the owner's time others wait, in case their clocks run faster. */
+/** Others wait this multiple of the owner's `silenceMs`, in case their clocks run faster. */
 const DRIFT = 1.1;
 
 export interface Claiming {
@@ -62,7 +62,7 @@ export async function claim(database: Database, how: Claiming): Promise<Owner> {
   }
 }
 
-/** @returns the first row that differs, or nothing if the owner stays silent */
+/** @returns the first row that differs, or undefined if the owner stays silent */
 async function watch(seen: OwnerRow, read: () => Promise<OwnerRow>, stop: AbortSignal): Promise<OwnerRow | undefined> {
   const silenceMs = seen.silence_ms * DRIFT;
   let untilMs = performance.now() + silenceMs;
@@ -144,12 +144,15 @@ export class Owner {
     return performance.now() - this.#heldMs;
   }
 
-  /** Whether no other process can have the store by now. */
+  /** Whether this process is sure that no other can have taken over the store. */
   get isHeld(): boolean {
     return this.silentMs < this.#silenceMs;
   }
 
-  /** Implements `Commit` (batches.ts). It goes on while the database is away, because it may have written the batch. */
+  /**
+   * Implements `Commit` (batches.ts). It keeps retrying during an outage, because the database may have written the
+   * batch.
+   */
   async commit(writes: readonly Write[]): Promise<void> {
     const values = [this.#id, this.#batch, ...columnsOf(writes)];
     for (let told = false; ; told = true) {
@@ -172,16 +175,16 @@ export class Owner {
     }
   }
 
-  /** Finds out why the database did not take a batch: it may have taken it before, without an answer. */
+  /** Finds out why the database rejected a batch. An earlier try may have written it and lost the reply. */
   async #refused(): Promise<void> {
     const [now] = await this.#database.run<OwnerRow>(owner.read);
     if (now?.owner === this.#id && Number(now.batch) === this.#batch + 1) {
       this.#batch += 1;
-      // The server may have lost its connection before its replicas had the batch. They have it when they have this
-      // one.
+      // The server may have lost its connection before its replicas had the batch. An empty batch after it makes sure
+      // that they do.
       return this.commit([]);
     }
-    // Its owner may be one of before this process started, too.
+    // A database that was rolled back may also name an owner from before this process started.
     if (now === undefined || now.owner === this.#id || Number(now.batch) < this.#batch) {
       await this.#database.run(owner.heal, [now?.owner, true]);
       const evidence = { found: Number(now?.batch ?? 0), expected: this.#batch };
@@ -194,7 +197,7 @@ export class Owner {
     return fail('store-unavailable', `${now.place ?? 'another process'} took over the store of this node, because this one was silent`);
   }
 
-  /** @throws `store-unavailable` if the database does not answer as the one that took the last batch */
+  /** @throws `store-unavailable` if the database does not answer, or lacks this owner's last batch */
   async read<Row extends QueryResultRow>(name: keyof typeof reads, ...values: readonly unknown[]): Promise<readonly Row[]> {
     const batch = this.#batch;
     const rows = await this.#tryTwice(() =>

@@ -7,7 +7,7 @@ import type { MemberRow, NoticeRow, SealedRecord, SlotRow, Tables } from '../tab
 import { Database, type DatabasePlace } from './database.ts';
 import { type Claiming, claim } from './owner.ts';
 
-/** The owner shows that it lives this many times within its silence. */
+/** Number of heartbeats that the owner sends within `silenceMs`. */
 const BEATS = 4;
 /** How long the last batch may take when the store closes. Nobody was told that it is durable. */
 const CLOSING_MS = 3_000;
@@ -28,7 +28,7 @@ export async function postgresTables(place: DatabasePlace, how: Omit<Claiming, '
   const beat = setInterval(async () => {
     if (beating || owner.silentMs < silenceMs / BEATS) return;
     beating = true;
-    // `ended` tells of a failure.
+    // `ended` reports a failure.
     await batches.write([]).catch(() => undefined);
     beating = false;
   }, silenceMs / BEATS);
@@ -50,7 +50,7 @@ export async function postgresTables(place: DatabasePlace, how: Omit<Claiming, '
     get isCurrent() {
       return owner.isHeld;
     },
-    // Its operator watches over its disk.
+    // The database's operator monitors its disk.
     isFull: false,
     slots: async (names) => {
       const rows = await owner.read<Pick<SlotRow, 'name'> & SealedRecord>('slots', names);

@@ -11,7 +11,7 @@
 
 /** Increase it when the format of a row changes. Stores of another version are refused. */
 export const VERSION = 1;
-/** Version of a store that was moved away. Its rows count no more. */
+/** Version of a store that was moved away. Its rows are no longer valid. */
 export const RETIRED = 0;
 
 export const TABLES: readonly string[] = [
@@ -57,8 +57,8 @@ export const owner = {
   /** owner, batch */
   retire: `UPDATE store SET version = ${RETIRED} WHERE owner = $1 AND batch = $2 RETURNING version`,
   /**
-   * Removes the rows of a retired store, so that another one can begin. It can come late: then it finds nothing to do.
-   * Unlike TRUNCATE, it does not wait for a backup that reads the tables.
+   * Removes the rows of a retired store, so that another one can begin. If it runs late, it does nothing. Unlike
+   * TRUNCATE, it does not wait for a backup that reads the tables.
    */
   empty: `
     WITH held AS (UPDATE store SET version = ${VERSION}, slots = 0 WHERE version = ${RETIRED} RETURNING one),
@@ -71,7 +71,7 @@ export const owner = {
 /**
  * owner, batch; names, proofs, owns, changes and dues of slots; nodes, sequences and statements; nodes and cursors;
  * bundle; mark; queues, places, numbers and texts of notices.
- * @returns the number of slots, or nothing if the owner or the batch is another
+ * @returns the number of slots, or nothing if the owner or the batch does not match
  */
 export const WRITE = `
   WITH held AS (
@@ -104,7 +104,8 @@ export const WRITE = `
 
 /**
  * Reads only as the owner, and tells how many batches the answering server knows. A replica may know fewer, and would
- * give old rows. @returns at least one row; `here` is null if the query found nothing
+ * give old rows.
+ * @returns at least one row; `here` is null if the query found nothing
  */
 const asOwner = (query: string): string => `
   SELECT held.batch, found.* FROM (SELECT batch FROM store WHERE owner = $1) AS held
