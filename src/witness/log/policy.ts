@@ -58,18 +58,18 @@ const found = (words: string, evidence: Evidence = {}): Ruling => ({ words, evid
 const items: readonly Item[] = [
   {
     item: 'form',
-    words: 'The entry is a signed note of one line in its one spelling, and every id in it is that of its keys.',
+    words: 'The entry is a signed note whose text is one line in canonical form. Every id in it matches the keys that it identifies.',
     check: ({ entry }) => void requireKnown(entry),
   },
   {
     item: 'namespace',
-    words: 'Its namespace is exactly that of the roots.',
+    words: 'The entry has the same namespace as the roots.',
     check: ({ entry }, { root }) =>
       entry.namespace === root.namespace ? undefined : found('the namespace differs', { got: entry.namespace, expected: root.namespace }),
   },
   {
     item: 'release',
-    words: 'As many release keys of the roots signed it as the roots say.',
+    words: 'At least the required number of release keys signed the entry. The roots list these keys and set the number.',
     check: (signed, { root: { release } }) => {
       const signers = releaseSigners(signed, release.keys).map(({ name }) => name);
       return signers.length >= release.threshold
@@ -79,35 +79,34 @@ const items: readonly Item[] = [
   },
   {
     item: 'sequence',
-    words: 'Its sequence is exactly one more than that of the entry before; the first is 1.',
+    words: 'The sequence number is exactly one higher than in the previous entry. The first entry has number 1.',
     check: ({ entry }, { admitted }) => checkSequence(entry, admitted.at(-1)),
   },
   {
     item: 'previous',
-    words: 'It names the digest of the entry before; the first names none.',
+    words: 'The entry names the digest of the previous entry. The first entry names none.',
     check: ({ entry }, { admitted }) => checkPrevious(entry, admitted.at(-1)),
   },
   {
     item: 'validity',
-    words: 'It is valid now, and for at most 400 days.',
+    words: 'The entry is valid now, and its validity period is at most 400 days.',
     check: ({ entry }, { nowMs }) => checkValidity(entry, nowMs),
   },
   {
     item: 'keys',
-    words:
-      'Each identity key and each sealing key stands in one place only, over all entries ever admitted: none comes back in another fleet.',
+    words: 'Each identity key and each sealing key is used in only one place, across all entries ever admitted. No other fleet reuses it.',
     check: ({ entry }, { admitted }) => checkKeys(entry, admitted),
   },
   {
     item: 'continuity',
     words:
-      'No fleet that is not retired is missing, and what is retired stays retired. A fleet’s quorum and keys cannot change: its id is their hash.',
+      'A fleet stays in the entry at least until it is retired, and a retired fleet stays retired. A fleet’s quorum and keys cannot change, because its id is their hash.',
     check: ({ entry }, { admitted }) => checkContinuity(entry, admitted),
   },
   {
     item: 'nodes',
     words:
-      'Every node of every fleet that is not retired signed it with its own identity key. One that it states as absent signed an earlier entry of this log, for a fleet with the very same keys, and is described exactly as in the entry before; of an active fleet at least a quorum of nodes is not absent. A readmission begins in this entry, or goes on as the entry before says it.',
+      'Every node signed the entry with its own identity key, except in retired fleets. A node that is listed as absent instead signed an earlier entry of this log, for a fleet with the same keys. Its description is unchanged from the previous entry. In an active fleet, at least a quorum of nodes is present. A readmission either begins in this entry or is unchanged from the previous entry.',
     check: (signed, { verify, admitted }) =>
       firstOf(nodesOf(signed.entry), ({ fleet, node }) =>
         isSignedByNode(signed, fleet, node, verify) ? undefined : found('a node did not sign', whose(fleet, node)),
@@ -119,7 +118,7 @@ const items: readonly Item[] = [
   {
     item: 'evidence',
     words:
-      'Each file of evidence and each attestation was fetched by the witness and has the digest that the entry names. Of retired fleets only files that are new.',
+      'The witness fetched each evidence file and each attestation, and its digest matches the entry. For retired fleets, it fetches only files that no earlier entry named.',
     needsFetched: true,
     check: ({ entry }, { fetched, admitted }) =>
       firstOf(filesOf(entry, admitted), ({ url, digest, about }) => {
@@ -132,7 +131,8 @@ const items: readonly Item[] = [
   },
   {
     item: 'measurements',
-    words: 'Each measurement of code that a fleet permits is known to the witness, where it keeps a list.',
+    words:
+      'If the witness keeps a list of code measurements, the list contains every measurement that a fleet permits. Retired fleets are exempt.',
     check: ({ entry }, { measurements }) =>
       firstOf(signingFleets(entry), ({ fleet, measurements: permitted }) => {
         const unknown = permitted.find(({ digest }) => measurements !== undefined && !measurements.has(digest));
@@ -141,13 +141,13 @@ const items: readonly Item[] = [
   },
   {
     item: 'spread',
-    words: 'In no fleet that is not retired does one region or one operator have t or more nodes.',
+    words: 'No region and no operator has enough nodes of a fleet to reach its threshold t. Retired fleets are exempt.',
     check: ({ entry }) => firstOf(signingFleets(entry), checkSpread),
   },
   {
     item: 'attestation',
     words:
-      'Each sealing key in a token that is not simulated has an attestation, and the file says that key. Where the witness names roots of a maker for its format, a chain of X.509 certificates leads from one of them to the key. Of other formats the maker’s signature is not verified: who audits checks it by hand.',
+      'Each sealing key has an attestation that contains the key, unless its token is simulated. If the witness lists a maker’s root certificates for the attestation’s format, an X.509 chain leads from one of them to the key. For other formats the witness does not verify the maker’s signature, so auditors must check it by hand.',
     needsFetched: true,
     check: ({ entry }, { fetched, attestationRoots, nowMs }) =>
       firstOf(nodesOf(entry), ({ fleet, node }) => {
