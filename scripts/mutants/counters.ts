@@ -81,7 +81,7 @@ export const ofCounters = [
       ],
       ['prefers a run to the digest that holds more', 'return a.last < b.last ? 1 : -1;', 'return a.last < b.last ? -1 : 1;'],
       ['passes over a commit that is missing', 'if (!newStart && first !== last + 1n) refuse', 'if (!newStart && first <= last) refuse'],
-      ['takes an object that miscounts its commits', 'if (!right) refuse', 'if (!right && last < 0n) refuse'],
+      ['takes an object that miscounts its commits', 'if (!isConsistent) refuse', 'if (!isConsistent && last < 0n) refuse'],
       [
         'lets a counter in the journal go back',
         'if (backwards !== undefined) refuse',

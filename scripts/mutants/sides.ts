@@ -121,22 +121,26 @@ export const ofSides = [
     [
       [
         'never gets a share that its record lacks',
-        '    known.registration.length >= told.registration.length\n',
+        '    known.registration.length >= received.registration.length\n',
         '    known.registration.length > 0\n',
       ],
-      ['verifies each known guess again', 'known.attempt >= told.attempt', 'known.attempt > told.attempt'],
+      ['verifies each known guess again', 'known.attempt >= received.attempt', 'known.attempt > received.attempt'],
       [
         'misses the first guesses at a new registration',
-        'known.generation > told.generation || (known.generation === told.generation && known.attempt >= told.attempt)',
-        'known.attempt >= told.attempt',
+        'known.generation > received.generation || (known.generation === received.generation && known.attempt >= received.attempt)',
+        'known.attempt >= received.attempt',
       ],
       [
         'never hears that a quorum acknowledged a success',
-        'return told.acks === undefined || known?.acks !== undefined ||',
+        'return received.acks === undefined || known?.acks !== undefined ||',
         'return true ||',
       ],
       ['learns an objection while the way in that objects changes', 'return [slot, bySlot];', 'return [slot];'],
-      ['takes objections for known that are not', 'told.filter((one) => !digests.has(digestOf(one)))', 'told.slice(digests.size, 1)'],
+      [
+        'takes objections for known that are not',
+        'received.filter((one) => !digests.has(digestOf(one)))',
+        'received.slice(digests.size, 1)',
+      ],
     ],
     ['test/node/news.test.ts'],
   ),

@@ -38,7 +38,7 @@ export function exchangeFor({ issuer, clientId, audience, url }: Config, secret:
     { issuer },
     { kept: { read: () => undefined, write: () => undefined }, keptMs: DAY_MS, told: () => undefined },
   );
-  const here = `${url.replace(/\/$/, '')}/token`;
+  const tokenUrl = `${url.replace(/\/$/, '')}/token`;
 
   /** Sends the token request to the provider on the device's behalf. */
   async function ask(form: URLSearchParams): Promise<Response> {
@@ -79,8 +79,8 @@ export function exchangeFor({ issuer, clientId, audience, url }: Config, secret:
   }
 
   return async function token(asked: URLSearchParams, proof: string): Promise<Answer> {
-    const { jkt } = await provenKey(proof, here);
-    if (jkt === undefined) return refuse('invalid_dpop_proof', `expected a fresh DPoP proof for ${here}`);
+    const { jkt } = await provenKey(proof, tokenUrl);
+    if (jkt === undefined) return refuse('invalid_dpop_proof', `expected a fresh DPoP proof for ${tokenUrl}`);
     if (asked.get('client_id') !== clientId) return refuse('invalid_client', 'this exchange serves another application');
     if (!GRANTS.has(asked.get('grant_type'))) return refuse('unsupported_grant_type', `expected ${[...GRANTS].join(' or ')}`);
     const form = new URLSearchParams(asked);

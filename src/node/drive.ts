@@ -250,8 +250,8 @@ export class Driver {
     const isDeleted = record.standing && this.#registration(slot, record.standing)?.core.tombstone;
     const forgetting = event !== undefined && isDeleted && { grace: beginWaiting(this.#now()) };
     const { tenant } = record.place;
-    const isTold = event !== undefined && this.#body.tells?.(tenant) === true;
-    const notice = isTold ? { tenant, text: noticeOf(slot, record, event, this.#body.clock()) } : undefined;
+    const needsNotice = event !== undefined && this.#body.tells?.(tenant) === true;
+    const notice = needsNotice ? { tenant, text: noticeOf(slot, record, event, this.#body.clock()) } : undefined;
     await this.#store(slot, { ...record, ...forgetting, ...(history.length > 0 && { history }) }, seen.get(slot), notice);
   }
 

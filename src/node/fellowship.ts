@@ -64,10 +64,10 @@ export class Fellowship implements Floor {
   async bringUp(node: Id, slot: Id, signal: AbortSignal): Promise<void> {
     if (node === this.#body.self) {
       const calls = this.others.map((other) => this.#learnFrom(other, slot, signal));
-      const othersToo = () => new Promise<void>((resolve) => void this.timer(OTHERS_TELL_MS, resolve));
+      const waitForOthers = () => new Promise<void>((resolve) => void this.timer(OTHERS_TELL_MS, resolve));
       // Somebody is waiting. Once one member has answered, one that hangs must not delay the rest.
       const first = Promise.any(calls.map(async (call) => (await call) || Promise.reject(new Error('silent'))));
-      await Promise.race([Promise.all(calls), first.then(othersToo).catch(() => undefined)]);
+      await Promise.race([Promise.all(calls), first.then(waitForOthers).catch(() => undefined)]);
       return;
     }
     const proof = await this.#own().proofOf(slot);
@@ -75,8 +75,8 @@ export class Fellowship implements Floor {
   }
 
   async learn(slot: Id, signal: AbortSignal): Promise<number> {
-    const told = await Promise.all(this.others.map((node) => this.#learnFrom(node, slot, signal)));
-    return told.filter(Boolean).length;
+    const answered = await Promise.all(this.others.map((node) => this.#learnFrom(node, slot, signal)));
+    return answered.filter(Boolean).length;
   }
 
   async #learnFrom(node: Id, slot: Id, signal: AbortSignal): Promise<boolean> {

@@ -9,13 +9,13 @@ import type { Cancelled, Certified, Confirmed, Proof, SlotRecord, Standing } fro
 import { decodeMessage } from '../protocol/statements/message.ts';
 
 /** @returns the new parts; undefined if there are none @throws `malformed` */
-export function news(known: Proof, told: Proof): Proof | undefined {
+export function news(known: Proof, received: Proof): Proof | undefined {
   const parts: Proof = {
-    ...(told.standing && !sameStanding(known.standing, told.standing) && { standing: told.standing }),
-    ...(told.attempt && !covers(attemptOf(known.attempt), attemptOf(told.attempt)) && { attempt: told.attempt }),
-    ...(told.confirmation && !coversConfirmation(known.confirmation, told.confirmation) && { confirmation: told.confirmation }),
-    ...(told.lock && known.lock === undefined && { lock: told.lock }),
-    ...newCancels(known.cancels ?? [], told.cancels ?? []),
+    ...(received.standing && !sameStanding(known.standing, received.standing) && { standing: received.standing }),
+    ...(received.attempt && !covers(attemptOf(known.attempt), attemptOf(received.attempt)) && { attempt: received.attempt }),
+    ...(received.confirmation && !coversConfirmation(known.confirmation, received.confirmation) && { confirmation: received.confirmation }),
+    ...(received.lock && known.lock === undefined && { lock: received.lock }),
+    ...newCancels(known.cancels ?? [], received.cancels ?? []),
   };
   return Object.keys(parts).length === 0 ? undefined : parts;
 }
@@ -36,11 +36,11 @@ interface Numbered {
  * The activation names slot, generation and digest, and there is one for each. A longer registration has shares that
  * the known one lacks.
  */
-function sameStanding(known: Standing | undefined, told: Standing): boolean {
+function sameStanding(known: Standing | undefined, received: Standing): boolean {
   return (
     known !== undefined &&
-    equalBytes(known.activation.bytes, told.activation.bytes) &&
-    known.registration.length >= told.registration.length
+    equalBytes(known.activation.bytes, received.activation.bytes) &&
+    known.registration.length >= received.registration.length
   );
 }
 
@@ -53,23 +53,23 @@ function confirmedOf(confirmed: Confirmed | undefined): Numbered | undefined {
   return confirmed && decodeMessage('unlock/confirm', confirmed.confirm.bytes);
 }
 
-/** Whether `known` is at least as new as `told`. */
-function covers(known: Numbered | undefined, told: Numbered | undefined): boolean {
-  if (known === undefined || told === undefined) return told === undefined;
-  return known.generation > told.generation || (known.generation === told.generation && known.attempt >= told.attempt);
+/** Whether `known` is at least as new as `received`. */
+function covers(known: Numbered | undefined, received: Numbered | undefined): boolean {
+  if (known === undefined || received === undefined) return received === undefined;
+  return known.generation > received.generation || (known.generation === received.generation && known.attempt >= received.attempt);
 }
 
 /** Acknowledgements are new if the known confirmation has none. A member that stated a lock alone needs them. */
-function coversConfirmation(known: Confirmed | undefined, told: Confirmed): boolean {
-  const [had, has] = [confirmedOf(known), confirmedOf(told)];
+function coversConfirmation(known: Confirmed | undefined, received: Confirmed): boolean {
+  const [had, has] = [confirmedOf(known), confirmedOf(received)];
   if (!covers(had, has)) return false;
-  return told.acks === undefined || known?.acks !== undefined || had?.generation !== has?.generation || had?.attempt !== has?.attempt;
+  return received.acks === undefined || known?.acks !== undefined || had?.generation !== has?.generation || had?.attempt !== has?.attempt;
 }
 
-function newCancels(known: readonly Cancelled[], told: readonly Cancelled[]): Pick<Proof, 'cancels'> {
+function newCancels(known: readonly Cancelled[], received: readonly Cancelled[]): Pick<Proof, 'cancels'> {
   const digestOf = ({ cancel }: Cancelled): Id => decodeMessage('unlock/cancel', cancel.bytes).digest;
   const digests = new Set(known.map(digestOf));
-  const cancels = told.filter((one) => !digests.has(digestOf(one)));
+  const cancels = received.filter((one) => !digests.has(digestOf(one)));
   return cancels.length === 0 ? {} : { cancels };
 }
 

@@ -33,7 +33,7 @@ export interface Checked {
  * Checks that an offered bundle must pass in addition to those for a recovery, because people who register will get
  * it.
  */
-const OF_OFFERED: readonly CheckName[] = ['roots', 'validity', 'freshness', 'spread'];
+const OFFER_CHECKS: readonly CheckName[] = ['roots', 'validity', 'freshness', 'spread'];
 
 /**
  * @param how `offered` now, or `kept` in the store, of any age
@@ -66,7 +66,7 @@ export function checkBundle(text: string, policy: PublicationPolicy, how: 'offer
 }
 
 function requirePassed(checks: readonly Check[]): void {
-  const missed = checks.find(({ name, result }) => OF_OFFERED.includes(name) && result !== 'passed');
+  const missed = checks.find(({ name, result }) => OFFER_CHECKS.includes(name) && result !== 'passed');
   if (missed !== undefined)
     fail('untrusted-bundle', `the bundle is not to be handed out (${missed.name}): ${missed.words}`, {
       ...missed.evidence,

@@ -53,11 +53,11 @@ export async function countShares(
   inventories: readonly InventoryOf[],
   page = PAGE,
 ): Promise<ShareCounts> {
-  const lying = inventories.length - quorum;
+  const liarsMax = inventories.length - quorum;
   const silent: Id[] = [];
   for (;;) {
     const answering = inventories.filter(({ node }) => !silent.includes(node));
-    const { counts, failed } = await countOnce(answering, inventories.length, lying, page);
+    const { counts, failed } = await countOnce(answering, inventories.length, liarsMax, page);
     if (failed === undefined) return { nodes: inventories.length, threshold, ...counts, silent };
     silent.push(failed);
   }
@@ -68,7 +68,7 @@ type Counts = Pick<ShareCounts, 'slots' | 'erased' | 'deleted' | 'moved'>;
 async function countOnce(
   inventories: readonly InventoryOf[],
   nodes: number,
-  lying: number,
+  liarsMax: number,
   page: number,
 ): Promise<{ counts: Counts; failed?: undefined } | { counts?: undefined; failed: Id }> {
   const slots = Array<number>(nodes + 1).fill(0);
@@ -83,7 +83,7 @@ async function countOnce(
     if (here.length === 0) return { counts };
     const slot = here.map((holding) => holding.slot).reduce((least, one) => (one < least ? one : least));
     const holdings = here.filter((holding) => holding.slot === slot);
-    count(counts, holdings, lying);
+    count(counts, holdings, liarsMax);
     for (const cursor of cursors) cursor.pass(slot);
   }
 }
@@ -96,9 +96,9 @@ async function countOnce(
 function count(
   counts: Counts & { erased: number; deleted: number; moved: number; slots: number[] },
   holdings: readonly Holding[],
-  lying: number,
+  liarsMax: number,
 ): void {
-  const believed = Math.min(lying, holdings.length - 1);
+  const believed = Math.min(liarsMax, holdings.length - 1);
   const generation = holdings.map((holding) => holding.generation).sort((a, b) => b - a)[believed] ?? 0;
   const latest = holdings.filter((holding) => holding.generation >= generation);
   const says = (share: Holding['share']) => latest.filter((holding) => holding.share === share).length > believed;

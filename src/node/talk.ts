@@ -134,10 +134,10 @@ class Conversation {
   #sleep(ms: number): Promise<void> {
     if (ms <= 0 || this.#ended.signal.aborted) return Promise.resolve();
     return new Promise((resolve) => {
-      const callOff = this.#floor.timer(ms, () => this.#wake?.());
+      const cancelTimer = this.#floor.timer(ms, () => this.#wake?.());
       this.#wake = () => {
         this.#wake = undefined;
-        callOff();
+        cancelTimer();
         resolve();
       };
     });

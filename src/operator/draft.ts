@@ -60,10 +60,10 @@ export function nextEntry(last: FleetEntry | undefined, wanted: Wanted): FleetEn
   const planned = fleets.map((fleet): FleetInput => {
     const known = before.find(({ id }) => id === fleet.id);
     const { state = 'active', since = now } = known ?? {};
-    const stands = change?.fleet === fleet.id ? changed(change, state, since, now) : { state, since };
+    const status = change?.fleet === fleet.id ? changed(change, state, since, now) : { state, since };
     const signing =
-      stands.state === 'retired' ? {} : { ...absence(fleet, known, last, wanted), ...readmission(fleet, known, sequence, wanted) };
-    return inOrder({ ...fleet, ...stands, ...signing });
+      status.state === 'retired' ? {} : { ...absence(fleet, known, last, wanted), ...readmission(fleet, known, sequence, wanted) };
+    return inOrder({ ...fleet, ...status, ...signing });
   });
   const retired = before.filter(({ id }) => !fleets.some((one) => one.id === id));
   if (change !== undefined && !planned.some(({ id }) => id === change.fleet))

@@ -47,8 +47,8 @@ export async function signEntry(context: OperatorContext, drafted: Candidate): P
 async function withRelease(context: OperatorContext, candidate: Candidate): Promise<Candidate> {
   const { threshold, keys } = context.roots.latest.release;
   const { signatures, entry } = candidate;
-  const there = signatures.length === 0 ? 0 : releaseSigners(makeSignedEntry(entry, signatures), keys).length;
-  if (there >= threshold) return candidate;
+  const signerCount = signatures.length === 0 ? 0 : releaseSigners(makeSignedEntry(entry, signatures), keys).length;
+  if (signerCount >= threshold) return candidate;
   const lines = await context.release(entry);
   context.report({ step: 'release', words: `signed with ${lines.length} release ${lines.length === 1 ? 'key' : 'keys'}` });
   return keepWith(context.state, candidate, lines);
@@ -78,8 +78,10 @@ function lineOf(candidate: Candidate, fleet: EntryFleet, node: EntryNode): NoteS
  * order of the entry.
  */
 function inOrder(candidate: Candidate): readonly NoteSignature[] {
-  const ofNodes = signingFleets(candidate.entry).flatMap((fleet) => fleet.nodes.flatMap((node) => lineOf(candidate, fleet, node) ?? []));
-  return [...candidate.signatures.filter((line) => !ofNodes.includes(line)), ...ofNodes];
+  const nodeSignatures = signingFleets(candidate.entry).flatMap((fleet) =>
+    fleet.nodes.flatMap((node) => lineOf(candidate, fleet, node) ?? []),
+  );
+  return [...candidate.signatures.filter((line) => !nodeSignatures.includes(line)), ...nodeSignatures];
 }
 
 function refuse(failed: readonly { readonly error: unknown; readonly node: string | undefined }[]): never {

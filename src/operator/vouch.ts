@@ -46,7 +46,7 @@ async function gathered(
 ): Promise<string> {
   const { log, ...root } = roots.latest;
   const untilMs = clock() + cosignaturesLimitMs;
-  for (let told = false; ; told = true) {
+  for (let reported = false; ; reported = true) {
     const shown = await witness.checkpoint();
     const note = shown === undefined ? undefined : openCheckpoint(shown, log).note;
     if (shown === undefined || note?.text !== text)
@@ -61,7 +61,7 @@ async function gathered(
         wanted: thirdParties,
       });
     }
-    if (!told) report({ step: 'cosignatures', words: `waiting for cosignatures: ${others} of ${thirdParties} third parties` });
+    if (!reported) report({ step: 'cosignatures', words: `waiting for cosignatures: ${others} of ${thirdParties} third parties` });
     await sleep(POLL_MS);
   }
 }

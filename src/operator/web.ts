@@ -66,8 +66,8 @@ export class Web {
       return { status: statusCode, bytes: new Uint8Array(await body.arrayBuffer()) };
     } catch (error) {
       const { name, code = name, message } = error as { name: string; code?: string; message: string };
-      const whom = this.#who === undefined ? url : `${this.#who} (${url})`;
-      return fail('unreachable', `${whom} cannot be reached: ${message || code}`, { cause: code }, error);
+      const server = this.#who === undefined ? url : `${this.#who} (${url})`;
+      return fail('unreachable', `${server} cannot be reached: ${message || code}`, { cause: code }, error);
     }
   }
 }

@@ -27,16 +27,16 @@ export function connectWitness(
 ): WitnessPort & { close(): Promise<void> } {
   const authority = authorityFile === undefined ? undefined : readNamed(authorityFile, 'witness.authorityFile');
   const who = 'the witness';
-  const anyone = new Web({ authority, who });
+  const anonymous = new Web({ authority, who });
   const known = new Web({ authority, credentials, who });
   return {
     checkpoint: async () => {
-      const bytes = await anyone.get(`${url}/checkpoint`);
+      const bytes = await anonymous.get(`${url}/checkpoint`);
       return bytes && fromUtf8(bytes);
     },
     tile: async (tile: Tile) => {
       const path = tilePath(tile);
-      return (await anyone.get(`${url}/${path}`)) ?? fail('not-found', 'the log does not have a tile that its tree has', { path });
+      return (await anonymous.get(`${url}/${path}`)) ?? fail('not-found', 'the log does not have a tile that its tree has', { path });
     },
     submit: async (note) => {
       await known.post(`${operatorUrl}/entries`, NOTE_TYPE, note);
@@ -45,7 +45,7 @@ export function connectWitness(
       await known.post(`${operatorUrl}/cosignatures`, NOTE_TYPE, formatNote(note));
     },
     close: async () => {
-      await Promise.all([anyone.close(), known.close()]);
+      await Promise.all([anonymous.close(), known.close()]);
     },
   };
 }

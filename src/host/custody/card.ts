@@ -24,7 +24,7 @@ Custodian: ${custodian}
 Code:      ${rowsOf(code.slice(PREFIX.length)).join('\n           ')}
 Keep it where only you can reach it. Show it to nobody. Bring it when the token is to be opened.
 
-${drawn(code.toUpperCase())}
+${drawQrCode(code.toUpperCase())}
 `);
 }
 
@@ -70,7 +70,7 @@ export function cardAmong(text: string, wanted: Entrusted): Secret<string> {
 }
 
 /** A QR code in half blocks, dark on white paper. */
-function drawn(text: string): string {
+function drawQrCode(text: string): string {
   const modules = encodeQR(text, 'raw', { ecc: 'low', border: 2 });
   const pairs = modules.flatMap((row, y) => (y % 2 === 0 ? [row.map((upper, x) => [upper, modules[y + 1]?.[x] ?? false] as const)] : []));
   return pairs

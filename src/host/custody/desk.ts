@@ -2,7 +2,7 @@
  * The desk: a Unix socket where custodians give their shares to a program that waits for a token's PIN. Nodes and
  * witnesses open it when they start (pin.ts). visit.ts is the custodian's side.
  *
- * The desk does not authenticate visitors, because it can verify the shares, and the desk reveals nothing. But nobody
+ * The desk does not authenticate visitors, because shares can be verified and the desk reveals nothing. But nobody
  * else may write to the socket's folder. (Attack: somebody puts their own socket there, and custodians give it their
  * shares.)
  */
@@ -29,7 +29,7 @@ export type Told = (state: DeskState, refused?: HoldfastError) => void;
 const VISITORS_MAX = 8;
 
 /** @throws `configuration` if others can write to the socket's folder, or another program uses the socket */
-export async function openDesk(path: string, gathering: Gathering, told: Told): Promise<Desk> {
+export async function openDesk(path: string, gathering: Gathering, onShare: Told): Promise<Desk> {
   requireOwnFolder(dirname(path));
   await removeStale(path);
   const { promise: pin, resolve } = Promise.withResolvers<Secret<string>>();
@@ -51,12 +51,12 @@ export async function openDesk(path: string, gathering: Gathering, told: Told): 
     if (line === undefined) return void visitor.end();
     try {
       const found = await take(readLine(given, line).share);
-      told(state());
+      onShare(state());
       visitor.end(spellLine(state()));
       if (found !== undefined) resolve(found);
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;
-      told(state(), error);
+      onShare(state(), error);
       visitor.end(spellLine({ error: { code: error.code, message: error.message, evidence: error.evidence } }));
     }
   };

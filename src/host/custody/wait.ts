@@ -16,17 +16,17 @@ export interface Awaited {
 }
 
 /**
- * @param told called after each share
+ * @param onShare called after each share
  * @param waiting called when the desk is open
  * @throws the reason of `stop` if it was aborted; `configuration` if others can write to the socket's folder
  */
 export async function waitForCustodians(
   { ceremony, token, socket }: Awaited,
-  told: Told,
+  onShare: Told,
   waiting: () => void,
   stop: AbortSignal,
 ): Promise<Secret<string>> {
-  const desk: Desk = await openDesk(socket, new Gathering({ ceremony, token, pin: 'user' }), told);
+  const desk: Desk = await openDesk(socket, new Gathering({ ceremony, token, pin: 'user' }), onShare);
   waiting();
   try {
     return await new Promise((resolve, reject) => {

@@ -17,7 +17,7 @@ export interface TraceOutput {
 }
 
 export function openTrace(options: LoggerOptions, out: Out = process.stderr): TraceOutput {
-  let [dropped, told] = [0, 0];
+  let [dropped, reported] = [0, 0];
   // The disk of the trace may be full, or its reader gone. That must not end the program.
   out.on('error', () => {
     dropped += 1;
@@ -29,8 +29,8 @@ export function openTrace(options: LoggerOptions, out: Out = process.stderr): Tr
   const logger = pino(options, {
     write(line: string) {
       write(line);
-      if (dropped === told || out.writableLength > 0) return;
-      told = dropped;
+      if (dropped === reported || out.writableLength > 0) return;
+      reported = dropped;
       logger.warn({ lines: dropped }, 'lines of this trace were dropped, because nobody took them');
     },
   });

@@ -67,7 +67,7 @@ export function renewing(
   onFailure: (error: unknown) => void,
 ): Renewing {
   let current = first;
-  const told: (() => void)[] = [];
+  const listeners: (() => void)[] = [];
   const renew = async (): Promise<void> => {
     const fresh = await next();
     if (fresh === undefined) return;
@@ -75,9 +75,9 @@ export function renewing(
     // pair stays.
     createSecureContext(fresh);
     current = fresh;
-    for (const renewed of told) renewed();
+    for (const renewed of listeners) renewed();
   };
   const timer = setInterval(() => void renew().catch(onFailure), everyMs);
   timer.unref();
-  return { current: () => current, onRenewal: (renewed) => void told.push(renewed), stop: () => clearInterval(timer) };
+  return { current: () => current, onRenewal: (renewed) => void listeners.push(renewed), stop: () => clearInterval(timer) };
 }

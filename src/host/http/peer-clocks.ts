@@ -15,8 +15,8 @@ export interface PeerClocks {
   hear(node: Id, date: string | undefined, sentMs: number, gotMs: number): void;
 }
 
-/** @param told called when a clock begins to differ by more than `DIFFERS_MS`, and when it is right again */
-export function comparePeerClocks(told: (node: Id, aheadMs: number) => void): PeerClocks {
+/** @param onChange called when a clock begins to differ by more than `DIFFERS_MS`, and when it is right again */
+export function comparePeerClocks(onChange: (node: Id, aheadMs: number) => void): PeerClocks {
   const aheadMs = new Map<Id, number>();
   return {
     aheadMs,
@@ -27,7 +27,7 @@ export function comparePeerClocks(told: (node: Id, aheadMs: number) => void): Pe
       const ahead = Math.max(secondMs - gotMs, 0) + Math.min(secondMs + 999 - sentMs, 0);
       const before = aheadMs.get(node) ?? 0;
       aheadMs.set(node, ahead);
-      if (Math.abs(ahead) > DIFFERS_MS !== Math.abs(before) > DIFFERS_MS) told(node, ahead);
+      if (Math.abs(ahead) > DIFFERS_MS !== Math.abs(before) > DIFFERS_MS) onChange(node, ahead);
     },
   };
 }

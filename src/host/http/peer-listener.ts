@@ -98,7 +98,7 @@ export async function startPeerListener(port: VaultPort, options: PeerListenerOp
   );
   const crowd = new Map<Id, number>();
   const partMax = partOf(connectionsMax, port.fleet);
-  const refused = rarely((from, cause, untold) =>
+  const refused = throttled((from, cause, untold) =>
     trace.warn({ address: from, cause, ...(untold > 0 && { more: untold }) }, 'a peer connection was refused'),
   );
   const streamsOf = (peer: Id) => new AnsweringStreams(({ head, json }) => servingAs(head, () => routes(peer, 'ask', json)), partMax);
@@ -154,16 +154,16 @@ const REFUSAL_MS = 10_000;
  * with the trace.)
  * @param tell also gets the number of suppressed reports with the same cause
  */
-function rarely(tell: (from: string, cause: string, untold: number) => void): (from: string, cause: string) => void {
-  const toldOf = new Map<string, { readonly atMs: number; untold: number }>();
+function throttled(tell: (from: string, cause: string, untold: number) => void): (from: string, cause: string) => void {
+  const lastByCause = new Map<string, { readonly atMs: number; untold: number }>();
   return (from, cause) => {
-    const told = toldOf.get(cause);
-    if (told !== undefined && performance.now() - told.atMs < REFUSAL_MS) {
-      told.untold += 1;
+    const last = lastByCause.get(cause);
+    if (last !== undefined && performance.now() - last.atMs < REFUSAL_MS) {
+      last.untold += 1;
       return;
     }
-    tell(from, cause, told?.untold ?? 0);
-    toldOf.set(cause, { atMs: performance.now(), untold: 0 });
+    tell(from, cause, last?.untold ?? 0);
+    lastByCause.set(cause, { atMs: performance.now(), untold: 0 });
   };
 }
 

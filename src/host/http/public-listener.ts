@@ -47,8 +47,8 @@ export function publicApp(parts: PublicParts, options: Omit<PublicListenerOption
   });
   // Public statements are self-authenticating and need no login. So a page from any origin may read them to audit the
   // fleet.
-  const anyone = cors({ origin: '*', methods: ['GET'] });
-  app.use((request, response, next) => (isForEveryone(request) ? anyone : configured)(request, response, next));
+  const anyOrigin = cors({ origin: '*', methods: ['GET'] });
+  app.use((request, response, next) => (isForEveryone(request) ? anyOrigin : configured)(request, response, next));
   app.use('/v1', limitRate(requestsPerMinute));
   addPublicRoutes(app, parts, limitRate(Math.min(requestsPerMinute, COSTLY_PER_MINUTE)));
   app.use(noSuchRoute);

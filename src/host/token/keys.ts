@@ -14,7 +14,7 @@ export interface KeyFacts {
   /** A 33-byte compressed P-256 point, or a 32-byte Ed25519 key; absent for `mac`. */
   readonly publicKey?: Uint8Array;
   /** The HSM's answers, by the name of the attribute without CKA_. */
-  readonly attributes: Readonly<Record<Flag | Told | 'ALLOWED_MECHANISMS', boolean | string>>;
+  readonly attributes: Readonly<Record<Flag | Reported | 'ALLOWED_MECHANISMS', boolean | string>>;
 }
 
 const FLAGS = {
@@ -32,8 +32,8 @@ type Flag = keyof typeof FLAGS;
  * Attributes that are reported and not required, `unknown` if the HSM has none. A ceremony judges them by the
  * HSM's profile.
  */
-const TOLD = ['MODIFIABLE', 'COPYABLE', 'DESTROYABLE'] as const;
-type Told = (typeof TOLD)[number];
+const REPORTED = ['MODIFIABLE', 'COPYABLE', 'DESTROYABLE'] as const;
+type Reported = (typeof REPORTED)[number];
 
 /** Finds the private or secret key. @throws `token-unsuitable` unless exactly one object has the label */
 export function findKey(session: Session, { label, kind }: KeySpec): Handle {
@@ -56,7 +56,7 @@ export function readBack(session: Session, spec: KeySpec): KeyFacts {
       fail('token-unsuitable', `CKA_${flag} of a key is not what it must be`, { label: spec.label, found: value, expected });
     attributes[flag] = value;
   }
-  for (const name of TOLD) attributes[name] = told(session, key, P11[`CKA_${name}`]);
+  for (const name of REPORTED) attributes[name] = optionalFlag(session, key, P11[`CKA_${name}`]);
   attributes['ALLOWED_MECHANISMS'] = allowed(session, key);
   const facts = { spec, attributes: attributes as KeyFacts['attributes'] };
   return spec.kind === 'mac' ? facts : { ...facts, publicKey: publicKey(session, spec) };
@@ -91,7 +91,7 @@ function allowed(session: Session, key: Handle): string {
   }
 }
 
-function told(session: Session, key: Handle, type: number): boolean | 'unknown' {
+function optionalFlag(session: Session, key: Handle, type: number): boolean | 'unknown' {
   try {
     return session.read(key, type)[0] === 1;
   } catch (error) {

@@ -20,7 +20,7 @@ interface Entry {
 export class KnownCounters {
   readonly #slots = new Map<Id, Entry>();
 
-  of(slot: Id): Counters | undefined {
+  get(slot: Id): Counters | undefined {
     return this.#slots.get(slot)?.counters;
   }
 

@@ -60,7 +60,7 @@ export class Pool {
   readonly #queue: Queue<LaneName, Call, Value>;
   readonly #compute: readonly Thread[];
   /** Signs for TLS only, so that no handshake waits behind share evaluations. */
-  readonly #greeter: Thread | undefined;
+  readonly #tlsSigner: Thread | undefined;
   readonly #writer: Thread | undefined;
   #state: PoolState = 'away';
   #closed = false;
@@ -73,12 +73,12 @@ export class Pool {
     this.#queue = new Queue(options);
     const whenEnded = (error: HoldfastError) => this.#die(error);
     this.#compute = Array.from({ length: options.workers }, () => new Thread(whenEnded));
-    this.#greeter = options.node ? new Thread(whenEnded) : undefined;
+    this.#tlsSigner = options.node ? new Thread(whenEnded) : undefined;
     this.#writer = options.node ? new Thread(whenEnded) : undefined;
     const server = (thread: Thread) => (batch: readonly Call[]) => this.#serve(thread, batch);
     this.#queue.addLane('compute', this.#compute.map(server), { batchMax: COMPUTED_AT_ONCE });
     const alone = (thread: Thread | undefined) => (thread === undefined ? [] : [server(thread)]);
-    this.#queue.addLane('handshakes', alone(this.#greeter), { batchMax: 1 });
+    this.#queue.addLane('handshakes', alone(this.#tlsSigner), { batchMax: 1 });
     // The writer answers reads even while it waits for more commits.
     this.#queue.addLane('reads', alone(this.#writer), { batchMax: COMMITS_MAX });
     this.#queue.addLane('counters', alone(this.#writer), { batchMax: COMMITS_MAX, restMs: restAfterWriting });
@@ -143,7 +143,7 @@ export class Pool {
   }
 
   #threads(): Thread[] {
-    return [...this.#compute, this.#greeter, this.#writer].filter((thread) => thread !== undefined);
+    return [...this.#compute, this.#tlsSigner, this.#writer].filter((thread) => thread !== undefined);
   }
 
   /** Connects all threads. The first one probes the HSM, and the others use its result. */
@@ -158,7 +158,7 @@ export class Pool {
     const connected = await leader.connect(request({ role: 'compute', suite: this.#options.node ? 'probe' : 'none', keys }, true));
     const suite = connected.findings?.suite ?? 'none';
     for (const thread of others) await thread.connect(request({ role: 'compute', suite, keys: [] }, false));
-    await this.#greeter?.connect(request({ role: 'compute', suite: 'none', keys: [] }, false));
+    await this.#tlsSigner?.connect(request({ role: 'compute', suite: 'none', keys: [] }, false));
     if (this.#writer === undefined) return connected;
     const { bank } = await this.#writer.connect(request({ role: 'counters', outside }, false));
     if (bank !== undefined) this.#keep(bank);

@@ -197,7 +197,7 @@ function countersOf(pool: Pool): CounterBank {
   const known = new KnownCounters();
   return {
     read: async (slot) => {
-      const current = pool.state === 'up' ? known.of(slot) : undefined;
+      const current = pool.state === 'up' ? known.get(slot) : undefined;
       return current ?? known.reading(slot, async () => (await pool.call('reads', { op: 'read', slot })) as Counters);
     },
     commit: (slot, counters) =>

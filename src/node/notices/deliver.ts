@@ -114,13 +114,13 @@ export function tellTenants({ tenants, ...parts }: Telling): { readonly health: 
   });
   const gathering = new Set<string>();
   outbox.whenWritten((tenant) => {
-    const told = running.find((one) => one.tenant === tenant);
+    const target = running.find((one) => one.tenant === tenant);
     // While the service is failing, a new notice does not shorten the pause before the next retry.
-    if (told === undefined || told.delivery.trouble !== undefined || gathering.has(tenant)) return;
+    if (target === undefined || target.delivery.trouble !== undefined || gathering.has(tenant)) return;
     gathering.add(tenant);
     systemTimer(GATHER_MS, () => {
       gathering.delete(tenant);
-      told.loop.wake();
+      target.loop.wake();
     });
   });
   return {

@@ -139,9 +139,9 @@ class Records implements StoreWithOutbox {
       due,
     };
     this.#kept.delete(slot);
-    const told = notice && this.outbox.add(notice);
-    await this.#tables.write([{ kind: 'slot', ...row }, ...(told ? [told.write] : [])]);
-    told?.written();
+    const queued = notice && this.outbox.add(notice);
+    await this.#tables.write([{ kind: 'slot', ...row }, ...(queued ? [queued.write] : [])]);
+    queued?.written();
     this.#keep(slot, Promise.resolve(record));
     if (isNew) counted.set(tenant, (counted.get(tenant) ?? 0) + 1);
     this.#index.setDue(slot, dueMs);

@@ -26,13 +26,13 @@ export function startLoop(
   const pause = (ms: number) =>
     new Promise<void>((resolve) => {
       const done = () => {
-        callOff();
+        cancelTimer();
         wake = () => {
           woken = true;
         };
         resolve();
       };
-      const callOff = timer(ms, done);
+      const cancelTimer = timer(ms, done);
       wake = done;
     });
   const run = async (): Promise<void> => {

@@ -80,8 +80,8 @@ export class Watch {
     try {
       // A node that is not ready answers 503 with the reason.
       const text = await this.#read(new URL('/ready', url).href, 503);
-      const { ready, token, store, standing, inReach, ...told } = readiness.parse(JSON.parse(text));
-      const troubles = told.troubles && ((await this.#troublesOf(name)) ?? told.troubles);
+      const { ready, token, store, standing, inReach, ...rest } = readiness.parse(JSON.parse(text));
+      const troubles = rest.troubles && ((await this.#troublesOf(name)) ?? rest.troubles);
       const { about, ...measured } = await this.#measure(name);
       const state = { ready, token, standing, inReach, ...(store === false && { store }), ...(troubles && { troubles }) };
       return { node: { ...node, ...state, ...about }, ...measured };

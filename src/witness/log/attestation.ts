@@ -47,7 +47,7 @@ export function whyNotAttested(
   nowMs: number,
 ): string | undefined {
   const all = readCertificates(file);
-  const leaf = all.find((one) => isOf(one, sealingKey));
+  const leaf = all.find((one) => certifiesKey(one, sealingKey));
   if (leaf === undefined) return 'no certificate in it is for this key';
   return leadsToRoot(leaf, all, roots, nowMs) ? undefined : 'its certificates do not lead from a root of the maker to this key';
 }
@@ -74,7 +74,7 @@ function isValidAt({ validFromDate, validToDate }: X509Certificate, nowMs: numbe
   return validFromDate.getTime() <= nowMs && nowMs <= validToDate.getTime();
 }
 
-function isOf({ publicKey }: X509Certificate, sealingKey: Uint8Array): boolean {
+function certifiesKey({ publicKey }: X509Certificate, sealingKey: Uint8Array): boolean {
   if (publicKey.asymmetricKeyDetails?.namedCurve !== 'prime256v1') return false;
   const { x = '', y = '' } = publicKey.export({ format: 'jwk' });
   const point = Buffer.concat([Uint8Array.of(4), Buffer.from(x, 'base64url'), Buffer.from(y, 'base64url')]);

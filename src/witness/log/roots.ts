@@ -18,7 +18,7 @@ export class LogRoots {
   readonly #keys: WitnessKeys;
   readonly #refused: (why: string) => void;
   #chain: RootChain;
-  #told: string | undefined;
+  #lastReported: string | undefined;
 
   /**
    * @param refused called once for each added root that does not continue the chain
@@ -63,8 +63,8 @@ export class LogRoots {
       this.#chain = chain;
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;
-      if (error.message !== this.#told) this.#refused(error.message);
-      this.#told = error.message;
+      if (error.message !== this.#lastReported) this.#refused(error.message);
+      this.#lastReported = error.message;
     }
   }
 

@@ -11,11 +11,11 @@ const later = <T>() => Promise.withResolvers<T>();
 describe('a process uses its cached counters', () => {
   it('after it read or committed them', async () => {
     const known = new KnownCounters();
-    expect(known.of(slot)).toBeUndefined();
+    expect(known.get(slot)).toBeUndefined();
     expect(await known.reading(slot, async () => tried(1))).toEqual(tried(1));
-    expect(known.of(slot)).toEqual(tried(1));
+    expect(known.get(slot)).toEqual(tried(1));
     expect(await known.writing(slot, tried(2), async () => 7n)).toBe(7n);
-    expect(known.of(slot)).toEqual(tried(2));
+    expect(known.get(slot)).toEqual(tried(2));
   });
 
   it('except while a commit is under way, and after one that failed', async () => {
@@ -23,10 +23,10 @@ describe('a process uses its cached counters', () => {
     await known.reading(slot, async () => tried(1));
     const { promise, reject } = later<bigint>();
     const commit = known.writing(slot, tried(2), () => promise);
-    expect(known.of(slot)).toBeUndefined();
+    expect(known.get(slot)).toBeUndefined();
     reject(new Error('late'));
     await expect(commit).rejects.toThrow('late');
-    expect(known.of(slot)).toBeUndefined();
+    expect(known.get(slot)).toBeUndefined();
   });
 
   it('unless they come from a read that began before a commit and ended after it', async () => {
@@ -36,13 +36,13 @@ describe('a process uses its cached counters', () => {
     await known.writing(slot, tried(2), async () => 1n);
     resolve(tried(1));
     await read;
-    expect(known.of(slot)).toEqual(tried(2));
+    expect(known.get(slot)).toEqual(tried(2));
   });
 
   it('of recently used slots only, so that its memory is bounded', async () => {
     const known = new KnownCounters();
     for (let n = 0; n < 20_000; n += 1) await known.reading(toId(n.toString(16).padStart(64, '0')), async () => NEW_COUNTERS);
-    expect(known.of(toId('0'.repeat(64)))).toBeUndefined();
-    expect(known.of(toId((19_999).toString(16).padStart(64, '0')))).toEqual(NEW_COUNTERS);
+    expect(known.get(toId('0'.repeat(64)))).toBeUndefined();
+    expect(known.get(toId((19_999).toString(16).padStart(64, '0')))).toEqual(NEW_COUNTERS);
   });
 });

@@ -25,19 +25,19 @@ export interface TokenKey {
 export function tokenKey(publicKey: Uint8Array, sign: (bytes: Uint8Array) => Promise<Uint8Array>): TokenKey {
   const [ours, theirs] = channel();
   const socket = new Socket({ fd: ours, readable: true, writable: true }).unref();
-  let isOwed = false;
+  let isSigning = false;
   const answer = async (bytes: Uint8Array): Promise<Uint8Array> => {
     const refused = new Uint8Array(REPLY_BYTES);
     // While an HSM hangs, only the first handshake waits for it.
-    if (isOwed) return refused;
-    isOwed = true;
+    if (isSigning) return refused;
+    isSigning = true;
     const signed = sign(bytes)
       .then(
         (signature) => Uint8Array.of(1, ...signature),
         () => refused,
       )
       .finally(() => {
-        isOwed = false;
+        isSigning = false;
       });
     return Promise.race([signed, new Promise<Uint8Array>((resolve) => setTimeout(resolve, LIMIT_MS, refused).unref())]);
   };

@@ -28,8 +28,8 @@ import { type Created, type Shelf, slotKey } from './shelf.ts';
 export const OBJECTS_MAX = 140;
 const OTHER_OBJECTS = 12;
 const DESTROYED_PER_STEP = 4;
-/** A run becomes a digest only if it has at least 1/RUNS_MOST of the journal's maximum number of objects. */
-const RUNS_MOST = 8;
+/** A run becomes a digest only if it has at least 1/RUNS_MAX of the journal's maximum number of objects. */
+const RUNS_MAX = 8;
 
 /** Number of commits that fit into one journal object. @param pageBytes maximum value of a data object */
 export const commitsIn = (pageBytes: number): number => Math.floor((pageBytes - JOURNAL_OVERHEAD_BYTES) / JOURNAL_ENTRY_BYTES);
@@ -156,7 +156,7 @@ export class Inside implements Medium {
     // journal that looks complete.
     const run = longestRun(this.#journal.slice(0, -1), this.#digestMax);
     // Short runs are not worth a digest. Then there are enough digests, and it is time to write a page.
-    if (run.length > 1 && run.length * RUNS_MOST >= this.#journalMax) this.#gather(run);
+    if (run.length > 1 && run.length * RUNS_MAX >= this.#journalMax) this.#gather(run);
     else this.#fold();
   }
 

@@ -137,8 +137,9 @@ function checkStep(last: bigint, { kind, first, last: end, entries }: Link): voi
   const count = BigInt(entries.length / DIGEST_ENTRY_BYTES);
   const newStart = startOf(first) > startOf(last) && (kind === 'digest' || count === 0n);
   if (!newStart && first !== last + 1n) refuse('the journal has a gap', { before: `${first}`, after: `${last}` });
-  const right = kind === 'digest' ? end >= first && startOf(end) === startOf(first) : end === first + (count === 0n ? 0n : count - 1n);
-  if (!right) refuse('a journal object miscounts its commits', { first: `${first}` });
+  const isConsistent =
+    kind === 'digest' ? end >= first && startOf(end) === startOf(first) : end === first + (count === 0n ? 0n : count - 1n);
+  if (!isConsistent) refuse('a journal object miscounts its commits', { first: `${first}` });
 }
 
 /** Applies the commits that a page lacks. The page already has the older ones, and counters may only go forward. */

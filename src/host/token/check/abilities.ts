@@ -68,6 +68,6 @@ function tryAttributes(session: Session): Result {
   for (const kind of new Set(Object.values(NODE_KEYS).map((spec) => spec.kind)))
     for (const { name, refusal } of refusedAttributes(session, kind)) refused.set(`CKA_${name}`, refusalIn(refusal));
   if (refused.size === 0) return { works: true, found: 'keys take every attribute that confines them to their purpose' };
-  const told = [...refused].map(([name, refusal]) => `${name} (${refusal})`);
-  return { works: false, found: `keys are made without ${told.join(', ')}` };
+  const descriptions = [...refused].map(([name, refusal]) => `${name} (${refusal})`);
+  return { works: false, found: `keys are made without ${descriptions.join(', ')}` };
 }

@@ -40,8 +40,8 @@ export async function tryEvaluations(order: SpeedOrder): Promise<Result> {
       const done = answers.reduce((sum, answer) => sum + ('done' in answer ? answer.done : 0), 0);
       rates[`threads${count}`] = Math.round((done * 1000) / WINDOW_MS);
     }
-    const told = THREADS.map((count) => `${rates[`threads${count}`]} a second with ${count}`).join(', ');
-    return { works: true, found: `${told} threads`, numbers: rates };
+    const summary = THREADS.map((count) => `${rates[`threads${count}`]} a second with ${count}`).join(', ');
+    return { works: true, found: `${summary} threads`, numbers: rates };
   } finally {
     await Promise.all(threads.map((thread) => thread.terminate()));
   }

@@ -43,14 +43,14 @@ export async function claim(database: Database, how: Claiming): Promise<Owner> {
   const read = async (): Promise<OwnerRow> => (await database.run<OwnerRow>(owner.read))[0] as OwnerRow;
   await persist(how, () => prepare(database));
   let seen = await persist(how, read);
-  let told = false;
+  let reported = false;
   for (;;) {
     const now = seen.owner === null ? undefined : await watch(seen, () => persist(how, read), how.stop);
     if (now !== undefined && now.owner !== null) {
       const inUse = `${now.place} uses the store of this node`;
       if (!how.standby) fail('store-unavailable', `${inUse}: stop it first, or start this one with --standby, to take over when it dies`);
-      if (!told) how.waits(`${inUse}: this one stands by`);
-      told = true;
+      if (!reported) how.waits(`${inUse}: this one stands by`);
+      reported = true;
     }
     if (now === undefined) {
       const taken = [me.id, me.place, how.silenceMs, seen.owner, seen.batch];
@@ -99,13 +99,13 @@ async function prepare(database: Database): Promise<void> {
 
 /** Tries again while the database does not answer. @throws `configuration` or `store-damaged` */
 async function persist<T>({ stop, waits }: Pick<Claiming, 'stop' | 'waits'>, work: () => Promise<T>): Promise<T> {
-  for (let told = false; ; told = true) {
+  for (let reported = false; ; reported = true) {
     try {
       return await work();
     } catch (error) {
       if (error instanceof HoldfastError) throw error;
       if (troubleOf(error) === 'refused') return failBy(error);
-      if (!told) waits(silent(error));
+      if (!reported) waits(silent(error));
     }
     await pause(RETRY_MS, undefined, { signal: stop });
   }
@@ -155,7 +155,7 @@ export class Owner {
    */
   async commit(writes: readonly Write[]): Promise<void> {
     const values = [this.#id, this.#batch, ...columnsOf(writes)];
-    for (let told = false; ; told = true) {
+    for (let reported = false; ; reported = true) {
       const sentMs = performance.now();
       try {
         const [held] = await this.#database.run<Pick<OwnerRow, 'slots'>>(WRITE, values);
@@ -169,7 +169,7 @@ export class Owner {
         const trouble = troubleOf(error);
         if (trouble === 'full') throw new HoldfastError('overloaded', 'the disk of the database is full');
         if (trouble === 'refused') failBy(error);
-        if (!told) this.#waits(silent(error));
+        if (!reported) this.#waits(silent(error));
       }
       await pause(RETRY_MS, undefined, { signal: this.#closed.signal });
     }
