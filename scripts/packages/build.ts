@@ -7,6 +7,8 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, cpSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { dirname, join } from 'node:path';
+import { buildFleetPage, buildVerifyPage } from '../pages/build.ts';
+import { buildVaultPage } from '../pages/vault.ts';
 import type { PackagePlan } from './packages.ts';
 
 const PROJECT = join(import.meta.dirname, '../..');
@@ -25,9 +27,10 @@ const ON_ITS_OWN = /new URL\('(\.{1,2}\/[^']+)\.ts', import\.meta\.url\)/g;
  * @param plan the package to build
  * @param folder an empty folder
  * @param sources this checkout, or another one with its packages installed
+ * @param pageSources the same sources, with the packages that go into the pages
  * @returns `folder`, ready for `npm pack`
  */
-export function buildPackage(plan: PackagePlan, folder: string, sources = PROJECT): string {
+export function buildPackage(plan: PackagePlan, folder: string, sources = PROJECT, pageSources = sources): string {
   const manifest = JSON.parse(readFileSync(join(sources, 'package.json'), 'utf8')) as Manifest;
   compile(plan, folder, sources);
   const files = emitted(folder).map(finish);
@@ -36,6 +39,7 @@ export function buildPackage(plan: PackagePlan, folder: string, sources = PROJEC
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(describe(plan, manifest, files), undefined, 2)}\n`);
   writeFileSync(join(folder, 'README.md'), `# ${plan.name}\n\n${plan.readme}\n`);
   for (const name of ['LICENSE', ...plan.files]) cpSync(join(sources, name), join(folder, name), { recursive: true });
+  if (plan.hasPages) buildPages(pageSources, join(folder, 'share'));
   setModes(folder);
   return folder;
 }
@@ -50,6 +54,12 @@ export function packPackage(folder: string, out: string): string {
   });
   const [packed] = Object.values(JSON.parse(told) as Record<string, { readonly filename: string }>);
   return join(out, packed?.filename ?? '');
+}
+
+function buildPages(sources: string, share: string): void {
+  buildVaultPage(sources, join(share, 'vault'));
+  writeFileSync(join(share, 'verify.html'), buildVerifyPage(sources));
+  writeFileSync(join(share, 'fleet.html'), buildFleetPage(sources));
 }
 
 /** Sets the modes of all files. npm packs them as they are, so they would depend on the user's umask. */

@@ -9,6 +9,8 @@ export interface PackagePlan {
   readonly commands: Readonly<Record<string, string>>;
   /** Files of the repository that are copied unchanged. */
   readonly files: readonly string[];
+  /** Whether the package has the pages for browsers, in `share`. */
+  readonly hasPages?: true;
   readonly engines: string;
   /**
    * How to name dependencies. A library accepts compatible versions, so that the application can choose. A program
@@ -61,6 +63,7 @@ docs/transparency.md in the repository tells what each check proves, and what it
     entries: {},
     commands: { holdfast: 'src/cli/main.ts' },
     files: ['softhsm', 'scripts/build-provider', 'src/host/http/tls/provider.c', 'src/host/openssl/proven.c'],
+    hasPages: true,
     engines: '^24.24.0 || >=26',
     versions: 'exact',
     sideEffects: true,

@@ -1,18 +1,21 @@
 /** Builds pages of one file each, which load nothing, from the sources in a folder. The same bytes each time. */
 import { createHash } from 'node:crypto';
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { type BuildOptions, buildSync } from 'esbuild';
 
+const require = createRequire(import.meta.url);
+
 /** The page that verifies. @param project the folder with `src` and its packages */
-export async function buildVerifyPage(project: string): Promise<string> {
+export function buildVerifyPage(project: string): string {
   // Of those sources too, and not of this checkout.
-  const { verifyPage } = (await import(join(project, 'src/web/verify/skeleton.ts'))) as typeof import('../../src/web/verify/skeleton.ts');
+  const { verifyPage } = require(join(project, 'src/web/verify/skeleton.ts')) as typeof import('../../src/web/verify/skeleton.ts');
   return onePage(project, 'src/web/verify/main.ts', [LOOK], verifyPage);
 }
 
 /** The operator's page. */
-export async function buildFleetPage(project: string): Promise<string> {
-  const { fleetPage } = (await import(join(project, 'src/web/fleet/skeleton.ts'))) as typeof import('../../src/web/fleet/skeleton.ts');
+export function buildFleetPage(project: string): string {
+  const { fleetPage } = require(join(project, 'src/web/fleet/skeleton.ts')) as typeof import('../../src/web/fleet/skeleton.ts');
   return onePage(project, 'src/web/fleet/main.ts', ['node_modules/uplot/dist/uPlot.min.css', LOOK], fleetPage);
 }
 

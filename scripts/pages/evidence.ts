@@ -29,7 +29,7 @@ export async function publishEvidence(fleet: string, into: string): Promise<stri
     SOFTHSM2_CONF: join(operator, 'softhsm2.conf'),
   });
   const page = join(into, 'verify.html');
-  writeFileSync(page, await buildVerifyPage(PROJECT));
+  writeFileSync(page, buildVerifyPage(PROJECT));
   const published = await holdfast(['operator', 'evidence', '--publish', join(into, 'site'), '--dir', fleet, '--page', page, '--json']);
   return (JSON.parse(published) as { readonly folder: string }).folder;
 }

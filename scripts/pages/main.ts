@@ -9,7 +9,7 @@ const PROJECT = join(import.meta.dirname, '../..');
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { out: { type: 'string' } } });
 const [name, build] = positionals.includes('fleet') ? (['fleet', buildFleetPage] as const) : (['verify', buildVerifyPage] as const);
 const out = values.out ?? join(PROJECT, 'share', `${name}.html`);
-const page = await build(PROJECT);
+const page = build(PROJECT);
 mkdirSync(dirname(out), { recursive: true });
 writeFileSync(out, page);
 process.stdout.write(`${createHash('sha256').update(page).digest('hex')}\n`);

@@ -59,7 +59,7 @@ async function fleetPage(page: Page, isWell: boolean): Promise<void> {
     route.fulfill(
       route.request().url().endsWith('.json')
         ? { json: exampleOverview(Date.now(), isWell) }
-        : { body: await html, contentType: 'text/html; charset=utf-8' },
+        : { body: html, contentType: 'text/html; charset=utf-8' },
     ),
   );
   await page.goto('http://fleet.example/');
@@ -79,7 +79,7 @@ async function picture(page: Page, name: string): Promise<void> {
 }
 
 try {
-  await buildVaultPage(PROJECT, join(PROJECT, 'share/vault'));
+  buildVaultPage(PROJECT, join(PROJECT, 'share/vault'));
   if (values.fleet === undefined) await dev('up', '--nodes', '5');
   const place = await publishEvidence(fleet, work);
   const site = await serve(join(work, 'site'));

@@ -5,7 +5,7 @@
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { build } from 'esbuild';
+import { buildSync } from 'esbuild';
 
 const PROJECT = join(import.meta.dirname, '../..');
 const AS_THEY_ARE = ['index.html', 'icon.svg', 'manifest.webmanifest'];
@@ -16,10 +16,10 @@ const CHUNK = /^chunk-.*\.js$/;
  * @param project the folder with `src` and its packages
  * @param out may be served meanwhile: each file is replaced whole, and old ones go last
  */
-export async function buildVaultPage(project: string, out: string): Promise<void> {
+export function buildVaultPage(project: string, out: string): void {
   const room = join(project, 'src/web/vault');
   mkdirSync(out, { recursive: true });
-  const { outputFiles } = await build({
+  const { outputFiles } = buildSync({
     write: false,
     absWorkingDir: project,
     entryPoints: { vault: join(room, 'app.tsx'), 'argon2id-worker': join(room, 'argon2id-worker.ts'), style: join(room, 'vault.css') },
@@ -50,5 +50,5 @@ export async function buildVaultPage(project: string, out: string): Promise<void
 
 if (import.meta.main) {
   const { values } = parseArgs({ options: { out: { type: 'string', default: join(PROJECT, 'share/vault') } } });
-  await buildVaultPage(PROJECT, values.out);
+  buildVaultPage(PROJECT, values.out);
 }

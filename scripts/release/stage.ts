@@ -5,14 +5,12 @@
  */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { cpSync, globSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, globSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { ReleaseFacts } from '../../src/release/manifest.ts';
 import { digestOf } from '../../src/release/tree.ts';
 import { buildPackage, packPackage } from '../packages/build.ts';
 import { packages } from '../packages/packages.ts';
-import { buildFleetPage, buildVerifyPage } from '../pages/build.ts';
-import { buildVaultPage } from '../pages/vault.ts';
 
 const PROJECT = join(import.meta.dirname, '../..');
 const COMMANDS = join(PROJECT, 'node_modules/.bin');
@@ -46,14 +44,10 @@ export async function stage(commit: string, work: string, say: (what: string) =>
   run(root, 'npm', 'install', '--no-save', '--ignore-scripts', '--omit=dev', '--no-audit', '--no-fund', '--no-bin-links');
   requireLocked(root);
   writeFileSync(join(root, 'sbom.json'), billOfMaterials(root));
-  mkdirSync(join(root, 'share'));
-  writeFileSync(join(root, 'share/verify.html'), await buildVerifyPage(root));
-  await buildVaultPage(root, join(root, 'share/vault'));
-  writeFileSync(join(root, 'share/fleet.html'), await buildFleetPage(root));
 
   say('the program, and packages for other programs');
-  const built = packInto(join(root, 'share/packages'), full, work);
-  // The pages above were made of the sources. Nodes run JavaScript, because with TypeScript each takes 70 MiB more.
+  const built = packInto(root, full, work);
+  // Nodes run JavaScript, because with TypeScript each takes 70 MiB more.
   rmSync(join(root, 'src'), { recursive: true });
   cpSync(built.get(PROGRAM) as string, root, { recursive: true });
 
@@ -76,9 +70,10 @@ export async function stage(commit: string, work: string, say: (what: string) =>
 /**
  * Builds the npm packages of this commit, as `npm run packages` does. They are part of the release, so its signature
  * covers them, and anyone who rebuilds the release checks them too.
+ * @param root the release, with its sources and production packages
  * @returns the folder of each package by its name
  */
-function packInto(out: string, commit: string, work: string): ReadonlyMap<string, string> {
+function packInto(root: string, commit: string, work: string): ReadonlyMap<string, string> {
   const sources = mkdtempSync(join(work, 'sources-'));
   const archive = execFileSync('git', ['archive', commit, ...SOURCES, 'tsconfig.json', 'scripts/build-provider'], {
     cwd: PROJECT,
@@ -86,8 +81,8 @@ function packInto(out: string, commit: string, work: string): ReadonlyMap<string
   });
   execFileSync('tar', ['-x', '-C', sources], { input: archive });
   symlinkSync(join(PROJECT, 'node_modules'), join(sources, 'node_modules'));
-  const folders = new Map(packages.map((plan) => [plan.name, buildPackage(plan, mkdtempSync(join(work, 'package-')), sources)]));
-  for (const folder of folders.values()) packPackage(folder, out);
+  const folders = new Map(packages.map((plan) => [plan.name, buildPackage(plan, mkdtempSync(join(work, 'package-')), sources, root)]));
+  for (const folder of folders.values()) packPackage(folder, join(root, 'share/packages'));
   return folders;
 }
 

@@ -16,7 +16,8 @@ const sha256 = (path: string): string => createHash('sha256').update(readFileSyn
 
 /**
  * In a checkout: SHA-256 of the lines `<SHA-256 of the file>  <path>`, as `sha256sum` prints them, for
- * package-lock.json and all files in src, sorted by path.
+ * package-lock.json and all files in src, sorted by path. An npm package has no lock file, so its package.json
+ * takes that place.
  * @throws `release-refused` if a file of a release is not the one that its manifest lists
  */
 export function programDigest(): Id {
@@ -28,6 +29,7 @@ export function programDigest(): Id {
   const sources = (readdirSync(join(ROOT, 'src'), { recursive: true, withFileTypes: true }) ?? [])
     .filter((entry) => entry.isFile())
     .map((entry) => join(entry.parentPath, entry.name).slice(ROOT.length + 1));
-  const lines = [...sources, 'package-lock.json'].sort().map((path) => `${sha256(join(ROOT, path))}  ${path}\n`);
+  const dependencies = existsSync(join(ROOT, 'package-lock.json')) ? 'package-lock.json' : 'package.json';
+  const lines = [...sources, dependencies].sort().map((path) => `${sha256(join(ROOT, path))}  ${path}\n`);
   return toId(createHash('sha256').update(lines.join('')).digest('hex'));
 }

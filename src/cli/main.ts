@@ -25,13 +25,14 @@ const program = new Command('holdfast')
   .exitOverride()
   .addHelpText('after', `\n${EXIT_CODES}`);
 
-const words = process.argv.slice(2);
-for (const [heading, listed] of Object.entries(commands))
-  for (const [name, { about, load }] of Object.entries(listed)) {
-    // Only the command that was asked for is loaded. Of the others, help needs only what they are for.
-    const command = words.includes(name) ? inheriting(await load(), program) : new Command(name);
-    program.addCommand(command.summary(about).helpGroup(`${heading}:`));
-  }
+async function addCommands(words: readonly string[]): Promise<void> {
+  for (const [heading, listed] of Object.entries(commands))
+    for (const [name, { about, load }] of Object.entries(listed)) {
+      // Only the command that was asked for is loaded. Of the others, help needs only what they are for.
+      const command = words.includes(name) ? inheriting(await load(), program) : new Command(name);
+      program.addCommand(command.summary(about).helpGroup(`${heading}:`));
+    }
+}
 
 /** Copies settings to all subcommands. Commander copies them only to commands that are created after the settings. */
 function inheriting(command: Command, parent: Command): Command {
@@ -41,6 +42,7 @@ function inheriting(command: Command, parent: Command): Command {
 }
 
 try {
+  await addCommands(process.argv.slice(2));
   await program.parseAsync();
 } catch (error) {
   endWaiting();

@@ -2,6 +2,7 @@
  * Gives every error a code of the registry (base/errors.ts), and with it a next step. Errors of the operating system
  * have codes in the table below. Any other error without a code is a bug of this program.
  */
+import { join } from 'node:path';
 import { type Code, HoldfastError } from '../protocol/base/errors.ts';
 import { visible } from '../protocol/base/visible.ts';
 
@@ -19,6 +20,10 @@ const CODES: Readonly<Record<string, Code>> = {
   ENAMETOOLONG: 'path',
 };
 
+/** npm may install without scripts, and then compiles nothing. Only commands that use a token need these addons. */
+const MISSING_ADDON = /^Cannot find module '[^']*?(\w+\.node)'/;
+const COMPILE = `Run "npm rebuild pkcs11js" with install scripts allowed, and then ${join(import.meta.dirname, '../../scripts/build-provider')}`;
+
 export function coded(thrown: unknown): HoldfastError {
   if (thrown instanceof HoldfastError) return thrown;
   const { code, syscall, path, message } = thrown as NodeJS.ErrnoException;
@@ -27,6 +32,8 @@ export function coded(thrown: unknown): HoldfastError {
     const what = /^[A-Z0-9]+: ([^,]+)/.exec(message)?.[1] ?? message;
     return new HoldfastError(CODES[code] ?? 'system', path === undefined ? what : `${path}: ${what}`, { code, call: syscall }, thrown);
   }
+  const addon = code === 'MODULE_NOT_FOUND' ? MISSING_ADDON.exec(message)?.[1] : undefined;
+  if (addon !== undefined) return new HoldfastError('configuration', `the addon ${addon} is not compiled. ${COMPILE}`, {}, thrown);
   return new HoldfastError('alarm', `an error of this program: ${thrown instanceof Error ? thrown.message : String(thrown)}`, {}, thrown);
 }
 

@@ -25,7 +25,7 @@ let devices: Devices;
 let url: string;
 
 beforeAll(async () => {
-  await buildVaultPage(PROJECT, join(PROJECT, 'share/vault'));
+  buildVaultPage(PROJECT, join(PROJECT, 'share/vault'));
   fleets = await TwoFleets.up();
   const { port } = fleets.old.config('accounts')['vaultPage'] as { port: number };
   url = `http://localhost:${port}`;

@@ -45,7 +45,7 @@ let devices: Devices;
 
 beforeAll(async () => {
   root = mkdtempSync(join(tmpdir(), 'holdfast-vault-page-'));
-  await buildVaultPage(PROJECT, join(PROJECT, 'share/vault'));
+  buildVaultPage(PROJECT, join(PROJECT, 'share/vault'));
   fleet = await TestFleet.up(3);
   const { port } = fleet.config('accounts')['vaultPage'] as { port: number };
   url = `http://localhost:${port}`;

@@ -86,7 +86,7 @@ const trustedRoot = (): string => join(fleet.folder, 'root.json');
 /** `holdfast operator page` for this fleet. */
 async function operatorPage(): Promise<{ readonly url: string; stop(): void }> {
   const html = join(folder, 'fleet.html');
-  writeFileSync(html, await buildFleetPage(PROJECT));
+  writeFileSync(html, buildFleetPage(PROJECT));
   const command = [MAIN, 'operator', 'page', '--dir', fleet.folder, '--page', html, '--listen', '127.0.0.1:0'];
   const child = spawn(process.execPath, command, { stdio: ['ignore', 'ignore', 'pipe'] });
   const url = await new Promise<string>((resolve, reject) => {
@@ -294,7 +294,7 @@ describe('when nodes are down,', () => {
   it(
     'the web client deposits the recovery code that the person wrote down once the nodes are back',
     async () => {
-      await buildVaultPage(PROJECT, join(PROJECT, 'share/vault'));
+      buildVaultPage(PROJECT, join(PROJECT, 'share/vault'));
       const { port } = fleet.config('accounts')['vaultPage'] as { port: number };
       const page = await browser.newPage();
       await signIn(page, `http://localhost:${port}`, 'lars');

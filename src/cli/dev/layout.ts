@@ -3,7 +3,7 @@
  * both from the ceremony's transcript.
  */
 import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { FILES } from '../../ceremony/development-site.ts';
 import {
@@ -17,7 +17,8 @@ import { fail } from '../../protocol/base/errors.ts';
 
 export const PROJECT = join(import.meta.dirname, '../../..');
 export const MAIN = fileURLToPath(new URL('../main.ts', import.meta.url));
-export const DEFAULT_FOLDER = join(PROJECT, '.holdfast');
+/** An installed program keeps nothing in its own folder, because the next upgrade replaces that. */
+export const DEFAULT_FOLDER = resolve(MAIN.endsWith('.ts') ? PROJECT : '.', '.holdfast');
 
 /**
  * One program of the fleet: a node or the account service. In a fleet whose keys are published over the air, also the

@@ -9,7 +9,10 @@ export function nodesOption(): Option {
 }
 
 export function folderOption(): Option {
-  return new Option('--dir <folder>', "the fleet's folder").default(DEFAULT_FOLDER, '.holdfast in the project');
+  return new Option('--dir <folder>', "the fleet's folder").default(
+    DEFAULT_FOLDER,
+    '.holdfast in the checkout; if holdfast is installed, in the current folder',
+  );
 }
 
 export function portsOption(): Option {

@@ -47,7 +47,7 @@ beforeAll(async () => {
   authorities = join(folder, 'authorities.pem');
   const pems = [...['ca.pem', 'witness-ca.pem'].map((name) => join(fleet.folder, name)), join(folder, 'impostor.pem')];
   writeFileSync(authorities, pems.map((file) => readFileSync(file, 'utf8')).join(''));
-  writeFileSync(join(folder, 'verify.html'), await buildVerifyPage(PROJECT));
+  writeFileSync(join(folder, 'verify.html'), buildVerifyPage(PROJECT));
   site = join(folder, 'site');
   const publish = ['operator', 'evidence', '--publish', site, '--dir', fleet.folder, '--page', join(folder, 'verify.html')];
   place = ((await holdfastJson(...publish)) as { place: string }).place;
