@@ -163,3 +163,20 @@ describe('a node that meets a busy slot in a feed', () => {
     expect(behind()).toBe(0);
   });
 });
+
+test('a node reads a quiet feed less often, and at the usual pace again after a change or a failure', async () => {
+  let peerIs: 'quiet' | 'busy' | 'away' = 'quiet';
+  const feed = (after: number): ChangePage => {
+    if (peerIs === 'away') throw new Error('nothing listens');
+    const count = peerIs === 'busy' ? 1 : 0;
+    return { changes: changesFrom(after, count), next: after + count, head: after + count };
+  };
+  const { turn } = reading(feed, () => undefined);
+  for (const next of ['busy', 'away', 'busy'] as const) {
+    peerIs = 'quiet';
+    for (let i = 0; i < 20; i += 1) expect(await turn()).toBe(INTERVAL_MS);
+    expect(await turn()).toBe(4 * INTERVAL_MS);
+    peerIs = next;
+    expect(await turn()).toBe(INTERVAL_MS);
+  }
+});

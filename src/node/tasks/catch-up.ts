@@ -35,6 +35,11 @@ const KNOWN_PAUSE_MS = 250;
 const TRACE_EVERY_MS = 60_000;
 /** A feed that brings nothing valid is read after 2, 4, ... and at most 64 intervals. */
 const DOUBLINGS_MAX = 6;
+/**
+ * A feed that was empty for this many turns is read less often, because these reads are most of an idle node's work.
+ * They also tell whether the peer is in reach, so the pause stays short. No answer to a client waits for them.
+ */
+const QUIET = { turns: 20, intervals: 4, pauseMaxMs: 8_000 };
 /** Maximum number of slots that are set aside. With more, this member repeats the page. */
 const ASIDE_MAX = 256;
 
@@ -54,10 +59,12 @@ export function catchUpTurn(body: MemberParts, floor: Floor, peer: Id, how: Catc
   /** How far this process has read, if slots that are set aside hold back the saved cursor. */
   let readTo: number | undefined;
   let barren = 0;
+  let emptyTurns = 0;
+  const quietMs = Math.max(how.intervalMs, Math.min(QUIET.intervals * how.intervalMs, QUIET.pauseMaxMs));
 
   const pause = (good: boolean): number => {
     barren = good ? 0 : Math.min(barren + 1, DOUBLINGS_MAX);
-    return how.about(how.intervalMs * 2 ** barren);
+    return how.about(emptyTurns > QUIET.turns ? quietMs : how.intervalMs * 2 ** barren);
   };
 
   const tracedMs = new Map<Code, number>();
@@ -124,6 +131,7 @@ export function catchUpTurn(body: MemberParts, floor: Floor, peer: Id, how: Catc
       .at(peer, signal)
       .changes(cursor, PAGE)
       .catch((error) => floor.unreachable(peer, error));
+    emptyTurns = page?.changes.length === 0 && page.head === cursor && aside.size === 0 ? emptyTurns + 1 : 0;
     if (page === undefined) return how.about(how.intervalMs);
     floor.heard(peer);
     const { changes, next, head } = page;
