@@ -7,6 +7,8 @@ export const LEAN: readonly string[] = [
   '--no-node-snapshot',
   // Threads that help the collector and the compiler. By default there are four, whatever the machine has.
   '--v8-pool-size=1',
+  // Each thread would map its own 2 MiB of V8's built-in functions, to reach them by shorter jumps.
+  '--no-short-builtin-calls',
   // In MiB, for each thread. By default young objects fill 16 before the collector looks at them.
   '--max-semi-space-size=4',
   // Collect old objects when the heap has grown by half. By default it may grow to four times what is alive.
