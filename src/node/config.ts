@@ -96,7 +96,7 @@ const timing = z
     ),
     catchUpIntervalMs: told(
       ms.max(20_000).default(DEFAULT_TIMING.catchUpIntervalMs),
-      'How often to ask each other node for changes.',
+      'How often to ask each other node for changes. After 20 empty answers the pause grows fourfold, up to 8 seconds.',
       'keep this node behind',
     ),
     dueIntervalMs: told(
@@ -156,6 +156,11 @@ const config = z.strictObject({
   /** Without it, the store is in `dataDir`. */
   database: database.optional(),
   token,
+  tokenSessions: told(
+    count.max(64).default(2),
+    'Sessions in which the token signs and evaluates at the same time. Each has a thread of about 8 MiB. Raise it for an HSM on the network if calls wait for the token.',
+    DENY,
+  ),
   public: publicListener,
   peer: peerListener,
   peers: told(

@@ -3,7 +3,7 @@
  * of the fleet can talk to its peer listener.
  */
 import { execFileSync } from 'node:child_process';
-import { chmodSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { Agent, request } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -64,6 +64,18 @@ const status = (path: string, member = first, agent: Agent | false = false) =>
     asked.on('error', reject);
     asked.end();
   });
+
+test('a node starts a thread for each of its tokenSessions', async () => {
+  const threadsWith = async (tokenSessions: number): Promise<number> => {
+    const node = changed(() => ({ tokenSessions }));
+    await until(async () => (await status('/health')) === 200, node);
+    const tasks = `/proc/${node.pid}/task`;
+    const names = readdirSync(tasks).map((task) => readFileSync(join(tasks, task, 'comm'), 'utf8'));
+    await node.end('SIGTERM');
+    return names.filter((name) => name.startsWith('WorkerThread')).length;
+  };
+  expect((await threadsWith(3)) - (await threadsWith(1))).toBe(2);
+});
 
 describe('a node refuses to start, naming the configuration key,', () => {
   test.each<[string, RegExp, (config: ConfigFile) => Partial<ConfigFile>]>([

@@ -35,12 +35,12 @@ export async function identify(
   const pin = await obtainPin(config.token, { trace: logger, stop });
   // Open the store first, because opening the token takes it away from any other process.
   const waits = (why: string) => logger.warn({ why }, 'waiting for the store');
-  const { database, dataDir, countersDir } = config;
+  const { database, dataDir, countersDir, tokenSessions: workers } = config;
   const tables = parts.add(await (database ? postgresTables(database, { standby, stop, waits }) : sqliteTables(dataDir, heal)), (it) =>
     it.close(),
   );
   const outside = countersDir === undefined ? {} : { outside: { folder: countersDir, heal: heal || (await tables.isHealing()) } };
-  const token = parts.add(await openToken({ module, label, serial, profile, initString, pin, ...outside }), (it) => it.close());
+  const token = parts.add(await openToken({ module, label, serial, profile, initString, pin, workers, ...outside }), (it) => it.close());
   const services = parts.add(await accountServices({ ...config, tag: token.tag, namespace: entry.namespace, clock, trace }), (it) =>
     it.stop(),
   );
