@@ -131,7 +131,7 @@ install_npm_packages() {
   [ "$(cat $stamp 2>/dev/null)" = "$wanted" ] && [ -x node_modules/.bin/node ] && [ -d $runtime/include ] && [ -f $addon ] && return
   if ! installed_as_locked; then
     # Not `npm ci`: npm 11 refuses a lock that lacks optional packages of other platforms, and a registry may not have those.
-    # What was installed is compared with the lock, integrity by integrity, by installed_as_locked.
+    # installed_as_locked then compares each package's integrity hash with the lock.
     quietly 'installing the npm packages of package-lock.json' "$registry" npm install --no-save --ignore-scripts --no-audit --no-fund
     # With an old Node.js, npm silently skips optional packages that need a newer one. The new runtime is installed by now.
     installed_as_locked || quietly 'installing the npm packages again, under their own Node' "$registry" \

@@ -1,5 +1,5 @@
 /**
- * Measures what a node of a release costs while nothing happens and under load, and how long the command takes to
+ * Measures what a node of a release costs when idle and under load, and how long the command takes to
  * start. It builds the program as releases have it. Other benches run the sources, where each node takes more memory.
  */
 import { execFileSync } from 'node:child_process';
@@ -18,7 +18,7 @@ import { percentile, report, round, tell } from './report.ts';
 const PROJECT = join(import.meta.dirname, '../..');
 const STARTS = 9;
 
-/** @param restMs how long nothing happens before the nodes are measured, and while they are */
+/** @param restMs how long the nodes idle before the measurement, and again during it */
 export async function built(how: FleetLoad, restMs: number): Promise<void> {
   tell('building the program');
   const { folder, remove } = temporaryFolder();
@@ -59,7 +59,7 @@ export async function built(how: FleetLoad, restMs: number): Promise<void> {
 
 const most = (values: readonly number[]): number => Math.max(...values);
 
-/** @returns the CPU time of Node with these arguments, in a home without a device: the median of some starts */
+/** @returns the CPU time of Node with these arguments, in a home without a device: the median of several runs */
 function cpuMsOf(home: string, ...args: readonly string[]): number {
   const once = (): number => {
     const times = execFileSync('bash', ['-c', '"$0" "$@" >/dev/null 2>&1; times', process.execPath, ...args], {

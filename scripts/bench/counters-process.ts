@@ -1,6 +1,6 @@
 /**
- * Fills the counters of one token, outside of it. Then commits to random slots, and does the token's work of recoveries
- * through the node's own token code.
+ * Fills the counters that one token keeps on disk. Then commits to random slots, and does the token's work of
+ * recoveries through the node's own token code.
  */
 import { join } from 'node:path';
 import { SOFTHSM_MODULE } from '../../src/ceremony/places.ts';
@@ -31,11 +31,11 @@ export interface Site {
 export interface Committed {
   readonly batches: number;
   readonly seconds: number;
-  /** Calls of PKCS#11. */
+  /** The number of PKCS#11 calls. */
   readonly calls: number;
 }
 
-/** Slots that somebody uses. The others only make the tree as large as it is. */
+/** The maximum number of slots that the bench uses. The others only pad the tree to its size. */
 const USED_MAX = 100_000;
 const device = { module: SOFTHSM_MODULE, label: 'bench', pin: new Secret(PIN) };
 const element = concatBytes(encodePoint(GENERATOR), encodePoint(GENERATOR));
@@ -68,7 +68,7 @@ serve({
     const counters = { ...NEW_COUNTERS, voted: 1, active: 1 };
     bank.commit(Array.from({ length: slots }, (_, i) => ({ slot: slotOf(i), counters })));
     bank.close();
-    // The log is empty when the bank was opened again.
+    // Opening the bank again empties its log.
     open(site);
     bank.close();
     const disk = openDisk(folder);

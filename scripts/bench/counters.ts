@@ -32,7 +32,7 @@ export async function counters(sizes: readonly number[], durationMs: number): Pr
     for (const [at, child] of children.entries()) answers.push(await child.call<T>(call, argument(at)));
     return answers;
   };
-  /** @returns for each size what its turns gave */
+  /** @returns the results of all turns, for each size */
   const turns = async <T>(call: string): Promise<T[][]> => {
     const rounds: T[][] = [];
     const turn = { inFlight: IN_FLIGHT, durationMs: TURN_MS };

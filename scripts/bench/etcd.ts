@@ -13,7 +13,7 @@ import { type FleetLoad, peopleOf } from './fleet-recoveries.ts';
 import { type Loaded, load } from './load.ts';
 import { percentile, report, round, tell } from './report.ts';
 
-/** As long as a vote. */
+/** A value of the same length as a vote. */
 const VALUE = 'v'.repeat(250);
 
 interface Measured extends Loaded {

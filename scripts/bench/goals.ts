@@ -1,11 +1,11 @@
-/** What the figures are to reach, and what they were when the goals were set. The benchmark ends with this table. */
+/** The performance goals, and the figures at the time the goals were set. The benchmark ends with this table. */
 import type { Figures } from './report.ts';
 
 interface Goal {
   readonly measure: string;
   readonly bench: string;
   readonly figure: string;
-  /** Figures that the result must have. */
+  /** Selects the result that has these figures. */
   readonly of?: Figures;
   /** Undefined if it was not measured then. */
   readonly before?: number;

@@ -1,5 +1,5 @@
 /**
- * Fills a counter tree with slots of nobody, as many as a node has after years. Entries come in the order of their
+ * Fills a counter tree with dummy slots, as many as a node has after years. Entries come in the order of their
  * keys, so each node of the tree is written once. Commits would write most nodes again and again, and take hours.
  */
 import { randomBytes } from 'node:crypto';
@@ -11,10 +11,10 @@ import { NEW_COUNTERS } from '../../src/protocol/quorum/counters.ts';
 
 /** The first two bytes of a key name its range. */
 const RANGES = 65_536;
-/** How many nodes wait for the disk. */
+/** The maximum number of tree nodes in memory that are not written yet. */
 const FRESH_MAX = 50_000;
 
-/** @param disk whose log is empty: a bank was opened on it, and closed */
+/** @param disk its log must be empty: open a bank on it and close it first */
 export function plant(shelf: Shelf, disk: Disk, count: number): void {
   const [held] = shelf.findAll('tree');
   if (held?.whole?.kind !== 'tree') throw new Error('the token names no tree');

@@ -14,7 +14,7 @@ export interface DealtShare {
   readonly context: Uint8Array;
 }
 
-/** As long as a vote or an answer. */
+/** The length of a vote or an answer. */
 const STATEMENT_BYTES = 250;
 
 /** Deals a share that only this token can open. */
@@ -24,7 +24,7 @@ export function dealShare({ sealingKey }: Token): DealtShare {
   return { context, sealed: sealShare({ ...dealing, suite: 'aes-cbc', context: () => context }) };
 }
 
-/** @param counters of the slot before @returns those after */
+/** @param counters the slot's counters before the recovery @returns its counters afterwards */
 export async function recoverOnce(token: Token, { sealed, context }: DealtShare, element: Uint8Array, slot: Id, counters: Counters) {
   const statement = randomBytes(STATEMENT_BYTES);
   const guessed = { ...counters, tried: counters.tried + 1 };

@@ -32,7 +32,7 @@ export interface Ceiling {
   readonly perSecond: number;
   /** CPU time of all token processes for one recovery, in milliseconds. */
   readonly cpuMsEach: number;
-  /** How long one recovery takes all its calls, in milliseconds. */
+  /** The median time for all calls of one recovery, in milliseconds. */
   readonly p50Ms: number;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Answers of nodes: each is verified, wrong ones are sorted out, t right ones are combined, and the secret is opened.
+ * Answers of nodes: each is verified, wrong ones are discarded, t right ones are combined, and the secret is opened.
  */
 import { nativeArgon2id } from '../../src/client/node/index.ts';
 import { openRegistration } from '../../src/client/open.ts';

@@ -2,8 +2,9 @@
  *   npm run fuzz -- [TARGET ...] [--seconds N] [--inputs N] [--keep]
  *
  * Fuzzes the targets of test/fuzz, guided by code coverage, for some seconds each (default: 60), and prints dated
- * totals. It leaves a target at an input that breaks its rule, and writes the input to test/fuzz/corpus/TARGET/, where
- * the tests read it from then on. --keep also stores a few small inputs there that reach more code.
+ * totals. It stops fuzzing a target at the first input that breaks its rule, and writes the input to
+ * test/fuzz/corpus/TARGET/, where the tests read it from then on. --keep also stores a few small inputs there that
+ * reach more code.
  *
  * --inputs runs until all targets together have had that many. Each gets an equal part, or what it reads in its
  * seconds. The faster half then share the rest in the same way.
@@ -90,7 +91,7 @@ async function fuzz(tally: (typeof tallies)[number], limit: readonly string[]): 
   }
 }
 
-/** @returns what it printed. It keeps an input that takes too much time or memory by itself. */
+/** Runs libFuzzer, which itself saves any input that takes too much time or memory. @returns its output */
 function libFuzzer(name: string, flags: readonly string[]): string {
   const bounds = [`-max_len=${INPUT_BYTES_MAX}`, '-timeout=60', '-report_slow_units=60', '-rss_limit_mb=2048'];
   return spawnSync(program, [...flags, ...bounds, `-artifact_prefix=${keptFor(name)}/broken-`], {

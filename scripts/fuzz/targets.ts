@@ -7,12 +7,12 @@ import { openSite, type Site } from '../../test/fuzz/listeners/site.ts';
 import type { Parser } from '../../test/fuzz/parser.ts';
 import { parsers } from '../../test/fuzz/parsers.ts';
 
-/** Each sequence begins an account, and the token of the node is small. */
+/** Each sequence creates an account, and the node's token has room for only a few. */
 const SEQUENCES_PER_NODE = 150;
 let site: Site | undefined;
 let played = 0;
 
-/** It accepts all bytes, so any error breaks the rule for parsers. */
+/** This target accepts any bytes, so every error counts as a failure. */
 const listeners: Parser = {
   spelling: 'one',
   refuses: [],

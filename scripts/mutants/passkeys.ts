@@ -1,4 +1,4 @@
-/** What members must not do with passkeys. */
+/** Mutants of a member's rules about passkeys. */
 import { mutants } from './mutant.ts';
 
 export const ofPasskeys = [

@@ -1,4 +1,4 @@
-/** What a registration must not allow: to be moved, to be opened by somebody else, or to be weaker than it looks. */
+/** Mutants that let a registration be moved, be opened by somebody else, or be weaker than it looks. */
 import { mutants } from './mutant.ts';
 
 const at = (file: string) => `src/protocol/registration/${file}.ts`;

@@ -131,7 +131,7 @@ function read({ testResults }: Report, errors: readonly string[], folder: string
   const why = firstLine(failed?.failureMessages[0] ?? broken.message);
   if (broken.assertionResults.length === 0) return { kind: 'unclear', why: `${file} does not load: ${why}` };
   if (why === '') return { kind: 'unclear', why: `${file} ended before its tests did` };
-  // A timeout on a busy machine says nothing, and neither does a mutant that is no valid program.
+  // A timeout on a busy machine says nothing, and neither does a mutant that is not a valid program.
   if (/timed out in \d+ ?ms|ReferenceError|SyntaxError/.test(why)) return { kind: 'unclear', why: `${file}: ${why}` };
   return { kind: 'failed', file, test: failed?.fullName.trim() ?? `what it prepares: ${why}` };
 }

@@ -12,7 +12,7 @@ export function launchBrowser(profile: string, tlsCertificates: readonly string[
   return chromium.launchPersistentContext(profile, optionsFor(tlsCertificates));
 }
 
-/** For many profiles at once, which are in memory: each `newContext` is one. */
+/** Starts a browser for many in-memory profiles. Each `newContext` makes one. */
 export function launchBrowsers(): Promise<Browser> {
   return chromium.launch(optionsFor([]));
 }

@@ -1,4 +1,4 @@
-/** Builds pages of one file each, which load nothing, from the sources in a folder. The same bytes each time. */
+/** Builds self-contained, single-file pages from the sources in a folder. The build is reproducible. */
 import { createHash } from 'node:crypto';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
@@ -6,14 +6,14 @@ import { type BuildOptions, buildSync } from 'esbuild';
 
 const require = createRequire(import.meta.url);
 
-/** The page that verifies. @param project the folder with `src` and its packages */
+/** Builds the verification page. @param project the folder with `src` and its packages */
 export function buildVerifyPage(project: string): string {
-  // Of those sources too, and not of this checkout.
+  // Load the skeleton from `project` too, not from this checkout.
   const { verifyPage } = require(join(project, 'src/web/verify/skeleton.ts')) as typeof import('../../src/web/verify/skeleton.ts');
   return onePage(project, 'src/web/verify/main.ts', [LOOK], verifyPage);
 }
 
-/** The operator's page. */
+/** Builds the operator's status page. */
 export function buildFleetPage(project: string): string {
   const { fleetPage } = require(join(project, 'src/web/fleet/skeleton.ts')) as typeof import('../../src/web/fleet/skeleton.ts');
   return onePage(project, 'src/web/fleet/main.ts', ['node_modules/uplot/dist/uPlot.min.css', LOOK], fleetPage);

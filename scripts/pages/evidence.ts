@@ -1,7 +1,4 @@
-/**
- * Published evidence of a development fleet on a web server, with the page that verifies beside it: for tests and
- * screenshots.
- */
+/** Serves a development fleet's published evidence and the verification page, for tests and screenshots. */
 import { execFile } from 'node:child_process';
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -18,7 +15,7 @@ export interface Site {
 }
 
 /**
- * Publishes a second entry, so that there is one before it, and the evidence.
+ * Publishes a second entryand its evidence, so that the entry has a predecessor.
  * @param fleet the fleet's folder
  * @param into gets `verify.html`, and the publications in `site`
  * @returns the folder of the publication in `site`
@@ -40,7 +37,7 @@ async function holdfast(args: readonly string[], environment: Readonly<Record<st
   return stdout;
 }
 
-/** As any web server does it that lets pages from elsewhere read (docs/transparency.md, "Evidence"). */
+/** Serves a folder like any static web server that allows cross-origin reads (docs/transparency.md, "Evidence"). */
 export async function serve(root: string): Promise<Site> {
   const server = createServer(({ url = '' }, response) => {
     const file = join(root, url);

@@ -1,7 +1,4 @@
-/**
- * An overview with something of everything, for pictures of the operator's page: a fleet cannot be ill in all ways at
- * once.
- */
+/** An invented overview for screenshots of the operator's page. A real fleet cannot have every problem at once. */
 import type { Overview, Sample } from '../../src/protocol/codec/overview.ts';
 
 const SPAN_MS = 10 * 60_000;

@@ -1,6 +1,6 @@
 /**
- * npm run screenshots -- [--fleet DIR] [WORD ...]: pictures of every page, or of those with a WORD in their name, at
- * the sizes and in the colours that people have. It brings up a fleet of its own, or takes the development fleet in
+ * npm run screenshots -- [--fleet DIR] [WORD ...]: takes pictures of every page, or of those with a WORD in their name,
+ * at phone and desktop size, light and dark. It brings up a fleet of its own, or takes the development fleet in
  * DIR.
  */
 import { execFile } from 'node:child_process';
@@ -52,7 +52,7 @@ const PAGES: Readonly<Record<string, (page: Page, evidence: string) => Promise<u
   ...vaultPictures(fleet),
 };
 
-/** With an example in place of what the process behind the page tells. */
+/** Opens the operator's page with example data instead of its server's. */
 async function fleetPage(page: Page, isWell: boolean): Promise<void> {
   const html = buildFleetPage(PROJECT);
   await page.route('http://fleet.example/**', async (route) =>

@@ -1,4 +1,4 @@
-/** The web client's pages in the states that screenshots show, at a development fleet. */
+/** Brings the web client's pages into the states that the screenshots show, using a development fleet. */
 import type { Page } from 'playwright-core';
 import { expectAnswer, spellErrand } from '../../src/backup/person/errand.ts';
 import { requireLayout } from '../../src/cli/dev/layout.ts';
@@ -8,14 +8,14 @@ import { SecurityKey } from '../../test/e2e/security-key.ts';
 import { choosePasscode, protect, signIn } from './vault-steps.ts';
 
 const PASSCODE = '830947';
-/** Somebody new each time, so that the first visit can be seen too. */
+/** A new user for each run, so that the screenshots can show the first visit. */
 const visitor = `visitor ${Date.now() % 10_000}`;
-/** Whose key is in the vault, and who protected it in this browser. */
+/** A user who has deposited a key from this browser. */
 const resident = `resident ${Date.now() % 10_000}`;
 
 const press = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).click();
 
-/** @param fleet its folder @returns by name, what brings a page into its state */
+/** @param fleet the fleet's folder @returns for each screenshot's name, a function that prepares the page */
 export function vaultPictures(fleet: string): Readonly<Record<string, (page: Page) => Promise<unknown>>> {
   const address = () => requireLayout(fleet).vaultPage ?? '';
 
@@ -24,7 +24,7 @@ export function vaultPictures(fleet: string): Readonly<Record<string, (page: Pag
     await page.getByRole('button', { name: texts.begin.start }).waitFor();
   }
 
-  /** Of who has a key in the vault. @param ready what the page shows when it is there */
+  /** Opens a page as the user who has a key in the vault. @param ready text that shows that the page has loaded */
   const at = (place: string, ready: string) => async (page: Page) => {
     await signIn(page, address(), resident);
     const home = page.getByText(texts.overview.backUpLead);

@@ -4,20 +4,20 @@ import { texts } from '../../src/web/vault/texts.ts';
 
 const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
 
-/** At a development fleet's account service, which believes any name. */
+/** Signs in at a development fleet's account service, which accepts any name. */
 export async function signIn(page: Page, url: string, name: string): Promise<void> {
   await page.goto(url);
   await signInHere(page, name);
 }
 
-/** On whatever page the person came to. */
+/** Signs in from the current page. */
 export async function signInHere(page: Page, name: string): Promise<void> {
   await button(page, texts.welcome.signIn).click();
   await page.getByLabel('Your name').fill(name);
   await button(page, 'Sign in').click();
 }
 
-/** Up to the recovery code. */
+/** Chooses a passcode, and stops at the recovery code. */
 export async function choosePasscode(page: Page, passcode: string): Promise<void> {
   await page.getByLabel(texts.protect.passcode.label, { exact: true }).fill(passcode);
   await page.getByLabel(texts.protect.passcode.repeat).fill(passcode);
@@ -26,7 +26,8 @@ export async function choosePasscode(page: Page, passcode: string): Promise<void
 }
 
 /**
- * Reads the code, and types the group that is asked for, as somebody may who reads their own writing.
+ * Reads the recovery code, and types the requested group as if from handwriting: in lower case, with o for 0 and l for
+ * 1.
  * @returns "XXXXX-XXXXX-..."
  */
 export async function writeDown(page: Page): Promise<string> {
@@ -38,7 +39,7 @@ export async function writeDown(page: Page): Promise<string> {
   return groups.join('-');
 }
 
-/** The first visit, to its end. @returns the recovery code */
+/** Completes the first visit. @returns the recovery code */
 export async function protect(page: Page, passcode: string): Promise<string> {
   await button(page, texts.begin.start).click();
   await choosePasscode(page, passcode);

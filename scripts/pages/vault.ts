@@ -1,6 +1,6 @@
 /**
  * npm run vault-page -- [--out FOLDER]: builds the web client, as files that any web server serves. `vault.json` beside
- * them says which fleet and which account service it is for (src/web/vault/settings.ts). The same bytes each time.
+ * them says which fleet and which account service it is for (src/web/vault/settings.ts). The build is reproducible.
  */
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -25,7 +25,7 @@ export function buildVaultPage(project: string, out: string): void {
     entryPoints: { vault: join(room, 'app.tsx'), 'argon2id-worker': join(room, 'argon2id-worker.ts'), style: join(room, 'vault.css') },
     outdir: out,
     bundle: true,
-    // The words that passcodes are compared with are large, and come when they are needed.
+    // The word lists for checking passcodes are large, so they load on demand.
     splitting: true,
     chunkNames: 'chunk-[hash]',
     minify: true,

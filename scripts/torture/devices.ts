@@ -1,4 +1,4 @@
-/** Troubles of what nodes rely on: their tokens, disks and databases. */
+/** Faults in what nodes rely on: their tokens, disks and databases. */
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Fault } from '../../test/host/token/faults/shim.ts';
@@ -11,7 +11,7 @@ const FAULTS: readonly Fault[] = [
   { action: 'log-out', times: 1 },
   { action: 'answer', value: CKR_DEVICE_REMOVED },
   { action: 'answer', value: CKR_FUNCTION_FAILED, times: 3 },
-  // The device does what it is asked, and says that it failed.
+  // The HSM performs the call, but reports a failure.
   { function: 'C_CreateObject', action: 'answer-after', value: CKR_FUNCTION_FAILED, times: 2 },
   { function: 'C_DestroyObject', action: 'answer-after', value: CKR_FUNCTION_FAILED, times: 2 },
   { function: 'C_Sign', action: 'hang', value: 8000, times: 1 },

@@ -1,4 +1,4 @@
-/** The service of docs/events.md, which nodes tell what happens to accounts. It keeps everything that it was told. */
+/** The service that receives account events from the nodes (docs/events.md). It keeps all of them. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,7 +8,7 @@ import { fail } from '../../src/protocol/base/errors.ts';
 import type { TestFleet } from '../../test/e2e/fleet.ts';
 import { end } from '../../test/end.ts';
 
-/** Debian's Python, whatever else is called python3, because it has the packages. */
+/** Use Debian's Python, because another python3 on the PATH may lack the packages. */
 export const PYTHON = '/usr/bin/python3';
 const DOCUMENT = join(import.meta.dirname, '../../docs/events.md');
 

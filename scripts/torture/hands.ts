@@ -1,4 +1,7 @@
-/** All troubles. Each hand makes one at a time, beside the others, so at most two nodes are away. */
+/**
+ * All faults, in groups ("hands"). The groups run concurrently, but each injects one fault at a time, so at most two
+ * nodes are down.
+ */
 import { DEVICES } from './devices.ts';
 import { MACHINES } from './machines.ts';
 import { MEMORIES } from './memories.ts';

@@ -21,8 +21,8 @@ export class History {
   }
 
   /**
-   * Writes what somebody begins, and its outcome.
-   * @param more what else to write of the result; an error is written by its code
+   * Records the start of an operation, and its outcome.
+   * @param more further fields to record from the result; an error is recorded by its code
    * @returns undefined after an error
    */
   async during<T extends { readonly kind: string }>(

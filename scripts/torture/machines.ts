@@ -1,4 +1,4 @@
-/** Troubles of the machines that nodes run on: processes and clocks. */
+/** Faults in the machines that nodes run on: processes and clocks. */
 import { join } from 'node:path';
 import { ownClock } from '../../test/e2e/clock.ts';
 import { living, nameOf } from './scene.ts';
@@ -86,7 +86,7 @@ export const MACHINES: Troubles = {
       const clock = ownClock(join(fleet.folder, nameOf(node), 'clock'), aheadS);
       await fleet.stop(node);
       await noting(history, node, fleet.startAs(nameOf(node), clock));
-      // It jumps back while the node runs.
+      // The clock jumps back while the node runs.
       return () => clock.set(0);
     },
   },

@@ -49,7 +49,7 @@ async function torture(minutes: number, seed: number, names: readonly string[]):
   say(`torture: seed ${seed}, ${minutes} minutes, ${names.length} people; starting the nodes`);
   const scene = await setScene(new Chance(seed), names);
   const history = new History(file);
-  // Nodes are processes of their own, and would go on.
+  // Nodes are separate processes, and would keep running.
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => void scene.down().finally(() => process.exit(1)));
   try {
     await run(scene, history, { minutes, seed, names });
@@ -90,7 +90,7 @@ async function run(scene: Scene, history: History, { minutes, seed, names }: Run
   for (const one of scene.events.told) history.write({ line: 'told', ...one });
 }
 
-/** Waits until all nodes are well, and writes which are. */
+/** Waits until all nodes are healthy, and records which ones are. */
 async function healed(scene: Scene, history: History): Promise<void> {
   for (let leftMs = HEALING_MS; ; leftMs -= LOOK_MS) {
     const { members } = await scene.fleet.status();
@@ -105,7 +105,7 @@ async function healed(scene: Scene, history: History): Promise<void> {
   }
 }
 
-/** Waits until no node has anything left to tell. */
+/** Waits until the nodes have delivered all events. */
 async function told(scene: Scene): Promise<void> {
   const { nodes } = requireLayout(scene.fleet.folder);
   const addresses = nodes.filter(({ name }) => living(scene).some((node) => nameOf(node) === name)).map(({ metrics = '' }) => metrics);

@@ -1,6 +1,6 @@
 /**
- * Troubles of what nodes remember: stores that are lost, damaged or put back, and a token that forgets. The next one
- * begins when the node is well again, because a fleet survives the loss of one store at a time (docs/operations.md).
+ * Faults in the nodes' state: stores that are lost, damaged or put back, and a token that forgets. The next one
+ * begins when the node is healthy again, because a fleet survives the loss of one store at a time (docs/operations.md).
  */
 import { closeSync, mkdirSync, openSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
@@ -29,7 +29,7 @@ export const MEMORIES: Troubles = {
       const { scene, history, node } = at;
       await scene.fleet.stop(node);
       const back = scene.fleet.damageToken(node);
-      // It must not go on without its keys and counters.
+      // The node must refuse to start without its keys and counters.
       await scene.fleet.start(node).then(
         () => history.write({ line: 'accepted', node, what: 'a damaged token' }),
         () => undefined,

@@ -1,6 +1,7 @@
 /**
- * The network between the nodes: a relay for each node that each other node talks to. It needs no rights, so it works
- * everywhere. What is blocked waits and comes late, as TCP sends it again, so old messages arrive after a partition.
+ * The network between the nodes: a relay for each node that each other node talks to. It needs no privileges, so it
+ * works everywhere. Blocked data is delivered late, as with TCP retransmission, so old messages arrive after a
+ * partition.
  */
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
@@ -8,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Fetch } from '../../src/client/fleet-http.ts';
 import type { Chance } from '../../test/simulation/random.ts';
 
-/** What happens to the bytes that travel one way. */
+/** The network conditions in one direction. */
 export interface Weather {
   readonly blocked?: boolean;
   readonly delayMs?: number;
@@ -21,7 +22,7 @@ const LOOK_MS = 20;
 export class Network {
   readonly #chance: Chance;
   readonly #relays: Server[] = [];
-  /** Where each node finds each other one. */
+  /** The relay's port for each pair of nodes. */
   readonly #ports = new Map<string, number>();
   readonly #targets = new Map<string, string>();
   readonly #weather = new Map<string, Weather>();
@@ -49,7 +50,7 @@ export class Network {
     return Object.fromEntries(relayed);
   }
 
-  /** Changes the weather for all that `from` sends to `to`, be it a request or an answer. */
+  /** Sets the conditions for everything that `from` sends to `to`, both requests and answers. */
   set(from: string, to: string, weather: Weather): void {
     this.#weather.set(way(from, to), weather);
   }
@@ -58,7 +59,7 @@ export class Network {
     this.#weather.clear();
   }
 
-  /** The `fetch` of a device: it may lose what it asks, or the answer to it. */
+  /** Wraps a device's `fetch`, so that it sometimes loses the request or the answer. */
   ofDevices(fetch: Fetch): Fetch {
     return async (url, init) => {
       const isLost = this.#chance.happens(this.devicesLose);
@@ -103,7 +104,7 @@ export class Network {
         if (!target.write(piece)) await Promise.race([once(target, 'drain'), once(target, 'close')]);
       }
     } catch {
-      // The other side hears of it as soon as anything passes.
+      // The other side notices the break once the network lets traffic through.
     }
     await this.#passes(along);
     source.destroy();

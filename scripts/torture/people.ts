@@ -1,6 +1,6 @@
 /**
- * The people of a torture run. Each has one backup key, and devices that work at the same time. Thieves have the login
- * of some, and no key.
+ * The people of a torture run. Each has one backup key, and devices that work at the same time. Thieves have some
+ * people's logins, but not their keys.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { waitingOf } from '../../src/backup/person/account.ts';
@@ -25,20 +25,23 @@ import type { History, Line } from './history.ts';
 import type { Scene } from './scene.ts';
 
 type Act = 'recover' | 'mistype' | 'deposit' | 'remove' | 'object' | 'open passkey' | 'announce' | 'move' | 'rest';
-/** How often a device does what. */
+/** The relative frequency of each action of a device. */
 type Habits = Readonly<Partial<Record<Act, number>>>;
 
 const OWNER = { recover: 6, mistype: 1, deposit: 2, object: 2, 'open passkey': 2 } as const;
-/** Only people whose login nobody else has delete their key: whoever registers first in an empty account has it. */
+/** Only people whose login nobody else has delete their key: an empty account goes to whoever registers first. */
 const ALONE = { ...OWNER, remove: 0.5 } as const;
-/** By device. The last ones never open the key, so only a new deposit gives the thieves new guesses. */
+/**
+ * The kinds of people, with the habits of each device. The last kind never recovers the key, so only a new deposit
+ * gives the thieves new guesses.
+ */
 const LIVES: readonly Readonly<Record<string, Habits>>[] = [
   { phone: OWNER, laptop: OWNER, thief: { mistype: 3, announce: 2, remove: 0.5 } },
   { phone: { ...ALONE, move: 1 }, laptop: ALONE },
   { phone: { rest: 40, deposit: 1 }, thief: { mistype: 1 }, 'second thief': { mistype: 1 } },
 ];
 const PAUSE_MS = 1000;
-/** People give up, and begin again: much is interrupted that way. */
+/** People give up after this time and start again, which interrupts many operations. */
 const PATIENCE_MS = 20_000;
 /** The device with which people use the newer fleet, and their passcode there. */
 const NEWER = 'newer fleet';
@@ -61,9 +64,11 @@ export class Person {
   readonly #devices = new Map<string, PasskeyClient>();
   /** What each device keeps from one login to the next. */
   readonly #memos = new Map<string, ReturnType<typeof memoryMemos>>();
-  /** The person has it with every device. */
+  /** All devices of the person share this authenticator. */
   readonly #authenticators = new SoftwareAuthenticator();
-  /** The passcodes that the person chose, the newest last. After an interrupted deposit, an older one may count. */
+  /**
+   * The passcodes that the person chose, the newest last. After an interrupted deposit, an older one may be in force.
+   */
   readonly #passcodes: string[] = [];
   /** The newest registration that the person was told of. */
   #known: { readonly generation: number; readonly note?: string } = { generation: 0 };
@@ -77,7 +82,7 @@ export class Person {
 
   async begin(): Promise<void> {
     await this.#logIn();
-    // Before the owner has an account, a thief could begin it.
+    // Deposit first, or a thief could register the account before its owner.
     while ((await this.#deposit('phone'))?.kind !== 'deposited') await sleep(TRY_AGAIN_MS);
     await this.#addPasskey('phone');
   }
@@ -114,7 +119,7 @@ export class Person {
     await Promise.all([this.#stayLoggedIn(stop), ...Object.entries(this.#life).map(loop)]);
   }
 
-  /** Finishes what was interrupted, and gets the key back with the passkey, and the passcode that counts now. */
+  /** Finishes what was interrupted, and gets the key back with the passkey and with the current passcode. */
   async settle(): Promise<void> {
     await this.#logIn();
     for (const device of Object.keys(this.#life)) if (!isThiefs(device)) await this.#finish(device);
@@ -181,7 +186,7 @@ export class Person {
     return this.#depositAs(device, passcode, this.#key);
   }
 
-  /** The thief announces a key of their own, which the owner's would have to approve. */
+  /** The thief announces a key of their own, which the owner key would have to approve. */
   #announce(device: string): Promise<Deposited | undefined> {
     return this.#depositAs(device, "thief's", new Secret(systemRandom(32)));
   }

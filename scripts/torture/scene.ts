@@ -24,11 +24,11 @@ const EARLIER = '0633bed';
 
 export interface Scene {
   readonly fleet: TestFleet;
-  /** A fleet to which people move. Nothing is broken in it. */
+  /** A fleet to which people move. It gets no faults. */
   readonly newer: TestFleet;
   /** The entry with both fleets, for people who move. */
   readonly both: FleetEntry;
-  /** Reaches both. */
+  /** Connects to both fleets. */
   readonly web: Web;
   readonly network: Network;
   readonly database: PostgresServer;

@@ -1,4 +1,4 @@
-/** Troubles of the services beside the nodes. */
+/** Faults in the services beside the nodes. */
 import { memberOf, requireLayout } from '../../src/cli/dev/layout.ts';
 import { stop } from '../../src/cli/dev/processes.ts';
 import type { Trouble, Troubles } from './troubles.ts';
@@ -15,7 +15,7 @@ export const SERVICES: Troubles = {
   },
 };
 
-/** @param name of a program that belongs to the fleet, and is no node */
+/** @param name of a program that belongs to the fleet, but is not a node */
 function away(name: string): Trouble {
   return {
     weight: 1,

@@ -1,6 +1,6 @@
 /**
- * What goes wrong in a torture run. Everything is drawn from the seed, and heals at the end, except for a lost node.
- * Several troubles go on at the same time, but never two at one node.
+ * Injects the faults ("troubles") of a torture run. The seed decides all of them, and all heal at the end, except for a
+ * lost node. Several faults are active at the same time, but never two at one node.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Chance } from '../../test/simulation/random.ts';
@@ -8,11 +8,11 @@ import type { History } from './history.ts';
 import type { Scene } from './scene.ts';
 
 export interface Trouble {
-  /** How often it happens, beside the others of its table. */
+  /** Its frequency, relative to the other faults in its table. */
   readonly weight: number;
-  /** The nodes that it may strike, one at a time. Without them it strikes what is between or beside the nodes. */
+  /** The nodes that the fault may hit, one at a time. If absent, it hits the network or a service. */
   readonly nodes?: (scene: Scene) => readonly number[];
-  /** Strikes all of them that have no other trouble, at once. */
+  /** Hits all those nodes at once, except the ones that have another fault. */
   readonly all?: true;
   readonly strike: (at: Struck) => Promise<Heal | undefined> | Heal;
 }
@@ -22,16 +22,16 @@ export interface Struck {
   readonly chance: Chance;
   readonly history: History;
   readonly nodes: readonly number[];
-  /** The first of them. */
+  /** The first of the affected nodes. */
   readonly node: number;
-  /** Says that one of the nodes is well again, before the others are. */
+  /** Reports that one of the nodes has recovered before the others. */
   readonly isWell: (node: number) => void;
-  /** As long as a trouble lasts, or less if the run ends. */
+  /** Waits for the duration of a fault, or until the run ends. */
   readonly lasts: () => Promise<void>;
   readonly stop: AbortSignal;
 }
 
-/** Ends the trouble. */
+/** Ends the fault. */
 type Heal = () => unknown;
 
 export type Troubles = Readonly<Record<string, Trouble>>;
@@ -39,7 +39,7 @@ export type Troubles = Readonly<Record<string, Trouble>>;
 const PAUSE_MS = 2000;
 const TROUBLE_MS = 4000;
 
-/** The nodes that are in trouble now. */
+/** The nodes that have a fault now. */
 export type Busy = Set<number>;
 
 export interface Making {
@@ -49,11 +49,11 @@ export interface Making {
   readonly busy: Busy;
 }
 
-/** Makes one trouble after the other, until `stop`. Each kind comes once before any comes again. */
+/** Injects one fault after the other, until `stop`. Each kind comes once before any comes again. */
 export async function trouble(table: Troubles, { scene, history, chance, busy }: Making, stop: AbortSignal): Promise<void> {
   const rest = (ms: number): Promise<void> => sleep(chance.below(2 * ms), undefined, { signal: stop }).catch(() => undefined);
   const free = ({ nodes }: Trouble): number[] => (nodes?.(scene) ?? []).filter((node) => !busy.has(node) && !scene.lost.has(node));
-  // Once a node is lost, one other may be away. More would leave nobody to work.
+  // Once a node is lost, only one other may be down. More would leave no quorum.
   const mayHappen = (one: Trouble): boolean => one.nodes === undefined || (free(one).length > 0 && scene.lost.size * busy.size === 0);
   const seen = new Set<string>();
   while (!stop.aborted) {
@@ -69,7 +69,7 @@ export async function trouble(table: Troubles, { scene, history, chance, busy }:
     for (const node of nodes) busy.add(node);
     const line = { kind, nodes: nodes.join(' ') };
     history.write({ line: 'strikes', ...line });
-    // Each node is freed once. Afterwards another trouble may have it.
+    // Each node is released only once, because another fault may take it afterwards.
     const held = new Set(nodes);
     const isWell = (node: number): void => void (held.delete(node) && busy.delete(node));
     const lasts = (): Promise<void> => rest(TROUBLE_MS);
@@ -91,7 +91,7 @@ export async function start({ fleet }: Scene, history: History, ...nodes: readon
   await Promise.all(nodes.map((node) => noting(history, node, fleet.start(node).catch(again(node)))));
 }
 
-/** Waits for the start of a node. It may wait for others that are in trouble too. One that ends is a finding. */
+/** Waits for a node to start. A slow node may be waiting for other faulty nodes. A node that exits is a finding. */
 export async function noting(history: History, node: number, starting: Promise<unknown>): Promise<void> {
   await starting.catch((error: { code?: string; message: string }) => {
     history.write({ line: error.code === 'timeout' ? 'slow' : 'dead', node, why: error.message.slice(0, 500) });

@@ -1,4 +1,4 @@
-/** Troubles of the network between the nodes, and between them and people's devices. */
+/** Faults in the network between the nodes, and between them and people's devices. */
 import type { Weather } from './network.ts';
 import { living, nameOf } from './scene.ts';
 import type { Struck, Troubles } from './troubles.ts';
@@ -38,7 +38,7 @@ export const WEATHER: Troubles = {
   },
 };
 
-/** Changes the weather between some nodes. @returns what makes it good again */
+/** Changes the network conditions between some nodes. @returns a function that restores them */
 function between({ scene }: Struck, weather: (from: number, to: number) => Weather | false): () => void {
   const nodes = living(scene);
   for (const from of nodes) for (const to of nodes) scene.network.set(nameOf(from), nameOf(to), weather(from, to) || {});

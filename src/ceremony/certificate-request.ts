@@ -9,8 +9,10 @@ import { toBase64url } from '../protocol/base/bytes.ts';
 import { decodeUncompressed, encodePoint } from '../protocol/oprf/point.ts';
 
 /**
- * @param tlsKey 33 bytes @param url the node's address @param sign signs with the TLS key: 64 bytes, r || s @returns
- *   PEM
+ * @param tlsKey 33 bytes
+ * @param url the node's address
+ * @param sign signs with the TLS key: 64 bytes, r || s
+ * @returns PEM
  */
 export async function requestCertificate(
   tlsKey: Uint8Array,
@@ -46,8 +48,8 @@ function signingWith(sign: (bytes: Uint8Array) => Promise<Uint8Array>, spki: Uin
 }
 
 /**
- * Returns the key that a request is for (base64url of 33 bytes), and whether that key signed it. @throws if it is no
- * request
+ * Returns the key that a request is for (base64url of 33 bytes), and whether that key signed it.
+ * @throws if the PEM is not a certificate request
  */
 export async function readRequest(pem: string): Promise<{ publicKey: string; verifies: boolean }> {
   const request = new x509.Pkcs10CertificateRequest(pem);

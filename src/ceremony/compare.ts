@@ -1,5 +1,5 @@
 /**
- * Compares published files with those that follow from a transcript. An error names the first member that differs,
+ * Compares published files with those derived from a transcript. An error names the first member that differs,
  * such as a key.
  */
 import { fail } from '../protocol/base/errors.ts';

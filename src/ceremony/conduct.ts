@@ -52,8 +52,8 @@ export async function conduct({ kind: name, folder, parameters, room, report, on
 }
 
 /**
- * Writes the files that follow from the transcript and that no step wrote. It verifies the transcript first, so that
- * everybody leaves with a valid one.
+ * Writes the files that are derived from the transcript, unless a step wrote them. It verifies the transcript first, so
+ * that everybody leaves with a valid one.
  */
 function writeOutcome(site: CeremonySite): void {
   const { files } = verifyTranscript(site.read(TRANSCRIPT_FILE) ?? '');

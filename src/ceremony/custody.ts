@@ -19,7 +19,7 @@ import type { Proceedings } from './proceedings.ts';
 
 type PinKind = Entrusted['pin'];
 const KINDS: readonly PinKind[] = ['user', 'security officer'];
-/** What an HSM takes as a PIN. */
+/** The PIN format that an HSM accepts. */
 export interface PinForm {
   readonly characters: string;
   readonly length: number;
@@ -89,8 +89,8 @@ export class Custody {
   }
 
   /**
-   * Restores all PINs from the cards of enough custodians, and uses them from then on. @returns the names of those
-   * custodians
+   * Restores all PINs from the cards of enough custodians, and uses them from then on.
+   * @returns the names of those custodians
    */
   async gather(): Promise<string[]> {
     const { threshold } = this.#chosen.custody;
@@ -139,7 +139,8 @@ export class Custody {
 
   /**
    * Reads the cards of tokens that are opened here. A custodian has one file for all tokens of a ceremony.
-   * @throws `malformed` for a card of another splitting, whose PIN would open nothing, or of somebody who never got
+   * @throws `malformed` for a card from another split of the PIN, which would open nothing, or from somebody who
+   * never got
    *   one
    */
   #read(text: string): Share[] {
@@ -148,8 +149,8 @@ export class Custody {
     const expected = this.#proceedings.recorded(HANDOVER)?.['splittings'] as Facts | undefined;
     const isOfHere = ({ ceremony, token, pin, set }: Share): boolean =>
       ceremony === this.#ceremony && (expected?.[nameOf({ token, pin })] ?? set) === set;
-    // A smart card may also hold a card of another ceremony or splitting for the same PIN. Only one without any that
-    // fits is refused.
+    // A smart card may also hold cards for the same PIN from another ceremony or split. Skip such a card if a matching
+    // one is present, and refuse it otherwise.
     const names = new Set(shares.filter(isOfHere).map(nameOf));
     return shares.filter((share) => {
       const { token, pin, set, ceremony, custodian } = share;

@@ -46,7 +46,7 @@ export class DevelopmentSite extends Folder implements TokenSite {
   }
 
   /**
-   * Makes the token in a temporary folder and then moves it. So an interruption leaves no token that does not accept
+   * Makes the token in a temporary folder and then moves it. So an interruption never leaves a token that refuses
    * its PIN.
    */
   async initialise(node: string): Promise<void> {

@@ -6,7 +6,7 @@ import type { Facts, Known, Plan } from './plan.ts';
 import type { TemplateOptions } from './plans/templates.ts';
 import type { RehearsalRoom } from './rehearsal.ts';
 
-/** What follows from a transcript alone. */
+/** The results that can be derived from a transcript alone. */
 export interface Outcome {
   /** Texts by their file name in the ceremony's folder. */
   readonly files: Readonly<Record<string, string>>;
@@ -44,7 +44,7 @@ export interface Named {
 }
 
 /**
- * Warns about parameters that are valid and dangerous, in sentences. (In 2025 an association lost the result of its
+ * Returns warnings about parameters that are valid but dangerous. (In 2025 an association lost the result of its
  * election, because every keyholder was needed and one had lost the key.)
  */
 export function warningsOf({ room }: Kind, parameters: unknown): string[] {

@@ -1,4 +1,4 @@
-/** What the pages of a script consist of, and their Markdown: at most 100 columns, to be read in a terminal. */
+/** The building blocks of a printed script, and their rendering as Markdown of at most 100 columns for a terminal. */
 
 export type Part =
   /** A paragraph. */

@@ -29,7 +29,7 @@ export interface Performance {
   readonly report?: (progress: Progress) => void;
   /** The people in the room, if the plan has some. Steps then run one after the other. */
   readonly proceedings?: Proceedings;
-  /** Runs steps one after the other also without people, so that a dry run can tell what each one does. */
+  /** Runs steps one after the other even without people, so that a dry run can tell what each one does. */
   readonly oneByOne?: boolean;
 }
 
@@ -129,7 +129,7 @@ async function performStep<Site>(
   }
 }
 
-/** @throws `alarm` naming a condition that does not hold and for which nobody answers */
+/** @throws `alarm` naming a condition that does not hold and for which nobody records an exception */
 async function excuseOrStop<Site>(step: Step<Site>, facts: Facts, known: Known, proceedings: Proceedings | undefined): Promise<void> {
   const excused = new Set<string>();
   for (const { must } of brokenOf(step, facts, known).filter(({ excusable }) => excusable)) {

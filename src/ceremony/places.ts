@@ -1,6 +1,6 @@
 /**
  * Where a ceremony's tokens are, according to its parameters: behind a vendor's module in a slot, or in a SoftHSM in
- * the token's own folder, which protects nothing. What a token is, is read from the token itself.
+ * the token's own folder, which protects nothing. The kind of token is read from the token itself.
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -55,8 +55,8 @@ export interface Resolved {
 }
 
 /**
- * Resolves a place. Creates the empty folder and configuration of a new SoftHSM. @param folder the ceremony's folder,
- * an absolute path
+ * Resolves a place. Creates the empty folder and configuration of a new SoftHSM.
+ * @param folder the ceremony's folder, an absolute path
  */
 export function resolvePlace(folder: string, label: string, at: TokenLocation): Resolved {
   if ('softhsm' in at)

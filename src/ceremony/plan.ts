@@ -9,7 +9,7 @@ import { hash } from '../protocol/statements/signed.ts';
 import type { People, Role } from './people.ts';
 
 export type Fact = string | number | boolean | readonly Fact[] | Facts;
-/** What a step read back, as it stands in the transcript. Never a PIN or another secret. */
+/** What a step read back, as it appears in the transcript. Never a PIN or another secret. */
 export interface Facts {
   readonly [name: string]: Fact;
 }
@@ -18,7 +18,7 @@ export interface Facts {
 export type Known = ReadonlyMap<string, Facts>;
 
 export interface Condition {
-  /** In words, for the dry run and for the error. */
+  /** The condition in words, for the dry run and the error message. */
   readonly must: string;
   readonly holds: (facts: Facts, known: Known) => boolean;
   /** The ceremony may continue without this, if an exception with a reason is recorded. */
@@ -36,9 +36,9 @@ export interface Confirmation extends ForPeople {
   readonly by: Role;
   readonly statement: string;
   /**
-   * What the step read and people compare. They are asked once the program has shown it. Without it they are asked
-   * before the step.
-   * @param exceptions those on record so far, in words
+   * Returns what the step read, for people to compare. If this is set, they confirm after the program has shown it.
+   * Otherwise they confirm before the step.
+   * @param exceptions descriptions of the exceptions recorded so far
    */
   readonly shows?: (facts: Facts, exceptions: readonly string[]) => string;
 }
@@ -47,7 +47,9 @@ export interface Confirmation extends ForPeople {
 export interface Aloud extends ForPeople {
   readonly what: string;
   readonly digest: (facts: Facts) => Id;
-  /** Observers compare with words that they brought. The screen alone would agree with any other program or release. */
+  /**
+   * Observers compare with words that they brought on paper. A wrong program or release would still match the screen.
+   */
   readonly brought?: true;
 }
 

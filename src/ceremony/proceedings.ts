@@ -12,7 +12,7 @@ import { type Hand, isSignedBy } from './signature.ts';
 import { END, EXCEPTION, type Line, SIGNATURE, type Transcript } from './transcript.ts';
 import { wordRows } from './words.ts';
 
-/** A deviation from the plan, and who answers for continuing. */
+/** A deviation from the plan, and who takes responsibility for continuing. */
 export interface Exception {
   readonly by: Person;
   readonly text: string;
@@ -27,7 +27,7 @@ export interface Reply {
 export interface Room {
   say(text: string): void;
   confirm(by: Person, statement: string): Promise<Reply>;
-  /** Asks whether to continue although something is wrong, and who answers for it. Undefined means stop. */
+  /** Asks whether to continue although something is wrong, and who takes responsibility. Undefined means stop. */
   excuse(problem: string, people: People): Promise<Exception | undefined>;
   /** Returns the key with which this person signs. */
   hand(person: Person): Promise<Hand>;

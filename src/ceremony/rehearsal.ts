@@ -1,6 +1,6 @@
 /**
  * Rehearses a ceremony without people and HSMs. Everybody confirms, people's keys are made up, and every token is
- * a SoftHSM in the rehearsal's folder. All other code is the real one, and the result is a valid transcript.
+ * a SoftHSM in the rehearsal's folder. All other code runs as in a real ceremony, and the result is a valid transcript.
  */
 import { generateKeyPairSync } from 'node:crypto';
 import { readFileSync } from 'node:fs';

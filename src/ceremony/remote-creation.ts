@@ -30,7 +30,7 @@ export class RemoteCreation {
     this.#options = options;
   }
 
-  /** Reads what the token tells before the login. @throws `token-unavailable`, `configuration` */
+  /** Reads the token information that needs no login. @throws `token-unavailable`, `configuration` */
   async look(): Promise<Facts> {
     return (await this.#order({ op: 'look', place: this.#place }, false)) ?? fail('alarm', 'the slot says nothing');
   }
@@ -86,8 +86,8 @@ export class RemoteCreation {
   }
 
   /**
-   * Returns in `refused` each refused attempt with the HSM's answer, and in `open` those that succeeded. @param
-   * targets by default the keys of a node
+   * Returns in `refused` each refused attempt with the HSM's answer, and in `open` those that succeeded.
+   * @param targets by default the keys of a node
    */
   async tryMisuse(targets?: Targets): Promise<Facts> {
     return (await this.#order({ op: 'tryMisuse', ...(targets && { targets }) })) ?? fail('alarm', 'nothing was tried');

@@ -1,6 +1,6 @@
 /**
- * The pages of a script that follow from the steps of its plan: one for each topic on which people must look, compare
- * or decide. A check that is repeated for several tokens stays on one page. Steps without people get none.
+ * The pages of a script that are generated from the steps of its plan: one for each topic on which people must look,
+ * compare or decide. A check that is repeated for several tokens stays on one page. Steps without people get none.
  */
 import { capitalised } from '../protocol/base/sentence.ts';
 import type { Page, Part } from './paper.ts';

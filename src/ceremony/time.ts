@@ -9,7 +9,7 @@ import type { Plan } from './plan.ts';
 const SECONDS = { statement: 15, words: 60, signature: 15, cardsTaken: 180, cardsBrought: 60, cardTyped: 120, step: 5 } as const;
 const ROUND_MINUTES = 5;
 
-/** Says for the script how long to allow, and how sure that is. */
+/** Returns the script's advice on how much time to allow, and how reliable the estimate is. */
 export const timeFor = (plan: Plan<never>, people: People): string[] => [
   `Allow ${minutesFor(plan, people)} minutes in the room, and ${SECONDS.cardTyped / 60} more for each card that is typed by hand. A custodian has two cards for each token. This is an estimate: ${SECONDS.statement} seconds for each answer, ${SECONDS.words} for reading 24 words, and ${SECONDS.cardsTaken} for each custodian who takes cards. Nobody has timed people or HSMs yet.`,
   'We timed one rehearsal by the script: a first fleet of three nodes on SoftHSM, with software typing for everyone. The part in the room took 2 minutes.',

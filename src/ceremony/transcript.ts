@@ -7,7 +7,8 @@
  *   previous = SHA-256( the line before, without its line feed ); zeros in the first
  *
  * The step of the first line is `begin`, with the format, the plan, its digest and its parameters. `exception`
- * records what was not as planned, and who answers for it. `signature` covers all lines before it (signature.ts).
+ * records what was not as planned, and who takes responsibility for it. `signature` covers all lines before it
+ * (signature.ts).
  * After `end` only signatures follow.
  */
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, truncateSync, writeSync } from 'node:fs';
@@ -20,7 +21,7 @@ import type { Person, Role } from './people.ts';
 import type { Fact, Facts } from './plan.ts';
 import { bytesToSign, type Hand } from './signature.ts';
 
-/** Stands in the facts of the first line. Transcripts of another format are refused. */
+/** Appears in the facts of the first line. Transcripts of another format are refused. */
 export const TRANSCRIPT_TYPE = 'holdfast/transcript/v1';
 export const BEGIN = 'begin';
 export const END = 'end';
@@ -50,7 +51,7 @@ const digestOf = (text: string): Id => hash(utf8(text));
 /**
  * Parses a transcript and checks the chain.
  * @returns the lines, and `head`, the digest of the last line. Somebody who wrote it down can detect a transcript
- *   that was made anew.
+ *   that was rewritten from the start.
  * @throws `malformed` naming the line, or if the transcript has another format
  */
 export function parseTranscript(text: string): { lines: Line[]; head: Id } {
@@ -168,7 +169,7 @@ export class Transcript {
 
   /**
    * Creates the file, or continues it. Removes an unfinished line at the end.
-   * @throws `malformed` if the existing lines are no chain
+   * @throws `malformed` if the existing lines do not form a hash chain
    */
   constructor(file: string, clock: Clock) {
     this.#file = file;

@@ -1,7 +1,7 @@
 /**
  * Verifies a finished ceremony from its transcript alone. It makes the plan again from the parameters, and checks the
  * chain, the order of the steps, every condition (or an exception for it), all confirmations and all signatures. Then
- * it derives the results, such as a fleet entry or a root. It cannot detect a transcript that was made anew with
+ * it derives the results, such as a fleet entry or a root. It cannot detect a transcript that was rewritten with
  * other people's keys. For that, compare the keys with what you know about these people, or the head's digest with
  * what they wrote down.
  */
@@ -30,7 +30,10 @@ export interface RecordedException {
 
 export interface Verified {
   readonly plan: string;
-  /** Whether this version's plan has the same words. If so, its script shows what people confirmed. */
+  /**
+   * Whether this version's plan has the same wording as the recorded one. If so, its script shows what people
+   * confirmed.
+   */
   readonly sameWords: boolean;
   readonly lines: number;
   /** Digest of the last line. */
@@ -46,7 +49,7 @@ export interface Verified {
   readonly exceptions: readonly RecordedException[];
   /** Who signed, with their keys in the transcript. Nobody in a plan for development. */
   readonly signers: readonly (Person & { readonly key: string; readonly signatures: number })[];
-  /** The files that follow from what was read back, by name. */
+  /** The files derived from what was read back, by name. */
   readonly files: Readonly<Record<string, string>>;
   /** The fleet entry, if the ceremony makes one. */
   readonly entry?: FleetEntry;

@@ -1,6 +1,7 @@
 /**
- * Runs another program, and gives passwords to it and to what it starts. They stand in no argument or file:
- * programs get a command that prints a password, which asks this process through a socket that only the user reaches.
+ * Runs another program, and gives passwords to it and its child processes. No password appears in an argument or a
+ * file. Instead, each program gets a command that prints its password. That command asks this process through a socket
+ * that only the user can open.
  */
 import { spawn } from 'node:child_process';
 import { accessSync, constants, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,12 +14,12 @@ import type { Secret } from '../protocol/base/secret.ts';
 /** Sends its argument to the socket, and prints the answer. */
 const ASK = `const s = require('net').connect(process.argv[1], () => s.end(process.argv[2] ?? '')); s.pipe(process.stdout);`;
 
-/** For a shell. */
+/** Quotes a word for a POSIX shell. */
 export const quoted = (word: string): string => `'${word.replaceAll("'", `'\\''`)}'`;
 
 /**
  * @param passwordFor returns the password of a tool
- * @param scripts shell scripts by the names of the programs for which they stand in
+ * @param scripts wrapper scripts, keyed by the name of the program that each replaces
  * @param environment returns the program's environment; `command` prints the password of the tool that is its argument
  * @returns the program's exit code
  * @throws `configuration` if there is no such program
@@ -37,7 +38,7 @@ export async function runWithPasswords(
     asking.setEncoding('utf8').on('data', (piece) => {
       tool += piece;
     });
-    // Node's own `text` closes a socket that it has read, so nobody could answer.
+    // Node's `text` consumer would close the socket after reading, before we can answer.
     asking.on('end', () => asking.end(`${passwordFor(tool).reveal()}\n`));
   });
   try {
@@ -54,8 +55,8 @@ export async function runWithPasswords(
 }
 
 /**
- * Makes a folder in which programs may run. Hardened systems forbid it in /tmp (mount option `noexec`). Only this user
- * may look into the folder. It holds no secret, so a killed command leaves none either.
+ * Makes a folder from which programs can be executed. Hardened systems forbid that in /tmp (mount option `noexec`).
+ * Only this user may look into the folder. It holds no secret, so a killed command leaves none either.
  * @throws `configuration`
  */
 function folderForPrograms(): string {
@@ -81,7 +82,7 @@ function writeScript(path: string, text: string): void {
 function run(program: string, args: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
   return new Promise((resolve, reject) => {
     const child = spawn(program, args, { stdio: 'inherit', env });
-    // A terminal sends Ctrl-C to both. The program decides what it means.
+    // A terminal sends Ctrl-C to the child too, so do not forward SIGINT. The child decides how to handle it.
     const pass = (signal: NodeJS.Signals) => void (signal === 'SIGINT' || child.kill(signal));
     const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
     for (const signal of signals) process.on(signal, pass);

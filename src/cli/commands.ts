@@ -7,7 +7,9 @@ export interface Listed {
   readonly load: () => Promise<Command>;
 }
 
-/** By heading and name. A command loads only its own code, so help is quick and a node has no code of clients. */
+/**
+ * The commands, by heading and name. Each loads only its own code, so help is quick and a node loads no client code.
+ */
 export const commands: Readonly<Record<string, Readonly<Record<string, Listed>>>> = {
   'Your backups': {
     setup: { about: 'choose the fleet that keeps your backup key', load: async () => (await import('./device/setup.ts')).setup() },

@@ -8,7 +8,7 @@ import { EXIT, say } from './report.ts';
 
 /** Time that a shutdown may take beyond the limit for running requests: the timeout of one call to the token. */
 const HANG_MS = 10_000;
-/** How long a reader may take for the last words. */
+/** How long to wait at exit for somebody to read the remaining output. */
 const UNREAD_MS = 1_000;
 /** Time between two attempts to open a token that went away. */
 const AWAY_MS = 5_000;
@@ -44,7 +44,7 @@ export async function foreground<T extends Running>(
   // A program that hangs is killed. This loses nothing: it stores everything before it acknowledges it.
   setTimeout(() => process.exit(EXIT.failure), shutdownMs + HANG_MS).unref();
   await running.close();
-  // Words that nobody reads would keep this process.
+  // Unread output on stderr would keep this process alive.
   setTimeout(() => process.stderr.writableLength > 0 && process.exit(), UNREAD_MS).unref();
   if (spent === undefined) return;
   if (spent.anew) {

@@ -28,7 +28,7 @@ const program = new Command('holdfast')
 async function addCommands(words: readonly string[]): Promise<void> {
   for (const [heading, listed] of Object.entries(commands))
     for (const [name, { about, load }] of Object.entries(listed)) {
-      // Only the command that was asked for is loaded. Of the others, help needs only what they are for.
+      // Load only the requested command. For the others, the help needs only their one-line descriptions.
       const command = words.includes(name) ? inheriting(await load(), program) : new Command(name);
       program.addCommand(command.summary(about).helpGroup(`${heading}:`));
     }

@@ -98,7 +98,7 @@ export function jsonOf(value: unknown): string {
 
 export type Colour = 'green' | 'yellow' | 'red';
 
-/** A cell of a table. Colours repeat what the text says, for readers who do not see them. */
+/** A cell of a table. The colour only repeats the text, so readers who cannot see it lose nothing. */
 export interface Cell {
   readonly text: string;
   readonly colour?: Colour;

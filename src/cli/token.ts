@@ -76,7 +76,7 @@ function writeReport(file: string, report: object): void {
   say(`The report is in ${file}. Read it, and send it to us in an issue (docs/hsm/README.md).`);
 }
 
-/** The log of OpenSC's spy module holds all that passes: also PINs, and shares before they are wrapped. */
+/** OpenSC's spy module logs every call, including PINs and shares that are not wrapped yet. */
 function warnOfSpy(): void {
   const log = process.env['PKCS11SPY_OUTPUT'];
   if (process.env['PKCS11SPY'] !== undefined)

@@ -69,7 +69,7 @@ async function run(what: string | undefined, options: Options, command: Command)
 }
 
 interface Looked {
-  /** Of the keys of the fleet that takes new backups. */
+  /** The words that identify the keys of the fleet that takes new backups. */
   readonly words?: string;
   readonly from?: string;
   readonly bundle?: string;

@@ -1,12 +1,11 @@
 /**
- * The launcher: checks a release, and then becomes it. scripts/install-launcher installs it outside every release,
+ * The launcher: checks a release, and then executes it. scripts/install-launcher installs it outside every release,
  * with the few files that it imports and no package, so that somebody can read it in one sitting. A service manager
  * starts it as the node's user:
  *
  *   holdfast-launch --release DIR --key VKEY|FILE [--key ...] -- node start --config /etc/holdfast/node.json
  *
- * 1. The public keys and this program come from outside the release, because the release must not bring its own
- *   judge.
+ * 1. The public keys and this program come from outside the release, because the release must not verify itself.
  * 2. Release, keys and this program belong to root, and nobody else may write to them (ground.ts).
  * 3. Each key has signed the manifest (note.ts), and each file fits the manifest (tree.ts).
  * 4. This process becomes the release's own Node with the release's own program. The measurement is in the
@@ -62,8 +61,8 @@ function launch(args: readonly string[]): never {
   const signers = keys.map(({ name }) => name).join(', ');
   process.stderr.write(`release ${version} ${platform}, signed by ${signers}, ${files.length} files, measurement ${measurement}\n`);
   const node = join(release, runtime.file);
-  // Code that a thread gets as text looks for packages from the working directory, and the node's user could write to
-  // the old one.
+  // Code that a worker thread gets as a string looks for packages from the working directory. The node's user may be
+  // able to write to the previous one.
   process.chdir(release);
   return become(node, [node, NOTHING_FROM_ELSEWHERE, ...LEAN, join(release, main), ...args.slice(end + 1)], {
     ...process.env,

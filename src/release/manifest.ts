@@ -12,7 +12,7 @@ import { createHash } from 'node:crypto';
 import { fail } from '../protocol/base/errors.ts';
 
 export const MANIFEST_TYPE = 'holdfast/release/v1';
-/** The manifest lies beside the files that it lists. Only its digest identifies it. */
+/** The manifest is next to the files that it lists. Only its digest identifies it. */
 export const MANIFEST_FILE = 'manifest.json';
 /** Five times the size of today's manifest. */
 export const MANIFEST_BYTES_MAX = 8 * 1024 * 1024;

@@ -65,9 +65,9 @@ export async function* openWith(
 }
 
 /**
- * Decrypts the rest of a file. Only who knows the file key can make chunks that open, so whoever made the header made
+ * Decrypts the rest of a file. Making valid chunks requires the file key, so whoever made the header made
  * the rest.
- * @param read returns the encrypted file from one of its bytes on
+ * @param read returns the encrypted file starting at a byte offset
  * @param from the first byte of the plain stream to return
  * @throws as `openWith`
  */

@@ -20,11 +20,11 @@ export interface Archived extends Counted {
   readonly sha256: string;
   /** SHA-256 of its header alone. */
   readonly headerSha256: string;
-  /** What the folder has and the backup does not, with the reason. */
+  /** Files of the folder that are missing from the backup, with the reason. */
   readonly leftOut: readonly Remark[];
-  /** How many things of which kind were left out on purpose. */
+  /** The number of entries left out on purpose, by kind. */
   readonly notKept: Readonly<Partial<Record<NotKept, number>>>;
-  /** What the backup has, but changed while it was read. */
+  /** Files that are in the backup, but changed while they were read. */
   readonly changed: readonly Remark[];
 }
 
@@ -81,8 +81,8 @@ export async function archive(
 }
 
 /**
- * Checks folder and target before anybody is asked for a passcode. @throws `path`; `configuration` if there are no
- * credentials for S3
+ * Checks folder and target before anybody is asked for a passcode.
+ * @throws `path`; `configuration` if there are no credentials for S3
  */
 export async function checkArchive(folder: string, target: string | Target) {
   const opened = typeof target === 'string' ? openTarget(target) : target;

@@ -5,7 +5,7 @@
  *
  *   own name = MACHINE-PID-STARTED-RANDOM
  *   MACHINE  = 8 hex digits of SHA-256 over the boot's id and the process namespace: pids mean nothing outside of them
- *   STARTED  = of the process, in ticks since the boot: a pid is given out again
+ *   STARTED  = the process's start time, in ticks since boot, because pids are reused
  *
  * Some processes cannot be checked: those on another machine that uses the same share, in another container, before a
  * reboot, or on systems other than Linux. Their files count as abandoned after a day without changes.
@@ -24,7 +24,7 @@ export function ownName(random: Random = systemRandom): string {
   return `${machine()}-${process.pid}-${startOf(process.pid) ?? 0}-${toHex(random(8))}`;
 }
 
-/** Returns a name for what nobody works on any more, and what the person may still want. */
+/** Returns a name for leftovers that no process works on any more, but that the person may still want. */
 export const leftName = (random: Random = systemRandom): string => `${machine()}-0-0-${toHex(random(8))}`;
 
 export const isLeft = (name: string): boolean => name.split('-')[1] === '0';

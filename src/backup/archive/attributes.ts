@@ -1,6 +1,6 @@
 /**
- * Extended attributes, access control lists and capabilities of files. Node cannot ask for them, so this runs the
- * programs of Linux's `attr` package, if they are installed: once for many files.
+ * Extended attributes, access control lists and capabilities of files. Node has no API for them, so this runs the
+ * programs of Linux's `attr` package, if they are installed, on many files at a time.
  *
  * The archive has all of them, for `tar --xattrs` and bsdtar. A restore sets those that give nobody new rights, and
  * capabilities only with owners and set-id bits (metadata.ts).
@@ -11,10 +11,13 @@ import { text } from 'node:stream/consumers';
 import { bytesOf, nameOf, onDisk } from './names.ts';
 import type { Found } from './walk.ts';
 
-/** By name. */
+/** Attribute values, by name. */
 export type Attributes = ReadonlyMap<string, Uint8Array>;
 
-/** Not those of security modules, which every file has, and which mean nothing on another machine. */
+/**
+ * The attributes to store. Labels of Linux security modules are skipped: every file has one, and it means nothing on
+ * another machine.
+ */
 const KEPT = '^(user\\.|system\\.posix_acl_|security\\.capability$)';
 const HARMLESS = /^(user\.|system\.posix_acl_)/;
 /** Lets a program do what only root may, as set-id bits do. */
@@ -29,7 +32,7 @@ const TOGETHER = 500;
 
 /**
  * Adds the attributes to what a walk finds.
- * @param unasked called for each file of which nobody knows whether it has any, because a program is missing
+ * @param unasked called for each file whose attributes are unknown, because a program is missing
  */
 export async function* attributed(all: AsyncIterable<Found>, unasked: () => void): AsyncGenerator<Attributed> {
   let group: Found[] = [];
@@ -50,7 +53,7 @@ export async function* attributed(all: AsyncIterable<Found>, unasked: () => void
   yield* read();
 }
 
-/** Since the walk, the files before this one were stored, and it may be gone or a link. */
+/** Time has passed since the walk. The file may have been deleted or replaced by a link while others were stored. */
 function statAgain({ absolute, stat }: Found): BigIntStats | undefined {
   try {
     return lstatSync(onDisk(absolute), { bigint: true, throwIfNoEntry: false });
@@ -59,15 +62,15 @@ function statAgain({ absolute, stat }: Found): BigIntStats | undefined {
   }
 }
 
-/** What `xargs` ends with if the program is missing or does not start. */
+/** The error and exit codes of `xargs` for a program that is missing or does not start. */
 const MISSING: readonly unknown[] = ['ENOENT', 126, 127];
 
-/** @returns what the files have, by path; undefined if the program is missing */
+/** @returns the attributes of the files, by path; undefined if the program is missing */
 function readAttributes(paths: readonly string[]): Promise<ReadonlyMap<string, Attributes> | undefined> {
-  // Node gives programs only arguments in UTF-8. `xargs` gives them any bytes, and no more than the system allows.
+  // Node can pass only UTF-8 arguments. `xargs` passes any bytes, and stays within the system's length limit.
   const args = ['-0', 'getfattr', '-h', '-d', '-e', 'base64', '-m', KEPT, '--absolute-names', '--'];
   return new Promise((resolve) => {
-    // It fails if one file is gone, and still tells of the others.
+    // getfattr fails if one file is gone, but still reports the others.
     const program = execFile('xargs', args, { encoding: 'latin1', maxBuffer: OUTPUT_BYTES_MAX }, (error, out) =>
       resolve(error !== null && MISSING.includes(error.code) ? undefined : parse(out)),
     );
@@ -76,7 +79,7 @@ function readAttributes(paths: readonly string[]): Promise<ReadonlyMap<string, A
   });
 }
 
-/** Reads lines `# file: PATH` and `NAME=0sBASE64`. Odd characters of a path are in octal digits. */
+/** Reads lines `# file: PATH` and `NAME=0sBASE64`. Special characters in a path are escaped in octal. */
 function parse(output: string): ReadonlyMap<string, Attributes> {
   const found = new Map<string, Map<string, Uint8Array>>();
   let current = new Map<string, Uint8Array>();
@@ -95,7 +98,7 @@ const nameIn = (latin1: string): string => nameOf(Buffer.from(latin1, 'latin1'))
 
 /**
  * @param capabilities whether to set them too
- * @returns why some are missing; undefined if all are there
+ * @returns why some attributes could not be set; undefined if all were set
  */
 export async function writeAttributes(
   files: readonly { readonly path: string; readonly attributes: Attributes }[],
@@ -116,12 +119,12 @@ export async function writeAttributes(
   program.stdin.on('error', () => undefined);
   program.stdin.end(wanted.join(''));
   const said = await text(program.stderr);
-  // It names a path in a temporary folder first.
+  // Keep only the reason: the message begins with a path in the temporary folder.
   const reason = said.split('\n')[0]?.split(': ').at(-1);
   return (await ended) ? undefined : reason || 'the program setfattr is missing (Debian: apt install attr)';
 }
 
-/** Every byte that is not plain, as `getfattr` writes them. */
+/** Escapes special bytes as `getfattr` does. */
 function escaped(path: string): string {
   return [...bytesOf(path)]
     .map((byte) => (byte > 0x20 && byte < 0x7f && byte !== 0x5c ? String.fromCharCode(byte) : `\\${byte.toString(8).padStart(3, '0')}`))

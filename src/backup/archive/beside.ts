@@ -21,7 +21,7 @@ export async function loadHeader(from: string | Target): Promise<BackupHeader> {
   return parseHeader(fromUtf8(await readSmall(opened(from), HEADER_FILE, HEADER_BYTES_MAX)));
 }
 
-/** Reads a whole object. @throws `path`; `malformed` if it is longer than it may be */
+/** Reads a whole object. @throws `path`; `malformed` if it is longer than `bytesMax` */
 export async function readSmall(from: Target, name: string, bytesMax: number): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   let bytes = 0;

@@ -38,7 +38,7 @@ export class BlockMemory {
     return this.#free.pop() ?? new ArrayBuffer(this.#bytes);
   }
 
-  /** Returns memory that nobody uses any more. */
+  /** Returns unused memory to the pool. */
   giveBack(memory: ArrayBuffer): void {
     this.#free.push(memory);
   }
@@ -69,8 +69,8 @@ export function sealChunks(key: Uint8Array, { memory, length, counter, last }: B
 }
 
 /**
- * Decrypts the chunks in the block's memory. @returns undefined unless every chunk is complete, unchanged and in its
- * place
+ * Decrypts the chunks in the block's memory.
+ * @returns undefined unless every chunk is complete, unchanged and in its place
  */
 export function openChunks(key: Uint8Array, { memory, length, counter, last }: Block): Uint8Array | undefined {
   const chunks = Math.max(1, Math.ceil(length / SEALED_BYTES));

@@ -13,7 +13,7 @@ export interface Cipher {
 }
 
 const INLINE_BLOCKS = 4;
-/** Maximum number of blocks in work. With this many, a disk that pauses for a moment stops neither thread. */
+/** Maximum number of blocks in flight. With this many, a disk that pauses for a moment stops neither thread. */
 const FLYING_MAX = 8;
 
 type Done = Uint8Array | undefined;

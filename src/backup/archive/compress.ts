@@ -14,9 +14,9 @@ import { isCompressed } from './header.ts';
 
 const FRAME_BYTES = 1 << 20;
 const LEVEL = 3;
-/** Copies instead of searching. */
+/** A zstd level so low that it copies the data instead of searching for matches. */
 const QUICK = -100_000;
-/** An entry whose frame stays larger than this part is compressed already, as photos and films are. */
+/** If a frame keeps more than this fraction of its size, the entry is already compressed, like a photo or video. */
 const WORTH = 0.97;
 
 const compressAside = promisify(zstdCompress);
@@ -70,7 +70,7 @@ export async function* decompress(
 const DAMAGED = 'the backup is compressed in a way that Holdfast does not write, or damaged';
 
 async function plainOf(frame: Uint8Array): Promise<Uint8Array> {
-  // Attack: a few bytes that fill the memory.
+  // Attack: a few bytes decompress to enough data to fill the memory.
   const options = { maxOutputLength: FRAME_BYTES };
   try {
     return frame.length <= SMALL_BYTES ? zstdDecompressSync(frame, options) : await decompressAside(frame, options);
@@ -79,7 +79,7 @@ async function plainOf(frame: Uint8Array): Promise<Uint8Array> {
   }
 }
 
-/** Finds the end of the first frame (RFC 8878, section 3.1.1). @returns undefined if it is not there yet */
+/** Finds the end of the first frame (RFC 8878, section 3.1.1). @returns undefined if the frame is incomplete */
 function frameEnd(bytes: Buffer): number | undefined {
   const flags = bytes[4];
   if (flags === undefined) return undefined;
@@ -89,7 +89,7 @@ function frameEnd(bytes: Buffer): number | undefined {
   const contentSize = [isSingle ? 1 : 0, 2, 4, 8][flags >> 6] as number;
   for (let at = 5 + windowAndDictionary + contentSize; at + 3 <= bytes.length; ) {
     const block = bytes.readUIntLE(at, 3);
-    // One byte stands for all of a block of type 1.
+    // A block of type 1 (RLE) has only one byte of content.
     at += 3 + (((block >> 1) & 3) === 1 ? 1 : block >> 3);
     if ((block & 1) === 0) continue;
     const end = at + ((flags & 4) === 0 ? 0 : 4);

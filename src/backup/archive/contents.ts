@@ -27,7 +27,7 @@ const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes)
 /**
  * Decrypts the tar stream. It may throw only at the end, so nobody may rely on the stream before that.
  * @param progress called with the number of bytes of the age file read so far; if it throws, the work ends
- * @param begin where to go on in the stream inside of the age file, as `storedAt` said; needs a record with `header`
+ * @param begin the offset in the decrypted stream at which to resume, from `storedAt`; needs a record with `header`
  * @throws `malformed` if the file is incomplete, for another key, or not the one in the record
  */
 export function openArchive({ from, key, record }: Source, progress: (bytes: number) => void, begin = 0) {
@@ -41,7 +41,7 @@ export function openArchive({ from, key, record }: Source, progress: (bytes: num
       progress(at + bytes);
     })(source.read(ARCHIVE_FILE, at));
   // Attack: whoever can write to the storage replaces the archive by one of their own making. The recipient is public,
-  // so that one opens.
+  // so the forged archive would decrypt.
   const check = (header: Uint8Array): void => {
     if (record?.archive.header !== undefined && sha256(header) !== record.archive.header) fail('malformed', REPLACED);
   };
@@ -66,7 +66,10 @@ export function openArchive({ from, key, record }: Source, progress: (bytes: num
     // Earlier releases did not record the header.
     if (isWhole && digest.digest('hex') !== record.archive.sha256) fail('malformed', REPLACED);
   }
-  /** Returns where a later call can go on. @param end of an entry in the tar stream; the next call gives a later one */
+  /**
+   * Returns the offset at which a later `openArchive` can resume.
+   * @param end the end of an entry in the tar stream; it must increase from call to call
+   */
   const storedAt = (end: number): number | undefined => {
     if (frames === undefined) return begin + end;
     const found = frames.get(end);

@@ -103,7 +103,7 @@ export async function writeSmall(fd: number, chunks: AsyncIterable<Uint8Array>):
   for await (const chunk of chunks) for (let at = 0; at < chunk.length; ) at += writeSync(fd, chunk, at);
 }
 
-/** Writes all bytes. A disk that becomes full takes a part without an error, and fails with the rest. */
+/** Writes all bytes. A disk that becomes full accepts a partial write, and reports the error only on the next one. */
 async function writeAll(file: FileHandle, bytes: Uint8Array, position: number): Promise<void> {
   for (let at = 0; at < bytes.length; ) at += (await file.write(bytes, at, bytes.length - at, position + at)).bytesWritten;
 }
@@ -113,7 +113,7 @@ export function nameDisk(error: unknown, path: string): void {
   if (isFull(error)) (error as NodeJS.ErrnoException).path ??= path;
 }
 
-/** Whether the disk has no more space, or this user may have no more of it. */
+/** Whether the disk is full, or the user's quota is used up. */
 export function isFull(error: unknown): boolean {
   return ['ENOSPC', 'EDQUOT'].includes((error as NodeJS.ErrnoException | undefined)?.code ?? '');
 }

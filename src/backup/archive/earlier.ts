@@ -1,7 +1,7 @@
 /**
- * Looks after the versions that this device made of a folder before: a backup must not replace something good by
- * something worse. It asks the person before a backup that looks like an accident, and removes old versions only by
- * the person's own rule.
+ * Protects the earlier versions that this device made of a folder, so that a worse backup never replaces a good one. It
+ * asks the person before a backup that looks like an accident, and removes old versions only by the person's retention
+ * rule.
  */
 import { hostname } from 'node:os';
 import { HEADER_FILE } from './header.ts';
@@ -29,7 +29,7 @@ export async function earlierOf(target: Target, { device, recordKey }: Maker): P
   const found: Earlier[] = [];
   for (const version of await listVersions(target, device)) {
     const record = await recordOf(version, recordKey);
-    // A copy of this device's state may be in use on another one.
+    // Check the host name too, because another machine may use a copy of this device's state.
     if (record?.device === hostname()) found.push({ version, record });
   }
   return found;
@@ -63,16 +63,16 @@ export async function doubtOf(
 export interface Removal {
   /** The names of the removed versions. */
   readonly removed: readonly string[];
-  /** Why the others stay that should have gone: for instance, the storage allows no deletion. */
+  /** Why other old versions could not be removed. For example, the storage allows no deletion. */
   readonly notRemoved?: string;
 }
 
-/** What a version lacks of its folder. */
+/** What a version failed to capture from its folder. */
 export type Lack = Pick<BackupRecord, 'leftOut' | 'changed' | 'notKept'>;
 
-/** Whether a version has everything, and as good, that the earlier one has of the files that both found. */
+/** Whether a version can replace an earlier one: of the files that both found, it stored each at least as well. */
 function replaces(version: Lack, earlier: Lack): boolean {
-  // Caches were skipped. (Attack: a mark in an unpacked download makes a folder a cache.)
+  // Compare the skipped caches too. (Attack: a CACHEDIR.TAG in an unpacked download marks a folder as a cache.)
   const cachesOf = ({ notKept }: Lack) => notKept['caches'] ?? 0;
   return (
     isAmong(version.leftOut, [earlier.leftOut]) &&
@@ -81,7 +81,7 @@ function replaces(version: Lack, earlier: Lack): boolean {
   );
 }
 
-/** A record names only the first of very many, so their number counts too. */
+/** A record lists only the first paths if there are very many, so this compares the counts too. */
 function isAmong({ count, first }: Lack['leftOut'], others: readonly Lack['leftOut'][]): boolean {
   const paths = new Set(others.flatMap((other) => other.first.map(({ path }) => path)));
   return count <= others.reduce((sum, other) => sum + other.count, 0) && first.every(({ path }) => paths.has(path));

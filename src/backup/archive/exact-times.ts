@@ -1,13 +1,13 @@
 /**
  * Sets the times of files to the nanosecond, for unpack.ts. Node takes seconds as a double, which is up to 120 ns off,
- * and programs that compare times then take every file for changed. So one Perl, which Debian always has, calls the
- * system for all files. Without it, or on another system, times stay as Node sets them.
+ * and programs that compare times then take every file for changed. So a single Perl process makes the system call for
+ * all files. Debian always has Perl. Without it, or on another system, times stay as Node sets them.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { bytesOf } from './names.ts';
 
 const NS_PER_SECOND = 1_000_000_000n;
-/** The number of utimensat(2), which sets the times of a link itself with the flag 0x100. */
+/** The system call number of utimensat(2). With the flag 0x100 it sets the times of a link itself. */
 const CALLS: Partial<Readonly<Record<NodeJS.Architecture, number>>> = { x64: 280, arm64: 88 };
 /** Reads "SECONDS NANOSECONDS PATH\0" from its input. */
 const SCRIPT = `

@@ -1,4 +1,4 @@
-/** Stores backups in a folder, on a disk, a share or a stick (target.ts). */
+/** Stores backups in a folder, on a disk, a network share or a USB stick (target.ts). */
 import { mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { fail } from '../../protocol/base/errors.ts';
@@ -75,7 +75,7 @@ export function folderTarget(folder: string, random: Random = systemRandom, cloc
   };
 }
 
-/** The `recursive` of Node never ends if the system answers ENOENT in a folder that is there, as /proc does. */
+/** Avoids Node's recursive mkdir, which loops forever if an existing folder answers ENOENT, as /proc does. */
 async function makeFolder(path: string): Promise<void> {
   if (await isThere(path)) return;
   const parent = dirname(path);

@@ -21,7 +21,7 @@ const id = z.custom<Id>((value) => typeof value === 'string' && isId(value), 'ex
 /** For ML-KEM-768 with X25519, or for X25519 alone (key.ts). */
 export const recipient = z.string().check(z.regex(/^age1(pq1[a-z0-9]{1952}|[a-z0-9]{58})$/));
 export const headerFields = z.strictObject({ fleet: id, entry: id, slot: id, recipient });
-/** What a device keeps. It also knows the recipient for backups that `age` before 1.3 opens. */
+/** The header as a device stores it, with the additional recipient for `age` before 1.3. */
 export const keptFields = z.extend(headerFields, { x25519: z.exactOptional(recipient) });
 const type = { type: z.literal(HEADER_TYPE) };
 const header = z.union([z.extend(headerFields, type), z.strictObject({ ...type, recipient })]);

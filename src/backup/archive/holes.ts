@@ -11,7 +11,10 @@ const READ_BYTES = 1 << 20;
 /** Shorter runs of zeros are stored. */
 const HOLE_BYTES = 1 << 12;
 
-/** @returns undefined if the file has none. If it has very many, the last piece has zeros for the rest. */
+/**
+ * Returns the pieces of data between a file's holes, or undefined if it has no holes. If there are too many pieces, the
+ * last one includes the remaining holes.
+ */
 export async function piecesOf(fd: number, { size, blocks }: BigIntStats): Promise<readonly Piece[] | undefined> {
   if (blocks * 512n >= size) return undefined;
   const end = Number(size);
@@ -40,7 +43,7 @@ while ($at < $end) {
   print $from + 0, " ", $at, "\\n" if $from < $end;
 }`;
 
-/** @returns where data begins and ends; undefined if nobody can tell */
+/** @returns where data begins and ends; undefined if the system cannot tell */
 async function askSystem(fd: number, end: number): Promise<readonly (readonly [number, number])[] | undefined> {
   if (process.platform !== 'linux') return undefined;
   const program = spawn('perl', ['-e', SCRIPT, String(end)], { stdio: [fd, 'pipe', 'ignore'] });
@@ -52,7 +55,10 @@ async function askSystem(fd: number, end: number): Promise<readonly (readonly [n
   return (await ended) ? lines.map((line) => line.split(' ').map(Number) as [number, number]) : undefined;
 }
 
-/** Reads the whole file. @returns whether that worked; if not, it is reported when the content is stored */
+/**
+ * Finds holes by reading the whole file.
+ * @returns false after a read error, which is reported later, when the content is stored
+ */
 async function search(fd: number, end: number, add: (offset: number, bytes: number) => void): Promise<boolean> {
   const buffer = Buffer.allocUnsafeSlow(READ_BYTES);
   for (let at = 0; at < end; ) {

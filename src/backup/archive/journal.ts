@@ -1,12 +1,13 @@
 /**
- * Lets an interrupted restore go on (restore.ts). The journal lies beside the folder with the unpacked files, and lists
- * the entries that are restored. Now and then it gets a mark: all entries before it are on the disk, and the archive
- * goes on there.
+ * Lets an interrupted restore resume (restore.ts). The journal is next to the folder with the unpacked files, and lists
+ * the restored entries. From time to time it gets a mark (a checkpoint): all entries before the mark are on disk, and
+ * the mark says where to resume in the archive.
  *
  *   journal = line for what is restored, line ...     each in JSON
  *   line    = entry | {"from": offset in the archive's stream, "entries": how many lines count, "refused"}
  *
- * Only who can change the restored files can change the journal. It makes no marks once the disk has refused an entry:
+ * Only somebody who can change the restored files can change the journal. It gets no marks once the disk has refused an
+ * entry:
  * such a restore starts over.
  */
 import { execFile } from 'node:child_process';
@@ -14,13 +15,13 @@ import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { fromBase64url, toBase64url } from '../../protocol/base/bytes.ts';
 import type { Entry } from './tar.ts';
 
-/** So much of the archive lies between two marks at least. */
+/** The minimum number of archive bytes between two marks. */
 const MARK_BYTES = 32 << 20;
 
 interface Mark {
   readonly from: number;
   readonly entries: number;
-  /** How many entries did not take their permissions or times. */
+  /** The number of entries whose permissions or times the file system refused. */
   readonly refused: number;
 }
 
@@ -37,8 +38,8 @@ export class Journal {
   #flushing: Promise<void> | undefined;
 
   /**
-   * @param path of the journal. It is written with the first mark.
-   * @param what is restored. A journal of something else does not count.
+   * @param path the journal's file, which is created with the first mark
+   * @param what identifies the restore; a journal of another restore is ignored
    */
   constructor(path: string, what: string, markBytes = MARK_BYTES) {
     this.#path = path;
@@ -48,7 +49,7 @@ export class Journal {
     this.#entries = lines.length;
     this.done = lines.map(readEntry);
     this.#lines = mark === BEGINNING ? [what] : [];
-    // What was noted after the mark does not count, and must not be read again.
+    // Drop the lines after the last mark, so that they are never read again.
     if (mark !== BEGINNING) writeFileSync(path, [what, ...lines, JSON.stringify(mark), ''].join('\n'), { mode: 0o600 });
   }
 
@@ -61,7 +62,7 @@ export class Journal {
     this.#entries += 1;
   }
 
-  /** Makes a mark, if the last one is far behind. It counts when the system has written everything to the disk. */
+  /** Adds a mark if the last one is far enough behind. It writes the mark only after the file system has synced. */
   reached(from: number, refused: number): void {
     if (this.#flushing !== undefined || from - this.#mark.from < this.#markBytes) return;
     this.#write();
@@ -90,7 +91,7 @@ export class Journal {
   }
 }
 
-/** Returns the lines that count, and the last mark. */
+/** Returns the last mark, and the lines that it covers. */
 function readJournal(path: string, what: string): { readonly lines: readonly string[]; readonly mark: Mark } {
   const [first, ...all] = textOf(path).split('\n');
   const lines: string[] = [];
@@ -103,7 +104,7 @@ function readJournal(path: string, what: string): { readonly lines: readonly str
   return { lines: lines.slice(0, mark.entries), mark };
 }
 
-/** Whether there is a journal from which a restore of this can go on. */
+/** Whether there is a journal from which the restore `what` can resume. */
 export function goesOn(path: string, what: string): boolean {
   return readJournal(path, what).mark !== BEGINNING;
 }

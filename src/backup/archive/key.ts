@@ -1,6 +1,6 @@
 /**
  * The backup key: 32 random bytes. A device needs only a recipient to make backups, and only an identity opens them,
- * here or with the `age` command. Both follow from the key:
+ * here or with the `age` command. Both are derived from the key:
  *
  *   hybrid identity = the key itself (age, "mlkem768x25519"): ML-KEM-768 and X25519 together
  *   X25519 identity = HKDF-SHA256(ikm = key, info = "holdfast/v1/backup-x25519", 32 bytes), for `age` before 1.3

@@ -20,13 +20,13 @@ export class Metadata {
   #lost = 0;
   readonly #times = new ExactTimes();
 
-  /** @param owners whether to restore them */
+  /** @param owners whether to restore the files' owners */
   constructor(owners: boolean, refused = 0) {
     this.#owners = owners;
     this.refused = refused;
   }
 
-  /** Call it first, because the system then takes set-id bits and capabilities away. */
+  /** Call it first, because changing the owner clears set-id bits and capabilities. */
   setOwner(path: string, { uid, gid, mode, attributes }: Entry): void {
     if (this.#owners) this.#trying(() => lchownSync(onDisk(path), uid, gid));
     else if (process.getuid?.() === 0 && (uid !== 0 || (mode & SET_ID) !== 0 || attributes?.has(CAPABILITY))) this.#lost += 1;
@@ -47,7 +47,7 @@ export class Metadata {
     this.#trying(() => chmodSync(onDisk(path), this.#owners ? entry.mode : entry.mode & ~SET_ID));
   }
 
-  /** Waits until all times are set. Call it before a folder may become closed. */
+  /** Waits until all times are set. Call it before a folder's permissions can make it inaccessible. */
   async end(): Promise<void> {
     await this.#times.end();
   }
@@ -72,7 +72,9 @@ export class Metadata {
   }
 }
 
-/** As text, because node:fs takes a negative number for the current time. Exact to the precision of a double. */
+/**
+ * Returns a string, because node:fs treats a negative number as the current time. Exact to the precision of a double.
+ */
 function seconds(entry: Entry): string {
   return String(Number(entry.mtimeNs) / 1e9);
 }

@@ -3,7 +3,7 @@ import { fail } from '../../protocol/base/errors.ts';
 import type { Entry } from './tar.ts';
 
 export interface Choice {
-  /** @param names of the path, from the backup's folder on */
+  /** @param names the components of the path, relative to the backup's folder */
   takes(entry: Entry, names: readonly string[]): boolean;
   /**
    * Call it when all entries were seen.
@@ -19,7 +19,7 @@ const split = (path: string): readonly string[] => path.split('/').filter((name)
 const begins = (path: readonly string[], start: readonly string[]) => start.every((name, i) => path[i] === name);
 
 /**
- * Takes the given paths with everything in them, and the folders around them. A file with several names is stored
+ * Takes the given paths with everything in them, and their parent folders. A file with several names is stored
  * once, under its first name. If that one is not wanted, the other names cannot be restored without it.
  * @param paths relative to the folder that was backed up; none means everything
  */

@@ -8,7 +8,7 @@ import { keptTarget } from './s3-kept.ts';
 import { lasting, type Settings, s3Settings } from './s3-settings.ts';
 import type { Target } from './target.ts';
 
-/** As rsync and scp tell an address from a path: by a colon before any slash. */
+/** A colon before any slash marks a remote address, as in rsync and scp. */
 const ADDRESS = /^[^/]+:/;
 const S3 = /^s3:\/\/([a-z0-9][a-z0-9.-]{1,61}[a-z0-9])(?:\/(.*?))?(\?deleted)?$/;
 

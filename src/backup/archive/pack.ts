@@ -34,8 +34,8 @@ export interface Counted {
 }
 
 /**
- * The first three live only as long as the program or the device that made them. The attributes of a file are missing
- * if the program that reads them is.
+ * Kinds of things that a backup leaves out. Sockets, pipes and devices mean nothing without the program or hardware
+ * behind them. Attributes are left out if the program that reads them is not installed.
  */
 export type NotKept = 'sockets' | 'pipes' | 'devices' | 'attributes' | Skipped;
 
@@ -67,7 +67,7 @@ async function* packAll(root: string, except: string | undefined, remarks: Remar
     const { absolute, names, stat, attributes } = found;
     const path = names.join('/');
     if (isWithin(absolute, except)) {
-      // The backup goes there.
+      // Skip the folder that the backup is written to.
     } else if (stat.isDirectory()) {
       yield head('directory', names.length === 0 ? './' : `./${path}/`, stat, { attributes });
     } else if (stat.isSymbolicLink()) {
@@ -157,7 +157,7 @@ async function readWhole(fd: number, size: number, path: string, remarks: Remark
 
 const isSame = (a: BigIntStats, b: BigIntStats): boolean => a.size === b.size && a.mtimeNs === b.mtimeNs;
 
-/** Its header is written before its end is read, so a change can only be named. */
+/** Streams a large file. Its header is written before all of it is read, so a change can only be reported. */
 async function* packLarge(
   fd: number,
   path: string,

@@ -1,25 +1,25 @@
 /**
  * Decides where the entries of a backup go on the disk (unpack.ts). A file system may refuse a name: it is too long,
  * has a character that this system does not allow, or differs from another only in case. Then the entry goes into a
- * folder for such entries, under a name that every system takes, and what a refused folder holds goes with it.
+ * folder for such entries, under a name that every system accepts. A refused folder moves with all its contents.
  */
 import { link, lstat, mkdir, open, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fail } from '../../protocol/base/errors.ts';
 import { onDisk } from './names.ts';
 
-/** Something that did not come back as it was. */
+/** An entry that could not be restored exactly. */
 export interface NotRestored {
-  /** As in the backup. */
+  /** The path in the backup. */
   readonly path: string;
   readonly why: string;
-  /** Where it is instead, relative to the restored folder. Undefined if it is nowhere. */
+  /** Where it is instead, relative to the restored folder. Undefined if it was not restored at all. */
   readonly at?: string;
 }
 
 const ASIDE = 'restored under other names';
 const SAFE_LENGTH_MAX = 100;
-/** What a file system may refuse in a name. Some take no letters but those of ASCII. */
+/** Characters that a file system may refuse in a name. Some accept only ASCII letters. */
 const UNSAFE = [/[^\p{L}\p{N} ._-]/gu, /[^\w .-]/g];
 
 const REASONS: Readonly<Record<string, string>> = {
@@ -27,7 +27,7 @@ const REASONS: Readonly<Record<string, string>> = {
   EEXIST: 'this file system cannot tell its name from another one',
   EINVAL: 'this file system does not allow its name',
   EILSEQ: 'this file system does not allow its name',
-  // exFAT says so of "a:b", although the folder is there.
+  // exFAT returns this for a name such as "a:b", although the folder exists.
   ENOENT: 'this file system does not allow its name',
   EPERM: 'this file system cannot hold it',
   ENOTSUP: 'this file system cannot hold it',
@@ -47,7 +47,7 @@ export class Placement {
   readonly #root: string;
   /** Where each folder of the backup is, by its path in the backup. */
   readonly #folders = new Map<string, string>();
-  /** Where entries are that were put aside. */
+  /** The new paths of entries that had to go elsewhere. */
   readonly #moved = new Map<string, string>();
   #aside: string | undefined;
   #count = 0;
@@ -60,7 +60,7 @@ export class Placement {
 
   /**
    * Returns where an entry goes.
-   * @throws `malformed` if its folder is not in the backup. (Attack: the entry lies in what is a link or a file.)
+   * @throws `malformed` if its folder is not in the backup. (Attack: the entry's parent is a link or a file.)
    */
   of(names: readonly string[]): string {
     const folder = this.#folders.get(names.slice(0, -1).join('/'));
@@ -75,8 +75,8 @@ export class Placement {
 
   /**
    * Makes an entry, or makes it elsewhere if the file system refuses it.
-   * @param what to say about it if it is nowhere
-   * @returns where it is; undefined if nowhere
+   * @param what text for the report if the entry cannot be created anywhere
+   * @returns its path; undefined if it was not created
    */
   async put(names: readonly string[], make: (path: string) => Promise<void>, what = ''): Promise<string | undefined> {
     const path = this.of(names);
@@ -100,7 +100,7 @@ export class Placement {
 
   /**
    * Gives a file of the backup another name. A file system without hard links gets a copy.
-   * @returns where it is; undefined if nowhere
+   * @returns its path; undefined if it was not created
    * @throws `malformed` if there is no such file
    */
   async link(to: readonly string[], names: readonly string[]): Promise<string | undefined> {

@@ -1,7 +1,7 @@
 /**
  * Headers of tar entries that tar-stream cannot write, because they have bytes that are not UTF-8: names, and extended
- * attributes. Names stand in headers of GNU tar's own kind (types L and K, tar(5)). Attributes stand in the extended
- * header twice: as bytes under the name that GNU tar reads, and in Base64 under the one of bsdtar, which we read back.
+ * attributes. Names go into GNU long-name headers (types L and K, tar(5)). Attributes go into the extended
+ * header twice: as bytes under the name that GNU tar reads, and in Base64 under bsdtar's name, which we read back.
  */
 import { concatBytes, utf8 } from '../../protocol/base/bytes.ts';
 import type { Attributes } from './attributes.ts';
@@ -47,7 +47,7 @@ function rawHeader(type: 'x' | 'K' | 'L', body: Buffer): Uint8Array {
   block.write('././@LongLink');
   block.write('0000644\0' + '0000000\0' + '0000000\0', 100);
   block.write(`${body.length.toString(8).padStart(11, '0')}\0${'0'.repeat(11)}\0`, 124);
-  // The sum counts itself as eight spaces.
+  // The checksum is computed with eight spaces in its own field.
   block.write(`${' '.repeat(8)}${type}`, 148);
   block.write('ustar\x0000', 257);
   const sum = block.reduce((total, byte) => total + byte, 0);

@@ -1,11 +1,11 @@
 /**
  * The record of a version (version.ts): what was backed up, from where, and what is missing. It is written last, when
- * the archive was read back from the storage and found as it was made.
+ * the archive was read back from the storage and found intact.
  *
- * Folders and devices have names that the storage must not learn, so the record is encrypted. Its key follows from the
- * owner key, which every device keeps that has made or restored a backup. So such a device lists versions without a
+ * Folders and devices have names that the storage must not learn, so the record is encrypted. Its key is derived from
+ * the owner key, which a device keeps once it has made or restored a backup. So such a device lists versions without a
  * passcode. The record also names the digest of the archive: whoever has only the recipient can make an archive that
- * opens, and cannot make its record.
+ * decrypts, but cannot make its record.
  *
  *   record key   = HKDF-SHA256(ikm = scalar of the owner key, info = "holdfast/v1/backup-records", 32 bytes)
  *   version key  = HKDF-SHA256(ikm = record key, salt = name of the version, info = "holdfast/v1/backup-record", 32)
@@ -28,14 +28,14 @@ const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
 const CIPHER = 'chacha20-poly1305';
 
-/** How many remarks of a kind the record names. It counts all of them. */
+/** The maximum number of remarks of each kind that a record lists. Its counts include the rest. */
 const REMARKS_MAX = 1000;
 
 const digest = z.string().check(z.regex(/^[0-9a-f]{64}$/));
 const count = z.int().check(z.nonnegative());
 const remarks = z.object({ count, first: z.array(z.object({ path: z.string(), why: z.string() })) });
 const schema = z.object({
-  /** What the device calls itself. */
+  /** The device's host name. */
   device: z.string(),
   /** The absolute path. */
   folder: z.string(),
@@ -46,7 +46,7 @@ const schema = z.object({
   archive: z.object({ bytes: count, sha256: digest, header: z.exactOptional(digest) }),
   leftOut: remarks,
   changed: remarks,
-  /** How many things of which kind no backup keeps, such as sockets. */
+  /** The number of entries left out on purpose, by kind, such as sockets. */
   notKept: z.record(z.string(), count),
 });
 

@@ -2,7 +2,7 @@
  * Restores a backup. It unpacks into a temporary folder, and moves the result to its place when the whole file is
  * decrypted. So a truncated or altered age file leaves nothing at the target.
  *
- * What an interrupted restore has done stays there, and the same restore goes on from its last mark (journal.ts). That
+ * An interrupted restore keeps its temporary folder. Running it again resumes from its last mark (journal.ts). That
  * needs a record that names the header of the archive: only the device that made the header could make the rest, so
  * what was read before the interruption need not be read again. Everything that is read is still verified.
  */
@@ -24,20 +24,23 @@ import { SILENT, walk } from './walk.ts';
 
 const ASIDE = '.holdfast-restore-';
 const TOUCH_MS = 60_000;
-/** Nobody works on a folder that is not touched for so long, not even another machine. */
+/** A folder that is untouched for this long is not in use, not even by another machine. */
 const UNTOUCHED_MS = 5 * TOUCH_MS;
 
-/** The journal lies beside the temporary folder, because that one becomes the restored folder. */
+/** The journal is next to the temporary folder, not inside, because that folder becomes the restored one. */
 const journalOf = (aside: string): string => aside.replace(/restore-(?=[^/]*$)/, 'journal-');
 
 export interface Restoring {
   /** Paths to restore, with what they hold. By default everything. */
   readonly only?: readonly string[];
-  /** Gives everything back to its owner, which only root may. */
+  /** Restores the original owners. Only root may do this. */
   readonly owners?: boolean;
-  /** Called when the restore ends early, and the next one can go on from what is in this folder. */
+  /** Called when the restore ends early, and the next one can resume from this folder. */
   kept?(folder: string): void;
-  /** Called with what another restore left beside the target when it ended early. Perhaps no backup has it any more. */
+  /**
+   * Called with a folder that another interrupted restore left beside the target. Its files may be in no backup any
+   * more.
+   */
   others?(folder: string): void;
   /** For tests. */
   readonly markBytes?: number;
@@ -46,7 +49,7 @@ export interface Restoring {
 /**
  * @param target must not exist, or be an empty folder
  * @param progress called with the number of bytes of the age file read so far; if it throws, the restore ends
- * @returns what did not come back as it was
+ * @returns the entries that could not be restored exactly
  * @throws errors of `openArchive`; `malformed` if a path leaves the target; `path`, also if `only` names nothing
  */
 export async function restore(
@@ -63,7 +66,7 @@ export async function restore(
   const aside = join(parent, `${ASIDE}${ownName()}`);
   await takeOver(parent, aside, what, others);
   await mkdir(aside, { recursive: true, mode: 0o700 });
-  // Shows other machines that somebody works here.
+  // Shows other machines that the folder is in use.
   const touching = setInterval(() => void utimes(aside, new Date(), new Date()).catch(() => undefined), TOUCH_MS).unref();
   const journal = header === undefined ? undefined : new Journal(journalOf(aside), what, markBytes);
   try {
@@ -89,7 +92,7 @@ export async function restore(
   }
 }
 
-/** Whether the same restore may succeed later, and fills no disk until then. */
+/** Whether to keep the partial restore: a retry may succeed, and the disk is not full. */
 function isInterruption(error: unknown): boolean {
   if (error instanceof HoldfastError) return error.code === 'unreachable';
   return !isFull(error);
@@ -134,7 +137,7 @@ async function removeOthers(root: string, done: readonly Entry[]): Promise<void>
     const name = namesOf(path).join('/');
     // Links are made at the end.
     if (kind !== 'symlink') known.add(name);
-    // The permissions of the backup may forbid to go on in the folder.
+    // The restored permissions may forbid further work in the folder.
     if (kind === 'directory') await chmod(onDisk(join(root, name)), 0o700);
   }
   for await (const { names, absolute } of walk(root, SILENT, { withCaches: true }))
@@ -148,7 +151,7 @@ export async function checkRestore(target: string): Promise<void> {
   const there = await lstat(path).catch(() => undefined);
   if (there !== undefined) {
     const isEmpty = there.isDirectory() && (await readdir(path)).length === 0;
-    // The restored folder takes its place, which no mounted disk allows.
+    // The restored folder replaces the target, which is impossible for a mount point.
     if (!isEmpty || there.dev !== (await stat(parent)).dev)
       fail('path', `${target} exists: choose a folder that does not, such as ${join(target, 'restored')}`);
   }

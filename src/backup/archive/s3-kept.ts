@@ -11,7 +11,7 @@ import type { S3Place } from './s3-request.ts';
 import type { Stored, Target } from './target.ts';
 
 interface Kept extends Stored {
-  /** Relative to the place. */
+  /** Relative to the place's prefix. */
   readonly name: string;
   readonly versionId: string;
 }
@@ -39,7 +39,7 @@ export function keptTarget(place: S3Place): Target {
   };
 }
 
-/** Returns the oldest version of each object whose name begins so. */
+/** Returns the oldest version of each object whose name starts with `begins`. */
 async function keptIn(place: S3Place, begins: string): Promise<ReadonlyMap<string, Kept>> {
   const found = new Map<string, Kept>();
   const query = { versions: '', prefix: `${place.prefix}${begins}` };

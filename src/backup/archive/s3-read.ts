@@ -1,9 +1,11 @@
-/** Reads objects of an S3-compatible store, for s3.ts and s3-kept.ts. A download that breaks goes on where it was. */
+/**
+ * Reads objects of an S3-compatible store, for s3.ts and s3-kept.ts. A download that breaks resumes where it stopped.
+ */
 import { fail, HoldfastError } from '../../protocol/base/errors.ts';
 import { send } from './s3-answer.ts';
 import { bytesOf, type S3Place } from './s3-request.ts';
 
-/** How often a broken download goes on before another byte has come. */
+/** The maximum number of attempts to resume a download without receiving a byte. */
 const READS_MAX = 4;
 /** The status of an answer with the rest of an object. */
 const PARTIAL = 206;

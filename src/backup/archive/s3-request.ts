@@ -1,6 +1,6 @@
 /**
  * Signed requests to an S3-compatible store, for s3.ts. It repeats failed requests if that is safe. The command sends
- * them with s3-http.ts and the web client with `fetch`, so nothing of Node is allowed here.
+ * them with s3-http.ts and the web client with `fetch`, so this file must not use Node APIs.
  */
 import { AwsV4Signer } from 'aws4fetch';
 import { concatBytes, toHex } from '../../protocol/base/bytes.ts';
@@ -16,7 +16,7 @@ export interface S3Place extends S3Settings {
   readonly bucket: string;
   /** Empty, or ends with a slash. */
   readonly prefix: string;
-  /** The prefix of the whole target, if this is a place inside. */
+  /** The prefix of the whole target, if this is a place inside it. */
   readonly top?: string;
   /** For tests. S3 requires at least 5 MiB. */
   readonly partBytes?: number;
@@ -25,7 +25,7 @@ export interface S3Place extends S3Settings {
   readonly exchange: Exchange;
   /** Returns the credentials for the next request, if they may change. */
   readonly current?: Settings;
-  /** The store lets nobody delete or change what is written, until then (S3 Object Lock). */
+  /** Until this time, the store lets nobody delete or change the written objects (S3 Object Lock). */
   readonly lockedUntilMs?: number;
 }
 

@@ -10,9 +10,9 @@
  *   AWS_PROFILE                                                 the section of the files; `default`
  *
  * The files have sections of `key = value` lines. In ~/.aws/config (AWS_CONFIG_FILE) they are called `[profile
- * NAME]`. The AWS command line finds credentials of single sign-on, roles and web identities. These end after an hour
- * or so, and a backup may take longer, so they are looked up again before they end. Whoever has these credentials can
- * delete and replace backups. They cannot read them, nor make backups that open.
+ * NAME]`. The AWS command line finds credentials of single sign-on, roles and web identities. These expire after an
+ * hour or so, and a backup may take longer, so they are looked up again before they expire. Whoever has these
+ * credentials can delete and replace backups. They cannot read them, nor make backups that open.
  */
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -30,16 +30,16 @@ export interface S3Settings {
   readonly accessKeyId: string;
   readonly secretAccessKey: Secret<string>;
   readonly sessionToken?: Secret<string>;
-  /** When the credentials end. Undefined if nobody says so; then a look at their source costs nothing. */
+  /** When the credentials expire. Undefined if their source does not say; such a source is cheap to read again. */
   readonly expiresMs?: number;
 }
 
 export type Settings = () => S3Settings;
 
-/** The AWS command line gets new credentials from a quarter of an hour before the end of the old ones on. */
+/** The AWS command line renews credentials only in the last 15 minutes before they expire. */
 const RENEWED_BEFORE_MS = 10 * 60_000;
 
-/** Returns settings to call before each request. They stay valid, however long a backup takes. */
+/** Returns a function to call before each request. It renews the credentials, however long a backup takes. */
 export function lasting(find: Settings = s3Settings, clock: Clock = systemClock): Settings {
   let held = find();
   return () => {

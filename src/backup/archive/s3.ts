@@ -5,7 +5,7 @@
  *
  * The length of a stream is not known in advance. Up to one part it is a single PUT. A longer stream is a multipart
  * upload, which appears as an object only when it is complete. An upload that fails is aborted. If the process is
- * killed, the parts stay in the store, invisible and charged. The next long backup removes them when they are a week
+ * killed, the parts stay in the store, invisible but billed. The next long backup removes them when they are a week
  * old, or the bucket's lifecycle rule "abort incomplete multipart uploads" does.
  */
 import { utf8 } from '../../protocol/base/bytes.ts';
@@ -132,7 +132,7 @@ async function abortAbandoned(place: S3Place, name: string, nowMs: number): Prom
   }
 }
 
-/** @returns what the completed upload says about the part */
+/** @returns the part's entry in the request that completes the upload */
 async function sendPart(place: S3Place, name: string, query: Parameters<typeof ask>[3], body: Body): Promise<string> {
   const answer = await send(place, 'PUT', name, query, body);
   await drain(answer);
@@ -148,8 +148,8 @@ const UNCONDITIONAL: ReadonlySet<number> = new Set([400, 501]);
 
 /**
  * Sends the request that makes an object appear. With `once` the store refuses if there is one already
- * ("If-None-Match: *"). After a lost answer that one is ours. Otherwise reading the version back shows the difference
- * (version.ts).
+ * ("If-None-Match: *"). If an earlier answer was lost, the existing object is ours. Otherwise reading the version back
+ * shows the difference (version.ts).
  */
 async function settle(...[place, method, name, query, body]: Parameters<typeof send>): Promise<Answer | undefined> {
   if (!body?.once) return send(place, method, name, query, body);

@@ -5,8 +5,8 @@ import { onDisk } from './names.ts';
 
 export interface Skipping {
   /**
-   * Patterns as in a shell, with `**` for any number of folders. One without a slash fits a name at any depth. Any
-   * other fits a path from the folder on.
+   * Patterns as in a shell, with `**` for any number of folders. One without a slash matches a name at any depth. Any
+   * other matches a path relative to the folder.
    */
   readonly exclude?: readonly string[];
   /** Leaves out what is mounted in the folder. */
@@ -28,7 +28,7 @@ export function excluding(exclude: readonly string[] = []): (names: readonly str
   return (names) => fits.some((one) => one(names));
 }
 
-/** Unlike `matchesGlob` of node:path, `*` fits names that begin with a dot too. */
+/** Unlike `matchesGlob` of node:path, `*` matches names that begin with a dot too. */
 function expressionOf(pattern: string): RegExp {
   const parts = pattern.split(/(\*\*\/|\*\*|\*|\?)/).map((part) => WILD[part] ?? part.replace(/[\\^$.|+()[\]{}]/g, '\\$&'));
   return new RegExp(`^${parts.join('')}$`, 's');

@@ -1,16 +1,16 @@
 /**
  * Files with holes in a tar stream, in version 1.0 of GNU tar's format ("Storing Sparse Files" in its manual), which
- * bsdtar reads too. Only the pieces between the holes are stored. Before them stands a map, in lines of decimal
- * digits, filled up to a whole block:
+ * bsdtar reads too. Only the pieces between the holes are stored. A map precedes them, in lines of decimal
+ * digits, padded to a whole block:
  *
  *   map = number of pieces, then for each its offset in the file and its length; after a last hole an empty piece
  *
- * The web client uses this file too, so nothing of Node is allowed here.
+ * The web client uses this file too, so it must not use Node APIs.
  */
 import { concatBytes, utf8 } from '../../protocol/base/bytes.ts';
 import { fail } from '../../protocol/base/errors.ts';
 
-/** What a file has between two holes. */
+/** The data between two holes of a file. */
 export interface Piece {
   readonly offset: number;
   readonly bytes: number;
@@ -18,7 +18,7 @@ export interface Piece {
 
 export const PIECES_MAX = 1 << 17;
 const BLOCK_BYTES = 512;
-/** More than a map of so many pieces and one more takes. */
+/** An upper bound for the size of a map with PIECES_MAX + 1 pieces. */
 const MAP_BYTES_MAX = PIECES_MAX * 40;
 const DAMAGED = 'the map of a file with holes is damaged';
 const ZEROS = new Uint8Array(1 << 18);
@@ -34,7 +34,7 @@ export function sparseRecords(path: string, size: number): Readonly<Record<strin
 /** The name for readers that do not know the format, as GNU tar makes it. */
 export const condensedName = (path: string): string => path.replace(/[^/]*$/, (name) => `GNUSparseFile.0/${name}`);
 
-/** @returns name and size of the file; undefined if the entry is none with holes @throws `malformed` */
+/** @returns name and size of the file; undefined if the entry is not a sparse file @throws `malformed` */
 export function readSparse(pax: Readonly<Record<string, string>>): { readonly path: string; readonly size: number } | undefined {
   if (!Object.keys(pax).some((name) => name.startsWith('GNU.sparse.'))) return undefined;
   const { [NAME]: path, [SIZE]: digits = '', 'GNU.sparse.major': major } = pax;

@@ -24,7 +24,7 @@ const HELD_BYTES_MAX = 16 * 1024 * 1024;
  */
 const MODE_MARK = 0o100000;
 
-/** What the ustar header says when the real name stands before it. */
+/** The placeholder name in a ustar header, if a preceding header has the real name. */
 const RAW_NAME = 'name';
 
 export type Kind = 'file' | 'directory' | 'symlink' | 'link';
@@ -41,7 +41,7 @@ export interface Entry {
   /** Length of the content in bytes; 0 for everything but files. */
   readonly size: number;
   readonly attributes?: Attributes | undefined;
-  /** Numbers of the owners. */
+  /** The numeric user and group ids. */
   readonly uid: number;
   readonly gid: number;
 }
@@ -49,18 +49,19 @@ export interface Entry {
 export interface Stored extends Entry {
   /** Exactly `size` bytes, or those of the pieces; only for files. */
   readonly content?: AsyncIterable<Uint8Array>;
-  /** What a file with holes has between them. Its path must be UTF-8. */
+  /** The data between the holes of a sparse file. The file's path must be UTF-8. */
   readonly pieces?: readonly Piece[];
 }
 
-/** What the bytes of each entry pass through, such as a compression. */
+/** A transformation of each entry's bytes, such as compression. */
 export type Through = (entry: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array>;
 
 /** Writes entries. It requests the next entry or chunk only when the previous one has been taken. */
 export async function* spellEntries(entries: AsyncIterable<Stored>, through: Through = (entry) => entry): AsyncGenerator<Uint8Array> {
   // We empty the buffer after every chunk. If it filled up, tar-stream and we would wait for each other.
   const tar = pack({ highWaterMark: Number.POSITIVE_INFINITY });
-  // It opens a moment after the first read, and returns nothing until then. Raw headers would overtake the first entry.
+  // The stream opens shortly after the first read, and returns nothing until then. Open it now, or raw headers would
+  // overtake the first entry.
   tar.read();
   await new Promise((opened) => setImmediate(opened));
   for await (const entry of entries) yield* through(spellEntry(tar, entry));
@@ -76,7 +77,7 @@ async function* spellEntry(
   { kind, path, linkPath, mode, mtimeNs, size, attributes, content, pieces, ...owner }: Stored,
 ): AsyncGenerator<Uint8Array> {
   const { promise: stored, resolve, reject } = Promise.withResolvers<void>();
-  // The extended header counts. The ustar header has only 18 bits for owners, and no fractions of seconds.
+  // The extended header takes precedence. The ustar header has only 18 bits for owners, and no fractions of seconds.
   const pax = { mtime: spellSeconds(mtimeNs), uid: owner.uid, gid: owner.gid, ...(pieces && sparseRecords(path, size)) };
   const map = pieces && spellMap(pieces);
   const name = pieces === undefined ? path : condensedName(path);
@@ -127,7 +128,7 @@ export async function* readEntries(
   chunks: AsyncIterable<Uint8Array>,
   spent: (chunk: Uint8Array) => void = () => undefined,
 ): AsyncGenerator<ReadEntry> {
-  // Names outside of extended headers come as their bytes.
+  // With latin1, names outside extended headers keep their raw bytes.
   const tar = extract({ filenameEncoding: 'latin1' } as Parameters<typeof extract>[0]);
   let bytes = 0;
   const inUse: { readonly end: number; readonly chunk: Uint8Array }[] = [];
@@ -170,7 +171,7 @@ export async function* readEntries(
       throw told(error);
     }
   }
-  // Reads to the very end, because only there the cipher knows that the file was complete.
+  // Reads to the very end, because only then does the cipher know that the file was complete.
   const fed = pipeline(counted, tar as unknown as NodeJS.WritableStream).catch(() => undefined);
   let end = 0;
   try {

@@ -25,12 +25,14 @@ export interface Target {
   read(name: string, from?: number): AsyncIterable<Uint8Array>;
   /** @returns undefined if there is no such object */
   look(name: string): Promise<Stored | undefined>;
-  /** The same place, but nobody can delete or change what is written there until then. Only some places can do so. */
+  /**
+   * Returns the same target with new objects locked against deletion and change until `untilMs`. Absent if unsupported.
+   */
   locked?(untilMs: number): Target;
-  /** A place inside this one, for the objects of one version (version.ts). */
+  /** Returns a place (a subfolder or prefix) inside this one, for the objects of one version (version.ts). */
   within(place: string): Target;
   /** The names of the places inside. */
   places(): Promise<readonly string[]>;
-  /** Removes a place inside, `first` before everything else that it holds. */
+  /** Removes a place inside this one. Deletes the object `first` before the others. */
   remove(place: string, first: string): Promise<void>;
 }

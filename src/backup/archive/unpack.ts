@@ -33,7 +33,7 @@ export interface Unpacking {
    * `..` lets whoever prepared the folder reach files around it, through the next program that follows the link.)
    */
   readonly genuine?: boolean;
-  /** Gives everything back to its owner, which only root may. */
+  /** Restores the original owners. Only root may do this. */
   readonly owners?: boolean;
   /** Notes what is done, and knows what was done before. */
   readonly journal?: Journal;
@@ -43,7 +43,7 @@ export interface Unpacking {
 
 /**
  * @param root must exist, and hold only what the journal says is done
- * @returns what did not come back as it was
+ * @returns the entries that could not be restored exactly
  * @throws `malformed`; the folder then has what was unpacked before
  */
 export async function unpack(tar: AsyncIterable<Uint8Array>, root: string, unpacking: Unpacking = {}): Promise<readonly NotRestored[]> {
@@ -65,7 +65,7 @@ async function unpackWith(
   /** What gets its permissions and times last: folders, and files with extended attributes. */
   const late: { path: string; entry: Entry }[] = [];
   const links: { names: string[]; entry: Entry }[] = [];
-  /** Goes on with what is at its place, or will be there if it is a link. */
+  /** Sets the metadata of a restored entry, or queues the entry for later. A symbolic link does not exist yet. */
   const has = (entry: Entry, names: string[], path: string): void => {
     // A hard link has the owner of its file.
     if (entry.kind !== 'link' && entry.kind !== 'symlink') metadata.setOwner(path, entry);
@@ -125,7 +125,7 @@ async function unpackWith(
   return [...placed.notRestored, ...metadata.remarks()];
 }
 
-/** @returns where the entry is, or will be if it is a link; undefined if nowhere */
+/** @returns where the entry is, or will be if it is a link; undefined if it was not created */
 async function put(
   placed: Placement,
   names: readonly string[],

@@ -3,19 +3,19 @@
  *
  *   TARGET/20261218T165229.123Z-1a2b3c4d-5e6f7a8b/     begun at (UTC) - device - random
  *     backup.tar.age          the archive
- *     holdfast-backup.json    where its key is (header.ts); a version is one as soon as this exists
+ *     holdfast-backup.json    where its key is (header.ts); the version exists once this file does
  *     record                  what was backed up (record.ts), written when the archive was read back
  *
  * A version has the same files as a backup of an earlier release, or of the web client, so those programs read it too.
  * A backup that they wrote into the target itself counts as the oldest version. Versions of other devices and keys
  * have other names, so nobody writes over anybody else's.
  *
- * The web client uses this file too, so nothing of Node is allowed here.
+ * The web client uses this file too, so it must not use Node APIs.
  */
 import { toHex } from '../../protocol/base/bytes.ts';
 import type { Random } from '../../protocol/base/ports.ts';
 
-/** The name of a backup that lies in the target itself. */
+/** The name of a backup that is stored directly in the target. */
 export const UNDATED = 'undated';
 
 const NAME = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d\.\d{3})Z-([0-9a-f]{8})-[0-9a-f]{8}$/;

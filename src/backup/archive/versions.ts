@@ -13,7 +13,7 @@ import type { Target } from './target.ts';
 import { nameVersion, readVersionName, UNDATED, type VersionName } from './version.ts';
 
 const RECORD_BYTES_MAX = 16 << 20;
-/** How many versions are looked at together. */
+/** The number of versions to read concurrently. */
 const TOGETHER = 8;
 
 export interface Version extends Partial<VersionName> {
@@ -66,7 +66,7 @@ export async function writeVersion(
   }
 }
 
-/** Reads what the storage returns, because a disk or a store may take everything and keep something else. */
+/** Verifies the stored archive, because a disk or store may accept a write and still corrupt the data. */
 async function readBack(at: Target, { bytes, sha256 }: Archived, progress: () => void): Promise<void> {
   const digest = createHash('sha256');
   let got = 0;

@@ -78,7 +78,7 @@ export async function* walk(root: string, { leftOut, skipped }: Telling, skippin
 /** By `f_type` of statfs(2): proc, sysfs, devpts, cgroup2, debugfs, tracefs, securityfs, bpf, pstore. */
 const VIRTUAL = new Set([0x9fa0, 0x62656572, 0x1cd1, 0x63677270, 0x64626720, 0x74726163, 0x73636673, 0xcafe4a11, 0x6165676c]);
 
-/** Whether the system makes up the files. Some never end, such as /proc/kcore. */
+/** Whether the kernel generates the folder's files. Some never end, such as /proc/kcore. */
 function isVirtual(folder: string): boolean {
   return VIRTUAL.has(statfsSync(onDisk(folder)).type);
 }

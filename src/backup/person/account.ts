@@ -1,6 +1,6 @@
 /**
- * Tells how an account stands, as the nodes sign it, what is announced for it, and what happened to it. The command and
- * the web client use it: it needs nothing of Node.
+ * Reports an account's state as the nodes sign it, its announced changes, and its history. The command and
+ * the web client use it: it uses no Node API.
  */
 import type { Passkey } from '../../client/passkeys.ts';
 import type { VaultClient } from '../../client/vault-client.ts';
@@ -122,7 +122,8 @@ export async function tellWaiting(client: VaultClient, events: readonly SeenEven
 }
 
 /**
- * Returns the announcements above the generation in force, except those that more nodes than may lie call cancelled.
+ * Returns the announcements above the generation in force. It omits one only if so many nodes report it cancelled that
+ * at least one of them is honest.
  * One node's report is enough to object, because an objection to something that nobody announced changes nothing.
  */
 export function waitingOf(events: readonly SeenEvent[], generationInForce: number): readonly Announced[] {

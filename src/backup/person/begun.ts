@@ -1,6 +1,6 @@
 /**
  * Notes which versions this device is writing, so that the next backup removes what a killed one left. Its archive was
- * never read back, and would take the room of a good one for ever.
+ * never read back, and would take up space for ever.
  *
  *   HOME/begun/VERSION+WRITER     holds the place where the version goes; WRITER as in archive/aside.ts
  */
@@ -22,7 +22,7 @@ export function noteBegun(home: DeviceHome, place: string, version: string): () 
     mkdirSync(folderOf(home), { recursive: true, mode: 0o700 });
     writeFileSync(note, place, { mode: 0o600 });
   } catch {
-    // A full disk is a good reason for a backup elsewhere, so it must not prevent one.
+    // Ignore the error. A full local disk must not prevent a backup to another place.
   }
   return () => rmSync(note, { force: true });
 }

@@ -42,7 +42,10 @@ export async function copyAll(source: VaultClient, target: VaultClient, opened: 
   return { copied: own.map(({ way }) => way), others: held.filter((one) => !isOwn(one)).map(({ way }) => way) };
 }
 
-/** Keeps what an interrupted move has deposited: the same backup key, and maybe a passcode that was changed since. */
+/**
+ * Copies one way in. Keeps what an interrupted move has deposited: the same backup key, and maybe a passcode that was
+ * changed since.
+ */
 export async function copyOne(target: VaultClient, { way, registration }: InForce, { key, recipient }: Opened, say: Say): Promise<void> {
   const there = await inForce(target, way);
   if (there !== undefined) {

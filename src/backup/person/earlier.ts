@@ -1,6 +1,6 @@
 /**
  * Ways in from before a new backup key. A new passcode does not replace them: they open the earlier backups, and
- * whoever has one still decides about the account (docs/design.md, "Accounts that change hands").
+ * whoever has one still controls the account (docs/design.md, "Accounts that change hands").
  */
 import type { VaultClient } from '../../client/vault-client.ts';
 import type { WayKind } from '../../protocol/registration/slot.ts';

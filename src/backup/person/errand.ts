@@ -24,7 +24,7 @@ const ERRAND = /^terminal\/(key|passkey)\/(\d{1,5})\/(age1[02-9ac-hj-np-z]{58})$
 
 export const spellErrand = ({ does, port, recipient }: Errand): string => `terminal/${does}/${port}/${recipient}`;
 
-/** @returns nothing for a text that asks for nothing */
+/** @returns undefined if the text is not an errand */
 export function readErrand(text: string): Errand | undefined {
   const [, does, port, recipient] = ERRAND.exec(text) ?? [];
   return recipient === undefined ? undefined : { does: does as Errand['does'], port: Number(port), recipient };
@@ -44,7 +44,7 @@ export async function sealAnswer({ recipient }: Errand, answer: string): Promise
   return toBase64url(await encrypter.encrypt(answer));
 }
 
-/** A new recipient, and what opens the answer to it. */
+/** Makes a new recipient, and a function that decrypts the answer sent to it. */
 export async function expectAnswer(): Promise<Pick<Errand, 'recipient'> & { open(sealed: string): Promise<string> }> {
   const identity = await generateX25519Identity();
   const decrypter = new Decrypter();

@@ -33,7 +33,7 @@ export function tellEvents(
     const way = known === undefined ? event.slot : nameOf(known);
     const middle = (times: readonly number[]) => times.toSorted((a, b) => a - b)[Math.floor(times.length / 2)] ?? 0;
     const [firstTimeMs, timeMs] = [middle(seen.map((one) => one.firstTimeMs)), middle(seen.map((one) => one.timeMs))];
-    // Another passkey may have had this place before.
+    // Another passkey may have had this slot before.
     const passkey = passkeys.find(({ registration }) => registration.slot === event.slot && registration.generation === event.generation);
     return {
       ...event,

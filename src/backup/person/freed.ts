@@ -22,8 +22,8 @@ import type { DeviceHome } from './home.ts';
 const CLAIM = 'claim';
 
 /**
- * Names a key of this device for the tenant's people, as bech32m (BIP 350), so that typing errors are found. It is the
- * device's owner key. A device without one makes it, and it decides nothing until the tenant's people name it.
+ * Returns the claim: this device's public owner key for the tenant's staff, in bech32m (BIP 350) to catch typing
+ * errors. A device without an owner key makes one. That key has no authority until the tenant's act names it.
  */
 export async function claimOf(home: DeviceHome): Promise<string> {
   const profile = await home.load();
@@ -43,7 +43,7 @@ export interface Freed {
   readonly tenant: string;
   readonly issuer: string;
   readonly user: string;
-  /** Of `readClaim`. */
+  /** The key that `readClaim` returned. */
   readonly owner: Uint8Array;
   /** The time before which it must be announced, in seconds since 1970. */
   readonly until: number;

@@ -26,7 +26,7 @@ import { type Made, made } from './made.ts';
 /** 32 bytes in base64url. */
 const bytes32 = z.string().regex(/^[A-Za-z0-9_-]{43}$/);
 
-/** docs/account-services.md */
+/** An OpenID provider (docs/account-services.md). */
 const openId = z.strictObject({
   issuer: z.url(),
   clientId: z.string().min(1),
@@ -52,16 +52,16 @@ const shared = {
   /** Accepts tokens that protect nothing. */
   allowSimulated: z.boolean(),
 };
-/** What this device has of its person. */
+/** The fields of the profile that belong to the person. */
 const personal = {
   /** Set by the first backup or restore: where the key is deposited, and the recipient for new backups. All public. */
   backup: z.exactOptional(keptFields),
-  /** The scalar of the owner key. It decides about the account, and opens nothing. */
+  /** The scalar of the owner key. It controls the account, but opens no backup. */
   owner: bytes32.exactOptional(),
   /**
-   * What becomes `backup` and `owner` when a deposit that this device began is in force. The command that began it may
-   * have been killed, and nobody else can derive its owner key. A command that is repeated may begin another one, or go
-   * on with the first.
+   * Deposits that this device began. When one is in force, its values become `backup` and `owner`. They are stored
+   * because the command may be killed, and nobody else can derive the owner key. A repeated command may begin another
+   * deposit, or continue the first.
    */
   begun: z.exactOptional(z.array(z.strictObject({ backup: keptFields, owner: bytes32 }))),
   /** The backup key, if the person wants it kept here (`holdfast key --keep`). It opens all backups. */
@@ -110,7 +110,7 @@ type Personal = z.output<z.ZodObject<typeof personal>>;
 type KeyOnly = z.output<typeof keyOnly>;
 export type Published = z.output<typeof published>;
 
-/** More than it takes to renew a login. */
+/** A lock of this age is stale. Renewing a login takes less time. */
 const STALE_MS = 60_000;
 
 export class DeviceHome {
@@ -150,7 +150,7 @@ export class DeviceHome {
   }
 
   /**
-   * Sets up this device. What it has of the same person in the same organisation stays.
+   * Sets up this device. It keeps its data if the person and the organisation are the same.
    * @throws `not-allowed` if it keeps a key of somebody else, because that may be the last copy
    */
   async setUp(from: Published, user: string): Promise<void> {
@@ -178,7 +178,7 @@ export class DeviceHome {
     return this.#write('login.json', value);
   }
 
-  /** Runs one command's work at a time. What a command holds for longer than `STALE_MS`, it held when it was killed. */
+  /** Runs `run` under a lock that all commands share. A lock older than `STALE_MS` belongs to a killed command. */
   async alone<T>(run: () => Promise<T>): Promise<T> {
     const lock = join(this.path, 'lock');
     const isTaken = () =>
@@ -191,7 +191,7 @@ export class DeviceHome {
       );
     while (await isTaken()) {
       const { mtimeMs } = await stat(lock).catch(() => ({ mtimeMs: Date.now() }));
-      // The clock may have been ahead when it was made.
+      // The clock may have been ahead when the lock was taken.
       if (Math.abs(Date.now() - mtimeMs) > STALE_MS) await removeLock(lock, mtimeMs);
       else await pause(50);
     }
@@ -202,7 +202,7 @@ export class DeviceHome {
     }
   }
 
-  /** Returns what this device has of a 64-digit key, if there is one. @throws `configuration` */
+  /** Returns what this device stores for a 64-digit key, if there is one. @throws `configuration` */
   keyOnly(): Promise<KeyOnly | undefined> {
     return this.#read('key64.json', keyOnly);
   }
@@ -290,7 +290,7 @@ export async function readPublishedProfile(file: string): Promise<Published> {
   return parseAs(published, await readFile(file, 'utf8').catch(() => fail('configuration', `${file} cannot be read`)), file);
 }
 
-/** Removes a lock that was left, and not the one by which another command has just replaced it. */
+/** Removes a stale lock, but not a new one that another command has just put in its place. */
 async function removeLock(lock: string, madeMs: number): Promise<void> {
   const aside = `${lock}-${process.pid}`;
   await rename(lock, aside).catch(() => undefined);

@@ -73,7 +73,7 @@ export async function forgetKey(home: DeviceHome): Promise<boolean> {
 export function readBackupKey(typed: string): BackupKey {
   const text = typed.trim().toUpperCase();
   if (!text.startsWith('AGE-SECRET-KEY-')) return readKey64(typed);
-  // Attack on oneself: what opens single backups would become the key of the account.
+  // Prevents a mistake: an identity that opens only some backups must not become the account's backup key.
   if (!text.startsWith(HYBRID))
     return fail('malformed', `this opens some backups, and is not the backup key: give ${HYBRID}1... or 64 digits`);
   try {

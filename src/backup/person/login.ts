@@ -1,6 +1,6 @@
 /**
  * How a device gets a pass for the fleet. It signs in at an OpenID provider once, by a code that the person enters in a
- * browser (RFC 8628), and keeps the login. Or it asks an account service of the organisation's own each time.
+ * browser (RFC 8628), and keeps the login. Or it asks the organisation's own account service each time.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import * as oauth from 'oauth4webapi';
@@ -16,12 +16,12 @@ import { clientOf, discover, loginOf, optionsFor, type Provider, refreshLogin, w
 
 export interface Entrance {
   readonly clientKey: ClientKey;
-  /** For this client key. */
+  /** A pass that is bound to this client key. */
   readonly pass: Secret<string>;
 }
 
 const LOGIN_LIMIT_MS = 10_000;
-/** A pass that ends sooner may end in the middle of a guess. */
+/** A pass with less time left could expire in the middle of a guess. */
 const SPARE_MS = 120_000;
 const ECDSA = { name: 'ECDSA', namedCurve: 'P-256' } as const;
 const loginReply = z.object({ pass: z.string() });
@@ -38,13 +38,16 @@ export async function logIn(home: DeviceHome, { accounts, user }: Profile, fetch
   }).catch((error: unknown) => fail('account-service-away', `${accounts} cannot be reached: ${whyFetchFailed(error)}`, {}, error));
   if (response.status >= 500) return fail('account-service-away', `${accounts} does not work`, { status: response.status });
   if (!response.ok) return fail('pass-refused', `the account service refused the login of ${user}`, { status: response.status });
-  // For example the login page of a hotel's network.
+  // The answer may be something else, such as the login page of a hotel's network.
   const reply = loginReply.safeParse(await response.json().catch(() => undefined));
   if (!reply.success) return fail('pass-refused', `what answers at ${accounts} is not an account service`);
   return { clientKey, pass: new Secret(reply.data.pass) };
 }
 
-/** Uses the login that this device keeps. One command at a time renews it: most providers take a refresh token once. */
+/**
+ * Uses the login that this device keeps. One command at a time renews it: most providers accept a refresh token only
+ * once.
+ */
 async function goOn(home: DeviceHome, provider: Provider): Promise<Entrance> {
   const read = async () =>
     (await home.login()) ?? fail('pass-refused', `this device is not signed in at ${provider.issuer}: run holdfast setup`);

@@ -1,11 +1,11 @@
-/** What this device remembers of its own backups: its number among the devices, and when it last backed up what. */
+/** What this device remembers of its own backups: its random device id, and when it last backed up what. */
 import { z } from 'zod';
 import { EVERY } from './schedule.ts';
 
 const scheduled = z.strictObject({
   every: z.enum(EVERY),
   sinceMs: z.int(),
-  /** The command that shows what the backups say. */
+  /** The command that shows the output of the scheduled backups. */
   messages: z.string(),
 });
 const last = z.strictObject({

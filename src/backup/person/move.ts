@@ -63,7 +63,7 @@ async function moveFrom(home: DeviceHome, source: Visit, target: Visit, asks: As
   const held = await waysInForce(source.client);
   const [top] = held;
   if (top === undefined) return [];
-  // An interrupted move may have taken the passcode along already.
+  // An interrupted move may have moved the passcode already.
   const { core } = (top.way === PASSCODE ? undefined : await inForce(target.client, PASSCODE)) ?? top.registration;
   const moves: Move[] = [];
   const moved: { readonly way: WayIn; readonly found: RecoveredKey }[] = [];
@@ -87,7 +87,8 @@ async function moveFrom(home: DeviceHome, source: Visit, target: Visit, asks: As
   // From here on this device's backups name the new fleet. After a crash before this line they name the old one,
   // which still holds the key.
   await home.save(await backingUp(source.profile, first.found.key, depositAt(target, first.found.recipient)));
-  // What the person typed is deleted last. After a crash the next move asks for it again, and deletes the rest too.
+  // The way in that the person typed is deleted last. After a crash the next move asks for it again, and deletes the
+  // rest too.
   for (const { way, found } of moved.toReversed()) {
     say(`deleting the backup key under your ${nameOf(way)} in the old fleet`);
     const outcome = await source.client.remove(way, { authority: found.authority, movedTo: target.client.fleet });
@@ -195,7 +196,7 @@ export async function renameBackups(home: DeviceHome, targets: readonly string[]
   return renamed;
 }
 
-/** A backup for another recipient may still have the same key (archive/key.ts). Its record tells. */
+/** A backup for another recipient may still have the same key (archive/key.ts). If so, its record decrypts. */
 async function isGenuine(version: Version, recordKey: RecordKey | undefined): Promise<boolean> {
   return recordKey !== undefined && (await recordOf(version, recordKey)) !== undefined;
 }

@@ -69,7 +69,7 @@ export async function restoreBackup(home: DeviceHome, from: string, folder: stri
 type InFleet = Version & { readonly header: Deposit };
 type Several = readonly [InFleet, ...InFleet[]];
 
-/** Returns the newest version of this device's account, if it made any backup yet. */
+/** Returns the newest version of this device's account, or else the newest of all. */
 const newestOf = (versions: Several, { backup }: Profile): InFleet =>
   versions.find(({ header }) => header.slot === backup?.slot) ?? versions[0];
 

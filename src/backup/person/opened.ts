@@ -72,7 +72,7 @@ export async function restoreInto(
   const kept = (aside: string) =>
     progress.say(`what was restored so far stays in ${aside}: the same command goes on from there. If you do not want it, delete it`);
   const others = (aside: string) => progress.say(`an interrupted restore also left files here: ${aside}. If you do not want it, delete it`);
-  // People also name a file as it was called before it was lost.
+  // Also accept a file's original absolute path.
   const top = backup.record === undefined ? '' : `${backup.record.folder}/`;
   const inside = only.map((path) => (path.startsWith(top) ? path.slice(top.length) : path));
   const restoring = restore(sourceOf(backup), folder, (count) => progress.bytes(count), { kept, others, only: inside, owners });
@@ -96,7 +96,7 @@ export async function readWhole(backup: OpenedBackup, progress: Progress): Promi
   return found;
 }
 
-/** Nobody typed anything wrong if a backup is damaged. So the error must not say what to type. */
+/** Reports a damaged backup as a fault of the storage, so that the error does not suggest a typing mistake. */
 async function blamingStorage<T>(reading: Promise<T>): Promise<T> {
   try {
     return await reading;

@@ -1,39 +1,42 @@
 /**
  * Logins by OpenID Connect, with tokens that are bound to this device's client key (DPoP, RFC 9449). A bound access
- * token names the key's thumbprint in `cnf.jkt`, and so it is a pass as the vault's nodes want it. The web client uses
+ * token names the key's thumbprint in `cnf.jkt`, and so the nodes accept it as a pass. The web client uses
  * this too (web/vault/sign-in.ts).
  *
- * These functions store nothing. They believe the provider about who somebody is, and about nothing else.
+ * These functions store nothing. They trust the provider only for a person's identity.
  */
 import * as oauth from 'oauth4webapi';
 import type { Fetch } from '../../client/fleet-http.ts';
 
-/** The account service of the vault's people. */
+/** The OpenID provider at which users sign in. */
 export interface Provider {
   readonly issuer: string;
-  /** How the provider knows this program: a public client. */
+  /** This program's client id at the provider. It is a public client. */
   readonly clientId: string;
   readonly scope: string;
-  /** Gives the tokens in place of the provider. */
+  /** URL of an exchange service that issues the tokens instead of the provider. */
   readonly exchange?: string;
   readonly fetch?: Fetch;
 }
 
-/** For each request. A renewal makes at most three, so it ends well before others take its lock for left (home.ts). */
+/** The timeout of each request. A renewal makes at most three, so it ends well before its lock is stale (home.ts). */
 const LIMIT_MS = 10_000;
 
-/** Who is signed in. Without the client key it is worth nothing. */
+/** A person's login. It is useless without the client key. */
 export interface Login {
   readonly pass: string;
   readonly untilMs: number;
   readonly refresh?: string;
   /** What to call the person. */
   readonly name: string;
-  /** Where the provider's own session ends; nothing where the provider offers no such address. */
+  /** The provider's logout URL, if it has one. */
   readonly endAt?: string;
 }
 
-/** A new pass without asking the person. @returns nothing when the provider gives none: the person signs in again */
+/**
+ * Gets a new pass without asking the person.
+ * @returns undefined if the provider issues none; the person must then sign in again
+ */
 export async function refreshLogin(provider: Provider, key: CryptoKeyPair, login: Login): Promise<Login | undefined> {
   const { refresh } = login;
   if (refresh === undefined) return undefined;
@@ -72,7 +75,7 @@ function reaching({ issuer, fetch }: Provider) {
   const { protocol, hostname } = new URL(issuer);
   return {
     signal: () => AbortSignal.timeout(LIMIT_MS),
-    // Only the provider of a fleet for development, on this machine, may speak without TLS.
+    // Allow plain HTTP only for a development provider on this machine.
     [oauth.allowInsecureRequests]: protocol === 'http:' && ['127.0.0.1', 'localhost'].includes(hostname),
     ...(fetch && { [oauth.customFetch]: (url: string, init: object) => fetch(url, init) }),
   };

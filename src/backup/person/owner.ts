@@ -1,5 +1,5 @@
 /**
- * The owner key on this device. It is kept after the first backup or restore, so that the person can decide about the
+ * The owner key on this device. It is kept after the first backup or restore, so that the person can control the
  * account without typing a passcode, which somebody else may have locked. It approves and objects, and opens no
  * backup.
  */
@@ -26,7 +26,7 @@ export async function backingUp(profile: Profile, key: BackupKey, deposit: Depos
 
 /**
  * Returns the profile with this backup key in use. The keys that the person had kept here stay, because the fleet may
- * keep them no more.
+ * no longer have them.
  */
 export function inUse(profile: Profile, now: Pick<Profile, 'backup' | 'owner'>): Profile {
   const { key, earlierKeys = [], tools, earlierTools = [], backup: _, owner, ...rest } = profile;

@@ -77,7 +77,7 @@ export async function setPasscode(
     await home.save(await depositing(profile, key, backup));
     expectDeposited(await client.deposit(PASSCODE, key, input, options), note);
     await home.save(await backingUp(profile, key, backup));
-    // The new key is in force, so a failure here must not end the command as if it was not.
+    // The new key is in force, so a failure here must not end the command as if the deposit had failed.
     const untold = () => say('the nodes did not say whether other ways in still open the earlier key: see holdfast status');
     if (anew) await warnOfEarlierKey(client, say).catch(untold);
     if (profile.key && given === undefined) say('this device still keeps your earlier key: restore uses it for the backups made so far');
@@ -115,9 +115,7 @@ export function changePasscode(home: DeviceHome, bring: Bring, askNew: AskNew, s
   });
 }
 
-/**
- * Removes the other ways in, which somebody else made. Otherwise their owner key would still decide about the account.
- */
+/** Removes the other ways in, which somebody else made. Otherwise their owner key would still control the account. */
 async function removeOthers(client: VaultClient, by: RemoveOptions): Promise<void> {
   for (const way of ALL_WAYS) {
     if (way !== PASSCODE && (await client.holds(way)) !== 'nothing') await client.remove(way, by);

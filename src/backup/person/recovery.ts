@@ -21,8 +21,8 @@ import type { Say } from './say.ts';
 export type Ask = () => Promise<string>;
 
 /**
- * Asks the person for a new secret. @param check throws the reason if the secret is not acceptable, so that the
- * person can be asked again at once
+ * Asks the person for a new secret.
+ * @param check throws the reason if the secret is not acceptable, so that the person can be asked again at once
  */
 export type AskNew = (check: (typed: string) => Promise<unknown>) => Promise<string>;
 
@@ -45,7 +45,7 @@ export interface AskedWays {
 export interface Bring {
   readonly way: WayIn;
   readonly ask: Ask;
-  /** Returns the backup key that this device keeps, if that will do because the person named no way in. */
+  /** Returns the backup key that this device keeps. It is used only if the person named no way in. */
   readonly kept?: () => Promise<BackupKey | undefined>;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Jobs that make a backup again and again, without the person: for systemd (systemd.service(5), systemd.timer(5)), and
+ * Jobs that make regular, unattended backups: for systemd (systemd.service(5), systemd.timer(5)), and
  * on a Mac for launchd (launchd.plist(5)).
  */
 import { createHash } from 'node:crypto';
@@ -22,7 +22,7 @@ export interface Job {
   readonly files: Readonly<Record<string, string>>;
   readonly begin: Commands;
   readonly end: Commands;
-  /** Where to read what the backups say. */
+  /** Where to read the output of the scheduled backups. */
   readonly messages: string;
 }
 
@@ -77,14 +77,14 @@ function quoted(word: string): string {
   return `"${escaped}"`;
 }
 
-/** At noon, because a Mac that sleeps makes the backup when it wakes, and one that is off does not. */
+/** Jobs run at noon: a sleeping Mac catches up when it wakes, but one that is switched off skips the backup. */
 const CALENDAR: Readonly<Record<Plan['every'], Readonly<Record<string, number>>>> = {
   hourly: { Minute: 0 },
   daily: { Hour: 12, Minute: 0 },
   weekly: { Weekday: 1, Hour: 12, Minute: 0 },
 };
 
-/** @param home the person's folder @param uid the person's number */
+/** @param home the user's home folder @param uid the numeric user id */
 export function launchdJob(plan: Plan, home: string, uid: number): Job {
   const name = jobName(plan);
   const file = join(home, 'Library', 'LaunchAgents', `${name}.plist`);

@@ -1,4 +1,4 @@
-/** Tells how the account of this device stands (account.ts). */
+/** Reports the state of this device's account (account.ts). */
 import { type AccountStatus, tellAccount } from './account.ts';
 import { warnOfEarlierKey } from './earlier.ts';
 import type { DeviceHome } from './home.ts';

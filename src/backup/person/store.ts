@@ -32,11 +32,11 @@ export interface Manner {
   /** How many versions of the folder to keep, the new one included. By default all. */
   readonly keep?: number;
   readonly packing?: Packing;
-  /** For so many days the store lets nobody delete or change the backup. */
+  /** For this many days the store lets nobody delete or change the backup. */
   readonly lockDays?: number;
   /** Makes a backup that `age` before 1.3 opens. Quantum computers may open it too. */
   readonly x25519?: boolean;
-  /** Asks whether a backup that looks like an accident is meant. @throws if it is not */
+  /** Asks whether a backup that looks like an accident is intended. @throws if it is not */
   confirm(doubt: Doubt, folder: string): Promise<void>;
 }
 
@@ -44,7 +44,7 @@ const TOO_LARGE =
   'takes no file as large as this backup, as FAT32 takes none over 4 GiB. No backup was made. Format the disk as exFAT or ext4, or use another';
 const DAY_MS = 86_400_000;
 
-/** Makes no backup that looks like an accident. */
+/** Refuses any backup that looks like an accident. */
 export const CAREFUL: Manner = {
   async confirm(doubt, folder) {
     refuseDoubt(doubt, folder);
@@ -165,8 +165,9 @@ export async function noteCheck(home: DeviceHome, from: string): Promise<void> {
 }
 
 /**
- * Notes that a backup is repeated from now on, or no more, so that `holdfast status` misses it if it does not come.
- * @returns false if this device never made it. (Otherwise a schedule that waits for an answer would never make one.)
+ * Records that a backup's schedule begins or ends, so that `holdfast status` can report a missed backup.
+ * @returns false if this device never made this backup. The first one may ask questions, which a scheduled job cannot
+ * answer.
  */
 export async function noteSchedule(
   home: DeviceHome,

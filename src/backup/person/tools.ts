@@ -1,6 +1,6 @@
 /**
- * Passwords for other backup programs, such as restic and borg. They follow from the backup key, so the same passcode
- * opens their repositories too:
+ * Passwords for other backup programs, such as restic and borg. They are derived from the backup key, so the same
+ * passcode opens their repositories too:
  *
  *   tools key = HKDF-SHA256(ikm = backup key, info = "holdfast/v1/tools", 32 bytes)
  *   password  = HKDF-SHA256(ikm = tools key, salt = repository, info = "holdfast/v1/tool/" | tool, 16 bytes) in hex
@@ -45,7 +45,7 @@ export async function toolsKey(home: DeviceHome, bring: Bring, say: Say, keep: b
   if (earlierIn(profile).length > 0) say('if this is a repository from before your new backup key, give --earlier 1');
   if (keptHere(profile) !== undefined) {
     if ((await keptBy(home, sayOnce(say))) !== 'own') return fail('superseded', SUPERSEDED);
-    // The question may have finished an earlier change.
+    // Load the profile again, because `keptBy` may have finished an earlier change.
     const here = keptHere(await home.load());
     if (here !== undefined) return here;
   }

@@ -55,8 +55,8 @@ async function withWeb<T>({ caFile }: Published, work: (fetch: Fetch) => Promise
 }
 
 /**
- * Sets this device up for a fleet. Signs in first if its people do that at an OpenID provider.
- * @param user needed if they do not
+ * Sets this device up for a fleet. Signs in first if the fleet's users log in at an OpenID provider.
+ * @param user required without an OpenID provider
  * @param show tells the person where to go in any browser, and the code to enter there
  * @returns the person's name at the account service
  */

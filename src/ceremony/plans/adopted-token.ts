@@ -1,7 +1,7 @@
 /**
  * The first steps for a token: initialise it (room-steps.ts), or take it over from its maker's tool. Some HSMs have
  * no C_InitToken, and some have their security officer elsewhere. Such a token may have been used before, so the
- * transcript records who answers for it.
+ * transcript records who takes responsibility for it.
  */
 import { HANDOVER } from '../custody.ts';
 import type { Named } from '../kind.ts';

@@ -1,4 +1,4 @@
-/** The choices for a development fleet, as they stand in the first line of its transcript. */
+/** The choices for a development fleet, as they appear in the first line of its transcript. */
 import { z } from 'zod';
 import { fail } from '../../protocol/base/errors.ts';
 
@@ -36,5 +36,5 @@ export function readParameters(value: unknown): DevelopmentParameters {
   return fail('malformed', `the parameters of the ceremony: ${issue?.path.join('.')}: ${issue?.message}`);
 }
 
-/** Where people open the web client. By a name: passkeys do not work at an address of numbers. */
+/** URL of the web client. It uses a host name, because passkeys do not work with an IP address. */
 export const vaultPageUrl = (port: number): string => `http://localhost:${port}`;

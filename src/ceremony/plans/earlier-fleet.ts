@@ -68,8 +68,8 @@ async function publicIn(site: CeremonySite, name: string, role: 'identity' | 'se
 }
 
 /**
- * For a rehearsal: makes the fleet of this entry with other keys. Its tokens lie beside the folder `before`. @returns
- * the new entry
+ * For a rehearsal: makes the fleet of this entry with other keys. Its tokens are next to the folder `before`.
+ * @returns the new entry
  */
 export async function makeEarlierFleet(
   folder: string,

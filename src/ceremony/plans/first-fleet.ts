@@ -1,6 +1,6 @@
 /**
  * The ceremony of a new fleet. Everybody sees how the nodes' tokens are made, the keys never leave them, nobody has a
- * PIN alone, and the fleet entry follows from the keys. docs/ceremony.md says what this proves.
+ * PIN alone, and the fleet entry is derived from the keys. docs/ceremony.md says what this proves.
  */
 import { z } from 'zod';
 import { NODE_KEYS } from '../../host/token/index.ts';
@@ -124,7 +124,7 @@ export function tlsRequest(name: string, url: string): Step<CeremonySite> {
 }
 
 /**
- * A step that writes the entry that follows from what was read back. Nobody compares or signs here: verify.ts derives
+ * A step that writes the entry derived from what was read back. Nobody compares or signs here: verify.ts derives
  * the entry from the transcript, whose end people sign and write down.
  */
 export function writtenEntry(title: string, before: readonly string[], derive: (known: Known) => FleetEntry): Step<CeremonySite> {

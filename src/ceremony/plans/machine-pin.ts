@@ -1,7 +1,7 @@
 /**
- * Gives the PIN of a token to a machine too, encrypted to it. The operator renews cosignatures weekly from a timer,
- * and custodians cannot come each time. Such a token holds only the key that countersigns the log, which signs no
- * entry.
+ * Encrypts a token's PIN to a machine, so that the machine can open the token too. The operator renews cosignatures
+ * weekly from a timer, and custodians cannot come each time. Such a token holds only the key that countersigns the log,
+ * which signs no entry.
  */
 import { sealCards } from '../../host/custody/envelope.ts';
 import type { Step } from '../plan.ts';

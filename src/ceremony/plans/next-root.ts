@@ -37,7 +37,7 @@ const rootText = z.string().refine((text) => {
 /** 32 bytes in base64url, as the transcript of `root-keys` has them. */
 const rootKey = z.string().regex(/^[A-Za-z0-9_-]{43}$/);
 
-/** What is left out stays as it is. */
+/** Omitted fields keep their values. */
 const changes = z.strictObject({
   expires: z.iso.datetime({ precision: 0 }),
   threshold: z.int().min(2).max(16).optional(),
@@ -113,7 +113,7 @@ function earlierKey(name: string, { before }: NextRoot, next: Root): Step<Ceremo
   };
 }
 
-/** What is still missing until clients follow the root; undefined for nothing. */
+/** Says what the root still lacks for clients to accept it. Returns undefined if it lacks nothing. */
 function missing(before: string, text: string): string | undefined {
   try {
     follow(parseRoot(before), parseRoot(text));

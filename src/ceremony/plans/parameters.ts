@@ -4,11 +4,11 @@ import { fail } from '../../protocol/base/errors.ts';
 import { VKEY_LENGTH_MAX } from '../../protocol/tlog/vkey.ts';
 import type { Facts } from '../plan.ts';
 
-/** The text that marks open values in the templates of `holdfast ceremony plan`. */
+/** The text that marks the values to fill in in the templates of `holdfast ceremony plan`. */
 export const FILL_IN = 'FILL IN';
 
 export const filled = z.string().min(1).max(255);
-/** The vkey of a third party, which may have a long key of ML-DSA-44. */
+/** The vkey of a third party, which may have a long ML-DSA-44 key. */
 export const longVkey = z.string().min(1).max(VKEY_LENGTH_MAX);
 
 /** @throws `malformed` naming the member */

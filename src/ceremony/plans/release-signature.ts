@@ -1,6 +1,6 @@
 /**
- * Signs a release with keys for code. Everybody in the room first compares its measurement with their own build. The
- * result is a note (src/release/note.ts), which launchers need beside the manifest.
+ * Signs a release with code-signing keys. Everybody in the room first compares its measurement with their own build.
+ * The result is a note (src/release/note.ts), which launchers need beside the manifest.
  */
 import { fromBase64url, toBase64url, toId, utf8 } from '../../protocol/base/bytes.ts';
 import { formatNote } from '../../protocol/tlog/note.ts';

@@ -181,7 +181,10 @@ export const releaseSigningKind: Kind = {
   },
 };
 
-/** Makes the keys in an earlier ceremony, whose tokens lie beside `before`. @returns the tokens with their vkeys */
+/**
+ * Makes the keys in an earlier ceremony, whose tokens are next to the folder `before`.
+ * @returns the tokens with their vkeys
+ */
 async function rehearseEarlierKeys(folder: string, chosen: SigningParameters, room: RehearsalRoom, earlier: Earlier): Promise<AnyToken[]> {
   const { release: _, tokens, ...rest } = chosen;
   const { files } = await earlier('release-signing', join(folder, 'before'), {

@@ -155,7 +155,7 @@ export function freshToken(token: string, node: boolean): RoomStep[] {
   ];
 }
 
-/** Names the HSM that was looked at, to be compared with what stands on it. */
+/** Describes the inspected HSM, so that people can compare it with the label on the hardware. */
 export function hsmIn({ manufacturer, model, serial }: Facts): string {
   return `${manufacturer} ${model}, serial number ${serial || 'none yet, because the token is simulated'}`;
 }

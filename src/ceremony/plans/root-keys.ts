@@ -58,7 +58,7 @@ function isAboveEitherSide({ threshold, sides: { operator, witness } }: RootKeys
   return threshold > Math.max(operator.length, witness.length) && threshold <= operator.length + witness.length;
 }
 
-/** With custodians of both sides, a few people could sign for both. */
+/** Whether no custodian serves both sides. Otherwise a few people could sign for both. */
 function keepsSidesApart({ custody, sides }: RootKeys): boolean {
   const has = (names: readonly string[], side: RootKeys['sides']['operator']): boolean => side.some(({ name }) => names.includes(name));
   return custody.custodians.every(({ tokens }) => tokens !== undefined && !(has(tokens, sides.operator) && has(tokens, sides.witness)));

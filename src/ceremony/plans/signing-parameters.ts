@@ -51,7 +51,7 @@ const parameters = z
     ...roomParameters,
     keys: z.enum(['make', 'there']),
     tokens: z.array(token).min(1).max(16),
-    /** The release to sign, with every key for code. */
+    /** The release to sign. Every code-signing key signs it. */
     release: z
       .strictObject({ version: filled, platform: filled, measurement: z.string().refine(isId, 'expected 64 hex digits') })
       .optional(),

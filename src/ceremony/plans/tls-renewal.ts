@@ -2,7 +2,7 @@
  * Renews the TLS keys of nodes in a fleet that stays in use. It destroys the old key, makes a new one in the same
  * token with the same label, and makes a request for its certificate. Identity and sealing keys are compared with the
  * fleet entry, and stay. A node is down until it has its new certificate, so one ceremony may not take so many nodes
- * that the others are no quorum.
+ * that the others cannot form a quorum.
  */
 import { z } from 'zod';
 import { NODE_KEYS, type NodeRole } from '../../host/token/index.ts';

@@ -1,6 +1,6 @@
 /**
  * Steps that make a key in a token, and that try what the token must refuse. Every attribute is read back from the
- * HSM and compared. If an HSM lacks an attribute, that must be known about it (weaknesses.ts).
+ * HSM and compared. If an HSM lacks an attribute, weaknesses.ts must list that.
  */
 import { z } from 'zod';
 import type { KeyKind, KeySpec, Targets } from '../../host/token/index.ts';
@@ -39,7 +39,7 @@ const attributesOf = (facts: Facts) => attributes.parse(facts['attributes']);
 
 /**
  * Attack: somebody who knew the PIN before the ceremony plants their own key. These attributes cannot be set by hand,
- * so they show it.
+ * so they expose such a key.
  */
 const madeInside: readonly Condition[] = [
   { must: 'CKA_LOCAL is true: the key was made in this token', holds: (facts) => attributesOf(facts).LOCAL },

@@ -60,7 +60,7 @@ export function auditTranscripts(files: ReadonlyMap<string, Uint8Array>, { entry
       return finding(name, signers.length === 0 || exceptions.length > 0 ? 'noted' : 'good', words, evidence);
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;
-      // Another version of this program may have other plans, or another form of transcripts: this is no sign of
+      // Another version of this program may have other plans, or another transcript format. That does not indicate
       // forgery.
       const { plan, expected } = error.evidence;
       const other = error.code === 'malformed' && (plan !== undefined || String(expected).startsWith('holdfast/transcript/'));

@@ -1,6 +1,6 @@
 /**
- * Keeps the words of others away from the left edge of a terminal, where results and verdicts stand. (Attack: a name so
- * long that the terminal breaks the line, right before "GOOD: ...".)
+ * Keeps untrusted text away from the left edge of a terminal, where results and verdicts appear. (Attack: a name is so
+ * long that the terminal wraps the line right before "GOOD: ...".)
  */
 import { plainLine } from '../told.ts';
 

@@ -30,7 +30,7 @@ export class Asker {
 function typed(prompt: string, hidden: boolean): Promise<string | undefined> {
   const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
   const lines: Interface = createInterface({ input: process.stdin, output: hidden ? nowhere : process.stderr, terminal: true });
-  // Readline draws the line anew after a backspace, and would erase the question.
+  // Readline redraws the line after a backspace, and would erase the question.
   lines.setPrompt(prompt.slice(prompt.lastIndexOf('\n') + 1));
   let answer: string | undefined;
   return new Promise((resolve) => {

@@ -3,9 +3,9 @@ import { fail } from '../../protocol/base/errors.ts';
 
 /**
  * Lets people name only PKCS#11 modules that are installed on the machine. (Attack: the file that a custodian brings to
- * a ceremony, or to a node, names a program of theirs. It would run where every PIN is.)
- * @param module path, as the file of a custodian or signer says
- * @returns where the path leads
+ * a ceremony, or to a node, names a program of theirs. That program would run with access to every PIN.)
+ * @param module the path from a custodian's or signer's file
+ * @returns the real path
  * @throws `configuration`
  */
 export function installed(module: string): string {

@@ -17,7 +17,7 @@ export interface Chosen {
   readonly parameters?: string;
 }
 
-/** Returns the parameters from the file, or without a file an example, for whose keys nobody has the private half. */
+/** Returns the parameters from the file. Without a file it returns an example, whose private keys nobody holds. */
 export async function parametersFor(name: string, { nodes, parameters }: Chosen): Promise<unknown> {
   if (parameters !== undefined) return readParametersFile(parameters);
   if (name === DEVELOPMENT_FLEET) return chooseParameters(nodes);

@@ -1,6 +1,6 @@
 /**
- * Custodians' cards in a smart card of theirs, which asks for its PIN. In place of the cards, the custodian gives a
- * small file that says where the smart card is, as signers do for a key in a token (hand.ts):
+ * Stores a custodian's cards (PIN shares) on a PIN-protected smart card, and reads them back. Instead of the cards, the
+ * custodian then gives a small file that names the smart card, as signers do for a key in a token (hand.ts):
  *
  *   {"module": "/usr/lib/x86_64-linux-gnu/opensc-pkcs11.so", "label": "Eve"}
  */
@@ -15,7 +15,7 @@ import { installed } from './installed.ts';
 const place = z.strictObject({ module: z.string(), label: z.string().optional(), serial: z.string().optional() });
 
 /**
- * @param text cards, or where the smart card is
+ * @param text the cards themselves, or the JSON that names a smart card
  * @returns the cards
  * @throws errors of the smart card
  */
@@ -26,9 +26,9 @@ export async function cardsFrom(text: string, asker: Pick<Asker, 'ask'>): Promis
 }
 
 /**
- * @param where the text of the small file
+ * @param where the JSON that names the smart card
  * @param cards of one custodian
- * @returns how many were kept
+ * @returns the number of cards stored
  * @throws `malformed`, also for two cards of one PIN; errors of the smart card
  */
 export async function keepCards(where: string, cards: string, asker: Pick<Asker, 'ask'>): Promise<number> {
@@ -56,5 +56,5 @@ function placeIn(text: string): z.output<typeof place> {
   return { ...said, module: installed(said.module) };
 }
 
-/** The square below the text is for scanners, and most of a card's size. */
+/** Removes the scannable code below a card's text. It takes up most of the card's size. */
 const withoutSquare = (card: Secret<string>): Secret<string> => new Secret(`${card.reveal().split('\n\n', 1)[0]}\n`);

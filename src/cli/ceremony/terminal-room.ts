@@ -1,6 +1,7 @@
 /**
- * Runs the room of a ceremony on one terminal. Every question names the person who answers it, and takes "yes", "no"
- * or "exception". An exception needs a name and a reason, and is recorded before the question is asked again.
+ * Talks to the people at a ceremony through one terminal. Every question names the person who answers it, and takes
+ * "yes", "no" or "exception". An exception needs a name and a reason, and is recorded before the question is asked
+ * again.
  */
 import { readFileSync } from 'node:fs';
 import type { People, Person } from '../../ceremony/people.ts';
@@ -101,7 +102,7 @@ export class TerminalRoom implements Room {
         const code = await typedCode(this.#asker);
         return cardOf({ ...readCode(code.reveal(), entrusted), custodian }).reveal();
       };
-      // If the first card is wrong, all may be, and another custodian can step in. A later one gets three tries.
+      // A wrong first card suggests that all are wrong, so another custodian can step in. Later cards get three tries.
       cards.push(await untilRight(card, cards.length === 0 ? 1 : 3));
     }
     return cards.join('\n');

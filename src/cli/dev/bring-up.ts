@@ -23,7 +23,7 @@ export interface BringingUp {
   readonly size?: number | undefined;
   /** How clients learn the keys, if the fleet is new. */
   readonly mode: Mode;
-  /** Where its ports begin, if the fleet is new; by default it takes any free ones. */
+  /** The first port, if the fleet is new. By default it takes any free ports. */
   readonly firstPort?: number | undefined;
   /** Called for each step of the ceremony. */
   readonly report: (progress: Progress) => void;
@@ -67,7 +67,7 @@ async function ready(layout: FleetLayout, awaited: readonly Member[], aloneMs: n
     const status = await fleetStatus(layout);
     const spentMs = systemClock() - beganMs;
     const isSettled = (one: MemberStatus) =>
-      // A quarantined node answers and never votes.
+      // A quarantined node answers but never votes.
       one.ready || one.standing === 'quarantined' || (one.standing === 'starting' && spentMs > aloneMs && !canVote(layout, status, one));
     const waiting = status.members.find((one) => awaited.some(({ name }) => name === one.name) && !isSettled(one));
     if (waiting === undefined) return status;

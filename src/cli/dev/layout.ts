@@ -45,7 +45,7 @@ export interface FleetLayout {
   readonly accounts: Member;
   /** The witness and the third party, who vouch for keys published over the air. Empty in a pinned fleet. */
   readonly vouchers: readonly Member[];
-  /** Where people open the web client; older fleets have none. */
+  /** URL of the web client. Older fleets have none. */
   readonly vaultPage?: string;
   /** PEM: the certificate authorities that issued the members' TLS certificates. */
   readonly authority: string;

@@ -20,7 +20,10 @@ const VALID_MS = 10 * 365 * 24 * HOUR_MS;
 /** How clients learn the fleet's keys: from a file that they are given, or over the air, with a proof from the log. */
 export type Mode = 'pinned' | 'over-the-air';
 
-/** Chooses the parameters of a new fleet. @param firstPort its ports begin here; by default any free ones */
+/**
+ * Chooses the parameters of a new fleet.
+ * @param firstPort the first of its ports; by default it takes any free ports
+ */
 export async function chooseParameters(size = NODES_DEFAULT, mode: Mode = 'pinned', firstPort?: number): Promise<DevelopmentParameters> {
   const count = 3 * size + 5;
   const ports = firstPort === undefined ? await freePorts(count) : Array.from({ length: count }, (_, i) => firstPort + i);
@@ -36,7 +39,7 @@ export async function chooseParameters(size = NODES_DEFAULT, mode: Mode = 'pinne
     nodes: Array.from({ length: size }, (_, i) => ({
       name: `node-${i + 1}`,
       region: `region-${i + 1}`,
-      // Clients refuse a fleet of which one operator has as many nodes as open a share.
+      // Clients refuse a fleet in which one operator runs enough nodes to reach the threshold.
       operator: `operator-${i + 1}`,
       url: `https://127.0.0.1:${port(3 * i)}`,
       publicPort: port(3 * i),
@@ -99,7 +102,7 @@ function refuseSize(folder: string, { nodes }: DevelopmentParameters): never {
   });
 }
 
-/** Adds to an error how to start again. A half-finished fleet is never replaced automatically. */
+/** Adds instructions for starting over to an error. A half-finished fleet is never replaced automatically. */
 function withWayOut(error: unknown, folder: string): unknown {
   if (!(error instanceof HoldfastError)) return error;
   const way = `the ceremony made no fleet: remove ${folder}, and begin the ceremony again`;

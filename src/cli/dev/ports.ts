@@ -4,14 +4,14 @@ import { createServer } from 'node:net';
 import { fail } from '../../protocol/base/errors.ts';
 
 /**
- * Linux gives the ports from 32768 on to outgoing connections (net.ipv4.ip_local_port_range). HOLDFAST_PORTS names
- * others: programs that make fleets at the same moment would find the same ports free.
+ * Linux gives the ports from 32768 on to outgoing connections (net.ipv4.ip_local_port_range). HOLDFAST_PORTS sets
+ * another range, so that programs that make fleets at the same time do not choose the same ports.
  */
 const [LOWEST = 0, BEYOND = 0] = (process.env['HOLDFAST_PORTS'] ?? '20000-32768').split('-').map(Number);
-/** The ports of a program that is down look free. */
+/** Ports that this process has handed out already. They look free while their program is down. */
 const given = new Set<number>();
 
-/** @throws `configuration` if there are not so many */
+/** @throws `configuration` if too few ports are free */
 export async function freePorts(count: number): Promise<number[]> {
   const found: number[] = [];
   const begin = randomInt(LOWEST, BEYOND);

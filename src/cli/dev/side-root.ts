@@ -8,7 +8,7 @@ import { COSIGNATURE_KEY, makeVkey, NOTE_KEY, type Vkey } from '../../protocol/t
 import { assembleRoot, makeRoot } from '../../verify/trust/make-root.ts';
 
 const ROOT_KEYS: readonly KeySpec[] = [1, 2].map((i) => ({ label: `holdfast-root-${i}`, kind: 'ed25519' }));
-/** Of four root keys, two on each side: neither side can replace the other's keys alone. */
+/** There are four root keys, two on each side. So neither side can replace the other's keys alone. */
 const ROOT_THRESHOLD = 3;
 
 export interface Vouching {

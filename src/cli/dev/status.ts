@@ -31,7 +31,7 @@ export interface FleetStatus {
   /** The root.json that clients pin, if the keys are published over the air. */
   readonly rootFile?: string;
   readonly authorityFile: string;
-  /** Where people open the web client. */
+  /** URL of the web client. */
   readonly vaultPage?: string;
   readonly members: readonly MemberStatus[];
 }

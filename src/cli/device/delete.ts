@@ -31,7 +31,7 @@ export function deletion(): Command {
         ...(!announce && { passcode: askFor('Passcode', passcodeFd, '--passcode-fd') }),
         ...((recoveryCode || recoveryCodeFd !== undefined) && { recoveryCode: askForRecoveryCode(recoveryCodeFd) }),
       };
-      // The act is for the key of this device. A passcode would give another one.
+      // The tenant's act names this device's owner key. Recovering with a passcode would give a different key.
       const deletions = await deleteKey(homeOf(common), act ? {} : ask, say, act);
       if (common.json) return printJson(deletions);
       if (deletions.length === 0) print('The fleet holds no backup key for this account.');

@@ -45,7 +45,10 @@ export function exec(): Command {
     });
 }
 
-/** Returns a script for each program that is here. @param given the program to run, perhaps a path */
+/**
+ * Returns a wrapper script for each installed program.
+ * @param given the name or path of the program to run
+ */
 function standInsFor(given: string): Record<string, string> {
   const folders = (process.env['PATH'] ?? '').split(delimiter);
   const found = Object.entries(STAND_INS).map(([name, script]) => {

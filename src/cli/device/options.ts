@@ -9,7 +9,7 @@ import { say } from '../report.ts';
 import { plainPath } from '../told.ts';
 import { beginWaiting, stoppable, tellWaiting } from '../waiting.ts';
 
-/** The person chooses one in the browser. */
+/** Any passkey slot will do, because the person chooses the passkey in the browser. */
 const [ANY_PASSKEY] = PASSKEYS as [WayIn];
 
 export interface Common {
@@ -111,7 +111,7 @@ export function progress(): Progress {
     bytes(count, made = count) {
       stop ??= stoppable();
       stop();
-      // Uploads are sent in parts, so a little less is always stored than made: show both only if more is missing.
+      // Uploads go in parts, so the stored bytes always lag a little. Show both numbers only if the gap is larger.
       tellWaiting(made - count < 2 * MIB ? mebibytes(count) : `${mebibytes(count)} of ${mebibytes(made)} stored`);
     },
   };
@@ -119,7 +119,7 @@ export function progress(): Progress {
 
 const REMARKS_SHOWN = 10;
 
-/** Names the first of many things that went wrong with single files. */
+/** Prints the first few problems with individual files. */
 export function tellRemarks(what: string, remarks: readonly { readonly path: string; readonly why: string; readonly at?: string }[]): void {
   for (const { path, why, at } of remarks.slice(0, REMARKS_SHOWN))
     say(`warning: ${what}: ${path === '.' ? '' : `${plainPath(path)}: `}${why}${at === undefined ? '' : `. It is in ${plainPath(at)}`}`);

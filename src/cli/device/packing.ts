@@ -15,7 +15,7 @@ export interface PackingOptions {
   readonly key64?: true;
 }
 
-/** Nobody can take a lock back, and the store is paid for that long. */
+/** Limits --lock, because nobody can lift a lock, and the storage costs money until it expires. */
 const LOCK_DAYS_MAX = 366;
 
 export function withPacking(made: Command): Command {
@@ -31,14 +31,14 @@ export function withPacking(made: Command): Command {
     .option('--key64', 'encrypt with the 64-digit key of this device, which no fleet keeps');
 }
 
-/** Returns the patterns of both options. */
+/** Returns the patterns of --exclude and --exclude-from. */
 export function patternsOf({ exclude = [], excludeFrom }: PackingOptions): readonly string[] {
   if (excludeFrom === undefined) return exclude;
   const lines = readFileSync(excludeFrom, 'utf8').split(/\r?\n/);
   return [...exclude, ...lines.map((line) => line.trim()).filter((line) => line !== '' && !line.startsWith('#'))];
 }
 
-/** Returns the arguments that give these options again. */
+/** Converts the options back to command-line arguments. */
 export function spellPacking(options: PackingOptions): readonly string[] {
   return Object.entries(options).flatMap(([name, value]: [string, string | number | true | readonly string[]]) => {
     const flag = `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;

@@ -1,7 +1,7 @@
 /**
- * `holdfast passkey list|add|remove`. A terminal has no authenticator, and a passkey belongs to the domain of a page:
- * one made at a page of this command would open nothing elsewhere. So `add` opens the web client, where the person
- * signs in, and so does the option `--passkey` of every command that needs the backup key (web-client.ts).
+ * `holdfast passkey list|add|remove`. A terminal has no authenticator, and a passkey belongs to the domain of a page. A
+ * passkey made on a page that this command serves would work nowhere else. So `add` opens the web client, where the
+ * person signs in, and so does the option `--passkey` of every command that needs the backup key (web-client.ts).
  */
 import type { Command } from 'commander';
 import { listPasskeys, removePasskey } from '../../backup/person/passkeys.ts';

@@ -65,7 +65,7 @@ function jobOf(plan: Plan): Job {
   return systemdJob(plan, env['XDG_CONFIG_HOME'] || join(homedir(), '.config'));
 }
 
-/** @returns whether the last one succeeded */
+/** Runs the commands in order. @returns whether the last one succeeded */
 function runAll(commands: Job['begin']): boolean {
   return commands.map(([program, ...args]) => spawnSync(program, args, { stdio: 'ignore' }).status === 0).at(-1) === true;
 }

@@ -11,7 +11,7 @@ import { plainLine, plainPath } from '../told.ts';
 import { type Common, command, homeOf } from './options.ts';
 
 const EVENTS_SHOWN = 12;
-/** Something that still opens the key comes first: a new key opens no old backup. */
+/** Suggests the next step after a lock. It prefers a way in that still works, because a new key opens no old backup. */
 function nextAfterLock({ recoveryCode, passkeys }: AccountStatus, { key }: Profile): string {
   if (key) return 'This device keeps your key, so restore asks for nothing here. Next: holdfast passcode change.';
   if (recoveryCode) return 'Next: holdfast restore FROM --to FOLDER --recovery-code.';
@@ -28,7 +28,7 @@ export function status(): Command {
     const home = homeOf(common);
     const backups = (await home.made())?.last ?? [];
     if (!common.json) for (const one of backups) print(describeBackup(one, systemClock()));
-    // Says at once if this device is not set up. What talks to nodes takes longer to load.
+    // Fail early if this device is not set up. The code that talks to nodes takes longer to load.
     const profile = await home.load();
     const { tellStatus } = await import('../../backup/person/status.ts');
     const told = await tellStatus(home, say);

@@ -1,34 +1,34 @@
 /**
- * How other backup programs get their passwords (exec.ts). Most run a command that prints it. A script stands in for
- * each of the others: it asks that command, and starts the program. So a password is in no argument and in no file, and
- * in the environment of no program but the one that takes it only there.
+ * How other backup programs get their passwords (exec.ts). Most can run a command that prints the password. The others
+ * get a wrapper script, which runs that command and then starts the program. So a password never appears in an argument
+ * or a file. It appears in the environment only for a program that accepts it nowhere else.
  */
 import { quoted } from '../askpass.ts';
 
-/** The variable with which each program is told a command that prints its password. */
+/** For each program, the environment variable that names its password command. */
 export const COMMANDS = { restic: 'RESTIC_PASSWORD_COMMAND', borg: 'BORG_PASSCOMMAND', rclone: 'RCLONE_PASSWORD_COMMAND' };
-/** Variables that would be taken before those. */
+/** Environment variables that would override the password commands. */
 export const OTHERS = ['RESTIC_PASSWORD', 'RESTIC_PASSWORD_FILE', 'BORG_PASSPHRASE', 'BORG_PASSPHRASE_FD', 'RCLONE_CONFIG_PASS'];
 
-/** Puts the password into a variable of the shell. Without one, the script ends. */
+/** Returns shell code that sets `$password`, and exits if it gets no password. */
 const ask = (tool: string): string => `set -e; password=$("$HOLDFAST_PASSWORD_COMMAND" ${tool}); : "\${password:?}"`;
 
-/** @param program its path */
+/** Returns the text of a wrapper script. @param program the path of the real program */
 type Script = (program: string) => string;
 
-/** The scripts by the names of their programs. */
+/** The wrapper scripts, by program name. */
 export const STAND_INS: Readonly<Record<string, Script>> = {
-  /** It reads a password only from its own environment. */
+  /** kopia reads a password only from its own environment. */
   kopia: (program) => `${ask('kopia')}\nKOPIA_PASSWORD=$password exec ${quoted(program)} "$@"`,
-  /** Gives it a remote "holdfast:" of the kind "crypt". Its password could otherwise stand only in a file. */
+  /** Defines an rclone remote "holdfast:" of type "crypt". Otherwise its password would have to be in a file. */
   rclone: (program) => `${ask('rclone')}
 password=$(printf %s "$password" | ${quoted(program)} obscure -)
 RCLONE_CONFIG_HOLDFAST_TYPE=crypt RCLONE_CONFIG_HOLDFAST_PASSWORD=$password exec ${quoted(program)} "$@"`,
-  /** Starts GnuPG many times, which reads a password from a descriptor. */
+  /** duplicity starts GnuPG many times. Each time, GnuPG reads the password from a file descriptor. */
   duplicity: (program) => `exec ${quoted(program)} "$@" --use-agent --gpg-binary "\${0%/*}/gpg-for-duplicity"`,
 };
 
-/** Scripts for the programs that those start. */
+/** Wrappers for the programs that the backup programs start. */
 export const HELPERS: Readonly<Record<string, string>> = {
   'gpg-for-duplicity': `${ask('duplicity')}\nexec gpg --batch --pinentry-mode loopback --passphrase-fd 9 "$@" 9<<END\n$password\nEND`,
 };

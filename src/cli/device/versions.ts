@@ -34,7 +34,7 @@ function cellsOf({ version, atMs, bytes, header, record }: ListedVersion): strin
   return [version, spellDate(atMs), ...what, spellBytes(bytes), key, left];
 }
 
-/** In this device's time zone. */
+/** Formats a time in this device's time zone. */
 function spellDate(ms: number): string {
   const at = new Date(ms);
   const two = (value: number) => String(value).padStart(2, '0');

@@ -14,7 +14,7 @@ const WAIT_MS = 15 * 60_000;
 const ANSWER_BYTES_MAX = 4096;
 
 /**
- * @returns what the page answers, in the words of its errand
+ * @returns the page's answer, whose meaning depends on `does`
  * @throws `configuration` if the fleet has no web client, `timeout` if nobody answers
  */
 export async function askWebClient(home: DeviceHome, does: Errand['does']): Promise<string> {

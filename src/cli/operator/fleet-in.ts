@@ -1,4 +1,4 @@
-/** The fleet that a command of the operator is about. */
+/** Selects the fleet that an operator command applies to. */
 import { fail } from '../../protocol/base/errors.ts';
 import type { EntryFleet, FleetEntry } from '../../protocol/fleet/entry.ts';
 

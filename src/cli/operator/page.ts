@@ -1,4 +1,4 @@
-/** `holdfast operator page`: one page that shows how a fleet is, for its operators only (docs/operations.md). */
+/** `holdfast operator page`: one page that shows a fleet's health, for its operators only (docs/operations.md). */
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -115,7 +115,7 @@ async function run(options: Options): Promise<void> {
   await agent.destroy();
 }
 
-/** The development fleet has all files at their places. */
+/** Without --entry, fills in the options from the development fleet's folder. */
 function withDevelopment(options: Options): Options {
   if (options.entry !== undefined) return options;
   const { folder, nodes, vouchers } = requireLayout(resolve(options.dir));

@@ -3,7 +3,7 @@
  * a third (docs/design.md, "Rollback"). So a node is changed only while all others vote, and the next one only when
  * this one votes again.
  *
- * Nothing is stored between runs: after an interruption, the nodes' own answers show how far it came.
+ * Nothing is stored between runs: after an interruption, the nodes' own answers show how far it got.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Agent } from 'undici';
@@ -49,7 +49,7 @@ export async function takeTurns(
 }
 
 /**
- * Puts the nodes first that do not vote. An interrupted run may have left one, and no other node may be changed
+ * Moves the nodes that do not vote to the front. An interrupted run may have left one, and no other node may be changed
  * before it is back.
  */
 async function awayFirst(nodes: readonly EntryNode[], agent: Agent): Promise<readonly EntryNode[]> {

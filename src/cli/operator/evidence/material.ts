@@ -61,7 +61,7 @@ export async function gather({ config, pageFile, moreFiles, nowMs, say }: Gather
 function requireGood(bundle: string, roots: Roots, { thirdParties }: OperatorConfig, nowMs: number): FleetEntry {
   const policy = { thirdParties, allowSimulated: true };
   const { findings, trusted } = auditBundle(bundle, { roots: roots.first, policy, nowMs, verify: verifyP256 });
-  // A fleet that is being left accepts no registrations. The report says so, but it is no reason to publish nothing.
+  // A retiring fleet accepts no registrations. The report says so, but that must not prevent publishing.
   const wrong = findings.find(({ name, result }) => result !== 'good' && result !== 'noted' && name !== 'fleet');
   const { outcome } = reportOf(findings, []);
   if (trusted === undefined || wrong !== undefined)
