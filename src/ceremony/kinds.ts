@@ -13,7 +13,7 @@ import { tlsRenewalKind } from './plans/tls-renewal.ts';
 
 const developmentKind: Kind = {
   name: DEVELOPMENT_FLEET,
-  about: 'a fleet on this machine, with SoftHSM; nobody signs, and PINs are in files',
+  about: 'make a SoftHSM fleet on this machine; nobody signs, and PINs are in files',
   plan: developmentFleet,
   derive: (parameters, known) => {
     const entry = deriveEntry(readParameters(parameters), known);

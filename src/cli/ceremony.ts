@@ -36,18 +36,18 @@ const all = kinds.map(({ name }) => name);
 
 export function ceremonyCommands(): Command {
   const group = new Command('ceremony').description(
-    'Make tokens, keys and the files that depend on them, step by step, before witnesses and on record',
+    'Make tokens, keys and the files that depend on them, in scripted steps with observers and a transcript',
   );
   const about = (command: string, description: string, plans: readonly string[]): Command =>
     group
       .command(command)
       .description(description)
-      .addArgument(new Argument('<plan>', 'which ceremony').choices([...plans]));
-  const parametersOption = (): Option => new Option('--parameters <file>', 'the parameters that "plan" prints, filled in');
+      .addArgument(new Argument('<plan>', 'the kind of ceremony').choices([...plans]));
+  const parametersOption = (): Option => new Option('--parameters <file>', 'the template from "plan", filled in');
 
-  about('plan', 'print the parameters of a ceremony, to be filled in', withPeople)
+  about('plan', 'print a template for the parameters of a ceremony', withPeople)
     .addOption(nodesOption())
-    .option('--softhsm', 'with SoftHSM in place of HSMs: it protects nothing')
+    .option('--softhsm', 'use SoftHSM instead of HSMs; it protects nothing')
     .action((name: string, { nodes = 5, softhsm = false }: { nodes?: number; softhsm?: boolean }) => {
       printJson(kindOf(name).room?.template({ nodes, softhsm, nowMs: systemClock() }));
     });
@@ -58,24 +58,24 @@ export function ceremonyCommands(): Command {
   about('script', 'print the script for the people in the room', withPeople)
     .addOption(nodesOption())
     .addOption(parametersOption())
-    .option('--html', 'for a browser to print, each thing on a page of its own; otherwise Markdown')
+    .option('--html', 'write HTML instead of Markdown, to print from a browser with one task per page')
     .action(async (name: string, { html, ...options }: Chosen & { html?: true }) => {
       const chosen = await parametersFor(name, options);
       const pages = scriptOf(kindOf(name).plan(chosen), warningsOf(kindOf(name), chosen));
       print((html ? asHtml(pages) : asMarkdown(pages)).trimEnd());
     });
-  about('rehearse', 'perform all of it on SoftHSM, in a folder that is thrown away, without people', withPeople)
+  about('rehearse', 'try the whole ceremony on SoftHSM, without people, in a temporary folder', withPeople)
     .addOption(nodesOption())
     .addOption(parametersOption())
-    .option('--keep <folder>', 'keep what it makes, in this folder')
+    .option('--keep <folder>', 'keep the results in this folder')
     .action(async (name: string, { keep, ...chosen }: Chosen & { keep?: string }) =>
       rehearseIn(name, await parametersFor(name, chosen), keep),
     );
-  about('run', 'perform it, or go on where it was interrupted', all)
+  about('run', 'perform a ceremony, or resume an interrupted one', all)
     .addOption(parametersOption())
     .addOption(nodesOption())
     .option('--dir <folder>', 'the folder for the transcript and all public files')
-    .option('--key <name=file>', 'the signing key of a person; asked for otherwise', collect)
+    .option('--key <name=file>', 'the signing key of a person; may be repeated (default: ask for it)', collect)
     .action((name: string, options: Running, command: Command) => {
       if (options.dir === undefined && name !== DEVELOPMENT_FLEET)
         command.error('error: expected --dir: a folder of its own for each ceremony');
@@ -83,17 +83,17 @@ export function ceremonyCommands(): Command {
     });
   group
     .command('verify')
-    .description('check a transcript offline: chain, signatures, exceptions, every condition, and what follows from it')
-    .option('--dir <folder>', 'the folder of the ceremony: its files are compared with what follows from the transcript', DEFAULT_FOLDER)
-    .option('--transcript <file>', 'instead of the one in the folder')
-    .option('--entry <file>', 'the fleet entry that is in use, to be compared')
-    .option('--signer <name=key>', 'a signing key that you know from elsewhere: another one in the transcript is refused', collect)
+    .description('check a transcript offline: its hash chain, signatures, exceptions and conditions, and the files derived from it')
+    .option('--dir <folder>', 'the folder of the ceremony: its files are checked against the transcript', DEFAULT_FOLDER)
+    .option('--transcript <file>', 'check this transcript instead of the folder')
+    .option('--entry <file>', 'check this fleet entry against the transcript')
+    .option('--signer <name=key>', 'require that this person signed with this public key; may be repeated', collect)
     .option('--json', 'print JSON')
     .action(verify);
   group
     .command('key')
-    .description('make the signing key of an operator or observer, and print what the parameters call "key"')
-    .requiredOption('--out <file>', 'the new private key (Ed25519, PEM); "openssl pkcs8" puts a passphrase on it')
+    .description('make the signing key of an operator or observer, and print its public key for "key" in the parameters')
+    .requiredOption('--out <file>', 'where to write the private key (Ed25519, PEM); add a passphrase with "openssl pkcs8"')
     .action(({ out }: { out: string }) => {
       const pem = generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' }) as string;
       writeFileSync(out, pem, { mode: 0o600, flag: 'wx' });
@@ -101,8 +101,8 @@ export function ceremonyCommands(): Command {
     });
   group
     .command('words')
-    .description('print a digest as the words that are read aloud, to be brought on paper')
-    .argument('[digest]', 'by default of this program, as a ceremony names it: run it on a machine of your own')
+    .description('print a digest as the words that are read aloud in a ceremony; bring them on paper to compare')
+    .argument('[digest]', 'the digest (default: the digest of this program; compute it on your own machine)')
     .action((digest?: string) => {
       const shown = digest === undefined ? programDigest() : toId(digest);
       print([shown, ...wordRows(shown)].join('\n'));

@@ -45,7 +45,7 @@ export const commands: Readonly<Record<string, Readonly<Record<string, Listed>>>
     node: { about: 'run one vault node', load: async () => (await import('./node.ts')).nodeCommands() },
     custodian: { about: "give your share of a token's PIN", load: async () => (await import('./custodian.ts')).custodianCommands() },
     operator: { about: 'publish fleets, and look after their nodes', load: async () => (await import('./operator.ts')).operatorCommands() },
-    ceremony: { about: 'make keys in tokens, before witnesses', load: async () => (await import('./ceremony.ts')).ceremonyCommands() },
+    ceremony: { about: 'make keys in tokens, with observers', load: async () => (await import('./ceremony.ts')).ceremonyCommands() },
     token: { about: 'test a security module', load: async () => (await import('./token.ts')).tokenCommands() },
     release: { about: 'check or sign a release', load: async () => (await import('./release.ts')).releaseCommands() },
     witness: { about: 'keep a log of fleets, and cosign others', load: async () => (await import('./witness.ts')).witnessCommands() },

@@ -28,7 +28,11 @@ export function custodianCommands(): Command {
       )
       .option('--json', 'print JSON');
   command('give', 'give your share: type or scan the code on your card, or read the card from a file descriptor')
-    .option('--card-fd <n>', 'file descriptor to read your cards from, or where your smart card is; the right card is taken', Number)
+    .option(
+      '--card-fd <n>',
+      'read your cards, or the JSON that names your smart card, from this file descriptor; the matching card is used',
+      Number,
+    )
     .action(async ({ socket, cardFd, json }: Options) => {
       const { token, ceremony } = await askDesk(socket);
       say(`A program waits for the PIN of token ${token} (ceremony ${ceremony}). Is that what your card says?`);

@@ -152,7 +152,7 @@ export function writtenEntry(title: string, before: readonly string[], derive: (
 
 export const firstFleetKind: Kind = {
   name: FIRST_FLEET,
-  about: "a fleet: its nodes' tokens and keys, custody of their PINs, and its entry",
+  about: "make a fleet: its nodes' tokens and keys, PIN shares, and the fleet entry",
   plan: firstFleet,
   derive: (parameters, known) => {
     const chosen = readFirstFleet(parameters);

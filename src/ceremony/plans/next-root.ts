@@ -151,7 +151,7 @@ function nextRoot(value: unknown): Plan<CeremonySite> {
 
 export const nextRootKind: Kind = {
   name: 'next-root',
-  about: 'the next root.json, signed by root keys that exist',
+  about: 'sign the next root.json with existing root keys',
   plan: nextRoot,
   derive: (value, known) => {
     const chosen = read(value);

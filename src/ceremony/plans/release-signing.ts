@@ -158,7 +158,7 @@ function earlierKey(one: KeyedToken): Step<CeremonySite>[] {
 
 export const releaseSigningKind: Kind = {
   name: 'release-signing',
-  about: 'signing keys in tokens of their own, and the signature of a release',
+  about: 'make signing keys, each in its own token, and sign a release',
   plan: releaseSigning,
   derive: (value, known) => {
     const chosen = readSigning(value);

@@ -137,7 +137,7 @@ function ending(name: string, names: readonly string[]): Step<CeremonySite>[] {
 
 export const retireFleetKind: Kind = {
   name: 'retire-fleet',
-  about: 'the end of a fleet: its keys destroyed in their tokens, and the entry that says so',
+  about: 'destroy the keys of a fleet, and make the entry that marks it as retired',
   plan: retireFleet,
   derive: (chosen) => {
     const entry = retiredEntry(read(chosen));

@@ -118,7 +118,7 @@ function rootKeys(value: unknown): Plan<CeremonySite> {
 
 export const rootKeysKind: Kind = {
   name: 'root-keys',
-  about: 'root keys of operator and witness, and the first root.json, signed by both',
+  about: 'make the root keys of operator and witness, and sign the first root.json',
   plan: rootKeys,
   derive: (value, known) => ({ files: { [ROOT_FILE]: rootOf(read(value), known) } }),
   room: { read, places: (value) => placesOf(tokensOf(read(value))), template: rootKeysTemplate },

@@ -91,7 +91,7 @@ function renewal(name: string, { entry }: TlsRenewal): Step<CeremonySite>[] {
 
 export const tlsRenewalKind: Kind = {
   name: 'tls-renewal',
-  about: 'new TLS keys for nodes of a fleet that goes on, and requests for their certificates',
+  about: 'make new TLS keys and certificate requests for nodes of an existing fleet',
   plan: tlsRenewal,
   derive: (chosen, known) => ({ files: requestsOf(namesIn(read(chosen).nodes), known) }),
   room: {
