@@ -70,7 +70,7 @@ export async function counters(sizes: readonly number[], durationMs: number): Pr
   for (const { remove } of folders) await remove();
 }
 
-const sumOf = <T>(items: readonly T[], of: (item: T) => number): number => items.reduce((sum, item) => sum + of(item), 0);
+const sumOf = <T>(items: readonly T[], measure: (item: T) => number): number => items.reduce((sum, item) => sum + measure(item), 0);
 
 function totalOf(turns: readonly Committed[]): { readonly perSecond: number; readonly calls: number } {
   const batches = sumOf(turns, (turn) => turn.batches);

@@ -147,18 +147,18 @@ export class Custody {
     const shares = readCards(text).filter(({ token }) => this.#tokens.includes(token));
     if (shares.length === 0) fail('malformed', 'no card of a token that is opened here', { tokens: this.#tokens.join(' ') });
     const expected = this.#proceedings.recorded(HANDOVER)?.['splittings'] as Facts | undefined;
-    const isOfHere = ({ ceremony, token, pin, set }: Share): boolean =>
+    const isExpected = ({ ceremony, token, pin, set }: Share): boolean =>
       ceremony === this.#ceremony && (expected?.[nameOf({ token, pin })] ?? set) === set;
     // A smart card may also hold cards for the same PIN from another ceremony or split. Skip such a card if a matching
     // one is present, and refuse it otherwise.
-    const names = new Set(shares.filter(isOfHere).map(nameOf));
+    const names = new Set(shares.filter(isExpected).map(nameOf));
     return shares.filter((share) => {
       const { token, pin, set, ceremony, custodian } = share;
-      if (!isOfHere(share) && names.has(nameOf(share))) return false;
+      if (!isExpected(share) && names.has(nameOf(share))) return false;
       if (ceremony !== this.#ceremony) fail('malformed', 'a card of another ceremony', { custodian, ceremony });
       if (!custodiansOf(this.#chosen, token).some(({ name }) => name === custodian))
         fail('malformed', 'a card of someone who is no custodian of this token', { custodian, token });
-      if (isOfHere(share)) return true;
+      if (isExpected(share)) return true;
       return fail('malformed', 'this card is from an attempt that was given up, or from another ceremony of the same name', {
         custodian,
         token,

@@ -119,17 +119,17 @@ export function printTable(headings: readonly string[], rows: readonly (readonly
 }
 
 const COLUMNS = 80;
-let lineStands = false;
+let isLineShown = false;
 
 /**
  * Shows one line on a terminal and overwrites it at the next call. Any other output clears it. Prints nothing if
  * stderr is not a terminal.
  */
 export function progressLine(text: string): void {
-  if (!process.stderr.isTTY || (text === '' && !lineStands)) return;
+  if (!process.stderr.isTTY || (text === '' && !isLineShown)) return;
   // Some terminals report zero columns.
   process.stderr.write(`\r\x1b[K${text.slice(0, (process.stderr.columns || COLUMNS) - 1)}`);
-  lineStands = text !== '';
+  isLineShown = text !== '';
 }
 
 function clearLine(): void {

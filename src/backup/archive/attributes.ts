@@ -28,7 +28,7 @@ export interface Attributed extends Found {
   readonly attributes?: Attributes | undefined;
 }
 
-const TOGETHER = 500;
+const BATCH_SIZE = 500;
 
 /**
  * Adds the attributes to what a walk finds.
@@ -48,7 +48,7 @@ export async function* attributed(all: AsyncIterable<Found>, unasked: () => void
   }
   for await (const one of all) {
     group.push(one);
-    if (group.length === TOGETHER) yield* read();
+    if (group.length === BATCH_SIZE) yield* read();
   }
   yield* read();
 }

@@ -14,7 +14,7 @@ export interface Cipher {
 
 const INLINE_BLOCKS = 4;
 /** Maximum number of blocks in flight. With this many, a disk that pauses for a moment stops neither thread. */
-const FLYING_MAX = 8;
+const IN_FLIGHT_MAX = 8;
 
 type Done = Uint8Array | undefined;
 type Settle = { readonly resolve: (done: Done) => void; readonly reject: (error: unknown) => void };
@@ -59,7 +59,7 @@ export async function* throughCipher(
   spent: (memory: ArrayBuffer) => void = () => undefined,
 ): AsyncGenerator<Done> {
   const here = cipher.work === 'seal' ? sealChunks : openChunks;
-  const flying: Promise<Done>[] = [];
+  const inFlight: Promise<Done>[] = [];
   let thread: CipherThread | undefined;
   let count = 0;
   try {
@@ -74,13 +74,13 @@ export async function* throughCipher(
       const done = thread.perform(block);
       // It is awaited later. This prevents an unhandled rejection until then.
       done.catch(() => undefined);
-      flying.push(done);
-      if (flying.length < FLYING_MAX) continue;
-      const next = await (flying.shift() as Promise<Done>);
+      inFlight.push(done);
+      if (inFlight.length < IN_FLIGHT_MAX) continue;
+      const next = await (inFlight.shift() as Promise<Done>);
       yield next;
       if (next !== undefined) spent(next.buffer as ArrayBuffer);
     }
-    for (const done of flying) yield await done;
+    for (const done of inFlight) yield await done;
   } finally {
     await thread?.end();
   }

@@ -15,9 +15,9 @@ import { isCompressed } from './header.ts';
 const FRAME_BYTES = 1 << 20;
 const LEVEL = 3;
 /** A zstd level so low that it copies the data instead of searching for matches. */
-const QUICK = -100_000;
+const COPY_LEVEL = -100_000;
 /** If a frame keeps more than this fraction of its size, the entry is already compressed, like a photo or video. */
-const WORTH = 0.97;
+const RATIO_MAX = 0.97;
 
 const compressAside = promisify(zstdCompress);
 const decompressAside = promisify(zstdDecompress);
@@ -30,7 +30,7 @@ export function compressing(): (entry: AsyncIterable<Uint8Array>) => AsyncGenera
     for await (const { bytes } of blocks(entry, FRAME_BYTES, () => memory)) {
       const options = { params: { [constants.ZSTD_c_compressionLevel]: level } };
       const frame = bytes.length <= SMALL_BYTES ? zstdCompressSync(bytes, options) : await compressAside(bytes, options);
-      if (frame.length > WORTH * bytes.length) level = QUICK;
+      if (frame.length > RATIO_MAX * bytes.length) level = COPY_LEVEL;
       yield frame;
     }
   };

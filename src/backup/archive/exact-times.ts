@@ -18,7 +18,7 @@ while (<STDIN>) {
   my $times = pack 'q4', $s, $ns, $s, $ns;
   syscall $ARGV[0] + 0, -100, $path, $times, 0x100;
 }`;
-const TOGETHER = 1000;
+const BATCH_SIZE = 1000;
 
 export class ExactTimes {
   #program: ChildProcess | undefined;
@@ -30,7 +30,7 @@ export class ExactTimes {
     const ns = ((mtimeNs % NS_PER_SECOND) + NS_PER_SECOND) % NS_PER_SECOND;
     if (ns === 0n) return;
     this.#orders.push(Buffer.from(`${(mtimeNs - ns) / NS_PER_SECOND} ${ns} `), bytesOf(path), Buffer.alloc(1));
-    if (this.#orders.length >= TOGETHER) this.#send();
+    if (this.#orders.length >= BATCH_SIZE) this.#send();
   }
 
   /** Waits until all times are set. */

@@ -105,7 +105,7 @@ function readJournal(path: string, what: string): { readonly lines: readonly str
 }
 
 /** Whether there is a journal from which the restore `what` can resume. */
-export function goesOn(path: string, what: string): boolean {
+export function canResume(path: string, what: string): boolean {
   return readJournal(path, what).mark !== BEGINNING;
 }
 

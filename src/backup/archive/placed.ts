@@ -62,7 +62,7 @@ export class Placement {
    * Returns where an entry goes.
    * @throws `malformed` if its folder is not in the backup. (Attack: the entry's parent is a link or a file.)
    */
-  of(names: readonly string[]): string {
+  pathOf(names: readonly string[]): string {
     const folder = this.#folders.get(names.slice(0, -1).join('/'));
     if (folder === undefined) return fail('malformed', 'the parent of an entry in the backup is not a folder', { path: names.join('/') });
     return names.length === 0 ? folder : join(folder, names.at(-1) as string);
@@ -79,7 +79,7 @@ export class Placement {
    * @returns its path; undefined if it was not created
    */
   async put(names: readonly string[], make: (path: string) => Promise<void>, what = ''): Promise<string | undefined> {
-    const path = this.of(names);
+    const path = this.pathOf(names);
     try {
       await make(path);
       return path;
@@ -104,7 +104,7 @@ export class Placement {
    * @throws `malformed` if there is no such file
    */
   async link(to: readonly string[], names: readonly string[]): Promise<string | undefined> {
-    const file = this.#moved.get(to.join('/')) ?? this.of(to);
+    const file = this.#moved.get(to.join('/')) ?? this.pathOf(to);
     const found = await lstat(onDisk(file)).catch(() => undefined);
     if (!found?.isFile()) fail('malformed', 'a hard link in the backup does not point to a file', { path: names.join('/') });
     return this.put(names, (path) =>

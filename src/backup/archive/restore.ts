@@ -14,7 +14,7 @@ import { systemClock } from '../../protocol/base/ports.ts';
 import { isAbandoned, isLeft, leftName, ownName, removeTree } from './aside.ts';
 import { openArchive, type Source } from './contents.ts';
 import { isFull, nameDisk } from './disk.ts';
-import { goesOn, Journal } from './journal.ts';
+import { canResume, Journal } from './journal.ts';
 import { onDisk } from './names.ts';
 import { chosen } from './only.ts';
 import type { NotRestored } from './placed.ts';
@@ -122,7 +122,7 @@ async function takeOver(parent: string, aside: string, what: string, others: (fo
     const name = found.slice(ASIDE.length);
     const isOver = isAbandoned(name, seen.ctimeMs, systemClock());
     const isUntouched = systemClock() - seen.ctimeMs > UNTOUCHED_MS;
-    if (!taken && (isOver || isUntouched) && goesOn(journalOf(path), what)) {
+    if (!taken && (isOver || isUntouched) && canResume(journalOf(path), what)) {
       await renameBoth(path, aside);
       taken = true;
     } else if (isLeft(name)) others(path);

@@ -66,7 +66,7 @@ async function unpackWith(
   const late: { path: string; entry: Entry }[] = [];
   const links: { names: string[]; entry: Entry }[] = [];
   /** Sets the metadata of a restored entry, or queues the entry for later. A symbolic link does not exist yet. */
-  const has = (entry: Entry, names: string[], path: string): void => {
+  const finishEntry = (entry: Entry, names: string[], path: string): void => {
     // A hard link has the owner of its file.
     if (entry.kind !== 'link' && entry.kind !== 'symlink') metadata.setOwner(path, entry);
     if (entry.kind === 'symlink') links.push({ names, entry });
@@ -81,13 +81,13 @@ async function unpackWith(
     const names = namesOf(entry.path);
     wanted.takes(entry, names);
     if (entry.kind === 'directory') placed.knows(names);
-    has(entry, names, placed.of(names));
+    finishEntry(entry, names, placed.pathOf(names));
   }
   for await (const { entry, content, end } of readEntries(tar, spent)) {
     const names = namesOf(entry.path);
     if (wanted.takes(entry, names)) {
       const path = await put(placed, names, entry, content);
-      if (path !== undefined) has(entry, names, path);
+      if (path !== undefined) finishEntry(entry, names, path);
       if (placed.notRestored.length === 0) journal?.note(entry);
     }
     const next = storedAt?.(end);
@@ -140,7 +140,7 @@ async function put(
     case 'link':
       return placed.link(namesOf(entry.linkPath ?? ''), names);
     case 'symlink':
-      return placed.of(names);
+      return placed.pathOf(names);
   }
 }
 

@@ -14,7 +14,7 @@ import { nameVersion, readVersionName, UNDATED, type VersionName } from './versi
 
 const RECORD_BYTES_MAX = 16 << 20;
 /** The number of versions to read concurrently. */
-const TOGETHER = 8;
+const BATCH_SIZE = 8;
 
 export interface Version extends Partial<VersionName> {
   readonly name: string;
@@ -93,8 +93,8 @@ export async function listVersions(target: Target, device?: string): Promise<rea
   const undated = device === undefined ? [{ name: UNDATED, at: target }] : [];
   const places = [...dated.map((one) => ({ ...one, at: target.within(one.name) })), ...undated];
   const found: Version[] = [];
-  for (let i = 0; i < places.length; i += TOGETHER) {
-    const some = places.slice(i, i + TOGETHER).map(async (place) => ({ ...place, header: await headerOf(place.at) }));
+  for (let i = 0; i < places.length; i += BATCH_SIZE) {
+    const some = places.slice(i, i + BATCH_SIZE).map(async (place) => ({ ...place, header: await headerOf(place.at) }));
     for (const { header, ...place } of await Promise.all(some)) if (header !== undefined) found.push({ ...place, header: header.read });
   }
   return found;

@@ -28,7 +28,7 @@ const loginReply = z.object({ pass: z.string() });
 
 /** @throws `pass-refused`, `account-service-away` */
 export async function logIn(home: DeviceHome, { accounts, user }: Profile, fetch: Fetch): Promise<Entrance> {
-  if (typeof accounts !== 'string') return goOn(home, { ...accounts, fetch });
+  if (typeof accounts !== 'string') return resumeLogin(home, { ...accounts, fetch });
   const clientKey = await generateClientKey();
   const response = await fetch(`${accounts.replace(/\/$/, '')}/login`, {
     method: 'POST',
@@ -48,7 +48,7 @@ export async function logIn(home: DeviceHome, { accounts, user }: Profile, fetch
  * Uses the login that this device keeps. One command at a time renews it: most providers accept a refresh token only
  * once.
  */
-async function goOn(home: DeviceHome, provider: Provider): Promise<Entrance> {
+async function resumeLogin(home: DeviceHome, provider: Provider): Promise<Entrance> {
   const read = async () =>
     (await home.login()) ?? fail('pass-refused', `this device is not signed in at ${provider.issuer}: run holdfast setup`);
   const lasts = ({ login }: KeptLogin) => login.untilMs - Date.now() >= SPARE_MS;

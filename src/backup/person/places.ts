@@ -33,7 +33,7 @@ export function placesOf({ fleets }: FleetEntry, header: Deposit, known: Deposit
  * Errors after which the next fleet is asked: this one holds nothing, or is gone. It has seen at most a blinded guess
  * that no quorum counted.
  */
-const LEADS_ON: ReadonlySet<string> = new Set(['not-found', 'no-quorum', 'overloaded', 'token-unavailable', 'store-unavailable']);
+const TRY_NEXT_FLEET: ReadonlySet<string> = new Set(['not-found', 'no-quorum', 'overloaded', 'token-unavailable', 'store-unavailable']);
 
 /** Returns the result of the first fleet that holds something. Throws the first refusal if none does. */
 export async function firstThatHolds<T>(places: readonly Id[], ask: (place: Id) => Promise<T>): Promise<T> {
@@ -42,7 +42,7 @@ export async function firstThatHolds<T>(places: readonly Id[], ask: (place: Id) 
     try {
       return await ask(place);
     } catch (error) {
-      if (!(error instanceof HoldfastError) || !LEADS_ON.has(error.code)) throw error;
+      if (!(error instanceof HoldfastError) || !TRY_NEXT_FLEET.has(error.code)) throw error;
       refused ??= error;
     }
   }

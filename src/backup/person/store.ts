@@ -121,7 +121,7 @@ export async function store(
   };
   const newest = { lastMs: earlier[0]?.version.begunMs };
   const written = await writeVersion(root, into, header, { ...maker, ...newest, begins }, stored, packing).catch((error) =>
-    tellRoom(error, target),
+    explainFullStorage(error, target),
   );
   ended();
   if (opened.folder !== undefined && (await stat(opened.folder)).dev === (await stat(root)).dev) progress.say(SAME_DISK);
@@ -142,7 +142,7 @@ async function isEmptied(target: Target, device: string): Promise<boolean> {
 }
 
 /** Says how to make room, because each backup stays until the person removes it. */
-function tellRoom(error: unknown, target: string): never {
+function explainFullStorage(error: unknown, target: string): never {
   if ((error as NodeJS.ErrnoException).code === 'EFBIG') fail('path', `${target} ${TOO_LARGE}`, {}, error);
   if (!isFull(error)) throw error;
   const room = `No backup was made. The earlier ones are whole, and you can delete the folders of old ones: holdfast backups ${target}`;

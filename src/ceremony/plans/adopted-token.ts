@@ -18,8 +18,8 @@ import { tokenStep } from './token-keys.ts';
  */
 export function readyTokens(tokens: readonly Named[], node: boolean): Step<CeremonySite>[] {
   const steps = tokens.flatMap((token) => readyToken(token, node));
-  const isLook = ({ id }: Step<CeremonySite>): boolean => tokens.some(({ name }) => id === freshStep(name));
-  return [...steps.filter(isLook), ...steps.filter((step) => !isLook(step))];
+  const isInspection = ({ id }: Step<CeremonySite>): boolean => tokens.some(({ name }) => id === freshStep(name));
+  return [...steps.filter(isInspection), ...steps.filter((step) => !isInspection(step))];
 }
 
 export function readyToken({ name, token }: Named, node: boolean): Step<CeremonySite>[] {

@@ -20,7 +20,7 @@ import { cardsFrom } from './smart-card.ts';
 import { typedCode } from './typed-code.ts';
 
 /** Errors of cards, smart cards and signing keys, after which the person tries again. */
-const MENDED_HERE: ReadonlySet<string> = new Set(['malformed', 'configuration', 'token-unavailable', 'pin-refused']);
+const RETRYABLE: ReadonlySet<string> = new Set(['malformed', 'configuration', 'token-unavailable', 'pin-refused']);
 
 export class TerminalRoom implements Room {
   readonly #asker: Asker;
@@ -139,7 +139,7 @@ async function untilRight<T>(attempt: () => Promise<T>, tries = Infinity): Promi
     try {
       return await attempt();
     } catch (error) {
-      if (left === 0 || !(error instanceof HoldfastError && MENDED_HERE.has(error.code))) throw error;
+      if (left === 0 || !(error instanceof HoldfastError && RETRYABLE.has(error.code))) throw error;
       const found = Object.entries(error.evidence).map(([name, value]) => `, ${name}: ${value}`);
       say(`  ${error.message}${found.join('')}`);
     }

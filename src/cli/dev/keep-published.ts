@@ -12,7 +12,7 @@ import { systemClock } from '../../protocol/base/ports.ts';
 import { type FleetLayout, inherited, MAIN, SIDES, tokenEnvironment } from './layout.ts';
 
 /** Age at which the bundle is refreshed: half of what clients accept. */
-const YOUNG_MS = 7 * 24 * 3_600_000;
+const REFRESH_AFTER_MS = 7 * 24 * 3_600_000;
 
 /**
  * @param say called for each line that the command prints
@@ -21,7 +21,7 @@ const YOUNG_MS = 7 * 24 * 3_600_000;
 export async function keepPublished({ folder }: FleetLayout, say: (line: string) => void): Promise<void> {
   const operator = join(folder, SIDES.operator);
   const bundle = statSync(join(operator, 'state', 'bundle.json'), { throwIfNoEntry: false });
-  if (bundle !== undefined && systemClock() - bundle.mtimeMs < YOUNG_MS) return;
+  if (bundle !== undefined && systemClock() - bundle.mtimeMs < REFRESH_AFTER_MS) return;
   const config = join(operator, SIDES.operatorConfig);
   const child = spawn(process.execPath, [MAIN, 'operator', bundle === undefined ? 'publish' : 'refresh', '--config', config], {
     env: { ...inherited(), ...tokenEnvironment(operator) },

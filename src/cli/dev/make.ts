@@ -88,7 +88,7 @@ export async function makeFleetIn(
       if (transcript.lines.at(-1)?.step !== END) await perform(developmentFleet(chosen), site, transcript, { report });
       if (chosen.overTheAir !== undefined && !sidesAreMade(site)) await makeSides(site, chosen, chosen.overTheAir);
     } catch (error) {
-      throw withWayOut(error, folder);
+      throw withRestartHint(error, folder);
     } finally {
       site.close();
     }
@@ -103,7 +103,7 @@ function refuseSize(folder: string, { nodes }: DevelopmentParameters): never {
 }
 
 /** Adds instructions for starting over to an error. A half-finished fleet is never replaced automatically. */
-function withWayOut(error: unknown, folder: string): unknown {
+function withRestartHint(error: unknown, folder: string): unknown {
   if (!(error instanceof HoldfastError)) return error;
   const way = `the ceremony made no fleet: remove ${folder}, and begin the ceremony again`;
   return new HoldfastError(error.code, `${error.message}; ${way}`, error.evidence, error);
