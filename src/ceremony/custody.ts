@@ -140,8 +140,7 @@ export class Custody {
   /**
    * Reads the cards of tokens that are opened here. A custodian has one file for all tokens of a ceremony.
    * @throws `malformed` for a card from another split of the PIN, which would open nothing, or from somebody who
-   * never got
-   *   one
+   *   never got one
    */
   #read(text: string): Share[] {
     const shares = readCards(text).filter(({ token }) => this.#tokens.includes(token));

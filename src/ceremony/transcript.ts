@@ -8,8 +8,7 @@
  *
  * The step of the first line is `begin`, with the format, the plan, its digest and its parameters. `exception`
  * records what was not as planned, and who takes responsibility for it. `signature` covers all lines before it
- * (signature.ts).
- * After `end` only signatures follow.
+ * (signature.ts). After `end` only signatures follow.
  */
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, truncateSync, writeSync } from 'node:fs';
 import { z } from 'zod';

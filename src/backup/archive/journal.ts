@@ -7,8 +7,7 @@
  *   line    = entry | {"from": offset in the archive's stream, "entries": how many lines count, "refused"}
  *
  * Only somebody who can change the restored files can change the journal. It gets no marks once the disk has refused an
- * entry:
- * such a restore starts over.
+ * entry: such a restore starts over.
  */
 import { execFile } from 'node:child_process';
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';

@@ -167,7 +167,7 @@ export async function noteCheck(home: DeviceHome, from: string): Promise<void> {
 /**
  * Records that a backup's schedule begins or ends, so that `holdfast status` can report a missed backup.
  * @returns false if this device never made this backup. The first one may ask questions, which a scheduled job cannot
- * answer.
+ *   answer.
  */
 export async function noteSchedule(
   home: DeviceHome,
