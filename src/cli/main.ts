@@ -26,10 +26,11 @@ const program = new Command('holdfast')
   .addHelpText('after', `\n${EXIT_CODES}`);
 
 async function addCommands(words: readonly string[]): Promise<void> {
+  const requested = words.find((word) => word !== 'help' && !word.startsWith('-'));
   for (const [heading, listed] of Object.entries(commands))
     for (const [name, { about, load }] of Object.entries(listed)) {
       // Load only the requested command. For the others, the help needs only their one-line descriptions.
-      const command = words.includes(name) ? inheriting(await load(), program) : new Command(name);
+      const command = name === requested ? inheriting(await load(), program) : new Command(name);
       program.addCommand(command.summary(about).helpGroup(`${heading}:`));
     }
 }

@@ -24,6 +24,10 @@ it('the package runs as a command', () => {
   expect(run('backup', '--help')).toContain('--to');
 });
 
+it('a folder with the name of another command needs no addon', () => {
+  expect(run('backup', 'dev', '--help')).toContain('--to');
+});
+
 it('a command that needs a missing addon says how to compile it', () => {
   expect(() => run('dev', 'up')).toThrow(/error: configuration: the addon pkcs11.node is not compiled.*holdfast\/scripts\/build-provider/);
 });
