@@ -3,7 +3,7 @@ import { fail } from '../protocol/base/errors.ts';
 import { Parts } from '../protocol/base/parts.ts';
 import type { Config } from './config.ts';
 import { copyStore } from './store/copy.ts';
-import { postgresTables } from './store/postgres/postgres.ts';
+import { postgresTables } from './store/load-postgres.ts';
 import { requireUnused, sqliteTables } from './store/sqlite.ts';
 
 export type Destination = 'database' | 'folder';

@@ -3,12 +3,9 @@
  * its keys as this code does, without counting the guess first. That is why several tokens share a backup key.
  */
 export { adoptToken } from './adopt.ts';
-export { checkHsm, type HsmReport } from './check/index.ts';
-export { rehearseNode } from './check/rehearsal.ts';
 export { type Creation, createNodeKeys, initialiseToken, lookAtSlot, openCreation, PAGES_DEFAULT, type SlotConfig } from './creation.ts';
 export { asRefusal } from './failure.ts';
 export type { OpenConfig } from './find.ts';
-export { type Contents, type Finding, inspectToken, tryInspect } from './inspect.ts';
 export type { KeyFacts } from './keys.ts';
 export type { Targets } from './misuse.ts';
 export type { CallHook } from './pkcs11.ts';

@@ -11,7 +11,7 @@ import { ownMeasurement } from '../code.ts';
 import type { Config } from '../config.ts';
 import { requireDescriptors } from '../descriptors.ts';
 import { whoAmI } from '../settings.ts';
-import { postgresTables } from '../store/postgres/postgres.ts';
+import { postgresTables } from '../store/load-postgres.ts';
 import { sqliteTables } from '../store/sqlite.ts';
 import { accountServices } from '../tenants/passes.ts';
 import { namesIn, traceBy, traceOf } from '../trace.ts';

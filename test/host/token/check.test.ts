@@ -1,7 +1,8 @@
 /** `holdfast token check` tells which devices a node can run with, and leaves nothing in them. */
 import { createHash } from 'node:crypto';
 import { afterAll, describe, expect, it } from 'vitest';
-import { checkHsm, createNodeKeys, type HsmReport, inspectToken, openToken } from '../../../src/host/token/index.ts';
+import { checkHsm, type HsmReport, inspectToken } from '../../../src/host/token/examine.ts';
+import { createNodeKeys, openToken } from '../../../src/host/token/index.ts';
 import { type Id, toHex } from '../../../src/protocol/base/bytes.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import { NEW_COUNTERS } from '../../../src/protocol/quorum/counters.ts';

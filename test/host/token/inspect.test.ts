@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { createNodeKeys, inspectToken, NODE_KEYS, openCreation, openSigner } from '../../../src/host/token/index.ts';
+import { inspectToken } from '../../../src/host/token/examine.ts';
+import { createNodeKeys, NODE_KEYS, openCreation, openSigner } from '../../../src/host/token/index.ts';
 import { makeSoftHsm } from './softhsm.ts';
 
 const hsm = makeSoftHsm(['node', 'empty', 'witness']);

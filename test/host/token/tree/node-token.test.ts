@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { createNodeKeys, inspectToken, openToken, type Token } from '../../../../src/host/token/index.ts';
+import { inspectToken } from '../../../../src/host/token/examine.ts';
+import { createNodeKeys, openToken, type Token } from '../../../../src/host/token/index.ts';
 import { slot, voted } from '../bank/small.ts';
 import { makeSoftHsm } from '../softhsm.ts';
 
