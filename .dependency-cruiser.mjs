@@ -34,7 +34,7 @@ export const mayImport = {
   exchange: ['protocol/base', 'host/http', 'host/files'],
   operator: ['protocol', 'verify/trust', 'host'],
   'verify/audit': ['protocol', 'verify/trust'],
-  'backup/person': ['protocol', 'verify/trust', 'backup/archive', 'client'],
+  'backup/person': ['protocol', 'verify/trust', 'backup/archive', 'client', 'host/openssl'],
   verify: ['protocol/base', 'protocol/fleet', 'protocol/registration', 'verify/trust', 'verify/audit'],
   'web/look': [],
   'web/vault': [

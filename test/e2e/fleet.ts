@@ -24,6 +24,7 @@ import {
   Secret,
 } from '../../src/client/index.ts';
 import { fetchWith, nativeArgon2id } from '../../src/client/node/index.ts';
+import { fastVerify } from '../../src/host/openssl/verify.ts';
 import type { ConfigFile } from '../../src/node/config.ts';
 import { clientKeyJwk } from '../../src/protocol/registration/client-key.ts';
 
@@ -243,6 +244,7 @@ export class TestFleet {
       fetch: this.#web.fetch,
       first,
       argon2id: nativeArgon2id,
+      verify: fastVerify(),
       ...changed,
     });
   }

@@ -5,9 +5,11 @@
 import { readFile } from 'node:fs/promises';
 import type { Fetch } from '../../client/fleet-http.ts';
 import { type LearnedFleet, learnFleet } from '../../client/learn.ts';
+import { fastVerify } from '../../host/openssl/verify.ts';
 import type { Id } from '../../protocol/base/bytes.ts';
 import { fail } from '../../protocol/base/errors.ts';
 import { type FleetEntry, parseEntry } from '../../protocol/fleet/entry.ts';
+import type { Verify } from '../../protocol/statements/signed.ts';
 import type { Check } from '../../verify/trust/check.ts';
 import type { DeviceHome, Profile } from './home.ts';
 import type { Say } from './say.ts';
@@ -16,6 +18,8 @@ export interface FleetKeys {
   readonly entry: FleetEntry;
   /** Only if the keys came over the air: the checks, and what the keys may be used for. */
   readonly learned?: LearnedFleet;
+  /** Verifies signatures under these keys. In JavaScript that would be half of a command's work. */
+  readonly verify: Verify;
 }
 
 const THIRD_PARTIES = 1;
@@ -25,7 +29,8 @@ const THIRD_PARTIES = 1;
  * @throws `untrusted-bundle`, `no-quorum`, `configuration`
  */
 export async function readFleetKeys(home: DeviceHome, profile: Profile, where: Id | 'active', fetch: Fetch, say: Say): Promise<FleetKeys> {
-  if ('entryFile' in profile) return { entry: parseEntry(await readPinned(profile.entryFile, 'entryFile')) };
+  const verify = fastVerify();
+  if ('entryFile' in profile) return { entry: parseEntry(await readPinned(profile.entryFile, 'entryFile')), verify };
   const root = await readPinned(profile.rootFile, 'rootFile');
   const learned = await learnFleet({
     root,
@@ -35,9 +40,10 @@ export async function readFleetKeys(home: DeviceHome, profile: Profile, where: I
     purpose: { kind: 'recover', fleet: where },
     report: ({ from, why }) => say(`warning: the fleet keys from ${from} are refused: ${why} Tell the operator.`),
     fetch,
+    verify,
   });
   for (const line of warningsOf(learned)) say(line);
-  return { entry: learned.trusted.entry, learned };
+  return { entry: learned.trusted.entry, learned, verify };
 }
 
 /** Leaves out the warning about simulated tokens, because the person saw it when allowing them. */

@@ -43,6 +43,7 @@ export async function openSession(
     ...(await logIn(home, profile, fetch)),
     fetch,
     argon2id: nativeArgon2id,
+    verify: keys.verify,
   };
   const isKnown = where !== undefined && where !== 'active';
   const fleet = isKnown ? where : await findFleet({ ...options, memos: memoryMemos() }, where && ['active']);
