@@ -33,6 +33,8 @@ const exits: Partial<Readonly<Record<Code, number>>> = {
   'wrong-passcode': EXIT.wrongPasscode,
   locked: EXIT.locked,
   'no-quorum': EXIT.noQuorum,
+  overloaded: EXIT.noQuorum,
+  quarantined: EXIT.noQuorum,
   'cooling-off': EXIT.waiting,
   'pin-refused': EXIT.pinRefused,
   'rate-limited': EXIT.tooSoon,

@@ -11,6 +11,7 @@ import type { Secret } from '../protocol/base/secret.ts';
 import { whyFetchFailed } from '../protocol/base/why-fetch-failed.ts';
 import { type Envelope, envelope, errorBody, type PublicOperation, requests } from '../protocol/codec/bodies.ts';
 import { newRequestId, REQUEST_ID_HEADER, traceparentOf } from '../protocol/codec/request-id.ts';
+import { needsProof } from '../protocol/quorum/client/agreed.ts';
 import type { WayIn } from '../protocol/registration/slot.ts';
 
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
@@ -85,8 +86,7 @@ export class FleetHttp {
    * first node refuses every pass, and so cuts everybody off from the fleet.) If a node is silent, the client also
    * sends the same bytes through the next one. That costs no guess, because members count the same bytes once.
    * @param limitMs the time limit for all nodes together
-   * @throws a final refusal, if most that were asked give one; `overloaded` if all say so; `no-quorum`
-   *   if no node answers in time
+   * @throws the refusal that most nodes give; else `no-quorum`, if no node answers in time
    */
   async call(operation: PublicOperation, { pass, ...caller }: Credentials, own: object, limitMs: number): Promise<Envelope> {
     const schema: z.ZodMiniType = requests[operation];
@@ -96,8 +96,7 @@ export class FleetHttp {
     const ended = new AbortController();
     const late = setTimeout(() => ended.abort(new Error('it did not answer in time')), limitMs);
     const causes: string[] = [];
-    const final: HoldfastError[] = [];
-    const busy: HoldfastError[] = [];
+    const refusals: HoldfastError[] = [];
     const through = async (turned: number) => {
       if (ended.signal.aborted) return undefined;
       const url = urls[turned % urls.length] ?? fail('configuration', 'the fleet entry names no node');
@@ -105,8 +104,7 @@ export class FleetHttp {
         const envelope = await this.#post(`${url}/v1/${operation}`, { pass, requestId }, body, ended.signal);
         return { turned, envelope };
       } catch (error) {
-        if (error instanceof HoldfastError && FINAL.has(error.code)) final.push(error);
-        if (error instanceof HoldfastError && error.code === 'overloaded') busy.push(error);
+        if (error instanceof HoldfastError) refusals.push(error);
         causes.push(`${url}: ${whyFetchFailed(error)}`);
         return undefined;
       }
@@ -122,10 +120,8 @@ export class FleetHttp {
       ended.abort();
     }
     this.turn();
-    if (busy.length === urls.length) throw busy[0];
-    // One node with a wrong clock refuses good passes. That is not why the others are silent.
-    const alike = ({ code }: HoldfastError) => final.filter((one) => one.code === code).length;
-    if (2 * final.length > causes.length) throw final.sort((a, b) => alike(b) - alike(a))[0];
+    const common = commonCause(refusals, causes.length, urls.length);
+    if (common !== undefined) throw common;
     return fail('no-quorum', `no node answered (${causes.join('; ')})`, { nodes: urls.length, request: requestId });
   }
 
@@ -152,6 +148,17 @@ export class FleetHttp {
     const { code, message, evidence } = errorBody.parse(answer).error;
     return fail(code, message, evidence);
   }
+}
+
+/**
+ * Returns the refusal that explains why no node answered, if there is one. A single node does not decide that: one
+ * with a wrong clock refuses good passes, but that is not why the others are silent.
+ */
+function commonCause(refusals: readonly HoldfastError[], asked: number, nodes: number): HoldfastError | undefined {
+  const alike = ({ code }: HoldfastError) => refusals.filter((one) => one.code === code).length;
+  const frequent = refusals.filter(({ code }) => !needsProof(code)).sort((a, b) => alike(b) - alike(a));
+  const final = frequent.filter(({ code }) => FINAL.has(code));
+  return 2 * final.length > asked ? final[0] : frequent.find((one) => 2 * alike(one) > nodes);
 }
 
 /**

@@ -7,6 +7,7 @@ export type { Id } from '../protocol/base/bytes.ts';
 export { type Code, HoldfastError } from '../protocol/base/errors.ts';
 export { Secret } from '../protocol/base/secret.ts';
 export { type FleetEntry, parseEntry } from '../protocol/fleet/entry.ts';
+export type { Refusals } from '../protocol/quorum/client/agreed.ts';
 export type { Objected } from '../protocol/quorum/client/cancel.ts';
 export type { Deposited } from '../protocol/quorum/client/deposit.ts';
 export type { Memo } from '../protocol/quorum/client/effects.ts';

@@ -39,10 +39,15 @@ test('the client reports a refusal of the request itself when no node accepts it
   await expect(through(nodes)).rejects.toMatchObject({ code: 'pass-refused' });
 });
 
-test('the client says that the nodes are overloaded if all of them say so', async () => {
-  const busy = () => refusal('overloaded');
-  await expect(through({ 'https://a': busy, 'https://b': busy })).rejects.toMatchObject({ code: 'overloaded' });
-  await expect(through({ 'https://a': busy, 'https://b': () => refusal('timeout') })).rejects.toMatchObject({ code: 'no-quorum' });
+test.each(['overloaded', 'rate-limited', 'store-unavailable'])('the client says %s if most nodes say so', async (code) => {
+  const [same, other] = [() => refusal(code), () => refusal('timeout')];
+  await expect(through({ 'https://a': other, 'https://b': same, 'https://c': same })).rejects.toMatchObject({ code });
+  await expect(through({ 'https://a': same, 'https://b': other })).rejects.toMatchObject({ code: 'no-quorum' });
+});
+
+test('the client does not believe without proof that nothing is registered', async () => {
+  const none = () => refusal('not-found');
+  await expect(through({ 'https://a': none, 'https://b': none })).rejects.toMatchObject({ code: 'no-quorum' });
 });
 
 test('the client does not blame the pass when one node refuses it and the others are down', async () => {

@@ -2,19 +2,23 @@
  * A node from which things are taken away, one after another. `/ready`, the metrics and the trace say what is missing,
  * in the words of docs/operations.md, and people get their keys meanwhile.
  */
-import { execFileSync } from 'node:child_process';
+
+import { execFile, execFileSync } from 'node:child_process';
 import { ECDH, X509Certificate } from 'node:crypto';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, onTestFailed, test, vi } from 'vitest';
 import { makeTlsCertificates } from '../../src/ceremony/certificates.ts';
 import { memberOf, requireLayout } from '../../src/cli/dev/layout.ts';
 import { stop } from '../../src/cli/dev/processes.ts';
 import { normalisePasscode, PASSCODE, Secret, type VaultClient } from '../../src/client/index.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
+import { MAIN } from '../cli/holdfast.ts';
+import { Device } from '../cli/person.ts';
 import { ownClock } from './clock.ts';
-import { QUICK, TestFleet } from './fleet.ts';
+import { QUICK, TestFleet, withTenant } from './fleet.ts';
 import { Prometheus } from './prometheus.ts';
 
 vi.setConfig({ testTimeout: 180_000 });
@@ -37,7 +41,7 @@ beforeAll(async () => {
   }
   fleet = await TestFleet.up(3, (name, config) => {
     if (name === 'accounts') return config;
-    return { ...config, trace: { level: 'debug' }, ...(name === 'node-1' && { dataDir: disk }) };
+    return { ...withTenant(config, { accountsMax: 1 }), trace: { level: 'debug' }, ...(name === 'node-1' && { dataDir: disk }) };
   });
   const targets = requireLayout(fleet.folder).nodes.map(({ metrics = '' }) => new URL(metrics).host);
   prometheus = await Prometheus.over(join(fleet.folder, 'prometheus'), targets);
@@ -89,6 +93,26 @@ test('a request has one id in the traces of all nodes, which the client chose', 
   expect(id).toMatch(/^[\da-f]{32}$/);
   const lines = (node: number) => readFileSync(join(fleet.folder, `node-${node}`, 'trace.log'), 'utf8');
   await vi.waitFor(() => [1, 2, 3].map((node) => expect(lines(node)).toContain(`"request":"${id}"`)), soon);
+});
+
+test('the command names the cause when the nodes refuse in the middle of a deposit', async () => {
+  const bob = new Device(join(fleet.folder, 'bob'));
+  await bob.json(['setup', '--profile', join(fleet.folder, 'profile.json'), '--user', 'bob']);
+  const { code, err } = await bob.run(['passcode', 'set'], { passcode: '759384' });
+  expect(err).toMatch(
+    /^error: tenant-full: [23] of 3 nodes say "this tenant has as many accounts as it may have"; .*\n {2}next: Your org/m,
+  );
+  expect(code).toBe(1);
+});
+
+test('the command tells a person whose clock is wrong by how much', async () => {
+  const home = join(fleet.folder, 'hasty');
+  await new Device(home).json(['setup', '--profile', join(fleet.folder, 'profile.json'), '--user', 'ada']);
+  const env = { ...process.env, ...ownClock(join(fleet.folder, 'hasty-clock'), 600).environment };
+  const status = promisify(execFile)(process.execPath, [MAIN, 'status', '--home', home], { env });
+  await expect(status).rejects.toThrow(
+    /^error: request-expired: the clock of this device is (5\d\d|60\d) s fast.*\n {2}next: Check the clock/m,
+  );
 });
 
 test('a node whose disk is full reports it, and stops voting until there is space again', async ({ skip }) => {

@@ -3,6 +3,7 @@
  * input. Otherwise the person opens any way in, which costs one guess, and the success restores it.
  */
 import type { VaultClient } from '../../client/vault-client.ts';
+import { failAsAgreed, type Refusals } from '../../protocol/quorum/client/agreed.ts';
 import type { Objector } from '../../protocol/quorum/client/cancel.ts';
 import { PASSCODE } from '../../protocol/registration/slot.ts';
 import { tellWaiting, type Waiting } from './account.ts';
@@ -13,7 +14,7 @@ import type { Say } from './say.ts';
 import { visit } from './visit.ts';
 
 export interface ObjectedTo extends Waiting {
-  readonly outcome: 'cancelled' | 'late' | 'unfinished';
+  readonly outcome: 'cancelled' | 'late';
   /** Number of nodes that confirm the objection. */
   readonly nodes: number;
 }
@@ -21,7 +22,8 @@ export interface ObjectedTo extends Waiting {
 /**
  * @param list called with what is announced, before the person is asked for anything
  * @returns what was objected to; empty if nothing is announced, and then nobody is asked
- * @throws `wrong-passcode`, `locked`, `not-found`, `no-quorum`
+ * @throws `wrong-passcode`, `locked`, `not-found`; as `failAsAgreed` if too few nodes took an objection, after it has
+ *   tried all
  */
 export function cancelAnnounced(
   home: DeviceHome,
@@ -35,11 +37,18 @@ export function cancelAnnounced(
     if (waiting.length === 0) return [];
     const by = (await objectorIn(profile, client)) ?? (await objectorBy(client, bring, say));
     const done: ObjectedTo[] = [];
+    let unfinished: Refusals | undefined;
     for (const { way, ...announced } of waiting) {
       const objected = await client.cancel(way, announced, by);
-      done.push({ way, ...announced, outcome: objected.kind, nodes: objected.kind === 'late' ? 0 : objected.stands.length });
+      if (objected.kind === 'unfinished') unfinished = objected;
+      else done.push({ way, ...announced, outcome: objected.kind, nodes: objected.kind === 'late' ? 0 : objected.stands.length });
     }
-    return done;
+    if (unfinished === undefined) return done;
+    const left = `${waiting.length - done.length} of ${waiting.length}`;
+    return failAsAgreed(
+      unfinished,
+      `too few nodes took your objection, so ${left} announced changes are not cancelled yet: run this again`,
+    );
   });
 }
 

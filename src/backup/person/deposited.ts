@@ -4,9 +4,9 @@
 import { toHex } from '../../protocol/base/bytes.ts';
 import { fail } from '../../protocol/base/errors.ts';
 import { systemRandom } from '../../protocol/base/ports.ts';
+import { failAsAgreed } from '../../protocol/quorum/client/agreed.ts';
 import type { Deposited } from '../../protocol/quorum/client/deposit.ts';
-import { failUnfinished } from './cause.ts';
-import { codesOf, describeSeconds } from './names.ts';
+import { describeSeconds } from './names.ts';
 
 /** The recipient and a random part, so that every deposit has its own note. */
 export function makeNote(recipient: string): string {
@@ -23,7 +23,7 @@ const HELD_ELSEWHERE =
 
 /**
  * @param note the note of the deposit; undefined for a deletion
- * @throws `cooling-off`, `stale-generation`, `cancelled`, or as `failUnfinished`
+ * @throws `cooling-off`, `stale-generation`, `cancelled`, `held-elsewhere`, or as `failAsAgreed`
  */
 export function expectDeposited(outcome: Deposited, note?: string): Extract<Deposited, { kind: 'deposited' }> {
   switch (outcome.kind) {
@@ -43,13 +43,10 @@ export function expectDeposited(outcome: Deposited, note?: string): Extract<Depo
       return fail('stale-generation', 'another device deposited a key meanwhile: restore from its backup first');
     case 'refused':
     case 'unfinished': {
-      const codes = codesOf(outcome.refusals);
+      const codes = outcome.refusals.map(({ refusal }) => refusal.refused);
       if (codes.includes('cancelled')) return fail('cancelled', 'the owner of the account objected');
       if (codes.includes('held-elsewhere')) return fail('held-elsewhere', HELD_ELSEWHERE);
-      return failUnfinished(
-        outcome.refusals,
-        'too few nodes accepted the change; it is saved on this device, and the next command continues it',
-      );
+      return failAsAgreed(outcome, 'too few nodes accepted the change; it is saved on this device, and the next command continues it');
     }
   }
 }

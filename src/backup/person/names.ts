@@ -1,19 +1,10 @@
-/** Words for people: ways in, refusals and times. */
-import type { Heard } from '../../protocol/quorum/client/effects.ts';
+/** Words for people: ways in and times. */
 import type { WayIn, WayKind } from '../../protocol/registration/slot.ts';
 
 const NAMES: Readonly<Record<WayKind, string>> = { passcode: 'passcode', 'recovery-code': 'recovery code', passkey: 'passkey' };
 
 export function nameOf({ kind }: Pick<WayIn, 'kind'>): string {
   return NAMES[kind];
-}
-
-/** The reasons for refusals, each once. An unknown reason of a later release has its own name. */
-export function codesOf(refusals: Heard['refused']): readonly string[] {
-  const names = refusals.map(({ refusal: { refused, evidence } }) =>
-    refused === 'unrecognised' ? `${refused} (${evidence?.['code'] ?? 'unnamed'})` : refused,
-  );
-  return [...new Set(names)];
 }
 
 const BY_THE_SECOND = 120;

@@ -33,7 +33,14 @@ export function placesOf({ fleets }: FleetEntry, header: Deposit, known: Deposit
  * Errors after which the next fleet is asked: this one holds nothing, or is gone. It has seen at most a blinded guess
  * that no quorum counted.
  */
-const TRY_NEXT_FLEET: ReadonlySet<string> = new Set(['not-found', 'no-quorum', 'overloaded', 'token-unavailable', 'store-unavailable']);
+const TRY_NEXT_FLEET: ReadonlySet<string> = new Set([
+  'not-found',
+  'no-quorum',
+  'overloaded',
+  'quarantined',
+  'token-unavailable',
+  'store-unavailable',
+]);
 
 /** Returns the result of the first fleet that holds something. Throws the first refusal if none does. */
 export async function firstThatHolds<T>(places: readonly Id[], ask: (place: Id) => Promise<T>): Promise<T> {

@@ -5,6 +5,7 @@ import type { VaultClient } from '../../client/vault-client.ts';
 import { fail } from '../../protocol/base/errors.ts';
 import { systemClock } from '../../protocol/base/ports.ts';
 import { Secret } from '../../protocol/base/secret.ts';
+import { failAsAgreed } from '../../protocol/quorum/client/agreed.ts';
 import type { Authority } from '../../protocol/quorum/client/deposit.ts';
 import type { Recovered } from '../../protocol/quorum/client/recover.ts';
 import { normalisePasscode } from '../../protocol/registration/passcode.ts';
@@ -12,8 +13,7 @@ import { readRecoveryCode } from '../../protocol/registration/recovery-code.ts';
 import { PASSCODE, type WayIn } from '../../protocol/registration/slot.ts';
 import { type BackupKey, readKey, recipientOf } from '../archive/key.ts';
 import { inForce, opensKeyOf } from './account.ts';
-import { failUnfinished } from './cause.ts';
-import { codesOf, describeWait, nameOf } from './names.ts';
+import { describeWait, nameOf } from './names.ts';
 import { registrationOf } from './owner.ts';
 import type { Say } from './say.ts';
 
@@ -170,13 +170,10 @@ function expectOpened(recovered: Recovered, way: WayIn, nowMs: number): Found {
       );
     case 'nothing':
       return fail('not-found', `the fleet holds no backup key under a ${name} for this account`);
-    case 'unfinished': {
-      const refused = codesOf(recovered.refusals);
-      const soon = refused.includes('rate-limited') ? '; nodes say that it is too soon after wrong guesses' : '';
-      return failUnfinished(
-        recovered.refusals,
-        `too few nodes answered${soon}; this guess is not finished: the same ${name} continues it, and makes no new guess`,
+    case 'unfinished':
+      return failAsAgreed(
+        recovered,
+        `too few nodes answered, so this guess is not finished: the same ${name} continues it, and makes no new guess`,
       );
-    }
   }
 }

@@ -82,11 +82,9 @@ function describe(outcome: Deposited, name: string): string | undefined {
     case 'superseded':
       return `another device changed your ${name} first: the change that this device began has no effect`;
     case 'refused':
-    case 'unfinished': {
-      const refusals = outcome.refusals.map(({ refusal }) => refusal);
-      return refusals.some(({ refused }) => refused === 'cancelled')
+    case 'unfinished':
+      return outcome.refusals.some(({ refusal }) => refusal.refused === 'cancelled')
         ? `the owner of the account objected to the change of the ${name} that was begun here: it is dropped`
-        : `the change of your ${name} that was begun here is not done: ${[...new Set(refusals.map(({ message }) => message))].join('; ')}`;
-    }
+        : `the change of your ${name} that was begun here is not done: ${outcome.agreed?.message ?? 'too few nodes accepted it'}`;
   }
 }

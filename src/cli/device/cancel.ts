@@ -8,7 +8,6 @@ import { bringOf, type Common, command, homeOf, type WaysIn, withWaysIn } from '
 const OUTCOMES = {
   cancelled: 'is cancelled, for good',
   late: 'came into force already',
-  unfinished: 'is not cancelled yet: too few nodes answered. Run this again',
 } as const;
 
 export function cancel(): Command {

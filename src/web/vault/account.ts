@@ -143,9 +143,9 @@ export function expectStands(done: Deposited, note?: string): void {
     case 'superseded':
       throw new Told(texts.failed.superseded);
     case 'refused':
-      throw new Told(texts.failed.refused);
+      throw new Told(texts.failed.refused, done);
     case 'unfinished':
-      throw new Told(texts.failed.unfinished);
+      throw new Told(texts.failed.unfinished, done);
   }
 }
 

@@ -25,9 +25,9 @@ export interface Ownership {
 export async function objectToAll(session: Session, { vault, status }: Account, { key, registration }: Ownership): Promise<void> {
   const { client } = await session.vault(vault.client.fleet);
   for (const { way, ...announced } of status.waiting) {
-    const { kind } = await client.cancel(way, announced, { registration, owner: ownerOf(key) });
-    if (kind === 'late') throw new Told(texts.object.late);
-    if (kind === 'unfinished') throw new Told(texts.failed.noQuorum);
+    const objected = await client.cancel(way, announced, { registration, owner: ownerOf(key) });
+    if (objected.kind === 'late') throw new Told(texts.object.late);
+    if (objected.kind === 'unfinished') throw new Told(texts.failed.noQuorum, objected);
   }
 }
 

@@ -12,7 +12,8 @@ import { assert } from '../../base/errors.ts';
 import type { Registration } from '../../registration/registration.ts';
 import { slotId } from '../../registration/slot.ts';
 import { keyId, signMessage } from '../../statements/signed.ts';
-import { act, type Client, type ClientMachine, type Heard, type Owner } from './effects.ts';
+import { type Refusals, weighRefusals } from './agreed.ts';
+import { act, type Client, type ClientMachine, type Owner } from './effects.ts';
 import { askEvents } from './events.ts';
 import { askStatus } from './status.ts';
 
@@ -34,11 +35,8 @@ export type Objected =
   | { readonly kind: 'cancelled'; readonly stands: readonly Id[] }
   /** Too late: this registration, or one of a later generation, is in force. */
   | { readonly kind: 'late'; readonly registration: Registration }
-  /**
-   * Fewer than a quorum signed that it is cancelled. These keep the objection; call again to reach the others. The
-   * refusals come from the coordinator without a signature.
-   */
-  | { readonly kind: 'unfinished'; readonly stands: readonly Id[]; readonly refusals: Heard['refused'] };
+  /** Fewer than a quorum signed that it is cancelled. These keep the objection; call again to reach the others. */
+  | ({ readonly kind: 'unfinished'; readonly stands: readonly Id[] } & Refusals);
 
 /**
  * Cancels an announced registration.
@@ -62,7 +60,7 @@ export function* cancel(client: Client, { generation, digest }: Announced, { reg
     const told = events.find((one) => one.kind === 'cancelled' && one.slot === slot && one.digest === digest);
     const stands = told?.seen.map(({ node }) => node) ?? [];
     if (stands.length >= client.fleet.quorum) return { kind: 'cancelled', stands };
-    outcome = { kind: 'unfinished', stands, refusals: refused };
+    outcome = { kind: 'unfinished', stands, ...weighRefusals(client, refused) };
     yield* act('turn', {});
   }
   return outcome;

@@ -12,6 +12,7 @@ import { keyId, type Signed, signMessage } from '../../statements/signed.ts';
 import type { Refusal } from '../ask.ts';
 import { GENERATION_STEP } from '../counters.ts';
 import { mayLie } from '../quorum-certificate.ts';
+import { type Refusals, weighRefusals } from './agreed.ts';
 import { act, type Client, type ClientMachine, type Heard, type Opened, type Owner, type PendingDeposit } from './effects.ts';
 import { askStatus, nextWithin, readHeard, type Status } from './status.ts';
 
@@ -45,9 +46,9 @@ export type Deposited =
    * registration.
    */
   | { readonly kind: 'waiting'; readonly secondsLeft: number }
-  | { readonly kind: 'refused'; readonly refusals: Heard['refused'] }
+  | ({ readonly kind: 'refused' } & Refusals)
   /** The registration is saved. The next call finishes it. */
-  | { readonly kind: 'unfinished'; readonly refusals: Heard['refused'] };
+  | ({ readonly kind: 'unfinished' } & Refusals);
 
 const ROUNDS_MAX = 24;
 
@@ -186,7 +187,7 @@ function* activate(client: Client, pending: PendingDeposit, before: readonly Sta
   );
   const opened = acks.filter((ack) => ack.opened).length;
   if (opened < client.fleet.quorum) {
-    return { kind: 'unfinished', refusals: heard.refused };
+    return { kind: 'unfinished', ...weighRefusals(client, heard.refused) };
   }
   // Keep it until all nodes have opened their shares, so that a later call sends it whole to those that were down.
   // (Attack: a coordinator leaves out the sealed shares of some nodes. If the client forgot them, they would be
@@ -214,10 +215,10 @@ function judge(client: Client, refused: Heard['refused']): 'renumber' | Deposite
   // So many refusals that the rest is no quorum.
   const blocking = client.fleet.nodes.length - client.fleet.quorum + 1;
   if (refusedWith('stale-generation').length > 0 && refusedWith('cooling-off').length === 0) return 'renumber';
-  if (isFinal(client, refused)) return { kind: 'refused', refusals: refused };
+  if (isFinal(client, refused)) return { kind: 'refused', ...weighRefusals(client, refused) };
   const waiting = refusedWith('cooling-off').map(({ refusal }) => Number(refusal.evidence?.['secondsLeft'] ?? 0));
   if (waiting.length > 0) return { kind: 'waiting', secondsLeft: Math.max(...waiting) };
-  return refused.length >= blocking ? { kind: 'refused', refusals: refused } : { kind: 'unfinished', refusals: refused };
+  return { kind: refused.length >= blocking ? 'refused' : 'unfinished', ...weighRefusals(client, refused) };
 }
 
 /**

@@ -9,7 +9,7 @@ import { slotId } from '../../registration/slot.ts';
 import { hash } from '../../statements/signed.ts';
 import { mayLie } from '../quorum-certificate.ts';
 import type { AccountEvent } from '../record.ts';
-import { failAsAgreed } from './agreed.ts';
+import { failAsAgreed, weighRefusals } from './agreed.ts';
 import { act, type Client, type ClientMachine, type Feed, type Heard } from './effects.ts';
 import { readHeard } from './status.ts';
 
@@ -49,7 +49,7 @@ export function* askEvents(client: Client): ClientMachine<AccountEvents> {
     if (told.size >= client.fleet.quorum) return { nodes: [...told.keys()], events: merge(client, [...told.values()]) };
     yield* act('turn', {});
   }
-  return failAsAgreed(client, refusals, `fewer than ${client.fleet.quorum} nodes tell the events of this account`);
+  return failAsAgreed(weighRefusals(client, refusals), `fewer than ${client.fleet.quorum} nodes tell the events of this account`);
 }
 
 function merge({ fleet }: Client, feeds: readonly Feed[]): SeenEvent[] {

@@ -4,13 +4,12 @@
  * (PRF). Nothing is counted, so nothing needs to be saved: after an interruption, ask the passkey again.
  */
 import { equalBytes, type Id, NO_ID } from '../../base/bytes.ts';
-import { fail } from '../../base/errors.ts';
 import type { Registration } from '../../registration/registration.ts';
 import { slotId } from '../../registration/slot.ts';
 import { hash } from '../../statements/signed.ts';
 import type { Assertion } from '../assertion.ts';
 import { mayLie } from '../quorum-certificate.ts';
-import { failAsAgreed } from './agreed.ts';
+import { failAsAgreed, type Refusals, weighRefusals } from './agreed.ts';
 import { act, type Client, type ClientMachine, type Heard, type Opened } from './effects.ts';
 import { type NodeAnswer, readAnswers } from './recover.ts';
 import { readHeard } from './status.ts';
@@ -24,7 +23,7 @@ export type RecoveredByPasskey =
   /** No passkey is registered in this slot. */
   | { readonly kind: 'nothing' }
   /** Too few nodes answered. Nothing was counted: ask the passkey again. */
-  | { readonly kind: 'unfinished'; readonly refusals: Heard['refused'] };
+  | ({ readonly kind: 'unfinished' } & Refusals);
 
 /**
  * Fetches the nodes' nonces for the challenge. While some are missing, it asks through one node more than may lie.
@@ -48,7 +47,7 @@ export function* askNonces(client: Client): ClientMachine<Assertion['nonces']> {
     if (isEnough) return [...known].map(([node, own]) => ({ node, nonce: own }));
     yield* act('turn', {});
   }
-  return failAsAgreed(client, refusals, `fewer than ${threshold} nodes are ready for a passkey`);
+  return failAsAgreed(weighRefusals(client, refusals), `fewer than ${threshold} nodes are ready for a passkey`);
 }
 
 /**
@@ -76,7 +75,6 @@ export function* showAssertion(client: Client, registration: Registration, asser
     yield* act('turn', {});
   }
   // Nobody signs a refusal, so it counts only after every node has carried the assertion.
-  const [refused, ...others] = refusals.map(({ refusal }) => refusal).filter((one) => one.refused === 'passkey-refused');
-  if (refused !== undefined && others.length >= mayLie(client.fleet)) return fail('passkey-refused', refused.message);
-  return { kind: 'unfinished', refusals };
+  const why = weighRefusals(client, refusals);
+  return why.agreed?.code === 'passkey-refused' ? failAsAgreed(why, 'nothing was counted') : { kind: 'unfinished', ...why };
 }

@@ -11,6 +11,7 @@ import type { Registration } from '../../registration/registration.ts';
 import type { Message } from '../../statements/message.ts';
 import { hash, keyId, type Signed, signMessage } from '../../statements/signed.ts';
 import { stepOf } from '../counters.ts';
+import { type Refusals, weighRefusals } from './agreed.ts';
 import { act, type Client, type ClientMachine, type Heard, type Memo, type Opened, type Opening, type PendingAttempt } from './effects.ts';
 import { pushConfirmation } from './push.ts';
 import { askPresence, askStatus, ifAnswered, nextNumber, nextWithin, readHeard, type Status } from './status.ts';
@@ -51,7 +52,7 @@ export type Recovered =
   | { readonly kind: 'last-guess'; readonly waitMs: number }
   | { readonly kind: 'nothing' }
   /** Too few nodes answered. The attempt is saved, and the same passcode continues it. */
-  | { readonly kind: 'unfinished'; readonly refusals: Heard['refused'] };
+  | ({ readonly kind: 'unfinished' } & Refusals);
 
 const ROUNDS_MAX = 16;
 const FORCED_MAX = 2;
@@ -81,7 +82,7 @@ export function* recover(client: Client): ClientMachine<Recovered> {
       // Send the same guess through the next node, which costs nothing. (Attack: a hostile node carries the messages
       // and makes the others refuse each time, for example with an invalid vote.)
       unanswered += 1;
-      if (unanswered === client.fleet.nodes.length) return { kind: 'unfinished', refusals: heard.refused };
+      if (unanswered === client.fleet.nodes.length) return { kind: 'unfinished', ...weighRefusals(client, heard.refused) };
       yield* act('turn', {});
       continue;
     }
@@ -95,7 +96,7 @@ export function* recover(client: Client): ClientMachine<Recovered> {
     // refusals must suffice, or a split vote could never be overcome. But then one lying node could spend all
     // guesses, so do this only twice in one recovery. If numbers are plenty, nobody can spend them all.
     if (refusals.length < blocking && stepOf(guesses) === 1) {
-      if (forced === FORCED_MAX) return { kind: 'unfinished', refusals: heard.refused };
+      if (forced === FORCED_MAX) return { kind: 'unfinished', ...weighRefusals(client, heard.refused) };
       forced += 1;
     }
     yield* forget('attempt');

@@ -8,7 +8,7 @@ import type { Message, MessageType } from '../../statements/message.ts';
 import type { Signed } from '../../statements/signed.ts';
 import { readLock, readStanding } from '../proofs.ts';
 import { mayLie, readOfNode } from '../quorum-certificate.ts';
-import { failAsAgreed } from './agreed.ts';
+import { failAsAgreed, weighRefusals } from './agreed.ts';
 import { act, type Client, type ClientMachine, type Heard } from './effects.ts';
 
 /** A node's status. `as`: the signed statement. */
@@ -95,7 +95,7 @@ export function* askStatus(client: Client): ClientMachine<SlotStatus> {
     }
     yield* act('turn', {});
   }
-  return best ?? failAsAgreed(client, refusals, `fewer than ${client.fleet.quorum} nodes say how this account stands`);
+  return best ?? failAsAgreed(weighRefusals(client, refusals), `fewer than ${client.fleet.quorum} nodes say how this account stands`);
 }
 
 function generationSaid({ fleet }: Pick<Client, 'fleet'>, reports: readonly Status[]): number {

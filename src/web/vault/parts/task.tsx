@@ -2,6 +2,7 @@
 
 import { useState } from 'preact/hooks';
 import { HoldfastError } from '../../../protocol/base/errors.ts';
+import type { Refusals } from '../../../protocol/quorum/client/agreed.ts';
 import { SignedOut } from '../session.ts';
 import { texts } from '../texts.ts';
 import { Notice } from './page.tsx';
@@ -29,7 +30,15 @@ export function useTask(): Task {
 }
 
 /** An expected end of what the person wanted, in words for them. */
-export class Told extends Error {}
+export class Told extends Error {
+  /** The reason that the nodes agree on, for whoever helps the person. */
+  readonly details: string | undefined;
+
+  constructor(words: string, { agreed, cause }: Pick<Refusals, 'agreed'> & ErrorOptions = {}) {
+    super(words, { cause });
+    this.details = agreed && `${agreed.code}: ${agreed.message}`;
+  }
+}
 
 function wordsOf(error: unknown): string {
   if (error instanceof Told) return error.message;
@@ -41,6 +50,7 @@ function wordsOf(error: unknown): string {
     case 'unreachable':
     case 'timeout':
     case 'overloaded':
+    case 'quarantined':
     case 'token-unavailable':
       return texts.failed.noQuorum;
     case 'untrusted-bundle':
@@ -65,7 +75,7 @@ function wordsOf(error: unknown): string {
 
 export function Failure({ error }: { readonly error: unknown }) {
   if (error === undefined) return null;
-  const details = error instanceof Error && !(error instanceof Told) ? error.message : undefined;
+  const details = error instanceof Told ? error.details : error instanceof Error ? error.message : undefined;
   const words = wordsOf(error);
   return (
     <div role="alert">
