@@ -87,6 +87,8 @@ services:
     <<: *program
     # It makes the network of the others.
     network_mode: bridge
+    # A release has no account service, so this one runs from the checkout.
+    entrypoint: ["node", "${PWD}/src/cli/main.ts"]
     command: ["accounts", "start", "--config", "${PWD}/.holdfast/accounts/accounts.json", "--host", "0.0.0.0"]
     ports: ["127.0.0.1:18415:18415", "127.0.0.1:18419:18419"]
     volumes:
@@ -94,6 +96,10 @@ services:
       - ./.holdfast/fleet-entry.json:${PWD}/.holdfast/fleet-entry.json:ro
       - ./.holdfast/profile.json:${PWD}/.holdfast/profile.json:ro
       - ./.holdfast/ca.pem:${PWD}/.holdfast/ca.pem:ro
+      - ./package.json:${PWD}/package.json:ro
+      - ./node_modules:${PWD}/node_modules:ro
+      - ./src:${PWD}/src:ro
+      - ./share:${PWD}/share:ro
     environment:
       # It gives passes to anyone, and the image is for production.
       NODE_ENV: development

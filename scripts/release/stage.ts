@@ -18,6 +18,8 @@ const COMMANDS = join(PROJECT, 'node_modules/.bin');
 /** Files and folders of the repository that a release contains, besides its packages. */
 const SOURCES = ['LICENSE', 'package.json', 'bin', 'src', 'softhsm'];
 const ONLY_FOR_STAGING = ['package-lock.json', '.npmrc'];
+/** The npm package has these. Signed code must have no account service that lets anybody log in. */
+const ONLY_FOR_DEVELOPMENT = ['src/development', 'src/cli/accounts.js', 'src/cli/dev.js'];
 const ADDON = 'node_modules/pkcs11js/build/Release/pkcs11.node';
 /** The package that has the program, and the program's file in it. */
 const [PROGRAM, MAIN] = ['holdfast', 'src/cli/main.js'];
@@ -50,6 +52,7 @@ export async function stage(commit: string, work: string, say: (what: string) =>
   // Nodes run JavaScript, because with TypeScript each takes 70 MiB more.
   rmSync(join(root, 'src'), { recursive: true });
   cpSync(built.get(PROGRAM) as string, root, { recursive: true });
+  for (const name of ONLY_FOR_DEVELOPMENT) rmSync(join(root, name), { recursive: true });
 
   say('pkcs11js, and the OpenSSL provider');
   const headers = join(root, runtime, 'include');

@@ -1,4 +1,5 @@
 /** All commands: what `holdfast --help` says about each, and how to load it. */
+import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
 
 export interface Listed {
@@ -52,11 +53,14 @@ export const commands: Readonly<Record<string, Readonly<Record<string, Listed>>>
     tenant: { about: "free or erase a user's account", load: async () => (await import('./tenant.ts')).tenantCommands() },
     exchange: { about: 'exchange OpenID logins for passes', load: async () => (await import('./exchange.ts')).exchangeCommands() },
   },
-  Develop: {
-    dev: { about: 'run a fleet on this machine', load: async () => (await import('./dev.ts')).devCommands() },
-    accounts: {
-      about: 'run an account service that trusts everybody',
-      load: async () => (await import('./accounts.ts')).accountsCommands(),
+  // A release has no services for development (scripts/release/stage.ts).
+  ...(existsSync(new URL('../development', import.meta.url)) && {
+    Develop: {
+      dev: { about: 'run a fleet on this machine', load: async () => (await import('./dev.ts')).devCommands() },
+      accounts: {
+        about: 'run an account service that trusts everybody',
+        load: async () => (await import('./accounts.ts')).accountsCommands(),
+      },
     },
-  },
+  }),
 };

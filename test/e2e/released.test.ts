@@ -130,6 +130,9 @@ describe.runIf(process.env['HOLDFAST_LONG'] === '1' && isRoot)('a release', () =
       execFileSync(join(project, 'scripts/install-launcher'), [at('launcher')]);
       const verified = await run(process.execPath, [MAIN, 'release', 'verify', release, '--key', at('release-keys')]);
       expect(verified.stdout).toContain(measurement);
+      const { stdout: help } = await run(join(release, 'bin/holdfast'), ['--help']);
+      expect(help).toMatch(/^ {2}node /m);
+      expect(help, 'services for development are not in a release').not.toMatch(/^ {2}(dev|accounts) /m);
     },
     LIMIT_MS,
   );

@@ -37,6 +37,7 @@ const service = z.strictObject({
   restart: z.string(),
   ports: z.array(z.string()).optional(),
   ulimits: z.strictObject({ core: z.literal(0) }),
+  entrypoint: z.array(z.string()).optional(),
   command: z.array(z.string()).default([]),
   profiles: z.tuple([z.literal('person')]).optional(),
   environment: z.record(z.string(), z.string()).default({}),
@@ -103,9 +104,10 @@ it('compose.yaml has the programs of a pinned fleet of five as its services', ()
 });
 
 describe.each([...nodes, 'accounts'])('the service %s', (name) => {
-  it('starts as the fleet starts it, with what the image contains', () => {
+  it('starts as the fleet starts it', () => {
     const member = memberOf(name);
-    const { command, environment, image } = serviceOf(member);
+    const { command, environment, image, entrypoint } = serviceOf(member);
+    expect(entrypoint).toEqual(name === 'accounts' ? ['node', join(here, 'src/cli/main.ts')] : undefined);
     // Ports of a container are open to its host only if the program listens at the container's address.
     expect(command).toEqual([...member.command, ...(name === 'accounts' ? ['--host', '0.0.0.0'] : [])]);
     expect(image).toBe('holdfast');
@@ -113,15 +115,16 @@ describe.each([...nodes, 'accounts'])('the service %s', (name) => {
     expect(environment).toEqual({ ...member.environment, ...(name === 'accounts' && { NODE_ENV: 'development' }) });
   });
 
-  it('sees its own folder at the same path as outside, and no other folder', () => {
+  it('sees its own folder at the same path as outside, and no other folder of the fleet', () => {
     const member = memberOf(name);
     const volumes = volumesOf(serviceOf(member));
     for (const { from, to } of volumes) expect(from).toBe(to);
     // The web client, which the account service serves too, is made from what people set their devices up with.
     const files = ['fleet-entry.json', ...(name === 'accounts' ? ['profile.json', 'ca.pem'] : [])].map((file) => join(folder, file));
+    const checkout = name === 'accounts' ? ['package.json', 'node_modules', 'src', 'share'].map((part) => join(here, part)) : [];
     expect(volumes).toEqual([
       { from: member.folder, to: member.folder, writable: true },
-      ...files.map((file) => ({ from: file, to: file, writable: false })),
+      ...[...files, ...checkout].map((file) => ({ from: file, to: file, writable: false })),
     ]);
     expect(seen(serviceOf(member), member.config)).toEqual({ path: member.config, writable: true });
   });
