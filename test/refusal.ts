@@ -1,4 +1,5 @@
 /** How tests read refusals. Errors that are no refusal fail the test. */
+import { expect } from 'vitest';
 import { type Code, HoldfastError } from '../src/protocol/base/errors.ts';
 import { isRefusal } from '../src/protocol/quorum/ask.ts';
 
@@ -20,6 +21,17 @@ export function refusalOf(run: () => unknown): Code | 'accepted' {
 export function refusalText(run: () => unknown): string {
   const error = errorOf(run);
   return error === undefined ? 'accepted' : `${error.code}: ${error.message}`;
+}
+
+/** @returns the refusal that a function must throw */
+export function failure(run: () => unknown): HoldfastError {
+  return errorOf(run) ?? expect.unreachable('expected a refusal');
+}
+
+/** Matches a thrown refusal by its code, and by a part of its message. */
+export function refused(code: Code, words: RegExp | string = '') {
+  const message = typeof words === 'string' ? expect.stringContaining(words) : expect.stringMatching(words);
+  return expect.objectContaining({ name: 'HoldfastError', code, message });
 }
 
 function errorOf(run: () => unknown): HoldfastError | undefined {

@@ -1,7 +1,7 @@
 /** Proofs: a registration in force and a lock, and how the client's machines read them. */
 
 import { readLock, readStanding } from '../../src/protocol/quorum/proofs.ts';
-import type { Standing } from '../../src/protocol/quorum/record.ts';
+import type { ProvenRegistration } from '../../src/protocol/quorum/record.ts';
 import { parseRegistration } from '../../src/protocol/registration/registration.ts';
 import { verifyP256 } from '../../src/protocol/registration/unlock.ts';
 import type { Message, MessageType } from '../../src/protocol/statements/message.ts';
@@ -23,7 +23,7 @@ export function sayAs<T extends MessageType>(i: number, type: T, fields: Omit<Me
 export const spelled = ({ bytes, signature }: Signed) => ({ signed: bytes, signature });
 
 /** Returns the sample registration with the proof that it is in force. */
-export async function sampleStanding(): Promise<Standing> {
+export async function sampleStanding(): Promise<ProvenRegistration> {
   const { registration, sign } = await sampleRegistration();
   const { slot, generation, digest, core } = parseRegistration(registration, FLEET);
   const about = { slot, generation, digest };
@@ -39,7 +39,7 @@ export async function standings(): Promise<Vectors> {
   const thief = keyPair('thief');
   const stolen = signMessage('unlock/activate', { slot, generation, digest, fleet: FLEET.id, signer: thief.id }, thief.sign);
   const vote = (i: number, changed: object) => sayAs(i, 'node/register-vote', { slot, generation, digest, sequence: SEQUENCE, ...changed });
-  const all: readonly (readonly [string, Partial<Standing>])[] = [
+  const all: readonly (readonly [string, Partial<ProvenRegistration>])[] = [
     ['votes of a quorum, activated by the unlock key', {}],
     ['two votes', { votes: [one, two] }],
     ['one node votes twice', { votes: [one, two, two] }],

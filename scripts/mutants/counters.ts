@@ -28,7 +28,7 @@ export const ofCounters = [
     [
       ['forgets a quarantine at the next start', 'this.#record({ quarantine: true }', 'this.#record({}'],
       ['takes its last start for what the others vouched for', 'knownSequence > 0n ? found.vouched : vouchedSequence', 'ALL_VOUCHED'],
-      ['excuses a token again by an old act', 'if (entry <= this.#standing.readmitted) return;', ''],
+      ['excuses a token again by an old act', 'if (entry <= this.#marks.readmitted) return;', ''],
     ],
     ['test/host/token/bank/contract.test.ts'],
   ),

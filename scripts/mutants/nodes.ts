@@ -86,8 +86,8 @@ export const ofNodes = [
   ...mutants(
     'src/node/store/sealer.ts',
     [
-      ['believes a row that its token did not seal', 'timingSafeEqual(this.#ivOf(place, text), iv)', 'timingSafeEqual(iv, iv)'],
-      ['seals rows for any slot', ".update(place, 'latin1')", ''],
+      ['believes a row that its token did not seal', 'timingSafeEqual(this.#ivOf(context, text), iv)', 'timingSafeEqual(iv, iv)'],
+      ['seals rows for any slot', ".update(context, 'latin1')", ''],
       [
         'writes accounts to the disk as they are',
         'return concatBytes(iv, createCipheriv(CIPHER, this.#cipher, iv).update(text));',

@@ -64,7 +64,7 @@ export const ofSides = [
         'raised ?? { counters: recalled, record: noted }',
         '{ counters: recalled, record: noted }',
       ],
-      ['does not take back what its token lost', 'current ? recall(this.#body, found, noted, current) : found', 'found'],
+      ['does not take back what its token lost', 'current ? recall(this.#parts, found, noted, current) : found', 'found'],
       ['leaves the tasks asleep when a slot wants attention', 'if (dueMs !== undefined) this.#onDue(dueMs);', ''],
     ],
     ['test/node/member-side.test.ts'],
@@ -86,7 +86,7 @@ export const ofSides = [
       ["hides a lock's certificate", ', ...(lock && { lock }) };', ' };'],
       [
         'has all members verify activations of other accounts',
-        '    mustBeOf(place, parseRegistration(standing.registration, this.#body.fleet).slot);\n',
+        '    mustBeOf(place, parseRegistration(standing.registration, this.#parts.fleet).slot);\n',
         '',
       ],
       ['has all members verify successes of other accounts', '    mustBeOf(place, slot);\n', ''],
@@ -149,10 +149,10 @@ export const ofSides = [
     [
       [
         'lets a lock that it cannot have hold up the others',
-        'if (!(await attend(body, driver, floor, how, slot, stop))) await store.postpone(',
-        'if ((await attend(body, driver, floor, how, slot, stop)) === undefined) await store.postpone(',
+        'if (!(await attend(parts, driver, floor, how, slot, stop))) await store.postpone(',
+        'if ((await attend(parts, driver, floor, how, slot, stop)) === undefined) await store.postpone(',
       ],
-      ['tells nobody of a lock', '  await Promise.all(others.map((node) => tell(body, floor, node, slot, signal)));\n', ''],
+      ['tells nobody of a lock', '  await Promise.all(others.map((node) => tell(parts, floor, node, slot, signal)));\n', ''],
       ['leaves lying what one turn does not take', 'if (slots.length === BATCH) return 0;', ''],
       ['sleeps past what is due', 'next === undefined ? Infinity : next - clock()', 'Infinity'],
     ],

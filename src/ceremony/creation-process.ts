@@ -24,7 +24,7 @@ import { assert, type Code, type Evidence, fail, HoldfastError } from '../protoc
 import { Secret } from '../protocol/base/secret.ts';
 import type { Facts } from './plan.ts';
 
-export interface TokenPlace extends SlotConfig {
+export interface CreationSlot extends SlotConfig {
   readonly profile?: string;
 }
 
@@ -32,10 +32,10 @@ export interface TokenPlace extends SlotConfig {
 export type Pin = { readonly pin: string } | { readonly file: string };
 
 export type Order =
-  | { readonly op: 'look'; readonly place: TokenPlace }
-  | { readonly op: 'initialise'; readonly place: TokenPlace; readonly soPin: Pin; readonly pin: Pin }
-  | { readonly op: 'adopt'; readonly place: TokenPlace; readonly old: Pin; readonly pin: Pin }
-  | { readonly op: 'open'; readonly place: TokenPlace; readonly pin: Pin }
+  | { readonly op: 'look'; readonly place: CreationSlot }
+  | { readonly op: 'initialise'; readonly place: CreationSlot; readonly soPin: Pin; readonly pin: Pin }
+  | { readonly op: 'adopt'; readonly place: CreationSlot; readonly old: Pin; readonly pin: Pin }
+  | { readonly op: 'open'; readonly place: CreationSlot; readonly pin: Pin }
   | { readonly op: 'probe' | 'describe' | 'readPages' | 'destroyData' }
   | { readonly op: 'tryMisuse'; readonly targets?: Targets }
   | { readonly op: 'createKey' | 'readKey' | 'destroyKey'; readonly spec: KeySpec }

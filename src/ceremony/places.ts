@@ -5,7 +5,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { z } from 'zod';
-import type { TokenPlace } from './creation-process.ts';
+import type { CreationSlot } from './creation-process.ts';
 import type { PinForm } from './custody.ts';
 
 export const SOFTHSM_MODULE = '/usr/lib/softhsm/libsofthsm2.so';
@@ -50,7 +50,7 @@ export function pinForms(places: Readonly<Record<string, TokenLocation>>): Reado
 }
 
 export interface Resolved {
-  readonly place: TokenPlace;
+  readonly place: CreationSlot;
   readonly environment: Readonly<Record<string, string>>;
 }
 

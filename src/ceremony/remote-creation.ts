@@ -7,7 +7,7 @@ import { type ChildProcess, fork } from 'node:child_process';
 import type { KeySpec, Targets } from '../host/token/index.ts';
 import { fromBase64url, toBase64url } from '../protocol/base/bytes.ts';
 import { fail, HoldfastError } from '../protocol/base/errors.ts';
-import type { Answer, Order, Pin, TokenPlace } from './creation-process.ts';
+import type { Answer, CreationSlot, Order, Pin } from './creation-process.ts';
 import type { Facts } from './plan.ts';
 
 export interface RemoteOptions {
@@ -19,13 +19,13 @@ export interface RemoteOptions {
 }
 
 export class RemoteCreation {
-  readonly #place: TokenPlace;
+  readonly #place: CreationSlot;
   readonly #options: RemoteOptions;
   #child: ChildProcess | undefined;
   #opened = false;
   #last: Promise<unknown> = Promise.resolve();
 
-  constructor(place: TokenPlace, options: RemoteOptions) {
+  constructor(place: CreationSlot, options: RemoteOptions) {
     this.#place = place;
     this.#options = options;
   }

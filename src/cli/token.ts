@@ -79,10 +79,10 @@ function writeReport(file: string, report: object): void {
 
 /** OpenSC's spy module logs every call, including PINs and shares that are not wrapped yet. */
 function warnOfSpy(): void {
-  const log = process.env['PKCS11SPY_OUTPUT'];
+  const spyOutput = process.env['PKCS11SPY_OUTPUT'];
   if (process.env['PKCS11SPY'] !== undefined)
     say(
-      `warning: PKCS11SPY is set: ${log ?? 'its log'} will hold the PIN and whatever is read. Use no PIN that is in use, and destroy the log.`,
+      `warning: PKCS11SPY is set: ${spyOutput ?? 'its output'} will hold the PIN and whatever is read. Use no PIN that is in use, and destroy that output.`,
     );
 }
 

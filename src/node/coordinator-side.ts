@@ -15,7 +15,7 @@ import type { Question } from '../protocol/quorum/member/member.ts';
 import type { CancelOutcome, CoordinatorPort, EventsOutcome, MemberPort, StatusOutcome } from '../protocol/quorum/ports.ts';
 import { registrationOf } from '../protocol/quorum/proofs.ts';
 import { readOfNode } from '../protocol/quorum/quorum-certificate.ts';
-import type { Cancelled, Confirmed, Standing } from '../protocol/quorum/record.ts';
+import type { Cancelled, Confirmed, ProvenRegistration } from '../protocol/quorum/record.ts';
 import { parseRegistration } from '../protocol/registration/registration.ts';
 import { type Place, slotId } from '../protocol/registration/slot.ts';
 import { decodeMessage } from '../protocol/statements/message.ts';
@@ -35,32 +35,32 @@ export interface CoordinatorLimits {
 }
 
 export class CoordinatorSide implements CoordinatorPort {
-  readonly #body: MemberParts;
+  readonly #parts: MemberParts;
   readonly #driver: Driver;
   readonly #floor: Floor;
   readonly #limits: CoordinatorLimits;
   readonly #stop: AbortSignal;
   readonly #members: readonly Id[];
 
-  constructor(body: MemberParts, driver: Driver, floor: Floor, limits: CoordinatorLimits, stop: AbortSignal) {
-    this.#body = body;
+  constructor(parts: MemberParts, driver: Driver, floor: Floor, limits: CoordinatorLimits, stop: AbortSignal) {
+    this.#parts = parts;
     this.#driver = driver;
     this.#floor = floor;
     this.#limits = limits;
     this.#stop = stop;
-    this.#members = body.fleet.nodes.map((node) => node.id);
+    this.#members = parts.fleet.nodes.map((node) => node.id);
   }
 
   async status(ask: Authorised): Promise<StatusOutcome> {
     const slot = slotId(ask.caller.place);
-    const { fleet, verify } = this.#body;
+    const { fleet, verify } = this.#parts;
     const talk = coordinateStatus(fleet, verify, ask, await this.#driver.load(slot), this.#patience(this.#limits.answerLingerMs));
     const gathered = await converse(this.#floor, talk, this.#stop);
     let record = await this.#driver.load(slot);
     const own = this.#generation(record?.standing);
     // The members may know a later generation that this one missed. The client needs its registration to continue.
     if (gathered.said.some(({ signed }) => this.#saysLater(signed, own))) {
-      await this.#floor.bringUp(this.#body.self, slot, this.#signal());
+      await this.#floor.bringUp(this.#parts.self, slot, this.#signal());
       record = await this.#driver.load(slot);
     }
     const { standing, lock } = record ?? {};
@@ -71,13 +71,13 @@ export class CoordinatorSide implements CoordinatorPort {
     return this.#gather({ ...ask, op: 'register-vote' }, slotId(ask.caller.place), this.#limits.recordLingerMs);
   }
 
-  async activate(standing: Standing, place: Place): Promise<Gathered> {
-    mustBeOf(place, parseRegistration(standing.registration, this.#body.fleet).slot);
+  async activate(standing: ProvenRegistration, place: Place): Promise<Gathered> {
+    mustBeOf(place, parseRegistration(standing.registration, this.#parts.fleet).slot);
     return this.#gather({ op: 'activate', standing }, undefined, this.#limits.recordLingerMs);
   }
 
   attempt(ask: Omit<Question & { op: 'attempt-vote' }, 'op'>): Promise<AttemptOutcome> {
-    const { fleet, verify, machines = MACHINES } = this.#body;
+    const { fleet, verify, machines = MACHINES } = this.#parts;
     const talk = machines.coordinateAttempt(fleet, verify, { ...ask, op: 'attempt-vote' }, this.#patience(this.#limits.answerLingerMs));
     return converse(this.#floor, talk, this.#stop);
   }
@@ -85,7 +85,7 @@ export class CoordinatorSide implements CoordinatorPort {
   async confirm(confirmed: Confirmed, place: Place): Promise<Gathered> {
     const { slot } = decodeMessage('unlock/confirm', confirmed.confirm.bytes);
     mustBeOf(place, slot);
-    const { fleet, verify } = this.#body;
+    const { fleet, verify } = this.#parts;
     const talk = coordinateConfirm(fleet, verify, confirmed, this.#patience(this.#limits.recordLingerMs));
     return converse(this.#floor, talk, this.#stop);
   }
@@ -101,7 +101,7 @@ export class CoordinatorSide implements CoordinatorPort {
   }
 
   async events(ask: Authorised): Promise<EventsOutcome> {
-    const { fleet, verify } = this.#body;
+    const { fleet, verify } = this.#parts;
     const { done, refused } = await this.#everyone((member) => member.events(ask), eventsTo(ask, fleet, verify));
     return { told: done.map(({ node, outcome }) => ({ node, ...outcome })), refused };
   }
@@ -123,13 +123,13 @@ export class CoordinatorSide implements CoordinatorPort {
   }
 
   #gather(ask: Counted, slot: Id | undefined, lingerMs: number): Promise<Gathered> {
-    const { fleet, verify } = this.#body;
+    const { fleet, verify } = this.#parts;
     const expected = { enough: fleet.quorum, counts: answerTo(ask, fleet, verify), slot };
     return converse(this.#floor, gather(this.#members, ask, this.#patience(lingerMs), expected), this.#stop);
   }
 
   #patience(lingerMs: number): Patience {
-    return { startMs: this.#body.clock(), lingerMs, limitMs: this.#limits.limitMs };
+    return { startMs: this.#parts.clock(), lingerMs, limitMs: this.#limits.limitMs };
   }
 
   #signal(): AbortSignal {
@@ -160,7 +160,7 @@ export class CoordinatorSide implements CoordinatorPort {
         }
         done.push({ node, outcome: outcome as T });
         if (counts(outcome as T, node)) counted += 1;
-        if (counted === this.#body.fleet.quorum) this.#floor.timer(this.#limits.recordLingerMs, enough.resolve);
+        if (counted === this.#parts.fleet.quorum) this.#floor.timer(this.#limits.recordLingerMs, enough.resolve);
       } catch (error) {
         if (error instanceof HoldfastError) refused.push({ node, refusal: refuse(error.code, error.message, error.evidence) });
         else this.#floor.unreachable(node, error);
@@ -175,7 +175,7 @@ export class CoordinatorSide implements CoordinatorPort {
    * must not keep the client from hearing the others.
    */
   #saysLater(signed: Signed, own: number): boolean {
-    const { fleet, verify } = this.#body;
+    const { fleet, verify } = this.#parts;
     try {
       const { generation } = decodeMessage('node/status', signed.bytes);
       return generation > own && readOfNode('node/status', signed, fleet, verify).generation === generation;
@@ -185,8 +185,8 @@ export class CoordinatorSide implements CoordinatorPort {
     }
   }
 
-  #generation(standing: Standing | undefined): number {
-    return standing === undefined ? 0 : registrationOf(standing, this.#body.fleet).generation;
+  #generation(standing: ProvenRegistration | undefined): number {
+    return standing === undefined ? 0 : registrationOf(standing, this.#parts.fleet).generation;
   }
 }
 

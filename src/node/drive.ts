@@ -18,7 +18,7 @@ import { raiseFor } from '../protocol/quorum/member/readmission.ts';
 import { recall } from '../protocol/quorum/member/recall.ts';
 import { beginWaiting, noteProgress } from '../protocol/quorum/member/waiting.ts';
 import { readStanding } from '../protocol/quorum/proofs.ts';
-import type { EventKind, Moment, SlotRecord, Standing } from '../protocol/quorum/record.ts';
+import type { EventKind, Moment, ProvenRegistration, SlotRecord } from '../protocol/quorum/record.ts';
 import { coreOf, type Registration, shareContext } from '../protocol/registration/registration.ts';
 import type { Verify } from '../protocol/statements/signed.ts';
 import { verifyAssertion } from './assertion.ts';
@@ -82,13 +82,13 @@ export class Driver {
   startLostMs: number | undefined;
   /** How often each kind of event happened here since this process started, over all accounts. */
   readonly happened = new Map<EventKind, number>();
-  readonly #body: MemberParts;
+  readonly #parts: MemberParts;
   readonly #index: number;
   /**
    * Registrations whose proof was verified. The store returns the same object for an unchanged row, and one operation
    * reads it several times.
    */
-  readonly #proven = new WeakMap<Standing, Registration>();
+  readonly #proven = new WeakMap<ProvenRegistration, Registration>();
   readonly #onDue: (dueMs: number) => void;
   readonly #counted: LastCounted;
   readonly #pace: DevicePace;
@@ -99,15 +99,15 @@ export class Driver {
   readonly #reminded = new Set<Id>();
 
   /** @param onDue called when a saved slot must be looked at, with the time */
-  constructor(body: MemberParts, onDue: (dueMs: number) => void) {
-    this.#body = body;
-    this.#index = shareIndex(body.fleet, body.self);
+  constructor(parts: MemberParts, onDue: (dueMs: number) => void) {
+    this.#parts = parts;
+    this.#index = shareIndex(parts.fleet, parts.self);
     this.#onDue = onDue;
-    this.#now = body.moment ?? momentsOf(body.clock);
+    this.#now = parts.moment ?? momentsOf(parts.clock);
     this.#began = this.#now();
-    this.#counted = new LastCounted(Math.max(body.lockDelayMs, ...body.rulesOf().guessDelaysMs), body.monotonicMs);
-    this.#pace = new DevicePace(body.monotonicMs);
-    this.#nonces = new Nonces(body.monotonicMs);
+    this.#counted = new LastCounted(Math.max(parts.lockDelayMs, ...parts.rulesOf().guessDelaysMs), parts.monotonicMs);
+    this.#pace = new DevicePace(parts.monotonicMs);
+    this.#nonces = new Nonces(parts.monotonicMs);
   }
 
   /**
@@ -116,7 +116,7 @@ export class Driver {
    * @param tenant whose rules hold
    */
   run<T>(slots: readonly Id[], start: (member: Member) => Machine<T>, tenant?: string): Promise<T> {
-    const { fleet, elsewhere = () => [], self, verify, rulesOf, lockDelayMs } = this.#body;
+    const { fleet, elsewhere = () => [], self, verify, rulesOf, lockDelayMs } = this.#parts;
     return this.locks.hold(slots, async () => {
       const rules = { lockDelayMs, ...rulesOf(tenant) };
       const machine = start({
@@ -147,7 +147,7 @@ export class Driver {
 
   /** Loads the record of a slot without the parts whose proof does not verify. */
   async load(slot: Id): Promise<SlotRecord | undefined> {
-    const record = await this.#body.store.load(slot);
+    const record = await this.#parts.store.load(slot);
     if (record?.standing === undefined || this.#registration(slot, record.standing) !== undefined) return record;
     const { standing: _, ...rest } = record;
     return rest;
@@ -155,12 +155,12 @@ export class Driver {
 
   /** Returns what support may know of a slot. */
   async show(slot: Id): Promise<WayShown | undefined> {
-    const [counters, record] = await Promise.all([this.#body.token.counters.read(slot), this.load(slot)]);
+    const [counters, record] = await Promise.all([this.#parts.token.counters.read(slot), this.load(slot)]);
     return record && showWay(record, record.standing && this.#registration(slot, record.standing), counters, this.#now());
   }
 
   async #perform(effect: Effect, seen: Seen): Promise<ResultOf<EffectKind>> {
-    const { token, store } = this.#body;
+    const { token, store } = this.#parts;
     switch (effect.kind) {
       case 'load':
         return this.#view(effect.slot, seen);
@@ -204,7 +204,7 @@ export class Driver {
   }
 
   async #view(slot: Id, seen: Seen): Promise<View> {
-    const { counters: bank } = this.#body.token;
+    const { counters: bank } = this.#parts.token;
     const [found, stored] = await Promise.all([bank.read(slot), this.load(slot)]);
     const { counters, record } = stored === undefined ? { counters: found, record: stored } : await this.#refreshed(slot, found, stored);
     seen.set(slot, counters);
@@ -229,11 +229,11 @@ export class Driver {
    * readmission, and advances the waiting times.
    */
   async #refreshed(slot: Id, inToken: Counters, stored: SlotRecord): Promise<{ counters: Counters; record: SlotRecord }> {
-    const { token } = this.#body;
+    const { token } = this.#parts;
     const found = withVote(inToken, stored);
     const noted = noteProgress(stored, this.#now());
     const current = noted.standing && this.#registration(slot, noted.standing);
-    const recalled = current ? recall(this.#body, found, noted, current) : found;
+    const recalled = current ? recall(this.#parts, found, noted, current) : found;
     const raised = current && raiseFor(token.counters.readmitted, recalled, noted, current);
     const { counters, record } = raised ?? { counters: recalled, record: noted };
     // The token comes first, so that the raised count holds whatever happens to the disk.
@@ -244,20 +244,20 @@ export class Driver {
 
   async #save({ slot, record, event }: Effect & { kind: 'save' }, seen: Seen): Promise<void> {
     if (event !== undefined) this.happened.set(event.kind, (this.happened.get(event.kind) ?? 0) + 1);
-    const before = (await this.#body.store.load(slot))?.history ?? [];
+    const before = (await this.#parts.store.load(slot))?.history ?? [];
     const history =
-      event === undefined ? before : remember(before, event, this.#body.clock(), record.announcements ?? [], record.place.way.kind);
+      event === undefined ? before : remember(before, event, this.#parts.clock(), record.announcements ?? [], record.place.way.kind);
     const isDeleted = record.standing && this.#registration(slot, record.standing)?.core.tombstone;
     const forgetting = event !== undefined && isDeleted && { grace: beginWaiting(this.#now()) };
     const { tenant } = record.place;
-    const needsNotice = event !== undefined && this.#body.tells?.(tenant) === true;
-    const notice = needsNotice ? { tenant, text: noticeOf(slot, record, event, this.#body.clock()) } : undefined;
+    const needsNotice = event !== undefined && this.#parts.tells?.(tenant) === true;
+    const notice = needsNotice ? { tenant, text: noticeOf(slot, record, event, this.#parts.clock()) } : undefined;
     await this.#store(slot, { ...record, ...forgetting, ...(history.length > 0 && { history }) }, seen.get(slot), notice);
   }
 
   async #store(slot: Id, record: SlotRecord, counters: Counters | undefined, notice?: Notice): Promise<void> {
     const dueMs = this.#attention(slot, record, counters)?.atMs;
-    await this.#body.store.save(slot, record, dueMs, notice);
+    await this.#parts.store.save(slot, record, dueMs, notice);
     if (dueMs !== undefined) this.#onDue(dueMs);
   }
 
@@ -283,12 +283,12 @@ export class Driver {
 
   /** Returns what the slot needs from the background tasks now. */
   async attention(slot: Id): Promise<Attention | undefined> {
-    const [counters, record] = await Promise.all([this.#body.token.counters.read(slot), this.load(slot)]);
+    const [counters, record] = await Promise.all([this.#parts.token.counters.read(slot), this.load(slot)]);
     return record && this.#attention(slot, record, counters);
   }
 
   #attention(slot: Id, record: SlotRecord, counters: Counters | undefined): Attention | undefined {
-    const { lockDelayMs, rulesOf } = this.#body;
+    const { lockDelayMs, rulesOf } = this.#parts;
     const { coolingOff } = rulesOf(record.place?.tenant);
     const current = record.standing && this.#registration(slot, record.standing);
     return attentionOf(record, current, counters, { now: this.#now(), lockDelayMs, waitMaxMs: coolingOff.maxSeconds * 1000 });
@@ -298,7 +298,7 @@ export class Driver {
     const share = registration.shares[this.#index - 1];
     const publicShare = registration.core.publicShares[this.#index - 1];
     if (share === undefined || publicShare === undefined || 'hash' in share) return false;
-    return this.#body.token.open(share, this.#context(registration, share.ephemeralKey), publicShare);
+    return this.#parts.token.open(share, this.#context(registration, share.ephemeralKey), publicShare);
   }
 
   async #evaluate(registration: Registration, element: Uint8Array): Promise<Uint8Array> {
@@ -306,11 +306,11 @@ export class Driver {
     if (share === undefined || 'hash' in share) {
       throw new HoldfastError('share-refused', "this member's share of the registration is gone");
     }
-    return this.#body.token.evaluate(share, this.#context(registration, share.ephemeralKey), element);
+    return this.#parts.token.evaluate(share, this.#context(registration, share.ephemeralKey), element);
   }
 
   #context(registration: Registration, ephemeralKey: Uint8Array): Uint8Array {
-    const { fleet, self } = this.#body;
+    const { fleet, self } = this.#parts;
     const node = nodeOf(fleet, self);
     if (node === undefined) throw new Error('bug: this node is of its fleet');
     return shareContext(fleet, node, ephemeralKey, coreOf(registration));
@@ -321,10 +321,10 @@ export class Driver {
    * (Attack: somebody who can write to the disk puts their own unlock key in force, confirms wrong guesses with it,
    * and then restores the row.)
    */
-  #registration(slot: Id, standing: Standing): Registration | undefined {
-    const { trace } = this.#body;
+  #registration(slot: Id, standing: ProvenRegistration): Registration | undefined {
+    const { trace } = this.#parts;
     try {
-      const registration = this.#proven.get(standing) ?? readStanding(this.#body, standing);
+      const registration = this.#proven.get(standing) ?? readStanding(this.#parts, standing);
       if (registration.slot !== slot) throw new HoldfastError('malformed', 'the stored registration is of another slot');
       this.#proven.set(standing, registration);
       return registration;

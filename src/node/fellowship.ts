@@ -16,28 +16,28 @@ export class Fellowship implements Floor {
   readonly clock: Clock;
   readonly timer: Timer;
   readonly others: readonly Id[];
-  readonly #body: MemberParts;
+  readonly #parts: MemberParts;
   readonly #peers: PeersPort;
   readonly #own: () => MemberPort;
   readonly #heardMs = new Map<Id, number>();
   /** Members that are out of reach, and why. The trace gets each only once. */
   readonly #silent = new Map<Id, string>();
 
-  constructor(body: MemberParts, peers: PeersPort, own: () => MemberPort) {
-    this.clock = body.clock;
-    this.timer = body.timer ?? systemTimer;
-    this.others = body.fleet.nodes.map((node) => node.id).filter((node) => node !== body.self);
-    this.#body = body;
+  constructor(parts: MemberParts, peers: PeersPort, own: () => MemberPort) {
+    this.clock = parts.clock;
+    this.timer = parts.timer ?? systemTimer;
+    this.others = parts.fleet.nodes.map((node) => node.id).filter((node) => node !== parts.self);
+    this.#parts = parts;
     this.#peers = peers;
     this.#own = own;
   }
 
   at(node: Id, signal: AbortSignal): MemberPort {
-    return node === this.#body.self ? this.#own() : this.#peers.at(node, signal);
+    return node === this.#parts.self ? this.#own() : this.#peers.at(node, signal);
   }
 
   seen(node: Id): Promise<bigint> {
-    return this.#body.store.seen(node);
+    return this.#parts.store.seen(node);
   }
 
   heard(node: Id): void {
@@ -58,11 +58,11 @@ export class Fellowship implements Floor {
     const isNew = !this.#silent.has(node);
     const why = messageOf(error);
     this.#silent.set(node, why);
-    if (isNew) this.#body.trace('peer-unreachable', { peer: node, why });
+    if (isNew) this.#parts.trace('peer-unreachable', { peer: node, why });
   }
 
   async bringUp(node: Id, slot: Id, signal: AbortSignal): Promise<void> {
-    if (node === this.#body.self) {
+    if (node === this.#parts.self) {
       const calls = this.others.map((other) => this.#learnFrom(other, slot, signal));
       const waitForOthers = () => new Promise<void>((resolve) => void this.timer(OTHERS_TELL_MS, resolve));
       // Somebody is waiting. Once one member has answered, one that hangs must not delay the rest.
@@ -87,7 +87,7 @@ export class Fellowship implements Floor {
       return true;
     } catch (error) {
       // The proof does not verify, so the member counts as silent.
-      if (error instanceof HoldfastError) this.#body.trace('proof-refused', { peer: node, slot, code: error.code, why: error.message });
+      if (error instanceof HoldfastError) this.#parts.trace('proof-refused', { peer: node, slot, code: error.code, why: error.message });
       else this.unreachable(node, error);
       return false;
     }

@@ -11,7 +11,7 @@ import { tellEvents } from '../protocol/quorum/member/events.ts';
 import type { Question } from '../protocol/quorum/member/member.ts';
 import type { InventoryPage, MemberPort } from '../protocol/quorum/ports.ts';
 import { registrationOf } from '../protocol/quorum/proofs.ts';
-import type { Cancelled, ChangePage, Proof, Standing } from '../protocol/quorum/record.ts';
+import type { Cancelled, ChangePage, Proof, ProvenRegistration } from '../protocol/quorum/record.ts';
 import { type Place, slotId } from '../protocol/registration/slot.ts';
 import { decodeMessage, type Message } from '../protocol/statements/message.ts';
 import type { Driver, MemberParts } from './drive.ts';
@@ -21,7 +21,7 @@ import { holdingOf } from './shares.ts';
 import { proofOf } from './store/row.ts';
 
 export class MemberSide implements MemberPort {
-  readonly #body: MemberParts;
+  readonly #parts: MemberParts;
   readonly #driver: Driver;
   readonly #machines: Machines;
   readonly #askOthers: (slot: Id) => Promise<number>;
@@ -32,14 +32,14 @@ export class MemberSide implements MemberPort {
    * @param greeted called with the hello of a member that started
    */
   constructor(
-    body: MemberParts,
+    parts: MemberParts,
     driver: Driver,
     askOthers: (slot: Id) => Promise<number>,
     greeted: (hello: Message<'node/hello'>) => void,
   ) {
-    this.#body = body;
+    this.#parts = parts;
     this.#driver = driver;
-    this.#machines = body.machines ?? MACHINES;
+    this.#machines = parts.machines ?? MACHINES;
     this.#askOthers = askOthers;
     this.#greeted = greeted;
   }
@@ -53,7 +53,7 @@ export class MemberSide implements MemberPort {
   }
 
   #reply(ask: Question, heard: number): Promise<Reply> {
-    const { sequence } = this.#body.token.counters;
+    const { sequence } = this.#parts.token.counters;
     const self = { sequence, standing: this.#driver.standing, heard, merged: this.#driver.merged };
     const tenant = 'caller' in ask ? ask.caller.place.tenant : undefined;
     return this.#driver.run(this.#slotsOf(ask), (member) => this.#machines.reply(member, ask, self), tenant);
@@ -90,15 +90,15 @@ export class MemberSide implements MemberPort {
   }
 
   changes(after: number, limit: number): Promise<ChangePage> {
-    return this.#body.store.changesAfter(after, limit);
+    return this.#parts.store.changesAfter(after, limit);
   }
 
   async inventory(after: Id | undefined, limit: number): Promise<InventoryPage> {
-    const { records, ...rest } = await this.#body.store.recordsAfter(after, limit);
-    return { holdings: records.flatMap(({ slot, record }) => holdingOf(slot, record, this.#body.fleet, this.#body.self) ?? []), ...rest };
+    const { records, ...rest } = await this.#parts.store.recordsAfter(after, limit);
+    return { holdings: records.flatMap(({ slot, record }) => holdingOf(slot, record, this.#parts.fleet, this.#parts.self) ?? []), ...rest };
   }
 
-  readonly #slotOf = (standing: Standing): Id => registrationOf(standing, this.#body.fleet).slot;
+  readonly #slotOf = (standing: ProvenRegistration): Id => registrationOf(standing, this.#parts.fleet).slot;
 
   #slotsOf(ask: Question): readonly Id[] {
     switch (ask.op) {
@@ -124,10 +124,10 @@ export class MemberSide implements MemberPort {
    * accepts no more confirmations afterwards. This matters only if the guesses are used up here.
    */
   async #beforeLock(slot: Id): Promise<number> {
-    const counters = await this.#body.token.counters.read(slot);
+    const counters = await this.#parts.token.counters.read(slot);
     const record = await this.#driver.load(slot);
     if (record?.standing === undefined) return 0;
-    const { guesses } = registrationOf(record.standing, this.#body.fleet).core.policy;
+    const { guesses } = registrationOf(record.standing, this.#parts.fleet).core.policy;
     return exhausted(counters, guesses) ? this.#askOthers(slot) : 0;
   }
 }

@@ -5,7 +5,7 @@
  */
 import type { Id } from '../protocol/base/bytes.ts';
 import { equalBytes } from '../protocol/base/bytes.ts';
-import type { Cancelled, Certified, Confirmed, Proof, SlotRecord, Standing } from '../protocol/quorum/record.ts';
+import type { Cancelled, Certified, Confirmed, Proof, ProvenRegistration, SlotRecord } from '../protocol/quorum/record.ts';
 import { decodeMessage } from '../protocol/statements/message.ts';
 
 /** @returns the new parts; undefined if there are none @throws `malformed` */
@@ -36,7 +36,7 @@ interface Numbered {
  * The activation names slot, generation and digest, and there is one for each. A longer registration has shares that
  * the known one lacks.
  */
-function sameStanding(known: Standing | undefined, received: Standing): boolean {
+function sameStanding(known: ProvenRegistration | undefined, received: ProvenRegistration): boolean {
   return (
     known !== undefined &&
     equalBytes(known.activation.bytes, received.activation.bytes) &&
@@ -74,7 +74,7 @@ function newCancels(known: readonly Cancelled[], received: readonly Cancelled[])
 }
 
 /** All slots that a proof is about. The member locks them while it learns the proof. @throws `malformed` */
-export function slotsOf(proof: Proof, slotOfStanding: (standing: Standing) => Id): readonly Id[] {
+export function slotsOf(proof: Proof, slotOfStanding: (standing: ProvenRegistration) => Id): readonly Id[] {
   const [attempt] = proof.attempt?.votes ?? [];
   const [lock] = proof.lock ?? [];
   return [

@@ -112,12 +112,12 @@ export class Publication implements PublicationPort {
     const served = this.#served?.entry;
     if (served !== undefined && entry.digest !== served.digest && entry.sequence <= served.sequence)
       fail('superseded', 'this node serves an entry that is newer', { sequence: served.sequence, offered: entry.sequence });
-    const standing = ownPartIn(entry, own.self);
-    if (standing === undefined || standing.entryFleet.fleet.id !== fleet)
+    const ownPart = ownPartIn(entry, own.self);
+    if (ownPart === undefined || ownPart.entryFleet.fleet.id !== fleet)
       return fail('untrue-entry', 'the entry does not list the fleet of this node as it is', { fleet });
-    requireTruth(standing, own);
-    requireTrueAbsence(entry, standing.entryFleet, served ?? pinned, own.self);
-    const bytes = nodeStatement(entry, standing.entryFleet, standing.node);
+    requireTruth(ownPart, own);
+    requireTrueAbsence(entry, ownPart.entryFleet, served ?? pinned, own.self);
+    const bytes = nodeStatement(entry, ownPart.entryFleet, ownPart.node);
     return { bytes, signature: await token.sign(bytes) };
   }
 

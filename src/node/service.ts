@@ -1,9 +1,9 @@
 /**
  * A vault node without its listeners: member and coordinator with one token and one store, and the tasks that keep it
- * up to date. node/main.ts makes it, and the listeners call it through `VaultPort`.
+ * up to date. node/main.ts makes it, and the listeners call it through `ServicePort`.
  */
 
-import type { Health, ShareCounts, VaultPort } from '../host/http/ports.ts';
+import type { Health, ServicePort, ShareCounts } from '../host/http/ports.ts';
 import { type Id, NO_ID } from '../protocol/base/bytes.ts';
 import { HoldfastError } from '../protocol/base/errors.ts';
 import { type Random, systemRandom } from '../protocol/base/ports.ts';
@@ -52,7 +52,7 @@ export const DEFAULT_TIMING: Timing = {
 /** The default of `MemberParts.lockDelayMs`. */
 export const DEFAULT_LOCK_DELAY_MS = 60_000;
 
-export interface VaultParts extends MemberParts {
+export interface NodeParts extends MemberParts {
   readonly peers: PeersPort;
   readonly tokenClass: 'device' | 'host';
   /** How many others must vouch for this member after a start. By default the smallest safe number. */
@@ -69,12 +69,12 @@ export interface VaultParts extends MemberParts {
   readonly code?: Code;
 }
 
-export class VaultService implements VaultPort {
+export class NodeService implements ServicePort {
   readonly fleet: Fleet;
   readonly self: Id;
   readonly member: MemberSide;
   readonly clients: CoordinatorPort;
-  readonly #parts: VaultParts;
+  readonly #parts: NodeParts;
   readonly #driver: Driver;
   readonly #fellowship: Fellowship;
   readonly #timing: Timing;
@@ -88,7 +88,7 @@ export class VaultService implements VaultPort {
   #due: Loop | undefined;
 
   /** Answers calls from the beginning, and starts its tasks with `start`. The caller closes token and store. */
-  constructor(parts: VaultParts) {
+  constructor(parts: NodeParts) {
     const timing = { ...DEFAULT_TIMING, ...parts.timing };
     const driver = new Driver(parts, () => this.#due?.wake());
     const fellowship = new Fellowship(parts, parts.peers, () => this.member);
@@ -194,7 +194,7 @@ export class VaultService implements VaultPort {
     };
   }
 
-  /** What support may know of an account, at this node (support/desk.ts). */
+  /** What support may know of an account, at this node (support/lookup.ts). */
   async account(tenant: string, account: Id): Promise<readonly WayShown[]> {
     const ways = await Promise.all(ALL_WAYS.map((way) => this.#driver.show(slotId({ tenant, account, way }))));
     return ways.flatMap((way) => way ?? []);

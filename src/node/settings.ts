@@ -30,16 +30,16 @@ export function publicationPolicy({ transparency }: Config): PublicationPolicy |
  * @throws `configuration` if the entry or the configuration does not match the token
  */
 export function whoAmI(entry: FleetEntry, own: OwnFacts): EntryFleet {
-  const standing = ownPartIn(entry, own.self);
-  if (standing === undefined)
+  const ownPart = ownPartIn(entry, own.self);
+  if (ownPart === undefined)
     return fail('configuration', 'entryFile: the fleet entry names no node with the identity key of this token', { self: own.self });
   try {
-    requireTruth(standing, own);
+    requireTruth(ownPart, own);
   } catch (error) {
     if (!(error instanceof HoldfastError)) throw error;
     fail('configuration', `entryFile or token: ${error.message}`, error.evidence, error);
   }
-  return standing.entryFleet;
+  return ownPart.entryFleet;
 }
 
 export function peerAddresses({ peers }: Config, { nodes }: EntryFleet, self: Id): Map<Id, Address> {

@@ -12,7 +12,7 @@ import type { Id } from '../protocol/base/bytes.ts';
 import { HoldfastError } from '../protocol/base/errors.ts';
 import { type Fleet, shareIndex } from '../protocol/fleet/fleet.ts';
 import type { Holding, InventoryPage } from '../protocol/quorum/ports.ts';
-import type { SlotRecord, Standing } from '../protocol/quorum/record.ts';
+import type { ProvenRegistration, SlotRecord } from '../protocol/quorum/record.ts';
 import { parseRegistration } from '../protocol/registration/registration.ts';
 import { decodeMessage } from '../protocol/statements/message.ts';
 
@@ -28,7 +28,7 @@ export function holdingOf(slot: Id, record: SlotRecord, fleet: Fleet, self: Id):
   }
 }
 
-function readHolding(slot: Id, record: SlotRecord, standing: Standing, fleet: Fleet, self: Id): Holding {
+function readHolding(slot: Id, record: SlotRecord, standing: ProvenRegistration, fleet: Fleet, self: Id): Holding {
   const { generation, digest, core, shares } = parseRegistration(standing.registration, fleet);
   if (core.tombstone) return { slot, generation, share: core.credential.length > 0 ? 'moved' : 'deleted' };
   if (record.erased) return { slot, generation, share: 'erased' };

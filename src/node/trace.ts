@@ -52,7 +52,7 @@ export type TraceWord =
   | 'notices-taken'
   /** The service of a tenant answered one notice with errors for too long. */
   | 'notice-lost'
-  /** Support looked at an account (support/desk.ts). */
+  /** Support looked at an account (support/lookup.ts). */
   | 'account-shown'
   /** A task failed and will run again. */
   | 'task-failed';

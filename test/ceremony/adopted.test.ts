@@ -8,14 +8,14 @@ import { readyToken } from '../../src/ceremony/plans/adopted-token.ts';
 import { CeremonySite } from '../../src/ceremony/site.ts';
 import { openCreation } from '../../src/host/token/index.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
-import { makeDevice } from '../host/token/faults/device.ts';
+import { makeHsm } from '../host/token/faults/hsm.ts';
 import { makeSoftHsm, PIN } from '../host/token/softhsm.ts';
 
 const hsm = makeSoftHsm(['node-1', 'used']);
 const OURS = new Secret('custodians-have-this-one');
 const pinFile = join(hsm.folder, 'pin');
 /** It has no C_InitToken. */
-const token: TokenLocation = { module: makeDevice(hsm.folder, 'nShield'), adopt: { pinFile }, environment: { SOFTHSM2_CONF: hsm.conf } };
+const token: TokenLocation = { module: makeHsm(hsm.folder, 'nShield'), adopt: { pinFile }, environment: { SOFTHSM2_CONF: hsm.conf } };
 const site = new CeremonySite(join(hsm.folder, 'ceremony'), { 'node-1': token, used: token });
 site.entrustTo({ pin: async () => OURS } as unknown as Custody);
 afterAll(() => {

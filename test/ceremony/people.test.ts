@@ -46,9 +46,9 @@ const plan = (...steps: Step<Site>[]): Plan<Site> => ({
   steps,
 });
 
-function run(of: Plan<Site>): Promise<unknown> {
+function run(heldPlan: Plan<Site>): Promise<unknown> {
   const transcript = new Transcript(file(), clock);
-  return perform(of, site, transcript, { proceedings: new Proceedings(of.people!, room, transcript) });
+  return perform(heldPlan, site, transcript, { proceedings: new Proceedings(heldPlan.people!, room, transcript) });
 }
 
 beforeEach(() => {
@@ -145,9 +145,9 @@ describe('signing a transcript', () => {
   it('that was interrupted is done later, once', async () => {
     const steps = plan(step('a'));
     const hand = room.hand.bind(room);
-    room.hand = async (of) => {
-      if (of.name === 'Vera') throw new Error('killed');
-      return hand(of);
+    room.hand = async (entrusted) => {
+      if (entrusted.name === 'Vera') throw new Error('killed');
+      return hand(entrusted);
     };
     await expect(run(steps)).rejects.toThrow('killed');
     room.hand = hand;

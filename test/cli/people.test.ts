@@ -38,7 +38,7 @@ function restoreTo(user: string): string[] {
   return ['restore', path(`${user}-backup`), '--to', path(`restored-${restored}`)];
 }
 const letter = () => readFileSync(path(`restored-${restored}`, 'letters', 'to-bob.txt'), 'utf8');
-const statusOf = (of: Device) => of.json<AccountStatus>(['status']);
+const statusOf = (person: Device) => person.json<AccountStatus>(['status']);
 
 describe(
   'alice, who protects her backup with a PIN,',
@@ -85,8 +85,8 @@ describe(
         restic() { command restic --no-cache -q -r ${path('restic')} "$@"; }
         rclone() { command rclone -q --config '' --crypt-remote ${path('rclone')} "$@"; }
         duplicity() { command duplicity -v1 --archive-dir ${path('duplicity-state')} "$@" >&2; }`;
-      const sh = (of: Device, script: string, secrets?: Secrets) =>
-        of.run(['exec', '--keep', '--', 'sh', '-ec', `${tools}; ${script}`], secrets);
+      const sh = (person: Device, script: string, secrets?: Secrets) =>
+        person.run(['exec', '--keep', '--', 'sh', '-ec', `${tools}; ${script}`], secrets);
       const made = await sh(
         laptop,
         `restic init; restic backup .; borg init -e repokey ${path('borg')}; borg create ${path('borg')}::one .; rclone copy . holdfast:; duplicity . file://${path('duplicity')}; env; echo "$($HOLDFAST_PASSWORD_COMMAND restic)"`,

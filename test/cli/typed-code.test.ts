@@ -11,8 +11,8 @@ let rows: string[];
 const asked: { readonly row: string; readonly hidden: boolean }[] = [];
 
 beforeEach(async () => {
-  const of = { ceremony: 'spring fleet', token: 'node-1', pin: 'user' } as const;
-  const [share] = await splitPin(new Secret('x'.repeat(24)), of, ['Ada', 'Ben'], 2, systemRandom);
+  const entrusted = { ceremony: 'spring fleet', token: 'node-1', pin: 'user' } as const;
+  const [share] = await splitPin(new Secret('x'.repeat(24)), entrusted, ['Ada', 'Ben'], 2, systemRandom);
   const card = cardOf(share!).reveal();
   code = codeOn(card);
   rows = [...card.matchAll(/\d\. ([a-z0-9 ]+)$/gm)].map(([, row]) => row!);

@@ -19,9 +19,9 @@ const PIN = normalisePasscode('83120465');
 
 type Asked = Parameters<Authenticators['get']>[0];
 
-const ports = (of: SoftwareAuthenticator): Authenticators => ({
-  create: (options) => of.create(options),
-  get: (options) => of.get(options),
+const ports = (software: SoftwareAuthenticator): Authenticators => ({
+  create: (options) => software.create(options),
+  get: (options) => software.get(options),
 });
 
 const deviceOf = (person: string, changed?: Partial<ClientOptions>) => fleet.device(person, undefined, changed);

@@ -124,7 +124,8 @@ function mostOf(texts: readonly string[]): string {
 }
 
 /** How much longer the wrong guess took. @param message 0: the status; 1: the attempt */
-const slower = (of: readonly Pair[], message: number) => of.map(({ right, wrong }) => (wrong.ms[message] ?? 0) - (right.ms[message] ?? 0));
+const slower = (measured: readonly Pair[], message: number) =>
+  measured.map(({ right, wrong }) => (wrong.ms[message] ?? 0) - (right.ms[message] ?? 0));
 
 describe('until they are counted, right and wrong guesses', () => {
   it('take the same messages, bytes and token writes', () => {

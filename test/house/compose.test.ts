@@ -79,8 +79,8 @@ function volumesOf({ volumes }: Service) {
 }
 
 /** The path on this machine of a path in the container. */
-function seen(of: Service, path: string): { path: string; writable: boolean } | undefined {
-  const volume = volumesOf(of).find(({ to }) => path === to || path.startsWith(`${to}/`));
+function seen(container: Service, path: string): { path: string; writable: boolean } | undefined {
+  const volume = volumesOf(container).find(({ to }) => path === to || path.startsWith(`${to}/`));
   return volume && { path: join(volume.from, path.slice(volume.to.length)), writable: volume.writable };
 }
 
@@ -133,13 +133,13 @@ describe.each([...nodes, 'accounts'])('the service %s', (name) => {
 describe.each(nodes)('the configuration of %s', (name) => {
   it('names only files that its container sees, and one folder that it may write to', () => {
     const config = configOf(name);
-    const of = serviceOf(memberOf(name));
-    const { SOFTHSM2_CONF = '' } = of.environment;
-    const tokens = /^directories\.tokendir = (.*)$/m.exec(readFileSync(seen(of, SOFTHSM2_CONF)?.path ?? '', 'utf8'))?.[1] ?? '';
+    const container = serviceOf(memberOf(name));
+    const { SOFTHSM2_CONF = '' } = container.environment;
+    const tokens = /^directories\.tokendir = (.*)$/m.exec(readFileSync(seen(container, SOFTHSM2_CONF)?.path ?? '', 'utf8'))?.[1] ?? '';
     for (const file of [config.entryFile, config.token.pinFile ?? '', config.public.tlsCertificateFile, tokens]) {
-      expect(statSync(seen(of, file)?.path ?? `not seen: ${file}`), file).toBeDefined();
+      expect(statSync(seen(container, file)?.path ?? `not seen: ${file}`), file).toBeDefined();
     }
-    expect([seen(of, config.dataDir)?.writable, seen(of, tokens)?.writable]).toEqual([true, true]);
+    expect([seen(container, config.dataDir)?.writable, seen(container, tokens)?.writable]).toEqual([true, true]);
     expect([config.transparency, config.tenants[0]?.accountServices[0]?.jwksFile]).toEqual([undefined, undefined]);
   });
 

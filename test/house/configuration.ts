@@ -12,12 +12,12 @@ interface Described {
   readonly atMost?: string;
 }
 
-function* items(of: Described, prefix: string): Generator<string> {
-  for (const [name, key] of Object.entries(of.properties ?? {})) {
+function* items(described: Described, prefix: string): Generator<string> {
+  for (const [name, key] of Object.entries(described.properties ?? {})) {
     if (key.description === undefined && key.items?.properties !== undefined) yield* items(key.items, `${prefix}${name}[].`);
     else if (key.description === undefined) yield* items(key, `${prefix}${name}.`);
     else {
-      const presence = of.required?.includes(name)
+      const presence = described.required?.includes(name)
         ? 'required'
         : key.default === undefined
           ? 'optional'

@@ -2,6 +2,7 @@
  * Each format names its version, or refuses what it does not know. So this release refuses what another one wrote, and
  * says so. Stores: test/node/store/store.test.ts. Manifests: test/release. The custodians' desk: test/host/custody.
  */
+
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,8 +14,8 @@ import { prepare } from '../../src/node/store/schema.ts';
 import { NO_ID } from '../../src/protocol/base/bytes.ts';
 import { parseEntry } from '../../src/protocol/fleet/entry.ts';
 import { decodeMessage, encodeMessage } from '../../src/protocol/statements/message.ts';
+import { refused } from '../refusal.ts';
 
-const refused = (code: string, message: RegExp) => expect.objectContaining({ code, message: expect.stringMatching(message) });
 const golden = join(import.meta.dirname, '../protocol/fleet/golden');
 
 describe('this release refuses, in another version,', () => {

@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { NO_ID } from '../../src/protocol/base/bytes.ts';
 import { registrationOf } from '../../src/protocol/quorum/proofs.ts';
-import type { Standing } from '../../src/protocol/quorum/record.ts';
+import type { ProvenRegistration } from '../../src/protocol/quorum/record.ts';
 import { accountId } from '../../src/protocol/registration/slot.ts';
 import { encodeMessage } from '../../src/protocol/statements/message.ts';
 import { said } from '../protocol/quorum/bench.ts';
@@ -11,7 +11,7 @@ import { LINGER_MS, OneNode } from './one-node.ts';
 
 let node: OneNode;
 let deal: Deal;
-let standing: Standing;
+let standing: ProvenRegistration;
 
 beforeEach(async () => {
   node = await OneNode.make();

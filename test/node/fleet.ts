@@ -11,14 +11,14 @@ import { createNodeKeys, openToken, type Token } from '../../src/host/token/inde
 import { Module } from '../../src/host/token/pkcs11.ts';
 import type { Code } from '../../src/node/code.ts';
 import type { Readmission } from '../../src/node/readmission.ts';
-import { type Timing, VaultService } from '../../src/node/service.ts';
+import { NodeService, type Timing } from '../../src/node/service.ts';
 import { openStore } from '../../src/node/store/sqlite.ts';
 import type { Store } from '../../src/node/store/store.ts';
 import type { TraceWord } from '../../src/node/trace.ts';
 import { type Id, toHex } from '../../src/protocol/base/bytes.ts';
 import { type Fleet, type FleetNode, makeFleet } from '../../src/protocol/fleet/fleet.ts';
 import type { MemberPort, PeersPort } from '../../src/protocol/quorum/ports.ts';
-import { type DEVICES, makeDevice } from '../host/token/faults/device.ts';
+import { type HSMS, makeHsm } from '../host/token/faults/hsm.ts';
 import { makeSoftHsm, openSoftHsm, SOFTHSM, type SoftHsm } from '../host/token/softhsm.ts';
 
 /** Short intervals for the tasks. The lock is sought soon after the last guess. */
@@ -51,7 +51,7 @@ export interface FleetState {
 interface Live {
   readonly token: Token;
   readonly store: Store;
-  readonly service: VaultService;
+  readonly service: NodeService;
 }
 
 export class TestFleet {
@@ -109,11 +109,11 @@ export class TestFleet {
     lockDelayMs = 0,
     guessDelaysMs = [] as readonly number[],
     timing = {} as Partial<Timing>,
-    first = undefined as keyof typeof DEVICES | undefined,
+    first = undefined as keyof typeof HSMS | undefined,
   } = {}): Promise<TestFleet> {
     const labels = Array.from({ length: size }, (_, i) => `node-${i}`);
     const plain = makeSoftHsm(labels);
-    const other = first && { module: makeDevice(plain.folder, first) };
+    const other = first && { module: makeHsm(plain.folder, first) };
     const hsm = { ...plain, config: (label: string) => ({ ...plain.config(label), ...(label === 'node-0' && other) }) };
     for (const label of labels) createNodeKeys({ ...hsm.config(label), pages: 2 });
     const folder = mkdtempSync(join(tmpdir(), 'holdfast-node-'));
@@ -155,7 +155,7 @@ export class TestFleet {
     return this.#live.has(node);
   }
 
-  service(node: number): VaultService {
+  service(node: number): NodeService {
     return this.#live.get(node)!.service;
   }
 
@@ -193,7 +193,7 @@ export class TestFleet {
     const store = await openStore(this.#storeFolder(node), token.tag, (slot, why) =>
       this.traces.push({ node, what: 'store-not-believed', fields: { why, ...(slot && { slot }) } }),
     );
-    const service = new VaultService({
+    const service = new NodeService({
       fleet: this.fleet,
       self: this.idOf(node),
       token,

@@ -37,8 +37,8 @@ async function runAndKill(round: number, afterMs: number): Promise<Map<string, R
   const told = new Map<string, Record<string, number>>();
   for (const line of output.split('\n').slice(0, -1)) {
     const [name = '', what = ''] = line.split(' ');
-    const of = told.get(name) ?? {};
-    told.set(name, { ...of, [what]: (of[what] ?? 0) + 1 });
+    const reported = told.get(name) ?? {};
+    told.set(name, { ...reported, [what]: (reported[what] ?? 0) + 1 });
   }
   return told;
 }

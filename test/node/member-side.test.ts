@@ -1,7 +1,7 @@
 /** What a node asks itself and the others before it runs its member's machines (src/node/member-side.ts, drive.ts). */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { isRefusal } from '../../src/protocol/quorum/ask.ts';
-import type { Standing } from '../../src/protocol/quorum/record.ts';
+import type { ProvenRegistration } from '../../src/protocol/quorum/record.ts';
 import { accountId, type Place, RECOVERY_CODE, slotId } from '../../src/protocol/registration/slot.ts';
 import { codeOf } from '../refusal.ts';
 import type { Deal } from '../simulation/cryptography.ts';
@@ -10,7 +10,7 @@ import { OneNode } from './one-node.ts';
 const GUESS_DELAY_MS = 1_000;
 let node: OneNode;
 let deal: Deal;
-let standing: Standing;
+let standing: ProvenRegistration;
 
 beforeEach(async () => {
   node = await OneNode.make({ guessDelaysMs: [GUESS_DELAY_MS], accountsMax: 1 });

@@ -41,13 +41,15 @@ function expected(inventories: readonly (readonly Holding[])[]) {
   const slots = Array<number>(inventories.length + 1).fill(0);
   const gone = { erased: 0, deleted: 0, moved: 0 };
   for (const slot of new Set(inventories.flat().map((one) => one.slot))) {
-    const of = inventories.flat().filter((one) => one.slot === slot);
-    const enough = Math.min(inventories.length - FLEET.quorum + 1, of.length);
-    const generations = of.map((one) => one.generation).filter((one) => of.filter(({ generation }) => generation >= one).length >= enough);
+    const holdings = inventories.flat().filter((one) => one.slot === slot);
+    const enough = Math.min(inventories.length - FLEET.quorum + 1, holdings.length);
+    const generations = holdings
+      .map((one) => one.generation)
+      .filter((one) => holdings.filter(({ generation }) => generation >= one).length >= enough);
     const generation = Math.max(...generations);
-    const saying = (share: Holding['share']) => of.filter((one) => one.generation >= generation && one.share === share).length;
+    const saying = (share: Holding['share']) => holdings.filter((one) => one.generation >= generation && one.share === share).length;
     const kind = (['moved', 'deleted', 'erased'] as const).find((share) => saying(share) >= enough);
-    if (kind === undefined) slots[of.filter((one) => one.generation === generation && one.share === 'held').length]! += 1;
+    if (kind === undefined) slots[holdings.filter((one) => one.generation === generation && one.share === 'held').length]! += 1;
     else gone[kind] += 1;
   }
   return { slots, ...gone };

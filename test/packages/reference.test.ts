@@ -12,7 +12,7 @@ it('docs/reference is as `npm run reference` writes it, and every public export 
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-reference-'));
   try {
     expect(writeReference(folder)).toBe('');
-    const texts = (of: string) => Object.fromEntries(readdirSync(of).map((name) => [name, readFileSync(join(of, name), 'utf8')]));
+    const texts = (from: string) => Object.fromEntries(readdirSync(from).map((name) => [name, readFileSync(join(from, name), 'utf8')]));
     expect(texts(folder)).toEqual(texts(KEPT));
   } finally {
     rmSync(folder, { recursive: true, force: true });

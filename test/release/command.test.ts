@@ -127,7 +127,7 @@ describe('a release that is signed with the key in a token', () => {
     const signed = new Promise<number | null>((resolve) => signing.once('close', resolve));
     for (let tries = 0; !existsSync(socket) && tries < 300; tries += 1) await setTimeout(100);
     for (const i of [0, 1]) {
-      writeFileSync(join(folder, 'cards'), cards.map((of) => of[i]).join('\n'));
+      writeFileSync(join(folder, 'cards'), cards.map((custodianCards) => custodianCards[i]).join('\n'));
       const give = ['-c', '"$0" "$@" 3<"$CARDS"', process.execPath, main, 'custodian', 'give', '--socket', socket, '--card-fd', '3'];
       const given = spawnSync('bash', give, { encoding: 'utf8', env: { ...process.env, CARDS: join(folder, 'cards') } });
       expect(given.stderr).not.toContain('error');
@@ -144,8 +144,8 @@ describe('a release that is signed with the key in a token', () => {
 });
 
 async function cardsOf(token: string): Promise<string[]> {
-  const of = { ceremony: CEREMONY, token, pin: 'user' } as const;
-  return (await splitPin(new Secret(PIN), of, ['Eve', 'Fay', 'Gil'], 2, systemRandom)).map((share) => cardOf(share).reveal());
+  const entrusted = { ceremony: CEREMONY, token, pin: 'user' } as const;
+  return (await splitPin(new Secret(PIN), entrusted, ['Eve', 'Fay', 'Gil'], 2, systemRandom)).map((share) => cardOf(share).reveal());
 }
 
 function changed(tar: Buffer, from: string, to: string): Buffer {

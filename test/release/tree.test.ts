@@ -1,4 +1,5 @@
 /** An installed release is what was signed, file by file. Every difference is refused by name before anything runs. */
+
 import {
   appendFileSync,
   chmodSync,
@@ -16,6 +17,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { checkRelease } from '../../src/release/check.ts';
 import { MANIFEST_FILE } from '../../src/release/manifest.ts';
 import { NOTE_FILE, parseReleaseKey } from '../../src/release/note.ts';
+import { refused } from '../refusal.ts';
 import { copyOf, install, keyOf, type Small, temporary } from './small.ts';
 
 const folder = temporary('holdfast-release-');
@@ -31,7 +33,6 @@ beforeEach(() => {
 afterAll(() => rmSync(folder, { recursive: true }));
 
 const check = (keys = [whole.vkey]) => checkRelease(root, keys.map(parseReleaseKey));
-const refused = (message: RegExp, code = 'release-refused') => expect.objectContaining({ code, message: expect.stringMatching(message) });
 
 test('a release as it was signed is accepted, also with narrower modes, and its measurement is the digest of the manifest', () => {
   expect(check().measurement).toBe(whole.measurement);
@@ -108,7 +109,7 @@ describe('an installed release is refused, and the error names the cause, with',
     ['no signature', /^manifest.note cannot be read/, (at) => rmSync(at(NOTE_FILE))],
   ])('%s', (_, message, tamper) => {
     tamper((path) => join(root, path));
-    expect(() => check()).toThrow(refused(message));
+    expect(() => check()).toThrow(refused('release-refused', message));
   });
 });
 
@@ -120,9 +121,9 @@ test('a hard link is the file itself, and is accepted', () => {
 describe('the signature of a release counts only', () => {
   test('if every given key signed', async () => {
     const other = await install(temporary('holdfast-release-'), keyOf('others'));
-    expect(() => check([other.vkey])).toThrow(refused(/no good signature by example.org/));
-    expect(() => check([whole.vkey, other.vkey])).toThrow(refused(/no good signature/));
-    expect(() => check([])).toThrow(refused(/no public key/));
+    expect(() => check([other.vkey])).toThrow(refused('release-refused', /no good signature by example.org/));
+    expect(() => check([whole.vkey, other.vkey])).toThrow(refused('release-refused', /no good signature/));
+    expect(() => check([])).toThrow(refused('release-refused', /no public key/));
     rmSync(join(other.root, '..'), { recursive: true });
   });
 
@@ -145,6 +146,6 @@ describe('the signature of a release counts only', () => {
     const note = readFileSync(join(root, NOTE_FILE), 'utf8');
     expect(change(note)).not.toBe(note);
     writeFileSync(join(root, NOTE_FILE), change(note));
-    expect(() => check()).toThrow(refused(/manifest\.note/));
+    expect(() => check()).toThrow(refused('release-refused', /manifest\.note/));
   });
 });

@@ -151,9 +151,9 @@ export class Checks {
 
   /** Somebody found the right passcode, and its unlock key signed that. */
   succeeded(digest: Id, attempt: number): void {
-    const of = this.#of(digest);
-    of.successes.add(attempt);
-    of.lastSuccess = this.#order;
+    const tally = this.#of(digest);
+    tally.successes.add(attempt);
+    tally.lastSuccess = this.#order;
   }
 
   #countGuesses({ digest, core }: Registration): void {
@@ -283,8 +283,8 @@ export class Checks {
   }
 
   erased(digest: Id, cleared: number): void {
-    const of = this.#of(digest);
-    of.erasedBelow = Math.min(of.erasedBelow ?? cleared, cleared);
+    const tally = this.#of(digest);
+    tally.erasedBelow = Math.min(tally.erasedBelow ?? cleared, cleared);
     this.#eitherConfirmedOrErased(digest);
   }
 

@@ -70,10 +70,10 @@ export function storePort({ checks, story, machines }: Simulation, node: Node, l
     seen: (id) => life.port('seen', () => disk.seen.get(id) ?? 0n),
     saw: (evidence) =>
       life.port('saw', () => {
-        for (const { node: of, sequence, by } of evidence) {
-          if (sequence <= (disk.seen.get(of) ?? 0n)) continue;
-          disk.seen.set(of, sequence);
-          disk.memory.set(of, by);
+        for (const { node: voter, sequence, by } of evidence) {
+          if (sequence <= (disk.seen.get(voter) ?? 0n)) continue;
+          disk.seen.set(voter, sequence);
+          disk.memory.set(voter, by);
         }
       }),
     memory: () => life.port('memory', () => [...disk.memory.values()]),

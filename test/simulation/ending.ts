@@ -42,7 +42,7 @@ export async function judge(simulation: Simulation): Promise<void> {
   await loseStores(simulation);
   await converge(simulation);
   allVoteAgain(simulation);
-  for (const owner of owners) await beginAnew(simulation, owner, (of) => inForce(simulation, of));
+  for (const owner of owners) await beginAnew(simulation, owner, (slotId) => inForce(simulation, slotId));
 }
 
 async function judgeSlot(simulation: Simulation, owner: Owner): Promise<void> {
@@ -55,7 +55,7 @@ async function judgeSlot(simulation: Simulation, owner: Owner): Promise<void> {
   if (standing !== undefined) await recoverable(simulation, owner, standing);
   await converge(simulation);
   agree(simulation, slot);
-  await beginAnew(simulation, owner, (of) => inForce(simulation, of));
+  await beginAnew(simulation, owner, (slotId) => inForce(simulation, slotId));
   await converge(simulation);
   agree(simulation, slot);
 }

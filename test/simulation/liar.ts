@@ -5,7 +5,7 @@
 import { type Id, toHex } from '../../src/protocol/base/bytes.ts';
 import type { Caller } from '../../src/protocol/quorum/ask.ts';
 import type { Call, Heard } from '../../src/protocol/quorum/client/effects.ts';
-import type { Standing } from '../../src/protocol/quorum/record.ts';
+import type { ProvenRegistration } from '../../src/protocol/quorum/record.ts';
 import { dropShares, parseRegistration } from '../../src/protocol/registration/registration.ts';
 import { serve } from './gateway.ts';
 import type { Node } from './node.ts';
@@ -27,7 +27,7 @@ const LIES = [
 export class Liar {
   readonly #simulation: Simulation;
   #statuses: Heard | undefined;
-  #standing: Standing | undefined;
+  #standing: ProvenRegistration | undefined;
 
   constructor(simulation: Simulation) {
     this.#simulation = simulation;

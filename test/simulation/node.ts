@@ -3,7 +3,7 @@
  * (src/node/service.ts) with its tasks. Only token, store, peers and time are simulated.
  */
 
-import { VaultService } from '../../src/node/service.ts';
+import { NodeService } from '../../src/node/service.ts';
 import { proofOf } from '../../src/node/store/row.ts';
 import type { Trace } from '../../src/node/trace.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
@@ -56,13 +56,13 @@ export class Node {
   /** The code that it runs from its next start on. */
   measurement: Id = RELEASES[0];
   #life: Life | undefined;
-  #service: VaultService | undefined;
+  #service: NodeService | undefined;
   #rejoined = false;
   #beforeStart: Token | undefined;
 
-  constructor(simulation: Simulation, of: FleetNode, key: SigningKey, position: number) {
+  constructor(simulation: Simulation, fleetNode: FleetNode, key: SigningKey, position: number) {
     this.#simulation = simulation;
-    this.of = of;
+    this.of = fleetNode;
     this.key = key;
     this.position = position;
     this.name = `node ${position + 1}`;
@@ -89,7 +89,7 @@ export class Node {
     return this.#life;
   }
 
-  get service(): VaultService {
+  get service(): NodeService {
     if (this.#service === undefined) throw new Error(`bug: ${this.name} is dead`);
     return this.#service;
   }
@@ -109,7 +109,7 @@ export class Node {
     this.#life = life;
     this.#rejoined = false;
     this.#beforeStart = this.token.copy();
-    this.#service = new VaultService({
+    this.#service = new NodeService({
       fleet,
       self: this.id,
       token: tokenPort(this.#simulation, this, life),

@@ -81,7 +81,7 @@ export class Simulation {
     this.fleet = makeFleet('simulation', plan.quorum, plan.quorum, fleetKeys);
     this.vault = new Vault(this.fleet, this.keys);
     this.network = new Network(this.world, this.faults, (to, letter, answer) => this.#read(to, letter, answer));
-    this.nodes = this.fleet.nodes.map((of, i) => new Node(this, of, identities[i] as (typeof identities)[0], i));
+    this.nodes = this.fleet.nodes.map((fleetNode, i) => new Node(this, fleetNode, identities[i] as (typeof identities)[0], i));
     const idsAt = (positions: readonly number[]) => new Set(positions.map((position) => (this.fleet.nodes[position] as { id: Id }).id));
     const rolledBack = idsAt(plan.victim === undefined ? [] : [plan.victim]);
     const trust = { compromised: idsAt(plan.compromised), rolledBack, forgets: plan.restores };

@@ -55,12 +55,12 @@ function judge(
     const begin = { line: 'begin', at, number, person: 'ada', device, act, passcode };
     return [begin, ...(outcome['outcome'] === 'unheard' ? [] : [{ line: 'end', at: at + 50, number, ...outcome }])];
   });
-  const of = { line: 'told', at, person: 'ada', way: 'passcode' };
+  const common = { line: 'told', at, person: 'ada', way: 'passcode' };
   const told = generations.flatMap((generation) => [
-    { ...of, event: 'registered', generation },
-    ...Array.from({ length: guessesTold }, (_, attempt) => ({ ...of, event: 'guess', generation, attempt })),
+    { ...common, event: 'registered', generation },
+    ...Array.from({ length: guessesTold }, (_, attempt) => ({ ...common, event: 'guess', generation, attempt })),
   ]);
-  told.push(...events.map((event) => ({ ...of, event, generation: 2 })));
+  told.push(...events.map((event) => ({ ...common, event, generation: 2 })));
   const file = join(folder, 'history.jsonl');
   const checked = [
     { line: 'fault', at: brokenAt, kind: 'kill', nodes: '2' },

@@ -47,10 +47,10 @@ async function ask(body: string | Buffer, method: 'GET' | 'POST' = 'POST', path 
 const monitored = (origin: string) => ask('', 'GET', `/${createHash('sha256').update(origin).digest('hex')}/checkpoint`);
 
 /** Expects a cosignature of exactly this checkpoint. */
-async function expectCosigned(answer: { status: number; text: string }, leaves: readonly string[], of = log) {
+async function expectCosigned(answer: { status: number; text: string }, leaves: readonly string[], signedBy = log) {
   expect(answer.status).toBe(200);
   expect(answer.text).toMatch(/^— third.example\/w [A-Za-z0-9+/=]+\n$/);
-  const note = parseNote((await of.checkpoint(leaves)) + answer.text);
+  const note = parseNote((await signedBy.checkpoint(leaves)) + answer.text);
   expect(Math.abs(cosignatureTime(note, witness)! - Date.now() / 1000)).toBeLessThan(300);
 }
 

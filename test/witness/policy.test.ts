@@ -57,8 +57,8 @@ const facts = (overrides: Partial<Facts> = {}): Facts => ({
 const entry = (overrides: Parameters<World['entry']>[0] = {}) => world.entry({ fleets: [attestedFleet()], ...overrides });
 
 /** Expects that exactly this item fails, and that no item is left out. */
-function expectRefused(signed: SignedEntry | string, item: string, words: RegExp, of = facts()) {
-  const judgement = judge(typeof signed === 'string' ? signed : signed.text, of);
+function expectRefused(signed: SignedEntry | string, item: string, words: RegExp, withAdmitted = facts()) {
+  const judgement = judge(typeof signed === 'string' ? signed : signed.text, withAdmitted);
   expect(judgement.items.map((one) => one.item)).toEqual(publishedItems.map((one) => one.item));
   const failed = firstFailed(judgement);
   expect({ item: failed?.item, words: failed?.words }).toEqual({ item, words: expect.stringMatching(words) });
@@ -129,14 +129,14 @@ describe('after an earlier entry,', () => {
   const chain = new World();
   const following = async (overrides: Parameters<World['entry']>[0]) =>
     chain.sign(chain.entry({ fleets: [attestedFleet()], ...overrides }));
-  const of = (overrides: Partial<Facts> = {}) => facts({ admitted: chain.leaves.map((leaf) => leaf.entry), ...overrides });
+  const withAdmitted = (overrides: Partial<Facts> = {}) => facts({ admitted: chain.leaves.map((leaf) => leaf.entry), ...overrides });
 
   it('the sequence item refuses a number that is skipped or repeated, and the previous item another chain', async () => {
     await chain.publish({ fleets: [attestedFleet()] });
-    expectRefused(await following({ sequence: 3 }), 'sequence', /not one more/, of());
-    expectRefused(chain.leaves[0]!, 'sequence', /not one more/, of());
-    expectRefused(await following({ previous: hash(utf8('other')) }), 'previous', /digest of the entry before/, of());
-    expect(isAdmitted(judge((await following({})).text, of()))).toBe(true);
+    expectRefused(await following({ sequence: 3 }), 'sequence', /not one more/, withAdmitted());
+    expectRefused(chain.leaves[0]!, 'sequence', /not one more/, withAdmitted());
+    expectRefused(await following({ previous: hash(utf8('other')) }), 'previous', /digest of the entry before/, withAdmitted());
+    expect(isAdmitted(judge((await following({})).text, withAdmitted()))).toBe(true);
   });
 
   it('the sequence item refuses a first entry with another number', async () => {
@@ -145,22 +145,22 @@ describe('after an earlier entry,', () => {
 
   it('the keys item refuses a key that comes back in another fleet', async () => {
     // The private keys from 3 on belong to the second node of the previous fleet.
-    expectRefused(await following({ fleets: [attestedFleet(3)] }), 'keys', /two places/, of({ fetched: served(3) }));
+    expectRefused(await following({ fleets: [attestedFleet(3)] }), 'keys', /two places/, withAdmitted({ fetched: served(3) }));
   });
 
   it('the continuity item refuses an entry that drops a fleet or brings one back', async () => {
-    expectRefused(await following({ fleets: [attestedFleet(11)] }), 'continuity', /missing/, of({ fetched: served(11) }));
+    expectRefused(await following({ fleets: [attestedFleet(11)] }), 'continuity', /missing/, withAdmitted({ fetched: served(11) }));
     await chain.publish({ fleets: [attestedFleet(1, { state: 'retired' }), attestedFleet(11)] });
-    expectRefused(await following({ fleets: [attestedFleet(), attestedFleet(11)] }), 'continuity', /came back/, of());
+    expectRefused(await following({ fleets: [attestedFleet(), attestedFleet(11)] }), 'continuity', /came back/, withAdmitted());
   });
 
   it('the evidence item requires the evidence of a new fleet, and no longer that of a retired one', async () => {
     const signed = await following({ fleets: [attestedFleet(1, { state: 'retired' }), attestedFleet(11)] });
     const fetched = new Map([...served(11)]);
-    expect(filesOf(signed.entry, of().admitted).map(({ url }) => url)).not.toContain('https://example.org/attestation-1-0');
-    expect(isAdmitted(judge(signed.text, of({ fetched })))).toBe(true);
+    expect(filesOf(signed.entry, withAdmitted().admitted).map(({ url }) => url)).not.toContain('https://example.org/attestation-1-0');
+    expect(isAdmitted(judge(signed.text, withAdmitted({ fetched })))).toBe(true);
     fetched.delete('https://example.org/attestation-11-0');
-    expectRefused(signed, 'evidence', /could not be fetched/, of({ fetched }));
+    expectRefused(signed, 'evidence', /could not be fetched/, withAdmitted({ fetched }));
   });
 });
 
@@ -184,27 +184,32 @@ describe('the nodes item refuses a fleet with', () => {
 
 describe('absent nodes', () => {
   const lost = new World();
-  const of = () => facts({ admitted: lost.leaves.map((leaf) => leaf.entry) });
+  const withAdmitted = () => facts({ admitted: lost.leaves.map((leaf) => leaf.entry) });
   const next = (fleet: FleetValue) => lost.sign(lost.entry({ fleets: [fleet] }));
   const first = lost.publish({ fleets: [attestedFleet()] }).then(({ entry: { digest } }) => digest);
 
   it('are admitted as the previous entry describes them, if a quorum is there', async () => {
-    expect(isAdmitted(judge((await next(without(attestedFleet(), await first, 2))).text, of()))).toBe(true);
-    expectRefused(await next(without(attestedFleet(), await first, 1, 2)), 'nodes', /fewer nodes .* than its quorum/, of());
+    expect(isAdmitted(judge((await next(without(attestedFleet(), await first, 2))).text, withAdmitted()))).toBe(true);
+    expectRefused(await next(without(attestedFleet(), await first, 1, 2)), 'nodes', /fewer nodes .* than its quorum/, withAdmitted());
   });
   it('cannot be described differently by the holders of the release keys', async () => {
     const fleet = without(attestedFleet(), await first, 2);
     for (const change of [{ region: 'elsewhere' }, { operator: 'Another' }, { url: 'https://elsewhere.example.org' }]) {
       const nodes = fleet.nodes.map((node, i) => (i === 2 ? { ...node, ...change } : node));
-      expectRefused(await next({ ...fleet, nodes }), 'nodes', /describes an absent node differently/, of());
+      expectRefused(await next({ ...fleet, nodes }), 'nodes', /describes an absent node differently/, withAdmitted());
     }
   });
   it('must have signed an entry of this log, and cannot be in a new fleet', async () => {
     const elsewhere = hash(utf8('signed, and never admitted'));
-    expectRefused(await next(without(attestedFleet(), elsewhere, 2)), 'nodes', /not in the log/, of());
+    expectRefused(await next(without(attestedFleet(), elsewhere, 2)), 'nodes', /not in the log/, withAdmitted());
     const fresh = { fleets: [attestedFleet(), without(attestedFleet(11), await first, 2)] };
     const fetched = new Map([...served(), ...served(11)]);
-    expectRefused(await lost.sign(lost.entry(fresh)), 'nodes', /describes an absent node differently/, facts({ ...of(), fetched }));
+    expectRefused(
+      await lost.sign(lost.entry(fresh)),
+      'nodes',
+      /describes an absent node differently/,
+      facts({ ...withAdmitted(), fetched }),
+    );
   });
 });
 

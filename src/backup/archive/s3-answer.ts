@@ -1,6 +1,6 @@
 /** Reads what an S3-compatible store answers: XML documents, and refusals, which become errors with a next step. */
 import { fail } from '../../protocol/base/errors.ts';
-import { type Answer, ask, isGood, type S3Place, textOf } from './s3-request.ts';
+import { type Answer, ask, isGood, type S3Location, textOf } from './s3-request.ts';
 
 /** Sends a request that must succeed. @throws `path`, `configuration`, `system`, `unreachable` */
 export async function send(...request: Parameters<typeof ask>): Promise<Answer> {
@@ -9,7 +9,7 @@ export async function send(...request: Parameters<typeof ask>): Promise<Answer> 
   return isGood(answer) ? answer : refuse(place, name, answer);
 }
 
-export async function refuse(place: S3Place, name: string, answer: Answer): Promise<never> {
+export async function refuse(place: S3Location, name: string, answer: Answer): Promise<never> {
   const said = spell(await textOf(place, answer));
   const where = `s3://${place.bucket}/${place.prefix}${name}`;
   if (answer.statusCode === 404) return fail('path', `${where} does not exist: ${said}`);

@@ -7,7 +7,7 @@ import { fail } from '../../protocol/base/errors.ts';
 import { tag } from './s3-answer.ts';
 import { pages, readXml } from './s3-list.ts';
 import { readObject } from './s3-read.ts';
-import type { S3Place } from './s3-request.ts';
+import type { S3Location } from './s3-request.ts';
 import type { Stored, Target } from './target.ts';
 
 interface Kept extends Stored {
@@ -16,7 +16,7 @@ interface Kept extends Stored {
   readonly versionId: string;
 }
 
-export function keptTarget(place: S3Place): Target {
+export function keptTarget(place: S3Location): Target {
   const refuse = async (): Promise<never> => fail('path', 'the view of deleted backups is read-only: leave out ?deleted');
   return {
     write: refuse,
@@ -40,7 +40,7 @@ export function keptTarget(place: S3Place): Target {
 }
 
 /** Returns the oldest version of each object whose name starts with `begins`. */
-async function keptIn(place: S3Place, begins: string): Promise<ReadonlyMap<string, Kept>> {
+async function keptIn(place: S3Location, begins: string): Promise<ReadonlyMap<string, Kept>> {
   const found = new Map<string, Kept>();
   const query = { versions: '', prefix: `${place.prefix}${begins}` };
   for await (const page of pages(place, query, { 'key-marker': 'NextKeyMarker', 'version-id-marker': 'NextVersionIdMarker' })) {

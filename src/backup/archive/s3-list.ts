@@ -1,7 +1,7 @@
 /** Lists the objects of an S3-compatible store (ListObjectsV2, ListObjectVersions), for s3.ts and s3-kept.ts. */
 
 import { refuse, tag } from './s3-answer.ts';
-import { ask, isGood, type S3Place, textOf } from './s3-request.ts';
+import { ask, isGood, type S3Location, textOf } from './s3-request.ts';
 
 /** A page must fit into a document that `textOf` reads whole. A key has up to 1,024 bytes. */
 const PAGE_KEYS = 40;
@@ -12,7 +12,7 @@ const PAGE_KEYS = 40;
  * @throws `configuration` if the credentials do not allow it; `path` if there is no bucket
  */
 export async function* pages(
-  place: S3Place,
+  place: S3Location,
   query: Readonly<Record<string, string>>,
   markers: Readonly<Record<string, string>>,
 ): AsyncGenerator<string> {
@@ -27,7 +27,7 @@ export async function* pages(
 }
 
 /** Returns all values of an element of the listing, such as every `Key` in `Contents`. @throws errors of `pages` */
-export async function list(place: S3Place, query: Readonly<Record<string, string>>, within: string, name: string): Promise<string[]> {
+export async function list(place: S3Location, query: Readonly<Record<string, string>>, within: string, name: string): Promise<string[]> {
   const found: string[] = [];
   for await (const page of pages(place, { 'list-type': '2', ...query }, { 'continuation-token': 'NextContinuationToken' })) {
     for (const [, one = ''] of page.matchAll(new RegExp(`<${within}>(.*?)</${within}>`, 'gs'))) {

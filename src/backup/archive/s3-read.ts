@@ -3,7 +3,7 @@
  */
 import { fail, HoldfastError } from '../../protocol/base/errors.ts';
 import { send } from './s3-answer.ts';
-import { bytesOf, type S3Place } from './s3-request.ts';
+import { bytesOf, type S3Location } from './s3-request.ts';
 
 /** The maximum number of attempts to resume a download without receiving a byte. */
 const READS_MAX = 4;
@@ -12,7 +12,7 @@ const PARTIAL = 206;
 
 /** @param from the first byte to read */
 export async function* readObject(
-  place: S3Place,
+  place: S3Location,
   name: string,
   query: Readonly<Record<string, string>> = {},
   from = 0,

@@ -12,7 +12,7 @@ const PAUSE_MS = 500;
 /** Maximum length of a document that is read whole. */
 const DOCUMENT_BYTES_MAX = 65_536;
 
-export interface S3Place extends S3Settings {
+export interface S3Location extends S3Settings {
   readonly bucket: string;
   /** Empty, or ends with a slash. */
   readonly prefix: string;
@@ -68,7 +68,7 @@ export interface Body {
  * @throws `unreachable`
  */
 export async function ask(
-  place: S3Place,
+  place: S3Location,
   method: Method,
   name: string | undefined,
   query: Query = {},
@@ -97,7 +97,7 @@ export async function ask(
 }
 
 async function once(
-  place: S3Place,
+  place: S3Location,
   method: Method,
   name: string | undefined,
   query: Query,
@@ -110,7 +110,7 @@ async function once(
 }
 
 /** Returns the body of an answer as a stream. @throws `unreachable` if the connection breaks */
-export async function* bytesOf(place: S3Place, { body }: Answer): AsyncGenerator<Uint8Array> {
+export async function* bytesOf(place: S3Location, { body }: Answer): AsyncGenerator<Uint8Array> {
   try {
     yield* body;
   } catch (cause) {
@@ -119,7 +119,7 @@ export async function* bytesOf(place: S3Place, { body }: Answer): AsyncGenerator
 }
 
 /** Reads a whole document, and cuts it if it is longer than any document of S3. */
-export async function textOf(place: S3Place, answer: Answer): Promise<string> {
+export async function textOf(place: S3Location, answer: Answer): Promise<string> {
   const chunks: Uint8Array[] = [];
   let bytes = 0;
   for await (const chunk of bytesOf(place, answer)) {
@@ -130,7 +130,7 @@ export async function textOf(place: S3Place, answer: Answer): Promise<string> {
   return new TextDecoder().decode(concatBytes(...chunks).subarray(0, DOCUMENT_BYTES_MAX));
 }
 
-async function signed(place: S3Place, method: string, name: string | undefined, query: Query, body: Body | undefined) {
+async function signed(place: S3Location, method: string, name: string | undefined, query: Query, body: Body | undefined) {
   const url = new URL(place.endpoint);
   const object = name === undefined ? '' : `/${place.prefix}${name}`;
   url.pathname = `/${place.bucket}${object.split('/').map(encodeURIComponent).join('/')}`;
@@ -156,7 +156,7 @@ async function signed(place: S3Place, method: string, name: string | undefined, 
 }
 
 /** S3 locks only what comes with a checksum: an object, or an upload and each of its parts. */
-function lockHeaders({ lockedUntilMs }: S3Place, method: string, query: Query, digest: Uint8Array): Record<string, string> {
+function lockHeaders({ lockedUntilMs }: S3Location, method: string, query: Query, digest: Uint8Array): Record<string, string> {
   const [begins, isPart] = ['uploads' in query && method === 'POST', 'partNumber' in query];
   if (lockedUntilMs === undefined || !(begins || method === 'PUT')) return {};
   const checksum: Record<string, string> = begins

@@ -15,7 +15,7 @@ import { type Block, blocks } from './blocks.ts';
 import { refuse, send, spell, tag } from './s3-answer.ts';
 import { list, readXml } from './s3-list.ts';
 import { readObject } from './s3-read.ts';
-import { type Answer, ask, type Body, drain, isGood, type S3Place, textOf } from './s3-request.ts';
+import { type Answer, ask, type Body, drain, isGood, type S3Location, textOf } from './s3-request.ts';
 import type { Target } from './target.ts';
 
 /**
@@ -27,7 +27,7 @@ const PARTS_MAX = 10_000;
 /** Nobody can tell whether an upload is still running. With a slow line a large backup may take days. */
 const ABANDONED_MS = 7 * 24 * 3600_000;
 
-export function s3Target(place: S3Place, clock: Clock = systemClock): Target {
+export function s3Target(place: S3Location, clock: Clock = systemClock): Target {
   return {
     async write(name, bytes, stored = () => undefined, once) {
       const parts = blocks(bytes, place.partBytes ?? PART_BYTES);
@@ -75,13 +75,13 @@ export function s3Target(place: S3Place, clock: Clock = systemClock): Target {
   };
 }
 
-async function gone(place: S3Place, name: string, answer: Awaited<ReturnType<typeof ask>>): Promise<void> {
+async function gone(place: S3Location, name: string, answer: Awaited<ReturnType<typeof ask>>): Promise<void> {
   if (!isGood(answer) && answer.statusCode !== 404) await refuse(place, name, answer);
   await drain(answer);
 }
 
 async function upload(
-  place: S3Place,
+  place: S3Location,
   name: string,
   first: Block,
   rest: AsyncGenerator<Block>,
@@ -120,7 +120,7 @@ async function upload(
 }
 
 /** Finds uploads of this name in all versions. Does nothing if the credentials do not allow it. */
-async function abortAbandoned(place: S3Place, name: string, nowMs: number): Promise<void> {
+async function abortAbandoned(place: S3Location, name: string, nowMs: number): Promise<void> {
   const top = place.top ?? place.prefix;
   const answer = await ask(place, 'GET', undefined, { uploads: '', prefix: top });
   if (!isGood(answer)) return drain(answer);
@@ -133,7 +133,7 @@ async function abortAbandoned(place: S3Place, name: string, nowMs: number): Prom
 }
 
 /** @returns the part's entry in the request that completes the upload */
-async function sendPart(place: S3Place, name: string, query: Parameters<typeof ask>[3], body: Body): Promise<string> {
+async function sendPart(place: S3Location, name: string, query: Parameters<typeof ask>[3], body: Body): Promise<string> {
   const answer = await send(place, 'PUT', name, query, body);
   await drain(answer);
   const { etag, 'x-amz-checksum-sha256': digest } = answer.headers;

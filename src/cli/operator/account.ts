@@ -1,6 +1,6 @@
 /**
  * `holdfast operator account`: shows an account's state to the tenant's support staff. The nodes answer only people
- * in the tenant's `supportKeys`, and record each lookup (node/support/desk.ts).
+ * in the tenant's `supportKeys`, and record each lookup (node/support/lookup.ts).
  */
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';

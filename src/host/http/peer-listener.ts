@@ -17,7 +17,7 @@ import type { TlsCredentials } from './credentials.ts';
 import type { Address, Listener } from './listen.ts';
 import { type PeerParts, type PeerRoutes, peerRoutes, refusalOf } from './peer-routes.ts';
 import { anchorsOf, identify } from './peer-trust.ts';
-import type { VaultPort } from './ports.ts';
+import type { ServicePort } from './ports.ts';
 import { serving, servingAs } from './request-id.ts';
 import { AnsweringStreams } from './stream/answering.ts';
 import type { Answer } from './stream/asking.ts';
@@ -83,7 +83,7 @@ async function readJson(request: IncomingMessage): Promise<string> {
 /** Longer than the listener's keep-alive timeout. */
 const IDLE_MS = 120_000;
 
-export async function startPeerListener(port: VaultPort, options: PeerListenerOptions): Promise<Listener> {
+export async function startPeerListener(port: ServicePort, options: PeerListenerOptions): Promise<Listener> {
   const { credentials, trace, address, connectionsMax, strangersPerAddressMax, handshakeLimitMs, requestLimitMs } = options;
   const routes = peerRoutes(port, options);
   const idle: Idle = new WeakMap();
@@ -171,6 +171,6 @@ function throttled(tell: (from: string, cause: string, untold: number) => void):
  * The number of connections that one node may have. (Attack: a compromised node takes all connections, and the others
  * cannot reach this one.)
  */
-function partOf(connectionsMax: number, { nodes }: VaultPort['fleet']): number {
+function partOf(connectionsMax: number, { nodes }: ServicePort['fleet']): number {
   return Math.max(1, Math.floor(connectionsMax / Math.max(1, nodes.length - 1)));
 }

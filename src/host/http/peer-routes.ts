@@ -6,7 +6,7 @@ import { type Diagnostics, errorAnswer } from './answer.ts';
 import { readAsk, readCaller } from './asks.ts';
 import { limitHellos } from './hello-limit.ts';
 import type { Passes } from './pass.ts';
-import type { PublicationPort, VaultPort } from './ports.ts';
+import type { PublicationPort, ServicePort } from './ports.ts';
 import { bundleFor } from './publication-routes.ts';
 import type { Answer } from './stream/asking.ts';
 
@@ -25,7 +25,7 @@ type Handlers = {
   ) => Promise<ReturnType<(typeof peerOperations)[Op]['reply']['parse']>>;
 };
 
-function handlers({ fleet, member }: VaultPort, { passes, publication }: PeerParts): Handlers {
+function handlers({ fleet, member }: ServicePort, { passes, publication }: PeerParts): Handlers {
   return {
     ask: async (spelled) => member.ask(await readAsk(spelled, fleet, passes)),
     cancel: ({ place, cancelled }) => member.cancel(place, cancelled),
@@ -50,7 +50,7 @@ function handlers({ fleet, member }: VaultPort, { passes, publication }: PeerPar
   };
 }
 
-export function peerRoutes(port: VaultPort, parts: PeerParts): PeerRoutes {
+export function peerRoutes(port: ServicePort, parts: PeerParts): PeerRoutes {
   const handle = handlers(port, parts) as Record<PeerOperation, (request: unknown) => Promise<unknown>>;
   const mayGreet = limitHellos();
   return async (peer, operation, json) => {

@@ -81,7 +81,7 @@ export interface TokenHealth {
   readonly spentMs: number;
 }
 
-export interface VaultPort {
+export interface ServicePort {
   readonly fleet: Fleet;
   readonly self: Id;
   readonly member: MemberPort;

@@ -19,7 +19,7 @@ import { parseRegistration } from '../../protocol/registration/registration.ts';
 import type { Signed } from '../../protocol/statements/signed.ts';
 import { jsonBody } from './answer.ts';
 import type { Passes } from './pass.ts';
-import type { PublicationPort, VaultPort } from './ports.ts';
+import type { PublicationPort, ServicePort } from './ports.ts';
 import { addPublicationRoutes, bundleFor } from './publication-routes.ts';
 import { type NodeHealth, readinessOf, troublesIn } from './readiness.ts';
 
@@ -34,7 +34,7 @@ export interface PublicParts extends NodeHealth {
 
 type Operations = { readonly [Op in PublicOperation]: (body: RequestOf<Op>, caller: Caller) => Promise<Envelope> };
 
-function operations({ clients, fleet }: VaultPort): Operations {
+function operations({ clients, fleet }: ServicePort): Operations {
   return {
     status: async ({ request }, caller) => enveloped(await clients.status({ caller, request })),
     register: async ({ request, registration, approval, owners, freed }, caller) => {

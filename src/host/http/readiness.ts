@@ -6,7 +6,7 @@ import type { Clock } from '../../protocol/base/ports.ts';
 import type { Readiness } from '../../protocol/codec/bodies.ts';
 import type { Diagnostics } from './answer.ts';
 import { DIFFERS_MS, mostAhead, type PeerClocks } from './peer-clocks.ts';
-import type { Health, PublicationPort, TokenHealth, VaultPort } from './ports.ts';
+import type { Health, PublicationPort, ServicePort, TokenHealth } from './ports.ts';
 
 /** The health of the tenants' services, as this node sees it. */
 export interface TenantsHealth {
@@ -43,7 +43,7 @@ export interface Surroundings {
 }
 
 export interface NodeHealth {
-  readonly vault: VaultPort;
+  readonly vault: ServicePort;
   readonly token: TokenHealth;
   readonly tenants: TenantsHealth;
   readonly clock: Clock;

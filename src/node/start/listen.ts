@@ -10,8 +10,8 @@ import { whenSpent } from '../../host/token/index.ts';
 import type { Id } from '../../protocol/base/bytes.ts';
 import { tooFewDescriptors } from '../descriptors.ts';
 import { tellTenants } from '../notices/deliver.ts';
-import type { VaultService } from '../service.ts';
-import { supportDesk } from '../support/desk.ts';
+import type { NodeService } from '../service.ts';
+import { supportLookup } from '../support/lookup.ts';
 import { watchSurroundings } from '../surroundings.ts';
 import { startBundleTask } from '../tasks/bundle.ts';
 import { type Hearing, startHearing } from '../tasks/hearing.ts';
@@ -22,7 +22,7 @@ import type { Records } from './records.ts';
 import type { RunningNode } from './running.ts';
 
 /** Starts the listeners and the background tasks. */
-export async function listen(node: Identified, { store, publication }: Records, links: Links, vault: VaultService): Promise<RunningNode> {
+export async function listen(node: Identified, { store, publication }: Records, links: Links, vault: NodeService): Promise<RunningNode> {
   const { config, clock, parts, lines, names, logger, trace, entry, services, tables, token, self, entryFleet, measurement } = node;
   const { passes } = services;
   const { toPeers, toClients, peers, clocks } = links;
@@ -74,7 +74,7 @@ export async function listen(node: Identified, { store, publication }: Records, 
   );
   hearing = parts.add(startHearing(clients.address, trace), (it) => it.stop());
   const look = (tenant: string, account: Id) => vault.account(tenant, account);
-  const support = supportDesk({ tenants: config.tenants, namespace: entry.namespace, look, outbox: store.outbox, clock, trace });
+  const support = supportLookup({ tenants: config.tenants, namespace: entry.namespace, look, outbox: store.outbox, clock, trace });
   const metrics = config.metrics && parts.add(await startMetricsListener(meter, reading, config.metrics, support), closeListener);
   logger.info({ fleet: fleet.id, self, measurement, public: clients.address, peer: peer.address, metrics: metrics?.address }, 'started');
   return {

@@ -6,7 +6,7 @@ import { fleetsBeside } from '../../protocol/fleet/entry.ts';
 import { answersToRejoin } from '../../protocol/quorum/coordinator/rejoin.ts';
 import { inForce, ownCode } from '../code.ts';
 import { readmissionIn } from '../readmission.ts';
-import { type VaultParts, VaultService } from '../service.ts';
+import { type NodeParts, NodeService } from '../service.ts';
 import { rulesOf } from '../tenants/rules.ts';
 import { syncTokens } from '../token-folder.ts';
 import { messageOf } from '../trace.ts';
@@ -15,7 +15,7 @@ import type { Identified } from './identity.ts';
 import type { Links } from './links.ts';
 import type { Records } from './records.ts';
 
-export function openVault(node: Identified, { store, healer, publication }: Records, { peers }: Links): VaultService {
+export function openVault(node: Identified, { store, healer, publication }: Records, { peers }: Links): NodeService {
   const { config, clock, parts, logger, trace, entry, token, self, entryFleet, measurement } = node;
   const { fleet, rejoinAnswers = answersToRejoin(fleet) } = entryFleet;
   const { lockDelayMs, ...timing } = config.timing;
@@ -28,7 +28,7 @@ export function openVault(node: Identified, { store, healer, publication }: Reco
     }
   };
   return parts.add(
-    new VaultService({
+    new NodeService({
       fleet,
       elsewhere: () => fleetsBeside(inForce(entry, publication.entry), fleet.id).map((other) => other.fleet),
       self,
@@ -56,7 +56,7 @@ export function openVault(node: Identified, { store, healer, publication }: Reco
 }
 
 /** Remembers this node's own signatures as verified, because its votes come back in every quorum certificate. */
-function remembering(token: Token, verify: FastVerify): VaultParts['token'] {
+function remembering(token: Token, verify: FastVerify): NodeParts['token'] {
   return {
     counters: token.counters,
     open: token.open,

@@ -6,9 +6,9 @@
  * The construction is SIV (Rogaway and Shrimpton, EUROCRYPT 2006, section 5) with HMAC and counter mode:
  *
  *   sealed = 16 iv | AES-256-CTR(cipher key, iv, text)
- *   iv     = HMAC-SHA256(mac key, u8 length | place | text), its first 16 bytes
+ *   iv     = HMAC-SHA256(mac key, u8 length | context | text), its first 16 bytes
  *
- * Sealing is deterministic for each place. So the node finds a row by its sealed name, recognises an unchanged proof,
+ * Sealing is deterministic for each context. So the node finds a row by its sealed name, recognises an unchanged proof,
  * and has no nonce that could repeat after a rollback of the disk.
  */
 import { createCipheriv, createDecipheriv, createHmac, createSecretKey, type KeyObject, timingSafeEqual } from 'node:crypto';
@@ -39,20 +39,20 @@ export class Sealer {
     return new Sealer(await keyFor('mac'), await keyFor('cipher'));
   }
 
-  /** @param place column and slot in ASCII, at most 255 characters; the value opens only with the same place */
-  seal(place: string, text: Uint8Array): Uint8Array {
-    const iv = this.#ivOf(place, text);
+  /** @param context column and slot in ASCII, at most 255 characters; the value opens only with the same context */
+  seal(context: string, text: Uint8Array): Uint8Array {
+    const iv = this.#ivOf(context, text);
     return concatBytes(iv, createCipheriv(CIPHER, this.#cipher, iv).update(text));
   }
 
-  /** @throws `malformed` unless this token sealed the value for this place */
-  open(place: string, sealed: Uint8Array): Uint8Array {
+  /** @throws `malformed` unless this token sealed the value for this context */
+  open(context: string, sealed: Uint8Array): Uint8Array {
     if (sealed.length < IV_BYTES) return fail('malformed', 'the stored value is cut off', { bytes: sealed.length });
     const iv = sealed.subarray(0, IV_BYTES);
     const text = createDecipheriv(CIPHER, this.#cipher, iv).update(sealed.subarray(IV_BYTES));
-    return timingSafeEqual(this.#ivOf(place, text), iv)
+    return timingSafeEqual(this.#ivOf(context, text), iv)
       ? text
-      : fail('malformed', 'the stored value was not sealed by this token for its place');
+      : fail('malformed', 'the stored value was not sealed by this token for its context');
   }
 
   /** @returns the name of the slot's row, 48 bytes */
@@ -65,8 +65,8 @@ export class Sealer {
     return idFromBytes(this.open('slot', name));
   }
 
-  #ivOf(place: string, text: Uint8Array): Buffer {
-    const mac = createHmac('sha256', this.#mac).update(Uint8Array.of(place.length)).update(place, 'latin1').update(text);
+  #ivOf(context: string, text: Uint8Array): Buffer {
+    const mac = createHmac('sha256', this.#mac).update(Uint8Array.of(context.length)).update(context, 'latin1').update(text);
     return mac.digest().subarray(0, IV_BYTES);
   }
 }

@@ -52,8 +52,8 @@ const OWN_TROUBLE: ReadonlySet<Code> = new Set(['overloaded', 'timeout', 'token-
 type Outcome = 'learnt' | 'known' | 'refused' | 'busy';
 
 /** @returns a turn for `startLoop` */
-export function catchUpTurn(body: MemberParts, floor: Floor, peer: Id, how: CatchingUp): (stop: AbortSignal) => Promise<number> {
-  const { store, trace, monotonicMs = () => performance.now() } = body;
+export function catchUpTurn(parts: MemberParts, floor: Floor, peer: Id, how: CatchingUp): (stop: AbortSignal) => Promise<number> {
+  const { store, trace, monotonicMs = () => performance.now() } = parts;
   /** Busy slots with their cursors. */
   const aside = new Map<Id, number>();
   /** How far this process has read, if slots that are set aside hold back the saved cursor. */

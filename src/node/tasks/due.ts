@@ -25,14 +25,14 @@ export interface Attending {
 const BATCH = 16;
 
 /** @returns a turn for `startLoop` */
-export function dueTurn(body: MemberParts, driver: Driver, floor: Floor, how: Attending): (stop: AbortSignal) => Promise<number> {
-  const { store, clock } = body;
+export function dueTurn(parts: MemberParts, driver: Driver, floor: Floor, how: Attending): (stop: AbortSignal) => Promise<number> {
+  const { store, clock } = parts;
   return async (stop) => {
     const slots = await store.due(clock(), BATCH);
     for (const slot of slots) {
       if (stop.aborted) break;
       // Postpone a slot that failed, so that it does not block the others.
-      if (!(await attend(body, driver, floor, how, slot, stop))) await store.postpone(slot, clock() + how.about(how.retryMs));
+      if (!(await attend(parts, driver, floor, how, slot, stop))) await store.postpone(slot, clock() + how.about(how.retryMs));
     }
     if (slots.length === BATCH) return 0;
     const next = await store.nextDueMs();
@@ -41,15 +41,15 @@ export function dueTurn(body: MemberParts, driver: Driver, floor: Floor, how: At
 }
 
 /** @returns whether the slot needs nothing more now: its record was saved, or it is due later */
-async function attend(body: MemberParts, driver: Driver, floor: Floor, how: Attending, slot: Id, stop: AbortSignal): Promise<boolean> {
-  const { machines = MACHINES, trace } = body;
+async function attend(parts: MemberParts, driver: Driver, floor: Floor, how: Attending, slot: Id, stop: AbortSignal): Promise<boolean> {
+  const { machines = MACHINES, trace } = parts;
   const record = await driver.load(slot);
   const attention = await driver.attention(slot);
   if (record === undefined || attention === undefined) return false;
   const { place } = record;
   // If the wall clock was set forward, the slot may not really be due.
-  if (attention.what !== 'lock' && attention.atMs > body.clock()) {
-    await body.store.postpone(slot, attention.atMs);
+  if (attention.what !== 'lock' && attention.atMs > parts.clock()) {
+    await parts.store.postpone(slot, attention.atMs);
     return true;
   }
   switch (attention.what) {
@@ -63,12 +63,12 @@ async function attend(body: MemberParts, driver: Driver, floor: Floor, how: Atte
       return erased;
     }
     case 'lock':
-      return lock(body, driver, floor, how, place, stop);
+      return lock(parts, driver, floor, how, place, stop);
   }
 }
 
-async function lock(body: MemberParts, driver: Driver, floor: Floor, how: Attending, place: Place, stop: AbortSignal): Promise<boolean> {
-  const { fleet, verify, clock, trace, self, machines = MACHINES } = body;
+async function lock(parts: MemberParts, driver: Driver, floor: Floor, how: Attending, place: Place, stop: AbortSignal): Promise<boolean> {
+  const { fleet, verify, clock, trace, self, machines = MACHINES } = parts;
   const slot = slotId(place);
   // A silent member uses up half of the time here, and then `how.limitMs` at each member, because each asks the others
   // before it states a lock. The statements must still arrive after that.
@@ -84,7 +84,7 @@ async function lock(body: MemberParts, driver: Driver, floor: Floor, how: Attend
   trace('locked', { slot });
   const signal = within(floor.timer, stop, how.limitMs);
   const others = fleet.nodes.map((node) => node.id).filter((node) => node !== self);
-  await Promise.all(others.map((node) => tell(body, floor, node, slot, signal)));
+  await Promise.all(others.map((node) => tell(parts, floor, node, slot, signal)));
   return true;
 }
 

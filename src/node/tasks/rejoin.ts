@@ -39,12 +39,12 @@ export function firstStanding(tokenClass: 'device' | 'host', quarantined: boolea
 
 /** @returns a turn for `startLoop` */
 export function rejoinTurn(
-  body: MemberParts,
+  parts: MemberParts,
   driver: Driver,
   floor: Floor,
   how: Rejoining,
 ): (stop: AbortSignal) => Promise<number | undefined> {
-  const { fleet, self, token, store, verify, clock, trace, machines = MACHINES } = body;
+  const { fleet, self, token, store, verify, clock, trace, machines = MACHINES } = parts;
   const { foundSequence, vouchedSequence } = token.counters;
   const votesAtOnce = driver.standing === 'full';
   // If the token votes from the start, others see its commits before anybody vouches for it.

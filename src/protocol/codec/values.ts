@@ -10,7 +10,7 @@ import * as z from '../base/schema.ts';
 import { CHECKED_BYTES } from '../oprf/checked.ts';
 import type { Greeting } from '../quorum/ask.ts';
 import type { Assertion } from '../quorum/assertion.ts';
-import type { Cancelled, Certified, Confirmed, Proof, Standing } from '../quorum/record.ts';
+import type { Cancelled, Certified, Confirmed, Proof, ProvenRegistration } from '../quorum/record.ts';
 import { PASSKEYS_MAX, type Place } from '../registration/slot.ts';
 import type { Signed } from '../statements/signed.ts';
 
@@ -99,7 +99,7 @@ export const assertion: CodecOf<Assertion> = z.strictObject({
 
 export const place: CodecOf<Place> = z.strictObject({ tenant: z.string().check(z.minLength(1), z.maxLength(64)), account: id, way: wayIn });
 
-export const standing: CodecOf<Standing> = z.strictObject({
+export const standing: CodecOf<ProvenRegistration> = z.strictObject({
   registration: binary(REGISTRATION_BYTES_MAX),
   votes,
   activation: statement,

@@ -11,7 +11,7 @@ import type { Registration } from '../registration/registration.ts';
 import type { Place } from '../registration/slot.ts';
 import type { Signed, Verify } from '../statements/signed.ts';
 import type { Assertion } from './assertion.ts';
-import type { Cancelled, Confirmed, Moment, Standing } from './record.ts';
+import type { Cancelled, Confirmed, Moment, ProvenRegistration } from './record.ts';
 
 /** Who asks. The pass proves it, and `readRequest` checks the request's signature with the key that the pass names. */
 export interface Caller {
@@ -54,7 +54,7 @@ export type Ask =
   | ({ readonly op: 'nonce' } & Authorised)
   /** Asks for an answer with a passkey's assertion. Counts no guess (member/passkey.ts). */
   | ({ readonly op: 'assert'; readonly element: Uint8Array; readonly assertion: Assertion } & Authorised)
-  | { readonly op: 'activate'; readonly standing: Standing }
+  | { readonly op: 'activate'; readonly standing: ProvenRegistration }
   | { readonly op: 'confirm'; readonly confirmed: Confirmed }
   | { readonly op: 'cancel'; readonly place: Place; readonly cancelled: Cancelled }
   | { readonly op: 'lock'; readonly place: Place }

@@ -11,7 +11,7 @@ import type { Ask, Authorised, EventsReply, Refusal, Reply } from './ask.ts';
 import type { AttemptOutcome } from './coordinator/attempt.ts';
 import type { Gathered } from './coordinator/conversation.ts';
 import type { Question } from './member/member.ts';
-import type { Cancelled, ChangePage, Confirmed, Proof, Standing } from './record.ts';
+import type { Cancelled, ChangePage, Confirmed, Proof, ProvenRegistration } from './record.ts';
 
 /** What a member holds of a slot with a registration in force. */
 export interface Holding {
@@ -61,7 +61,7 @@ export interface StatusOutcome extends Gathered {
    * The registration in force at this node, with its proof. The client verifies it, and compares it with what the
    * members say.
    */
-  readonly standing?: Standing;
+  readonly standing?: ProvenRegistration;
   /** The lock's certificate of that registration, if this node has one. */
   readonly lock?: readonly Signed[];
 }
@@ -87,7 +87,7 @@ export interface CoordinatorPort {
   status(ask: Carried<'status'>): Promise<StatusOutcome>;
   register(ask: Carried<'register-vote'>): Promise<Gathered>;
   /** @param place the one that the pass names @throws `pass-refused` if the registration belongs to another */
-  activate(standing: Standing, place: Place): Promise<Gathered>;
+  activate(standing: ProvenRegistration, place: Place): Promise<Gathered>;
   attempt(ask: Carried<'attempt-vote'>): Promise<AttemptOutcome>;
   /** As `activate`. */
   confirm(confirmed: Confirmed, place: Place): Promise<Gathered>;

@@ -7,16 +7,16 @@ import type { Message, MessageType } from '../statements/message.ts';
 import { keyId, readSigned, type Signed } from '../statements/signed.ts';
 import type { Member } from './ask.ts';
 import { readCertificate, readOfNode } from './quorum-certificate.ts';
-import type { Standing } from './record.ts';
+import type { ProvenRegistration } from './record.ts';
 
 /** What is needed to read signatures: a member or a client has it. */
 type Reader = Pick<Member, 'fleet' | 'verify'>;
 
 /** Cache of decoded registrations. A standing never changes, and one conversation reads the same one many times. */
-const parsed = new WeakMap<Standing, { readonly fleet: Fleet; readonly registration: Registration }>();
+const parsed = new WeakMap<ProvenRegistration, { readonly fleet: Fleet; readonly registration: Registration }>();
 
 /** @throws the errors of `parseRegistration` */
-export function registrationOf(standing: Standing, fleet: Fleet): Registration {
+export function registrationOf(standing: ProvenRegistration, fleet: Fleet): Registration {
   const known = parsed.get(standing);
   if (known?.fleet === fleet) return known.registration;
   const registration = parseRegistration(standing.registration, fleet);
@@ -29,7 +29,7 @@ export function registrationOf(standing: Standing, fleet: Fleet): Registration {
  * stranger or from the disk.
  * @throws if either is not proven
  */
-export function readStanding(member: Reader, standing: Standing): Registration {
+export function readStanding(member: Reader, standing: ProvenRegistration): Registration {
   const registration = registrationOf(standing, member.fleet);
   const { slot, generation, digest } = registration;
   readCertificate('node/register-vote', standing.votes, { slot, generation, digest }, member.fleet, member.verify);

@@ -8,7 +8,7 @@ import type { Place } from '../registration/slot.ts';
 import type { Signed } from '../statements/signed.ts';
 
 /** A registration with the proof that it is in force: the votes of a quorum, and the depositor's activation. */
-export interface Standing {
+export interface ProvenRegistration {
   /** An encoded registration (registration/registration.ts). */
   readonly registration: Uint8Array;
   readonly votes: readonly Signed[];
@@ -69,7 +69,7 @@ export interface Cancelled {
 
 /** What catch-up sends of a slot. Each part carries its own proof. */
 export interface Proof {
-  readonly standing?: Standing;
+  readonly standing?: ProvenRegistration;
   readonly attempt?: Certified;
   readonly confirmation?: Confirmed;
   /** node/lock-statement statements of a quorum. */

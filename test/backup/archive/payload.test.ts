@@ -107,13 +107,13 @@ describe('the published test vectors', () => {
       .toString('utf8', 0, end)
       .split('\n')
       .map((line) => line.split(': ') as [string, string]);
-    const of = (field: string) => fields.filter(([key]) => key === field).map(([, value]) => value);
-    const [identity] = of('identity');
-    const foreign = of('armored').length > 0 || of('passphrase').length > 0 || of('identity').length !== 1;
+    const valuesOf = (field: string) => fields.filter(([key]) => key === field).map(([, value]) => value);
+    const [identity] = valuesOf('identity');
+    const foreign = valuesOf('armored').length > 0 || valuesOf('passphrase').length > 0 || valuesOf('identity').length !== 1;
     if (foreign || !identity?.startsWith('AGE-SECRET-KEY-')) return [];
     const raw = text.subarray(end + 2);
-    const file = of('compressed')[0] === 'zlib' ? inflateSync(raw) : raw;
-    return [{ name, expected: of('expect')[0], payload: of('payload')[0], identity, file }];
+    const file = valuesOf('compressed')[0] === 'zlib' ? inflateSync(raw) : raw;
+    return [{ name, expected: valuesOf('expect')[0], payload: valuesOf('payload')[0], identity, file }];
   });
 
   it('exist', () => {

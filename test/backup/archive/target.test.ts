@@ -13,7 +13,7 @@ import { openTarget } from '../../../src/backup/archive/open.ts';
 import { restore } from '../../../src/backup/archive/restore.ts';
 import { s3Target } from '../../../src/backup/archive/s3.ts';
 import { overHttp } from '../../../src/backup/archive/s3-http.ts';
-import type { S3Place } from '../../../src/backup/archive/s3-request.ts';
+import type { S3Location } from '../../../src/backup/archive/s3-request.ts';
 import { lasting, s3Settings } from '../../../src/backup/archive/s3-settings.ts';
 import type { Target } from '../../../src/backup/archive/target.ts';
 import { type Id, NO_ID } from '../../../src/protocol/base/bytes.ts';
@@ -42,7 +42,7 @@ afterAll(async () => {
   rmSync(root, { recursive: true, force: true });
 });
 
-function place(more: Partial<S3Place> = {}): S3Place {
+function place(more: Partial<S3Location> = {}): S3Location {
   if (store === undefined) throw new Error('the object store is not there');
   const settings = { ...store.settings, exchange: overHttp(), partBytes: PART_BYTES, pageKeys: 2 };
   return { ...settings, bucket: 'backups', prefix: `${freshName()}/`, ...more };

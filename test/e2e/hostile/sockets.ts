@@ -108,8 +108,8 @@ export async function expectFree(work: () => Promise<void>): Promise<void> {
 
 export async function numbers(): Promise<{ tokenCalls: number; commits: number }> {
   const text = await (await fetch(`http://127.0.0.1:${portOf('metrics')}/metrics`)).text();
-  const of = (name: string) => Number(new RegExp(`^${name} (\\S+)$`, 'm').exec(text)?.[1] ?? Number.NaN);
-  return { tokenCalls: of('holdfast_token_calls_total'), commits: of('holdfast_commit_sequence') };
+  const valueIn = (name: string) => Number(new RegExp(`^${name} (\\S+)$`, 'm').exec(text)?.[1] ?? Number.NaN);
+  return { tokenCalls: valueIn('holdfast_token_calls_total'), commits: valueIn('holdfast_commit_sequence') };
 }
 
 /** @returns the largest growth of node 1's memory */

@@ -33,9 +33,9 @@ afterAll(() => traitor?.close());
 /** What the two honest nodes say of Alice's slot, including the commit sequence. */
 async function standing() {
   const { reports } = await (await fleet.device('alice')).status(PASSCODE);
-  const of = reports.map((report) => ({ ...report, nonce: undefined, as: undefined })).sort((a, b) => (a.signer < b.signer ? -1 : 1));
-  expect(of).toHaveLength(2);
-  return of;
+  const sorted = reports.map((report) => ({ ...report, nonce: undefined, as: undefined })).sort((a, b) => (a.signer < b.signer ? -1 : 1));
+  expect(sorted).toHaveLength(2);
+  return sorted;
 }
 
 const real = ({ signed, signature }: Spelled): Signed => ({ bytes: fromBase64url(signed), signature: fromBase64url(signature) });

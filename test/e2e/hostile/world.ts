@@ -87,9 +87,9 @@ export async function deposit(user: string, guesses: readonly Secret<Uint8Array>
  */
 export async function standing() {
   const { reports, registration } = await observer.status(PASSCODE);
-  const of = reports.map((report) => ({ ...report, nonce: undefined, as: undefined })).sort((a, b) => (a.signer < b.signer ? -1 : 1));
-  expect(of).toHaveLength(3);
-  return { of, digest: registration?.digest };
+  const sorted = reports.map((report) => ({ ...report, nonce: undefined, as: undefined })).sort((a, b) => (a.signer < b.signer ? -1 : 1));
+  expect(sorted).toHaveLength(3);
+  return { of: sorted, digest: registration?.digest };
 }
 
 type Make = () => Promise<{ readonly http: number; readonly text: string; readonly json: Json }>;

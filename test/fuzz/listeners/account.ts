@@ -5,7 +5,7 @@ import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import type { Authorised, Caller } from '../../../src/protocol/quorum/ask.ts';
 import type { Question } from '../../../src/protocol/quorum/member/member.ts';
-import type { Cancelled, Confirmed, Proof, Standing } from '../../../src/protocol/quorum/record.ts';
+import type { Cancelled, Confirmed, Proof, ProvenRegistration } from '../../../src/protocol/quorum/record.ts';
 import { PASSKEYS, RECOVERY_CODE } from '../../../src/protocol/registration/slot.ts';
 import { encodeMessage, type Message, type MessageType, type Operation } from '../../../src/protocol/statements/message.ts';
 import { hash, type Signed } from '../../../src/protocol/statements/signed.ts';
@@ -117,7 +117,7 @@ export class Account {
     this.said.add(this.#sign('node/lock-statement', key, { ...step, damage: 'none' }, fields));
   }
 
-  #standing(step: Step): Standing {
+  #standing(step: Step): ProvenRegistration {
     const { registration, unlock } = this.deal(step.deal);
     const votes = this.said.of('node/register-vote', { digest: registration.digest });
     return { registration: registration.bytes, votes, activation: this.#sign('unlock/activate', unlock, step) };

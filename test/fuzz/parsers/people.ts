@@ -35,9 +35,9 @@ const key64: Parser = {
   read: (bytes) => spellKey64(readKey64(textOf(bytes))).reveal(),
 };
 
-const of: Entrusted = { ceremony: 'spring fleet', token: 'node-1', pin: 'user' };
+const entrusted: Entrusted = { ceremony: 'spring fleet', token: 'node-1', pin: 'user' };
 const cards = async () =>
-  (await splitPin(new Secret('314159'), of, ['Ada', 'Ben', 'Cleo'], 2, random)).map((share) => cardOf(share).reveal());
+  (await splitPin(new Secret('314159'), entrusted, ['Ada', 'Ben', 'Cleo'], 2, random)).map((share) => cardOf(share).reveal());
 
 const card: Parser = {
   spelling: 'many',
@@ -54,7 +54,7 @@ const code: Parser = {
   refuses: ['malformed', 'too-large'],
   seeds: async () => (await cards()).map((text) => codeOn(text)),
   read(bytes) {
-    const share = readCode(textOf(bytes), of);
+    const share = readCode(textOf(bytes), entrusted);
     return codeOn(cardOf({ ...share, custodian: 'Ada' }).reveal());
   },
 };

@@ -2,6 +2,7 @@
  * Custodians at the desk of a program that waits for a PIN: what gives the PIN, and what the desk refuses by name. The
  * desk tries nothing on a token. It gives the PIN that was split, or nothing.
  */
+
 import { chmodSync, existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -15,11 +16,12 @@ import type { DeskState } from '../../../src/host/custody/speech.ts';
 import { askDesk, giveShare } from '../../../src/host/custody/visit.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
+import { refused } from '../../refusal.ts';
 
 const PIN = 'correct-horse-battery';
-const of: Entrusted = { ceremony: 'first-fleet-2026', token: 'node-1', pin: 'user' };
+const entrusted: Entrusted = { ceremony: 'first-fleet-2026', token: 'node-1', pin: 'user' };
 const people = ['Ada', 'Grace', 'Hedy'];
-const split = (what: Entrusted = of, pin = PIN) => splitPin(new Secret(pin), what, people, 2, systemRandom);
+const split = (what: Entrusted = entrusted, pin = PIN) => splitPin(new Secret(pin), what, people, 2, systemRandom);
 
 let volume: string;
 let folder: string;
@@ -34,7 +36,7 @@ beforeEach(async () => {
   socket = join(folder, 'custodians');
   heard = [];
   shares = await split();
-  desk = await openDesk(socket, new Gathering(of), (state, refused) => heard.push({ state, refused: refused?.message }));
+  desk = await openDesk(socket, new Gathering(entrusted), (state, refused) => heard.push({ state, refused: refused?.message }));
 });
 afterEach(async () => {
   await desk.close();
@@ -43,7 +45,6 @@ afterEach(async () => {
 
 const give = (share: Share) => giveShare(socket, cardOf(share));
 const code = (share: Share) => new Secret(codeOn(cardOf(share).reveal()));
-const refused = (message: RegExp) => expect.objectContaining({ code: 'malformed', message: expect.stringMatching(message) });
 
 test('any two of three custodians give the PIN, one with a card and one by typing its code, and the desk says how many have come', async () => {
   expect(await askDesk(socket)).toMatchObject({ token: 'node-1', ceremony: 'first-fleet-2026', given: [], needed: 0 });
@@ -63,21 +64,25 @@ test("only the desk's user can use its socket, which is gone when the desk close
 describe('the desk says why it refuses a share, and still counts the other shares:', () => {
   test.each<[string, RegExp, () => Promise<Secret<string>>]>([
     ['a share twice', /share 1 of 3 was given already/, async () => cardOf(shares[0]!)],
-    ['a share of another token', /this card belongs to another token/, async () => cardOf((await split({ ...of, token: 'node-2' }))[1]!)],
+    [
+      'a share of another token',
+      /this card belongs to another token/,
+      async () => cardOf((await split({ ...entrusted, token: 'node-2' }))[1]!),
+    ],
     [
       'its code alone',
       /this code belongs to another ceremony, token or PIN/,
-      async () => code((await split({ ...of, token: 'node-2' }))[1]!),
+      async () => code((await split({ ...entrusted, token: 'node-2' }))[1]!),
     ],
     [
       "a share of the officer's PIN",
       /this card belongs to another pin/,
-      async () => cardOf((await split({ ...of, pin: 'security officer' }))[1]!),
+      async () => cardOf((await split({ ...entrusted, pin: 'security officer' }))[1]!),
     ],
     [
       'a share of another ceremony',
       /this card belongs to another ceremony/,
-      async () => cardOf((await split({ ...of, ceremony: 'other' }))[1]!),
+      async () => cardOf((await split({ ...entrusted, ceremony: 'other' }))[1]!),
     ],
     [
       'a mistyped code',
@@ -93,7 +98,7 @@ describe('the desk says why it refuses a share, and still counts the other share
     ['no card', /not a custodian's card/, async () => new Secret('Code: 123')],
   ])('%s', async (_, why, wrong) => {
     await give(shares[0]!);
-    await expect(giveShare(socket, await wrong())).rejects.toThrow(refused(why));
+    await expect(giveShare(socket, await wrong())).rejects.toThrow(refused('malformed', why));
     expect(heard.at(-1)).toMatchObject({
       refused: expect.stringMatching(why),
       state: { given: [{ index: 1, custodian: 'Ada' }], needed: 2 },
@@ -113,7 +118,9 @@ describe('the desk says why it refuses a share, and still counts the other share
   test('an altered share gives no PIN, and all shares of its split must be given again', async () => {
     const altered = { ...shares[1]!, value: new Secret(shares[1]!.value.reveal().map((byte, i) => (i === 0 ? byte ^ 1 : byte))) };
     await give(shares[0]!);
-    await expect(give(altered)).rejects.toThrow(refused(/do not give the PIN: one was altered. All of them must be given again/));
+    await expect(give(altered)).rejects.toThrow(
+      refused('malformed', /do not give the PIN: one was altered. All of them must be given again/),
+    );
     expect(await askDesk(socket)).toMatchObject({ given: [], needed: 0 });
     await give(shares[0]!);
     await give(shares[2]!);
@@ -122,7 +129,7 @@ describe('the desk says why it refuses a share, and still counts the other share
 
   test('shares from very many splits', async () => {
     for (let i = 0; i < 8; i += 1) await give((await split())[0]!);
-    await expect(give(shares[0]!)).rejects.toThrow(refused(/too many splittings/));
+    await expect(give(shares[0]!)).rejects.toThrow(refused('malformed', /too many splittings/));
   });
 
   test('a malformed or endless message, which the desk does not echo', async () => {
@@ -145,15 +152,15 @@ describe('the desk says why it refuses a share, and still counts the other share
 test('the desk and the custodian refuse a socket in a folder that others may write to', async () => {
   chmodSync(folder, 0o777);
   await expect(give(shares[0]!)).rejects.toThrow(expect.objectContaining({ code: 'not-allowed' }));
-  await expect(openDesk(join(folder, 'second'), new Gathering(of), () => undefined)).rejects.toThrow(/nobody else may write to it/);
+  await expect(openDesk(join(folder, 'second'), new Gathering(entrusted), () => undefined)).rejects.toThrow(/nobody else may write to it/);
   chmodSync(folder, 0o700);
 });
 
 test('the desk replaces the socket of a killed program, but neither a file nor a socket that answers', async () => {
-  await expect(openDesk(socket, new Gathering(of), () => undefined)).rejects.toThrow(/another program waits/);
+  await expect(openDesk(socket, new Gathering(entrusted), () => undefined)).rejects.toThrow(/another program waits/);
   const file = join(folder, 'file');
   writeFileSync(file, '');
-  await expect(openDesk(file, new Gathering(of), () => undefined)).rejects.toThrow(/it is not a socket/);
+  await expect(openDesk(file, new Gathering(entrusted), () => undefined)).rejects.toThrow(/it is not a socket/);
 });
 
 test("a custodian's command gives no share to a desk of a later version", async () => {
@@ -167,7 +174,7 @@ test("a custodian's command gives no share to a desk of a later version", async 
     visitor.write('{"type":"holdfast/custody/v2","ceremony":"","token":"","given":[],"needed":0}\n');
   });
   await new Promise<void>((resolve) => server.listen(later, resolve));
-  await expect(giveShare(later, cardOf(shares[0]!))).rejects.toThrow(refused(/does the other end run another version/));
+  await expect(giveShare(later, cardOf(shares[0]!))).rejects.toThrow(refused('malformed', /does the other end run another version/));
   expect(received).toBe('');
   await new Promise((resolve) => server.close(resolve));
 });

@@ -1,4 +1,5 @@
 /** Custody of a PIN: any m cards give it, fewer reveal nothing, and a wrong card is refused. */
+
 import fc from 'fast-check';
 import decodeQR from 'qr/decode.js';
 import { describe, expect, it } from 'vitest';
@@ -7,13 +8,13 @@ import { combineShares, type Entrusted, readCode, splitPin } from '../../../src/
 import { toBase64url } from '../../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
+import { refused } from '../../refusal.ts';
 
-const of: Entrusted = { ceremony: 'spring fleet', token: 'node-1', pin: 'user' };
+const entrusted: Entrusted = { ceremony: 'spring fleet', token: 'node-1', pin: 'user' };
 const newPin = () => toBase64url(systemRandom(18));
 const CUSTODIANS = ['Ada', 'Ben', 'Cleo', 'Dan', 'Eve', 'Finn', 'Gus'];
-const entrust = (pin: string, count = 5, threshold = 3, what = of) =>
+const entrust = (pin: string, count = 5, threshold = 3, what = entrusted) =>
   splitPin(new Secret(pin), what, CUSTODIANS.slice(0, count), threshold, systemRandom);
-const malformed = (message: RegExp) => expect.objectContaining({ code: 'malformed', message: expect.stringMatching(message) });
 
 /** Reads a QR code that is printed in half blocks: four dots for each module, and a white border. */
 function scanned(lines: readonly string[]): string {
@@ -47,8 +48,8 @@ describe('a PIN in custody', () => {
 
   it('cannot be rebuilt from fewer cards, even if somebody forges the number on them', async () => {
     const two = (await entrust(newPin())).slice(0, 2);
-    await expect(combineShares(two)).rejects.toThrow(malformed(/more shares are needed/));
-    await expect(combineShares(two.map((share) => ({ ...share, threshold: 2 })))).rejects.toThrow(malformed(/altered/));
+    await expect(combineShares(two)).rejects.toThrow(refused('malformed', /more shares are needed/));
+    await expect(combineShares(two.map((share) => ({ ...share, threshold: 2 })))).rejects.toThrow(refused('malformed', /altered/));
   });
 
   it('is not revealed by fewer shares: every value of a share is equally likely', async () => {
@@ -56,7 +57,7 @@ describe('a PIN in custody', () => {
     // squared, 255 degrees, p < 1e-9).
     const counts = new Array<number>(256).fill(0);
     for (let i = 0; i < 5120; i += 1) {
-      const [share] = await splitPin(new Secret('x'), of, ['Ada', 'Ben'], 2, systemRandom);
+      const [share] = await splitPin(new Secret('x'), entrusted, ['Ada', 'Ben'], 2, systemRandom);
       const first = share?.value.reveal()[0] ?? 0;
       counts[first] = (counts[first] ?? 0) + 1;
     }
@@ -70,8 +71,10 @@ describe('a PIN in custody', () => {
       [2, 3],
       [3, 1.5],
     ] as const)
-      await expect(entrust(newPin(), count, threshold)).rejects.toThrow(malformed(/custody needs/));
-    await expect(splitPin(new Secret('1234'), of, ['Ada', 'Ada'], 2, systemRandom)).rejects.toThrow(malformed(/named twice/));
+      await expect(entrust(newPin(), count, threshold)).rejects.toThrow(refused('malformed', /custody needs/));
+    await expect(splitPin(new Secret('1234'), entrusted, ['Ada', 'Ada'], 2, systemRandom)).rejects.toThrow(
+      refused('malformed', /named twice/),
+    );
   });
 
   it('is refused if somebody altered a share and made a valid checksum', async () => {
@@ -79,23 +82,23 @@ describe('a PIN in custody', () => {
     const value = Uint8Array.from(first!.value.reveal());
     value[12] = (value[12] ?? 0) ^ 1;
     const forged = readCard(cardOf({ ...first!, value: new Secret(value) }).reveal());
-    await expect(combineShares([forged, ...others])).rejects.toThrow(malformed(/altered/));
+    await expect(combineShares([forged, ...others])).rejects.toThrow(refused('malformed', /altered/));
   });
 
   it('cannot be rebuilt from cards of two tokens, PINs, ceremonies or splits', async () => {
     const pin = newPin();
     const mine = await entrust(pin);
     const foreign = [
-      { what: { ...of, token: 'node-2' }, why: /another ceremony, token or PIN/ },
-      { what: { ...of, pin: 'security officer' as const }, why: /another ceremony, token or PIN/ },
-      { what: { ...of, ceremony: 'autumn fleet' }, why: /another ceremony, token or PIN/ },
-      { what: of, why: /another splitting/ },
+      { what: { ...entrusted, token: 'node-2' }, why: /another ceremony, token or PIN/ },
+      { what: { ...entrusted, pin: 'security officer' as const }, why: /another ceremony, token or PIN/ },
+      { what: { ...entrusted, ceremony: 'autumn fleet' }, why: /another ceremony, token or PIN/ },
+      { what: entrusted, why: /another splitting/ },
     ];
     for (const { what, why } of foreign) {
       const other = await entrust(pin, 5, 3, what);
-      await expect(combineShares([...mine.slice(0, 2), other[2]!])).rejects.toThrow(malformed(why));
+      await expect(combineShares([...mine.slice(0, 2), other[2]!])).rejects.toThrow(refused('malformed', why));
     }
-    await expect(combineShares([mine[0]!, mine[1]!, mine[1]!])).rejects.toThrow(malformed(/twice/));
+    await expect(combineShares([mine[0]!, mine[1]!, mine[1]!])).rejects.toThrow(refused('malformed', /twice/));
   });
 });
 
@@ -112,8 +115,8 @@ describe('a card', () => {
   it('may be typed in capitals and without its spaces', async () => {
     const [share] = await entrust(newPin());
     const code = codeOn(cardOf(share!).reveal());
-    expect(readCode(code.toUpperCase(), of)).toMatchObject({ index: 1, count: 5, threshold: 3, set: share!.set });
-    expect(readCode(`hfs1${code}`, of).value.reveal()).toEqual(share!.value.reveal());
+    expect(readCode(code.toUpperCase(), entrusted)).toMatchObject({ index: 1, count: 5, threshold: 3, set: share!.set });
+    expect(readCode(`hfs1${code}`, entrusted).value.reveal()).toEqual(share!.value.reveal());
   });
 
   it('reveals every mistyped character, and every two that were swapped', async () => {
@@ -121,9 +124,9 @@ describe('a card', () => {
     const code = codeOn(cardOf(share!).reveal());
     for (let at = 0; at < code.length; at += 1) {
       const wrong = `${code.slice(0, at)}${code[at] === 'q' ? 'p' : 'q'}${code.slice(at + 1)}`;
-      expect(() => readCode(wrong, of), `character ${at}`).toThrow(malformed(/mistyped/));
+      expect(() => readCode(wrong, entrusted), `character ${at}`).toThrow(refused('malformed', /mistyped/));
       const swapped = `${code.slice(0, at)}${code[at + 1] ?? ''}${code[at]}${code.slice(at + 2)}`;
-      if (swapped !== code) expect(() => readCode(swapped, of), `characters ${at}`).toThrow(malformed(/mistyped/));
+      if (swapped !== code) expect(() => readCode(swapped, entrusted), `characters ${at}`).toThrow(refused('malformed', /mistyped/));
     }
   });
 
@@ -132,14 +135,14 @@ describe('a card', () => {
     const card = cardOf(share!).reveal();
     const typed = scanned(card.split('\n').filter((line) => /^ {4}[█▀▄ ]+$/.test(line)));
     expect(typed).toBe(`HFS1${codeOn(card).toUpperCase()}`);
-    expect(readCode(typed, of)).toMatchObject({ index: 1 });
+    expect(readCode(typed, entrusted)).toMatchObject({ index: 1 });
   });
 
   it('with changed words is refused', async () => {
     const [share] = await entrust(newPin());
     const card = cardOf(share!).reveal();
-    expect(() => readCard(card.replace('node-1', 'node-2'))).toThrow(malformed(/another ceremony, token or PIN/));
-    expect(() => readCard(card.replace('user', 'security officer'))).toThrow(malformed(/another ceremony, token or PIN/));
-    expect(() => readCard('hello')).toThrow(malformed(/not a custodian's card/));
+    expect(() => readCard(card.replace('node-1', 'node-2'))).toThrow(refused('malformed', /another ceremony, token or PIN/));
+    expect(() => readCard(card.replace('user', 'security officer'))).toThrow(refused('malformed', /another ceremony, token or PIN/));
+    expect(() => readCard('hello')).toThrow(refused('malformed', /not a custodian's card/));
   });
 });

@@ -1,7 +1,7 @@
 /** Fleets whose private keys the test holds, certificates of their nodes, and a vault that only answers. */
 import { generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
 import type { TlsCredentials } from '../../../src/host/http/credentials.ts';
-import type { PublicationPort, VaultPort } from '../../../src/host/http/ports.ts';
+import type { PublicationPort, ServicePort } from '../../../src/host/http/ports.ts';
 import { issueLeaf } from '../../../src/node/tls-certificate.ts';
 import { makeFleet } from '../../../src/protocol/fleet/fleet.ts';
 import type { MemberPort } from '../../../src/protocol/quorum/ports.ts';
@@ -54,7 +54,12 @@ export async function credentialsOf(node: Pick<TestNode, 'id' | 'identity' | 'tl
 const absent = () => Promise.reject(new Error('not part of this test'));
 
 /** @param member the answers of the vault behind the listener */
-export function vaultOf(fleet: VaultPort['fleet'], self: TestNode, member: Partial<MemberPort>, rest: Partial<VaultPort> = {}): VaultPort {
+export function vaultOf(
+  fleet: ServicePort['fleet'],
+  self: TestNode,
+  member: Partial<MemberPort>,
+  rest: Partial<ServicePort> = {},
+): ServicePort {
   const whole = {
     ask: absent,
     cancel: absent,

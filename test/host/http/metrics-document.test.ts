@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { makeMeter, startMetricsListener } from '../../../src/host/http/metrics.ts';
-import type { Health, VaultPort } from '../../../src/host/http/ports.ts';
+import type { Health, ServicePort } from '../../../src/host/http/ports.ts';
 import { TROUBLES } from '../../../src/host/http/readiness.ts';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { calm } from './calm.ts';
@@ -34,7 +34,7 @@ async function metrics(): Promise<readonly { name: string; help: string; labels:
   const meter = makeMeter(token);
   const node = {
     ...calm,
-    vault: { fleet, health: async () => health } as unknown as VaultPort,
+    vault: { fleet, health: async () => health } as unknown as ServicePort,
     token,
   };
   const listener = await startMetricsListener(meter, node, { host: '127.0.0.1', port: 0 });

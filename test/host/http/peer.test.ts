@@ -193,8 +193,8 @@ describe("a node's peer listener refuses", () => {
 test('the peer listener closes a connection that sends a second request before the first is answered', async () => {
   const asked: Id[] = [];
   const silent = {
-    proofOf: (of: Id) => {
-      asked.push(of);
+    proofOf: (askedSlot: Id) => {
+      asked.push(askedSlot);
       return new Promise<undefined>(() => undefined);
     },
   };

@@ -8,7 +8,7 @@ const verify = fastVerify();
 const { secretKey, publicKey } = p256.keygen();
 const bytes = utf8('what was said');
 const signature = p256.sign(bytes, secretKey, { prehash: true, format: 'compact' });
-const changed = (of: Uint8Array, at: number) => of.map((byte, i) => (i === at ? byte ^ 1 : byte));
+const changed = (original: Uint8Array, at: number) => original.map((byte, i) => (i === at ? byte ^ 1 : byte));
 
 function offCurve(): Uint8Array {
   for (let x = 1; ; x += 1) {

@@ -6,7 +6,7 @@ import { createNodeKeys, openToken } from '../../../src/host/token/index.ts';
 import { type Id, toHex } from '../../../src/protocol/base/bytes.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import { NEW_COUNTERS } from '../../../src/protocol/quorum/counters.ts';
-import { type DEVICES, makeDevice } from './faults/device.ts';
+import { type HSMS, makeHsm } from './faults/hsm.ts';
 import { makeSoftHsm } from './softhsm.ts';
 
 const hsm = makeSoftHsm(['empty', 'twin', 'twin', 'node', 'small']);
@@ -48,7 +48,7 @@ describe('a check of a device', () => {
   });
 });
 
-describe.each<[keyof typeof DEVICES, string[]]>([
+describe.each<[keyof typeof HSMS, string[]]>([
   ['luna', [X963, 'confined keys']],
   ['lunaFips', ['readable derived value', 'sealed share']],
   ['nShield', [X963]],
@@ -57,14 +57,14 @@ describe.each<[keyof typeof DEVICES, string[]]>([
   ['onlyX963', ['sealing suite aes-cbc']],
 ])('a device as documented: %s', (name, missing) => {
   it(`fails at: ${missing.join(', ')}`, async () => {
-    const report = await checkHsm({ ...config, module: makeDevice(hsm.folder, name) });
+    const report = await checkHsm({ ...config, module: makeHsm(hsm.folder, name) });
     expect(failed(report)).toEqual(missing);
     expect(report.verdict.suitable).toBe(report.trials.every(({ needed, works }) => !needed || works !== false));
   });
 });
 
 it('a node can keep counters on an HSM whose objects are smaller than one batch of commits', async () => {
-  const small = { ...hsm.config('small'), module: makeDevice(hsm.folder, 'nShield') };
+  const small = { ...hsm.config('small'), module: makeHsm(hsm.folder, 'nShield') };
   createNodeKeys({ ...small, pages: 4 });
   const slots = Array.from({ length: 300 }, (_, i) => toHex(createHash('sha256').update(`${i}`).digest()) as Id);
   const counting = await openToken(small);

@@ -11,7 +11,7 @@ import { afterAll, expect, it, vi } from 'vitest';
 import { freePorts } from '../../../src/cli/dev/ports.ts';
 import { holdfast, MAIN, ran } from '../../cli/holdfast.ts';
 import { end } from '../../end.ts';
-import { makeDevice } from './faults/device.ts';
+import { makeHsm } from './faults/hsm.ts';
 import { makeSoftHsm, PIN, SOFTHSM } from './softhsm.ts';
 
 const LIBRARIES = `/usr/lib/${process.arch === 'arm64' ? 'aarch64' : 'x86_64'}-linux-gnu`;
@@ -58,7 +58,7 @@ it('the error for a missing token names it, and lists the tokens that exist', as
 
 it('the report on an HSM lists the checks, keys and misuse attempts but no PIN, and the token is empty afterwards', async () => {
   const report = join(hsm.folder, 'report.json');
-  const { code, out } = await check(makeDevice(hsm.folder, 'nShield'), PIN, '--label', 'node', '--full', report);
+  const { code, out } = await check(makeHsm(hsm.folder, 'nShield'), PIN, '--label', 'node', '--full', report);
   expect({ code, out }).toEqual({ code: 0, out: expect.stringContaining('It holds no keys and no counters of a node.') });
   const text = readFileSync(report, 'utf8');
   const whole = { trials: expect.any(Array), verdict: { suitable: true }, keys: expect.any(Object), misuse: expect.any(Array) };

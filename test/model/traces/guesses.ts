@@ -49,7 +49,7 @@ export class Guesses extends Walk {
     const [host, member, [one, other]] = [this.hosts[at], bench.members[at], chance.pick(QUORUMS)];
     const attempt = chance.happens(this.#all('acknowledged[1]').length > 0 ? 0.5 : 0.1) ? 2 : 1;
     const element: Element = chance.happens(0.75) ? 'RIGHT' : 'WRONG';
-    const votesOf = (voter: number, of = element) => `voted[VOTE(${voter}, ${attempt}, ${of})]`;
+    const votesOf = (voter: number, chosen = element) => `voted[VOTE(${voter}, ${attempt}, ${chosen})]`;
     switch (chance.weighted(this.#weights)) {
       case 'vote':
         this.#keep(

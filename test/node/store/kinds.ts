@@ -3,14 +3,14 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import type { DatabasePlace } from '../../../src/node/store/postgres/database.ts';
+import type { DatabaseAddress } from '../../../src/node/store/postgres/database.ts';
 import { postgresTables } from '../../../src/node/store/postgres/postgres.ts';
 import { sqliteTables } from '../../../src/node/store/sqlite.ts';
 import type { Tables } from '../../../src/node/store/tables.ts';
 import { PostgresServer } from './postgres-server.ts';
 
 /** Where a store is, as text for other processes. */
-export type Site = { readonly folder: string } | { readonly database: DatabasePlace };
+export type Site = { readonly folder: string } | { readonly database: DatabaseAddress };
 
 export function openSite(site: Site): Promise<Tables> {
   if ('folder' in site) return sqliteTables(site.folder);

@@ -7,7 +7,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client } from 'pg';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { DatabasePlace } from '../../../src/node/store/postgres/database.ts';
+import type { DatabaseAddress } from '../../../src/node/store/postgres/database.ts';
 import { postgresTables } from '../../../src/node/store/postgres/postgres.ts';
 import { openRecords } from '../../../src/node/store/records.ts';
 import { PostgresServer } from './postgres-server.ts';
@@ -19,7 +19,7 @@ beforeAll(async () => {
 });
 afterAll(() => server?.end());
 
-const open = async (place: DatabasePlace, standby = false, waits: (why: string) => void = () => undefined) => {
+const open = async (place: DatabaseAddress, standby = false, waits: (why: string) => void = () => undefined) => {
   const tables = await postgresTables(place, { standby, stop: new AbortController().signal, waits });
   return { tables, store: await openRecords(tables, tagOf('token'), () => undefined) };
 };

@@ -9,7 +9,7 @@ import { chownSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client } from 'pg';
-import type { DatabasePlace } from '../../../src/node/store/postgres/database.ts';
+import type { DatabaseAddress } from '../../../src/node/store/postgres/database.ts';
 
 const BIN = '/usr/lib/postgresql/15/bin';
 const USER = 'holdfast';
@@ -77,7 +77,7 @@ export class PostgresServer {
   }
 
   /** Makes an empty database. */
-  async database(name: string, silenceMs = SILENCE_MS): Promise<DatabasePlace> {
+  async database(name: string, silenceMs = SILENCE_MS): Promise<DatabaseAddress> {
     await this.#query('postgres', `CREATE DATABASE ${name}`);
     return { host: this.folder, port: PORT, name, user: USER, silenceMs };
   }

@@ -1,12 +1,14 @@
 /** This release reads an entry of a later one: what it may ignore, what it must refuse, and who ignores nothing. */
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import type { Code } from '../../../src/protocol/base/errors.ts';
 import { activeFleet, parseEntry, requireKnown } from '../../../src/protocol/fleet/entry.ts';
+import { refused } from '../../refusal.ts';
 
 const golden = (name: string) => readFileSync(join(import.meta.dirname, `golden/${name}.golden.json`), 'utf8').trimEnd();
 const later = () => JSON.parse(golden('later'));
-const refused = (code: string, words: string) => expect.objectContaining({ code, message: expect.stringContaining(words) });
 
 test('JSON members that an entry names as ignorable change nothing else', () => {
   const [entry, before] = [parseEntry(golden('later')), parseEntry(golden('entry'))];
@@ -18,7 +20,7 @@ test('JSON members that an entry names as ignorable change nothing else', () => 
 });
 
 describe('an entry is refused', () => {
-  const bent: readonly (readonly [string, string, string, (value: ReturnType<typeof later>) => void])[] = [
+  const bent: readonly (readonly [string, Code, string, (value: ReturnType<typeof later>) => void])[] = [
     ['with an unknown member that it does not name', 'unrecognised', 'fleets.nodes.extra', (v) => (v.fleets[0].nodes[0].extra = 1)],
     ['with one that it names at another place', 'unrecognised', 'fleets.motto', (v) => (v.fleets[0].motto = 1)],
     ['with unknown members and no list', 'unrecognised', 'fleets.nodes.colour', (v) => delete v.ignorable],

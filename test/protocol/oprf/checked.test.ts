@@ -106,7 +106,7 @@ describe('an answer', () => {
 
   test('that scales both parts alike is refused, because the public share is part of the check', () => {
     const k = key();
-    const doubled = (of: Uint8Array) => encodePoint(multiply(decodePoint(evaluate(k, of)), 2n)).subarray(1);
+    const doubled = (encoded: Uint8Array) => encodePoint(multiply(decodePoint(evaluate(k, encoded)), 2n)).subarray(1);
     expect(verifiedAnswer(made.blind, publicOf(k), concatBytes(doubled(elementIn(checked)), doubled(checkIn(checked))))).toBeUndefined();
   });
 });

@@ -1,7 +1,6 @@
 import { createECDH } from 'node:crypto';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { HoldfastError } from '../../../src/protocol/base/errors.ts';
 import {
   add,
   decodePoint,
@@ -20,19 +19,11 @@ import {
   xCoordinate,
 } from '../../../src/protocol/oprf/point.ts';
 import { decodeScalar, encodeScalar, ORDER, scalarFromSeed } from '../../../src/protocol/oprf/scalar.ts';
+import { refused } from '../../refusal.ts';
 
 const hex = (text: string) => Uint8Array.from(Buffer.from(text, 'hex'));
 const scalar = fc.uint8Array({ minLength: 48, maxLength: 48 }).map(scalarFromSeed);
-const refuses = (run: () => unknown) => {
-  try {
-    run();
-  } catch (error) {
-    expect(error).toBeInstanceOf(HoldfastError);
-    expect((error as HoldfastError).code).toBe('malformed');
-    return;
-  }
-  expect.unreachable('expected a refusal');
-};
+const refuses = (run: () => unknown) => expect(run).toThrow(refused('malformed'));
 
 /** SEC 2: the prime of the field. */
 const P = 0xffffffff00000001000000000000000000000000ffffffffffffffffffffffffn;

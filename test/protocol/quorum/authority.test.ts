@@ -6,7 +6,7 @@ import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { isRefusal } from '../../../src/protocol/quorum/ask.ts';
 import { NEW_COUNTERS } from '../../../src/protocol/quorum/counters.ts';
 import { cancel } from '../../../src/protocol/quorum/member/cancel.ts';
-import type { Standing } from '../../../src/protocol/quorum/record.ts';
+import type { ProvenRegistration } from '../../../src/protocol/quorum/record.ts';
 import { dropShares, parseRegistration } from '../../../src/protocol/registration/registration.ts';
 import { PASSKEYS, RECOVERY_CODE, type WayIn } from '../../../src/protocol/registration/slot.ts';
 import { decodeMessage } from '../../../src/protocol/statements/message.ts';
@@ -220,7 +220,7 @@ describe('when the record of what is in force is lost, a member', () => {
     const reply = a.ask(bench.register(deal, approval), heard);
     return isRefusal(reply) ? reply : 'voted';
   };
-  let standing: Standing;
+  let standing: ProvenRegistration;
 
   beforeEach(() => {
     standing = bench.standing(first);

@@ -12,7 +12,7 @@ import { type Counters, NEW_COUNTERS, withVote } from '../../../src/protocol/quo
 import type { Effect, Machine, ResultOf, VotingStanding } from '../../../src/protocol/quorum/effects.ts';
 import { learn } from '../../../src/protocol/quorum/member/learn.ts';
 import { reply } from '../../../src/protocol/quorum/member/member.ts';
-import type { Cancelled, EventKind, Moment, Proof, SlotRecord, Standing } from '../../../src/protocol/quorum/record.ts';
+import type { Cancelled, EventKind, Moment, Proof, ProvenRegistration, SlotRecord } from '../../../src/protocol/quorum/record.ts';
 import { accountId, PASSCODE, type Place, type WayIn } from '../../../src/protocol/registration/slot.ts';
 import type { Message, Operation } from '../../../src/protocol/statements/message.ts';
 import { hash, type Signed, signMessage } from '../../../src/protocol/statements/signed.ts';
@@ -271,21 +271,21 @@ export class Bench {
   }
 
   /** The first two members vote for it, and its dealer activates it. No member has it yet. */
-  standing(deal: Deal, approval?: Signed): Standing {
+  standing(deal: Deal, approval?: Signed): ProvenRegistration {
     const [a, b] = this.members;
     const votes = [a, b].map((member) => said(member.ask(this.register(deal, approval))));
     return this.activated(deal, votes);
   }
 
   /** Its dealer activates it with these votes. */
-  activated(deal: Deal, votes: readonly Signed[]): Standing {
+  activated(deal: Deal, votes: readonly Signed[]): ProvenRegistration {
     const { slot, generation, digest, bytes } = deal.registration;
     const fields = { fleet: this.fleet.id, signer: deal.unlock.id, slot, generation, digest };
     return { registration: bytes, votes, activation: signMessage('unlock/activate', fields, deal.unlock.sign) };
   }
 
   /** Puts it in force at all members. */
-  stand(deal: Deal, approval?: Signed): Standing {
+  stand(deal: Deal, approval?: Signed): ProvenRegistration {
     const standing = this.standing(deal, approval);
     for (const member of this.members) said(member.ask({ op: 'activate', standing }));
     return standing;

@@ -248,8 +248,8 @@ describe('a client that asks for the status of an account', () => {
   beforeEach(() => {
     bench.stand(deal);
   });
-  const altered = (of: (heard: Heard) => Heard) => {
-    phone.instead = (call) => (call.op === 'status' ? of(phone.carry(call)) : undefined);
+  const altered = (change: (heard: Heard) => Heard) => {
+    phone.instead = (call) => (call.op === 'status' ? change(phone.carry(call)) : undefined);
   };
 
   it("needs the statements of a quorum: one member's statement, given several times, counts once", () => {
@@ -305,8 +305,8 @@ describe('a client that asks for the status of an account', () => {
   });
 
   describe('reports a passcode as locked', () => {
-    const statement = (by: BenchMember, of: Deal, cleared = 0): Signed => {
-      const { slot, generation, digest } = of.registration;
+    const statement = (by: BenchMember, dealt: Deal, cleared = 0): Signed => {
+      const { slot, generation, digest } = dealt.registration;
       const fields = { fleet: bench.fleet.id, signer: by.key.id, slot, generation, digest, cleared, tried: 3, sequence: by.sequence };
       return signMessage('node/lock-statement', fields, by.key.sign);
     };

@@ -4,7 +4,7 @@
  */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { deposit } from '../../../src/protocol/quorum/client/deposit.ts';
-import type { Standing } from '../../../src/protocol/quorum/record.ts';
+import type { ProvenRegistration } from '../../../src/protocol/quorum/record.ts';
 import { PASSKEYS, RECOVERY_CODE, type WayIn } from '../../../src/protocol/registration/slot.ts';
 import { type Signed, signMessage } from '../../../src/protocol/statements/signed.ts';
 import { codeOf } from '../../refusal.ts';
@@ -45,8 +45,8 @@ beforeEach(() => {
 /** By default the owner's device approves what it shows the act for. */
 const ask = (deal: Deal, freed?: readonly Signed[], approval = freed && bench.replacing(deal, { ...deal, owner: device })) =>
   ({ ...bench.register(deal, approval), ...(freed && { freed }) }) as ReturnType<Bench['register']>;
-const outcome = (...of: Parameters<typeof ask>): string => {
-  return codeOf(a.ask(ask(...of)));
+const outcome = (...asked: Parameters<typeof ask>): string => {
+  return codeOf(a.ask(ask(...asked)));
 };
 
 describe('an act of two people of the tenant', () => {
@@ -124,7 +124,7 @@ describe('an act of two people of the tenant', () => {
       const standing = { registration: deal.registration.bytes, votes, activation: activation(deal) };
       for (const member of bench.members) said(member.ask({ op: 'activate', standing }));
     };
-    let code: Standing;
+    let code: ProvenRegistration;
 
     beforeEach(() => {
       const deal = bench.deal(1, false, { by: 'thief', ...other });

@@ -216,7 +216,7 @@ it('the challenge binds fleet, device, registrations and nonces', () => {
     { nonces: [{ node: other, nonce }] },
     { nonces: [{ node: one, nonce: new Uint8Array(32).fill(1) }] },
   ];
-  const challenges = [context, ...others.map((changed) => ({ ...context, ...changed }))].map((of) => toHex(challengeOf(of)));
+  const challenges = [context, ...others.map((changed) => ({ ...context, ...changed }))].map((varied) => toHex(challengeOf(varied)));
   expect(new Set(challenges).size).toBe(challenges.length);
 });
 

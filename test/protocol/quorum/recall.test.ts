@@ -26,15 +26,15 @@ const guess = (...attempts: number[]) => {
   for (const attempt of attempts) votes[attempt] = bench.guess(deal, attempt, element(attempt), [a, b]);
 };
 const succeed = (attempt: number, by = deal) => said(a.ask(bench.confirm(by, attempt, votes[attempt]!)));
-const lock = (of = deal) => {
-  const { place } = of.registration.core;
+const lock = (stored = deal) => {
+  const { place } = stored.registration.core;
   const certificate = [a, b].map((member) => said(member.ask({ op: 'lock', place }, 2)));
   a.learn({ lock: certificate });
   return certificate;
 };
 const record = () => a.records.get(deal.registration.slot) ?? expect.fail('no record');
-const recalled = (found: Partial<Counters> = {}, of: SlotRecord = record()) =>
-  recall(a.member, { ...NEW_COUNTERS, ...found }, of, deal.registration);
+const recalled = (found: Partial<Counters> = {}, stored: SlotRecord = record()) =>
+  recall(a.member, { ...NEW_COUNTERS, ...found }, stored, deal.registration);
 const cut = <T extends { readonly votes: readonly Signed[] }>(proof: T) => ({ ...proof, votes: proof.votes.slice(1) });
 
 it("a stored record restores the token's generation, success and guesses", () => {

@@ -1,4 +1,5 @@
 /** Every value has exactly one encoding, and other bytes are refused with a code. */
+
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
@@ -18,8 +19,7 @@ import {
   u32,
   u64,
 } from '../../../src/protocol/statements/field.ts';
-
-const refused = (code: string) => expect.objectContaining({ name: 'HoldfastError', code });
+import { refused } from '../../refusal.ts';
 
 describe('each value has one encoding:', () => {
   const number = (field: Field<number>, bits: number) =>

@@ -1,4 +1,5 @@
 /** Law 5 for registrations: one that parses is well-formed and within its bounds, and its digest covers every byte. */
+
 import { describe, expect, test } from 'vitest';
 import { type Id, toHex } from '../../../src/protocol/base/bytes.ts';
 import { HoldfastError } from '../../../src/protocol/base/errors.ts';
@@ -12,9 +13,9 @@ import {
   type Share,
 } from '../../../src/protocol/registration/registration.ts';
 import { checkWayIn, PASSKEYS_MAX } from '../../../src/protocol/registration/slot.ts';
+import { refused } from '../../refusal.ts';
 import { CORE, FLEET, KEYS, PLACES, pointOf, REGISTRATION, SHARES, TOMBSTONE, TOMBSTONE_CORE } from './fixtures.ts';
 
-const refused = (code: string) => expect.objectContaining({ name: 'HoldfastError', code });
 const encoded = (changes: Partial<Core>, shares = SHARES) => encodeRegistration(encodeCore({ ...CORE, ...changes }), shares);
 
 /** The digest, or undefined if the registration does not parse. */

@@ -149,11 +149,11 @@ describe(
       await world.writeLog(folder);
       const report = await audit(folder);
       expect(report).toMatchObject({ code: 1, outcome: 'bad' });
-      const of = (name: string) => report.findings.filter((one) => one.name === name).map(({ words }) => words);
-      expect(of('entry 3')).toEqual(
+      const wordsFor = (name: string) => report.findings.filter((one) => one.name === name).map(({ words }) => words);
+      expect(wordsFor('entry 3')).toEqual(
         expect.arrayContaining(['The sequence is not one more than that of the entry before.', 'A fleet that is not retired is missing.']),
       );
-      expect(of('entry 4')).toEqual(
+      expect(wordsFor('entry 4')).toEqual(
         expect.arrayContaining(['A fleet that is not retired is missing.', 'A node did not sign the entry that names it.']),
       );
     });

@@ -42,7 +42,7 @@ export interface Appended {
 }
 
 /**
- * Keeps the counters and the standing of a bank. If a write fails, the bank must be verified again (proof.ts), except
+ * Keeps the counters and the marks of a bank. If a write fails, the bank must be verified again (proof.ts), except
  * after `disk-full`: then nothing was written.
  */
 export interface Medium {
@@ -57,7 +57,7 @@ export interface Medium {
   /** Reserves space for a new slot. @param fresh what the same batch has reserved so far @throws `token-full` */
   reserve(key: Uint8Array, fresh: Map<number, number>): void;
   /** Returns once the write is durable and this process has checked that it still owns the bank. */
-  append(written: Appended, standing: NodeMarks): void;
+  append(written: Appended, marks: NodeMarks): void;
   /** Does one step of background work. @returns whether there is more to do */
   foldSome(): boolean;
   close(): void;
@@ -92,7 +92,7 @@ export class Bank {
   readonly #medium: Medium;
   readonly #found: Pick<BankState, 'foundSequence' | 'vouchedSequence' | 'tornFound'>;
   readonly #keys = new Recent<Id, Uint8Array>(KEYS_KEPT);
-  #standing: NodeMarks;
+  #marks: NodeMarks;
   /**
    * True during a write. If a write fails, it stays true: nobody knows what the token holds, and the bank must be
    * proven again.
@@ -107,13 +107,13 @@ export class Bank {
     this.#found = { foundSequence: sequence, vouchedSequence, tornFound };
     // `vouched` is written in the same object as the start. Otherwise a second start would treat the first one as
     // vouched for. If this process only opens the token again, it knows that nothing is missing.
-    this.#standing = { sequence, quarantined, readmitted, vouched: knownSequence > 0n ? found.vouched : vouchedSequence };
+    this.#marks = { sequence, quarantined, readmitted, vouched: knownSequence > 0n ? found.vouched : vouchedSequence };
   }
 
   /** Durably records a new start. Its number is higher than that of every start in the token, and that of `above`. */
   restart(above: bigint): void {
     this.#checkSure();
-    const { sequence } = this.#standing;
+    const { sequence } = this.#marks;
     const latest = startOf(above) > startOf(sequence) ? startOf(above) : startOf(sequence);
     // A token that was rolled back repeats a start number. The random part tells the two starts apart (rejoin.ts).
     const first = ((latest + 1n) << 32n) | BigInt(randomBytes(4).readUInt32BE() >>> 1);
@@ -121,7 +121,7 @@ export class Bank {
   }
 
   get state(): BankState {
-    const { sequence, quarantined, readmitted } = this.#standing;
+    const { sequence, quarantined, readmitted } = this.#marks;
     const { hasRoom, slots } = this.#medium;
     return { ...this.#found, sequence, quarantined, readmitted, hasRoom, slots };
   }
@@ -139,7 +139,7 @@ export class Bank {
   commit(commits: readonly { readonly slot: Id; readonly counters: Counters }[]): (bigint | HoldfastError)[] {
     this.#checkSure();
     const staged = new Map<string, Counters>();
-    const log: Commit[] = [];
+    const counted: Commit[] = [];
     const fresh = new Map<number, number>();
     const results = commits.map(({ slot, counters }) => {
       try {
@@ -149,19 +149,19 @@ export class Bank {
         const backwards = decrease(staged.get(name) ?? this.#medium.read(key), counters);
         if (backwards !== undefined) alarm('a counter must never go back', { counter: backwards });
         if (!staged.has(name)) this.#medium.reserve(key, fresh);
-        const sequence = this.#next(BigInt(log.length));
+        const sequence = this.#next(BigInt(counted.length));
         staged.set(name, counters);
-        log.push({ key, counters, sequence });
+        counted.push({ key, counters, sequence });
         return sequence;
       } catch (error) {
         if (error instanceof HoldfastError) return error;
         throw error;
       }
     });
-    const [first, last] = [log[0], log.at(-1)];
+    const [first, last] = [counted[0], counted.at(-1)];
     if (first === undefined || last === undefined) return results;
     try {
-      this.#append({ first: first.sequence, commits: log }, { sequence: last.sequence });
+      this.#append({ first: first.sequence, commits: counted }, { sequence: last.sequence });
       return results;
     } catch (error) {
       if (!isFull(error)) throw error;
@@ -172,7 +172,7 @@ export class Bank {
   /** Puts the node into quarantine, until a fleet entry readmits it. Durable. */
   quarantine(): void {
     this.#checkSure();
-    if (!this.#standing.quarantined) this.#record({ quarantine: true }, { quarantined: true });
+    if (!this.#marks.quarantined) this.#record({ quarantine: true }, { quarantined: true });
   }
 
   /**
@@ -181,15 +181,15 @@ export class Bank {
    */
   readmit(entry: number, lifts: boolean): void {
     this.#checkSure();
-    if (entry <= this.#standing.readmitted) return;
-    const quarantined = this.#standing.quarantined && !lifts;
+    if (entry <= this.#marks.readmitted) return;
+    const quarantined = this.#marks.quarantined && !lifts;
     this.#record({ quarantine: quarantined, readmitted: entry }, { quarantined, readmitted: entry });
   }
 
   /** Records that the other members vouch for everything in this token so far. Durable. */
   vouch(): void {
     this.#checkSure();
-    if (this.#standing.vouched !== ALL_VOUCHED) this.#record({}, { vouched: ALL_VOUCHED });
+    if (this.#marks.vouched !== ALL_VOUCHED) this.#record({}, { vouched: ALL_VOUCHED });
   }
 
   /** Does one step of background work. @returns whether there is more to do */
@@ -207,7 +207,7 @@ export class Bank {
   }
 
   #next(ahead: bigint): bigint {
-    const { sequence } = this.#standing;
+    const { sequence } = this.#marks;
     const next = sequence + 1n + ahead;
     return startOf(next) === startOf(sequence) ? next : alarm('the commit numbers of this start are used up: start again');
   }
@@ -218,9 +218,9 @@ export class Bank {
   }
 
   #append(written: Appended, change: Partial<NodeMarks>): void {
-    const standing = { ...this.#standing, ...change };
-    this.#surely(() => this.#medium.append(written, standing));
-    this.#standing = standing;
+    const marks = { ...this.#marks, ...change };
+    this.#surely(() => this.#medium.append(written, marks));
+    this.#marks = marks;
   }
 
   #surely<T>(write: () => T): T {

@@ -66,7 +66,7 @@ export class Inside implements Medium {
   /** Objects that are no longer needed. They are destroyed later. */
   readonly #spent: Handle[] = [];
   #tailSeal: Uint8Array;
-  #standing: NodeMarks;
+  #marks: NodeMarks;
 
   /** Only takes over what `openBank` has read and proven. It makes no call to the token. */
   constructor(shelf: Shelf, { proven, owner, handles }: Found, { objectsMax = OBJECTS_MAX, digestMax }: InsideOptions) {
@@ -83,7 +83,7 @@ export class Inside implements Medium {
     this.#pageHandles = proven.root.pages.map(({ seal }) => handleOf(seal));
     this.#journal = proven.chain.map((link) => ({ ...link, handle: handleOf(link.seal) }));
     this.#tailSeal = proven.tailSeal;
-    this.#standing = proven;
+    this.#marks = proven;
     this.#digestMax = digestMax ?? Math.floor((proven.root.pageBytes - PAGE_OVERHEAD_BYTES) / DIGEST_ENTRY_BYTES);
     this.#journalMax = objectsMax - OTHER_OBJECTS - proven.root.pages.length;
   }
@@ -112,24 +112,24 @@ export class Inside implements Medium {
     fresh.set(index, taken + 1);
   }
 
-  append({ first, quarantine = false, readmitted = 0, commits = [] }: Appended, standing: NodeMarks): void {
+  append({ first, quarantine = false, readmitted = 0, commits = [] }: Appended, marks: NodeMarks): void {
     // An nShield takes objects of 8,192 bytes, which is less than a full batch.
     const more = commits[commitsIn(this.#root.body.pageBytes)];
     if (more !== undefined) {
       const some = commits.slice(0, commits.indexOf(more));
-      this.append({ first, commits: some }, { ...standing, sequence: more.sequence - 1n });
-      this.append({ first: more.sequence, commits: commits.slice(some.length) }, standing);
+      this.append({ first, commits: some }, { ...marks, sequence: more.sequence - 1n });
+      this.append({ first: more.sequence, commits: commits.slice(some.length) }, marks);
       return;
     }
     while (this.#journal.length + this.#spent.length >= this.#journalMax) this.#tidy();
     const entries = concatBytes(...commits.map(({ key, counters }) => concatBytes(key, encodeCounters(counters))));
-    const { sequence: last, vouched } = standing;
+    const { sequence: last, vouched } = marks;
     const written = { first, last, quarantine, readmitted, vouched, previous: this.#tailSeal, entries };
     const { handle, seal } = this.#shelf.create(this.#bank, 'journal', written);
     checkOwner(this.#shelf, this.#owner);
     this.#journal.push({ ...written, kind: 'journal', entries: numbered(entries), handle, seal, end: seal });
     this.#tailSeal = seal;
-    this.#standing = standing;
+    this.#marks = marks;
     for (const { key, counters, sequence } of commits) this.#pages.write(key, counters, sequence);
   }
 
@@ -198,7 +198,7 @@ export class Inside implements Medium {
 
   #writeRoot(seals: readonly Uint8Array[]): void {
     const { version, anchor, anchorSeal, pageBytes } = this.#root.body;
-    const { sequence, quarantined, readmitted, vouched } = this.#standing;
+    const { sequence, quarantined, readmitted, vouched } = this.#marks;
     const pages = seals.map((seal, index) => ({ seal, through: this.#pages.through(index, sequence) }));
     const needed = pages.reduce((least, { through }) => (through < least ? through : least), sequence);
     const folded = this.#journal.findLast(({ last }) => last <= needed);

@@ -1,5 +1,5 @@
 /**
- * The part of a counter tree that is outside of the token: an SQLite file with the tree's nodes, and a log of the
+ * The part of a counter tree that is outside of the token: an SQLite file with the tree's nodes, and a journal of the
  * latest writes. Nothing here is secret, and nothing is trusted before open.ts has compared it with the token. Once a
  * write has returned, it survives a power cut.
  *
@@ -35,7 +35,7 @@ export class Disk {
   readonly #database: DatabaseSync;
   readonly #freeBytes: () => number;
   readonly #node: StatementSync;
-  readonly #log: StatementSync;
+  readonly #journal: StatementSync;
 
   /** @throws `configuration` if another process has the file open, or if it has another format */
   constructor(database: DatabaseSync, freeBytes: () => number = () => Number.POSITIVE_INFINITY) {
@@ -43,7 +43,7 @@ export class Disk {
     this.#freeBytes = freeBytes;
     prepare(database);
     this.#node = database.prepare('SELECT node FROM nodes WHERE path = ?');
-    this.#log = database.prepare('INSERT INTO log (before, entries) VALUES (?, ?)');
+    this.#journal = database.prepare('INSERT INTO log (before, entries) VALUES (?, ?)');
   }
 
   get hasRoom(): boolean {
@@ -64,17 +64,17 @@ export class Disk {
     return this.#database.prepare('SELECT sealed FROM base').get()?.['sealed'] as Uint8Array | undefined;
   }
 
-  log(): Row[] {
+  journal(): Row[] {
     return this.#database.prepare('SELECT before, entries FROM log ORDER BY number').all() as unknown as Row[];
   }
 
   /** Returns when the write is on the disk. @throws `disk-full`; then nothing was written */
   append({ before, entries }: Row): void {
-    orFull(() => this.#log.run(before, entries));
+    orFull(() => this.#journal.run(before, entries));
   }
 
   /**
-   * Writes nodes, and empties the log.
+   * Writes nodes, and empties the journal.
    * @param sealed names the tree with these nodes
    * @throws `disk-full`, as `append`
    */

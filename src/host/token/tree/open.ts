@@ -139,13 +139,13 @@ function choose(disk: Disk, shelf: Shelf, bank: Uint8Array, newest: Held | undef
  * @returns undefined if it has nothing that the token has sealed, or only a part
  */
 function read(disk: Disk, shelf: Shelf, bank: Uint8Array): Kept | undefined {
-  const log = disk.log();
-  const last = log.pop();
+  const journal = disk.journal();
+  const last = journal.pop();
   const [base, latest] = [unseal(shelf, disk.base()), unseal(shelf, last?.before ?? disk.base())];
   if (base === undefined || latest === undefined || !equalBytes(latest.bank, bank)) return undefined;
   const tree = new Tree(disk.node, base.body.top);
   try {
-    for (const { entries } of log) tree.adopt(tree.grow(entries));
+    for (const { entries } of journal) tree.adopt(tree.grow(entries));
   } catch (error) {
     if (error instanceof HoldfastError) return undefined;
     throw error;

@@ -3,8 +3,8 @@
  * *summit*, which names the top of the tree (tree.ts).
  *
  * The order of the steps makes the counters survive a crash between any two of them:
- *   append   log on the disk, synced; new summit in the token; is our owner object still there?; only then return
- *   settle   nodes on the disk, and an empty log, in one transaction
+ *   append   journal on the disk, synced; new summit in the token; is our owner object still there?; only then return
+ *   settle   nodes on the disk, and an empty journal, in one transaction
  *
  * The token always has the last two summits, because a host that does not sync may tear the newest. Older ones are
  * destroyed together, when no commit waits. So a batch waits for four calls of PKCS#11: C_SignInit, C_Sign,
@@ -96,7 +96,7 @@ export class Outside implements Medium {
   }
 
   reserve(): void {
-    // Nothing to reserve: only the disk limits a tree, and the log is written first.
+    // Nothing to reserve: only the disk limits a tree, and the journal is written first.
   }
 
   append({ commits = [] }: Appended, { sequence, quarantined: quarantine, readmitted, vouched }: NodeMarks): void {

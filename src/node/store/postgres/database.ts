@@ -8,7 +8,7 @@ import { readFileSync } from 'node:fs';
 import { DatabaseError, Pool, type QueryResultRow } from 'pg';
 import { fail } from '../../../protocol/base/errors.ts';
 
-export interface DatabasePlace {
+export interface DatabaseAddress {
   /** A name or address, or the folder of a socket. */
   readonly host: string;
   readonly port: number;
@@ -28,7 +28,7 @@ const STATEMENT_MS = 5_000;
 export class Database {
   readonly #pool: Pool;
 
-  constructor({ host, port, name, user, passwordFile, caFile }: DatabasePlace) {
+  constructor({ host, port, name, user, passwordFile, caFile }: DatabaseAddress) {
     const local = host.startsWith('/') || ['localhost', '127.0.0.1', '::1'].includes(host);
     this.#pool = new Pool({
       host,

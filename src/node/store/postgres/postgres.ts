@@ -4,7 +4,7 @@
  */
 import { Batches } from '../batches.ts';
 import type { MemberRow, NoticeRow, SealedRecord, SlotRow, Tables } from '../tables.ts';
-import { Database, type DatabasePlace } from './database.ts';
+import { Database, type DatabaseAddress } from './database.ts';
 import { type Claiming, claim } from './owner.ts';
 
 /** Number of heartbeats that the owner sends within `silenceMs`. */
@@ -16,7 +16,7 @@ const CLOSING_MS = 3_000;
 type Raw<T> = { readonly [K in keyof T]: T[K] extends number ? string : T[K] };
 
 /** @throws `configuration` if the database refuses; `store-unavailable` if another process uses the store */
-export async function postgresTables(place: DatabasePlace, how: Omit<Claiming, 'silenceMs'>): Promise<Tables> {
+export async function postgresTables(place: DatabaseAddress, how: Omit<Claiming, 'silenceMs'>): Promise<Tables> {
   const database = new Database(place);
   const { silenceMs } = place;
   const owner = await claim(database, { ...how, silenceMs }).catch(async (error) => {

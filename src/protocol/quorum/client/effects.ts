@@ -10,7 +10,7 @@ import type { Operation } from '../../statements/message.ts';
 import type { Sign, Signed, Verify } from '../../statements/signed.ts';
 import type { Assertion } from '../assertion.ts';
 import type { Gathered } from '../coordinator/conversation.ts';
-import type { AccountEvent, Cancelled, Confirmed, Standing } from '../record.ts';
+import type { AccountEvent, Cancelled, Confirmed, ProvenRegistration } from '../record.ts';
 
 /** Constants of a client. Time and randomness are effects. */
 export interface Client {
@@ -103,7 +103,7 @@ export type Call =
       readonly owners?: readonly Signed[];
       readonly freed?: readonly Signed[];
     }
-  | { readonly op: 'activate'; readonly standing: Standing }
+  | { readonly op: 'activate'; readonly standing: ProvenRegistration }
   | { readonly op: 'attempt'; readonly request: Signed; readonly element: Uint8Array; readonly shown: readonly Signed[] }
   | { readonly op: 'confirm'; readonly confirmed: Confirmed }
   | { readonly op: 'cancel'; readonly cancelled: Cancelled }
@@ -124,7 +124,7 @@ export interface Feed {
 
 export interface Heard extends Gathered {
   /** For a status: the registration in force at the node that carried the messages, with its proof. */
-  readonly standing?: Standing;
+  readonly standing?: ProvenRegistration;
   /** For a status: the lock's certificate of that registration, if the node has one. */
   readonly lock?: readonly Signed[];
   /** For an attempt: its quorum certificate. */

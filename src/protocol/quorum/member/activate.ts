@@ -10,12 +10,12 @@ import { refuse } from '../ask.ts';
 import { afterActivation, afterVote, type Counters } from '../counters.ts';
 import { type Machine, perform, type View } from '../effects.ts';
 import { readStanding, registrationOf } from '../proofs.ts';
-import type { EventKind, SlotRecord, Standing } from '../record.ts';
+import type { EventKind, ProvenRegistration, SlotRecord } from '../record.ts';
 import { remember } from './memory.ts';
 import { lacksShare, repeat, say } from './standing.ts';
 
 /** @param sharesGone true if a lock's certificate of this registration exists: its shares may be erased everywhere */
-export function* activate(member: Member, standing: Standing, sharesGone = false): Machine<Reply> {
+export function* activate(member: Member, standing: ProvenRegistration, sharesGone = false): Machine<Reply> {
   const registration = readStanding(member, standing);
   const { slot, generation, digest } = registration;
   const view = yield* perform('load', { slot });
@@ -45,7 +45,7 @@ export function* activate(member: Member, standing: Standing, sharesGone = false
  * record (recall.ts). In the other order, a crash or a full disk at all members would end the old registration before
  * any of them has stored the new one.
  */
-function* supersede(member: Member, view: View, standing: Standing, registration: Registration): Machine<Reply> {
+function* supersede(member: Member, view: View, standing: ProvenRegistration, registration: Registration): Machine<Reply> {
   const { slot, generation, digest } = registration;
   const { counters } = view;
   yield* remember(standing.votes);
@@ -67,7 +67,7 @@ function* supersede(member: Member, view: View, standing: Standing, registration
  * Completes the record of the generation in force after a crash before the acknowledgement, or a rollback of the
  * disk. It leaves the counters unchanged: setting them to zero again would refill the guesses.
  */
-function* complete(member: Member, view: View, standing: Standing, registration: Registration): Machine<Reply> {
+function* complete(member: Member, view: View, standing: ProvenRegistration, registration: Registration): Machine<Reply> {
   const { slot, generation, digest } = registration;
   const stored = view.record?.standing && registrationOf(view.record.standing, member.fleet);
   const same = stored?.digest === digest;
@@ -86,7 +86,7 @@ function* complete(member: Member, view: View, standing: Standing, registration:
  * Returns the record of the new registration. Drops what belongs to the old generation, and keeps what waits for a
  * later one.
  */
-function superseding(view: View, registration: Registration, standing: Standing): SlotRecord {
+function superseding(view: View, registration: Registration, standing: ProvenRegistration): SlotRecord {
   const { registerVote, votedOwner, heirs, announcements, cancels, freeing } = view.record ?? {};
   return {
     place: registration.core.place,

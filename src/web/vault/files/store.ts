@@ -6,7 +6,7 @@
  */
 import { ARCHIVE_FILE, HEADER_FILE } from '../../../backup/archive/header.ts';
 import { s3Target } from '../../../backup/archive/s3.ts';
-import type { Exchange, S3Place } from '../../../backup/archive/s3-request.ts';
+import type { Exchange, S3Location } from '../../../backup/archive/s3-request.ts';
 import type { Target } from '../../../backup/archive/target.ts';
 import { readVersionName } from '../../../backup/archive/version.ts';
 import { HoldfastError } from '../../../protocol/base/errors.ts';
@@ -15,7 +15,7 @@ import { Told } from '../parts/task.tsx';
 import { texts } from '../texts.ts';
 import { chunksOf } from './streams.ts';
 
-export type Store = Omit<S3Place, 'exchange'>;
+export type Store = Omit<S3Location, 'exchange'>;
 
 /** Small enough for a phone: two parts are in memory at a time. */
 const PART_BYTES = 16 << 20;

@@ -1,10 +1,12 @@
 /** What a counter bank does when all is well: numbers, batches, space, digests and owners. */
+
 import { describe, expect, it } from 'vitest';
 import { createBank, PAGES_MAX } from '../../../../src/host/token/bank/create.ts';
 import { openBank } from '../../../../src/host/token/bank/open.ts';
 import { NEW_COUNTERS } from '../../../../src/protocol/quorum/counters.ts';
+import { failure } from '../../../refusal.ts';
 import { Cut, MemoryShelf } from './memory.ts';
-import { failure, heldBy, newBank, options, PAGE_BYTES, PAGES, slot, voted } from './small.ts';
+import { heldBy, newBank, options, PAGE_BYTES, PAGES, slot, voted } from './small.ts';
 
 describe('a counter bank', () => {
   it('writes a whole batch to the token at once', () => {

@@ -1,8 +1,10 @@
 /** What every counter bank does, wherever it keeps its counters. */
+
 import { describe, expect, it } from 'vitest';
 import { NEW_COUNTERS } from '../../../../src/protocol/quorum/counters.ts';
+import { failure } from '../../../refusal.ts';
 import { sites } from './sites.ts';
-import { failure, slot, voted } from './small.ts';
+import { slot, voted } from './small.ts';
 
 /** Names a process. */
 const owner = new Uint8Array(16).fill(7);

@@ -2,6 +2,7 @@
  * A chain of objects that the token sealed, and that no correct writer makes. It is refused, because something else
  * wrote it.
  */
+
 import { describe, expect, it } from 'vitest';
 import type { BankState } from '../../../../src/host/token/bank/bank.ts';
 import { encodeCounters } from '../../../../src/host/token/bank/entry.ts';
@@ -11,7 +12,8 @@ import { inspectBank, openBank } from '../../../../src/host/token/bank/open.ts';
 import { slotKey } from '../../../../src/host/token/bank/shelf.ts';
 import { concatBytes } from '../../../../src/protocol/base/bytes.ts';
 import type { Counters } from '../../../../src/protocol/quorum/counters.ts';
-import { failure, newBank, options, slot, voted } from './small.ts';
+import { failure } from '../../../refusal.ts';
+import { newBank, options, slot, voted } from './small.ts';
 
 describe('the proof of a counter bank', () => {
   const used = () => {

@@ -25,15 +25,6 @@ export const newBank = (pages = PAGES) => {
   return shelf;
 };
 export const voted = (n: number): Counters => ({ ...NEW_COUNTERS, voted: n });
-export const failure = (run: () => unknown): HoldfastError => {
-  try {
-    run();
-  } catch (error) {
-    if (error instanceof HoldfastError) return error;
-    throw error;
-  }
-  throw new Error('expected a refusal');
-};
 
 const small = fc.nat({ max: 3 });
 const counters: fc.Arbitrary<Counters> = fc.record({

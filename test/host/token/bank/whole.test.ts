@@ -1,13 +1,15 @@
 /**
  * A bank with missing, torn, superseded or foreign objects. It refuses them by name or removes them, and never guesses.
  */
+
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { createBank } from '../../../../src/host/token/bank/create.ts';
 import type { Kind } from '../../../../src/host/token/bank/objects.ts';
 import { inspectBank, openBank } from '../../../../src/host/token/bank/open.ts';
+import { failure } from '../../../refusal.ts';
 import type { MemoryShelf } from './memory.ts';
-import { failure, heldBy, newBank, options, PAGES, slot, voted } from './small.ts';
+import { heldBy, newBank, options, PAGES, slot, voted } from './small.ts';
 
 describe('a bank with damaged objects', () => {
   const kinds = (shelf: MemoryShelf, kind: Kind) => [...shelf.objects].filter(([, object]) => object.kind === kind).map(([name]) => name);

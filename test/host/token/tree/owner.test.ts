@@ -1,11 +1,13 @@
 /** Who may count: one process at a time, on one host by the disk, and on two hosts by the token. */
+
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { openDisk } from '../../../../src/host/token/tree/disk.ts';
 import { NEW_COUNTERS } from '../../../../src/protocol/quorum/counters.ts';
-import { failure, slot, voted } from '../bank/small.ts';
+import { failure } from '../../../refusal.ts';
+import { slot, voted } from '../bank/small.ts';
 import { TreeSite } from './site.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-tree-'));

@@ -42,7 +42,7 @@ export interface SupportParts {
   readonly trace: Trace;
 }
 
-export function supportDesk({ tenants, namespace, look, outbox, clock, trace }: SupportParts): (received: Received) => Promise<Answer> {
+export function supportLookup({ tenants, namespace, look, outbox, clock, trace }: SupportParts): (received: Received) => Promise<Answer> {
   async function answer(received: Received): Promise<string> {
     const { tenant: name, issuer, subject, reason, time } = question.parse(JSON.parse(received.body));
     const tenant = tenants.find((one) => one.name === name);

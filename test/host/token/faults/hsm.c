@@ -1,5 +1,5 @@
 /*
- * A SoftHSM that answers as the manual of a vendor's device says. device.ts compiles this file for each device:
+ * A SoftHSM that answers as the manual of a vendor's HSM says. hsm.ts compiles this file for each HSM:
  *
  *   MANUFACTURER  of CK_TOKEN_INFO, whose texts are padded with zeros, as some devices do
  *   AES_KWP       the number of AES-KWP

@@ -1,4 +1,4 @@
-/** Devices as their vendors document them (docs/hsm), played by SoftHSM behind device.c. */
+/** HSMs as their vendors document them (docs/hsm), played by SoftHSM behind hsm.c. */
 import { join } from 'node:path';
 import { compile } from './shim.ts';
 
@@ -15,7 +15,7 @@ interface Documented {
 
 const ANY_SIZE = 0x7fff_ffff;
 
-export const DEVICES = {
+export const HSMS = {
   luna: { manufacturer: 'SafeNet', kwp: 0x8000_0171, refuses: ['CKA_ALLOWED_MECHANISMS'], objectBytes: ANY_SIZE, readable: true },
   lunaFips: { manufacturer: 'SafeNet', kwp: 0x8000_0171, objectBytes: ANY_SIZE, readable: false },
   nShield: { manufacturer: 'nCipher Corp. Ltd', kwp: 0x210b, objectBytes: 8192, readable: true },
@@ -33,10 +33,10 @@ export const DEVICES = {
 } as const satisfies Readonly<Record<string, Documented>>;
 
 /** Compiles the device. @param folder where the module is written @returns its path */
-export function makeDevice(folder: string, name: keyof typeof DEVICES): string {
-  const { manufacturer, kwp, lacks = [], refuses = [], objectBytes, readable, x963 = false }: Documented = DEVICES[name];
+export function makeHsm(folder: string, name: keyof typeof HSMS): string {
+  const { manufacturer, kwp, lacks = [], refuses = [], objectBytes, readable, x963 = false }: Documented = HSMS[name];
   const list = (names: readonly string[]): string => names.map((one) => `${one},`).join('');
-  return compile('device.c', join(folder, `${name}.so`), {
+  return compile('hsm.c', join(folder, `${name}.so`), {
     MANUFACTURER: JSON.stringify(manufacturer),
     AES_KWP: `${kwp}ul`,
     LACKS: list(lacks),
