@@ -148,7 +148,7 @@ function parseLine(text: string, number: number): Line {
   // Accepts only one encoding, because the digest of a line must cover its meaning.
   return JSON.stringify(value) === text
     ? read.data
-    : fail('malformed', 'a line of the transcript is not in its one spelling', { line: number });
+    : fail('malformed', 'a line of the transcript is not in canonical form', { line: number });
 }
 
 export interface Saying {

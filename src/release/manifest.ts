@@ -98,7 +98,7 @@ export function parseManifest(bytes: Uint8Array): Manifest {
   const isFile = (one: unknown) => typeof one === 'object' && one !== null;
   if (!Array.isArray(manifest.files) || !manifest.files.every(isFile)) return malformed('files', 'expected a list of files');
   if (spellManifest(manifest) !== spelled)
-    return malformed('the text', 'it is not in its one spelling: no other members, order or white space');
+    return malformed('the text', 'it is not in canonical form: no other members, order or white space');
   return manifest;
 }
 

@@ -75,10 +75,10 @@ describe('a manifest', () => {
 
   test.each<[string, RegExp, (text: string) => string]>([
     ['of a later version', /type: expected holdfast\/release\/v1$/, (text) => text.replace('release/v1', 'release/v2')],
-    ['with white space', /one spelling/, (text) => text.replace(',"version"', ', "version"')],
-    ['without its line feed', /one spelling/, (text) => text.trimEnd()],
-    ['with a member twice', /one spelling/, (text) => text.replace('"version":', '"version":"0.2.0","version":')],
-    ['with a member that is not known', /one spelling/, (text) => text.replace('"version":', '"more":1,"version":')],
+    ['with white space', /canonical form/, (text) => text.replace(',"version"', ', "version"')],
+    ['without its line feed', /canonical form/, (text) => text.trimEnd()],
+    ['with a member twice', /canonical form/, (text) => text.replace('"version":', '"version":"0.2.0","version":')],
+    ['with a member that is not known', /canonical form/, (text) => text.replace('"version":', '"more":1,"version":')],
     ['with a file out of order', /files: LICENSE is out of order/, (text) => text.replace(/(\{"path":"LICENSE".*?\}),(\{.*?\})/, '$2,$1')],
     ['with a path that leads elsewhere', /files: number 1: path/, (text) => text.replace('"LICENSE"', '"../LICENSE"')],
     ['with an absolute path', /files: number 1: path/, (text) => text.replace('"LICENSE"', '"/etc/passwd"')],

@@ -130,7 +130,7 @@ describe('the signature of a release counts only', () => {
   test.each<[string, (note: string) => string]>([
     ['over the whole text', (note) => note.replace('0.1.0', '0.1.1')],
     ['of this release', (note) => note.replace(/[0-9a-f]{64}/, (digest) => digest.replaceAll(/./g, '0'))],
-    ['in its one spelling', (note) => note.replace('=\n', '\n')],
+    ['in canonical form', (note) => note.replace('=\n', '\n')],
     ['with an empty line before it', (note) => note.replace('\n\n', '\n')],
     ['with a line feed after it', (note) => note.slice(0, -1)],
     ['under its own name', (note) => note.replace('example.org', 'example.com')],

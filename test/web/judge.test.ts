@@ -46,7 +46,7 @@ describe("the fleet page's verdict:", () => {
       { ...well, endings: [{ what: 'tls', node: 'node-2', atMs: NOW_MS + 3 * DAY_MS }] },
       'node-2: TLS certificate, 3 days left.',
     ],
-    ['an entry that ended', { ...well, endings: [{ what: 'entry', atMs: NOW_MS - 1 }] }, 'Fleet entry has ended.'],
+    ['an entry that ended', { ...well, endings: [{ what: 'entry', atMs: NOW_MS - 1 }] }, 'Fleet entry: expired.'],
   ])('%s needs attention, while the fleet works', (_, overview, words) =>
     expect(said(overview)).toEqual(['warn', 'The fleet works, but needs attention', words]),
   );
@@ -54,7 +54,7 @@ describe("the fleet page's verdict:", () => {
   test('a node that is not ready because its certificate expired is not reported as reaching too few peers', () => {
     const troubles = ['certificate-expired: at 2026-01-01T00:00:00.000Z'];
     const endings = [{ what: 'tls', node: 'node-1', atMs: NOW_MS - DAY_MS }] as const;
-    expect(said({ ...ill(1, { ready: false, troubles }), endings }).slice(2)).toEqual(['node-1: TLS certificate has ended.']);
+    expect(said({ ...ill(1, { ready: false, troubles }), endings }).slice(2)).toEqual(['node-1: TLS certificate: expired.']);
   });
 
   test("a silent node's own explanation is shown, and its peers' reports that it is unreachable are not", () => {
@@ -75,7 +75,7 @@ describe("the fleet page's verdict:", () => {
     expect(said(ill(3, { standing: 'starting', ready: false })).slice(0, 2)).toEqual(['bad', 'The fleet does not work']);
   });
 
-  test('stale data is never shown as healthy', () => expect(said(well, NOW_MS + 61_000)[1]).toBe('This page hears nothing'));
+  test('stale data is never shown as healthy', () => expect(said(well, NOW_MS + 61_000)[1]).toBe('No current data'));
 });
 
 test('the charts count a guess once across nodes, handle counters that restart, and add up refusals', () => {

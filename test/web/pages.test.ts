@@ -188,7 +188,7 @@ describe('the verify page, opened as a file,', () => {
       const page = await open(asFile());
       expect(await faultsOf(page)).toEqual([]);
       await page.click('button[type=submit]');
-      expect(await page.textContent('#address-error')).toContain('This is no address');
+      expect(await page.textContent('#address-error')).toContain('This is not an address');
       const bundle = join(folder, 'site', place, 'bundle.json');
       const saved = async () => {
         await page.setInputFiles('#file', bundle);

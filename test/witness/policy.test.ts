@@ -98,7 +98,7 @@ describe('the form item refuses', () => {
   });
   it('a non-canonical form of the line', async () => {
     const { text } = await world.sign(entry());
-    expectRefused(text.replace('{"type"', '{ "type"'), 'form', /spelling/);
+    expectRefused(text.replace('{"type"', '{ "type"'), 'form', /canonical form/);
   });
   it('a member that this release does not know, even if clients may ignore it', async () => {
     expectRefused(await world.sign(entry({ motto: 'later', ignorable: ['motto'] } as object)), 'form', /update this program first/);
@@ -145,7 +145,7 @@ describe('after an earlier entry,', () => {
 
   it('the keys item refuses a key that comes back in another fleet', async () => {
     // The private keys from 3 on belong to the second node of the previous fleet.
-    expectRefused(await following({ fleets: [attestedFleet(3)] }), 'keys', /two places/, withAdmitted({ fetched: served(3) }));
+    expectRefused(await following({ fleets: [attestedFleet(3)] }), 'keys', /listed twice/, withAdmitted({ fetched: served(3) }));
   });
 
   it('the continuity item refuses an entry that drops a fleet or brings one back', async () => {

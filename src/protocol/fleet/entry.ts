@@ -195,7 +195,7 @@ function readLine(line: string): z.output<typeof entry> & Pick<FleetEntry, 'igno
   // JSON does not define which of two equal members counts (RFC 8259, section 4), but a signed text must have one
   // meaning. Compare only after the schema, because JSON.stringify overflows the stack on deeply nested values.
   if (JSON.stringify(parseJson(line)) !== line)
-    fail('malformed', 'the fleet entry is not in its one spelling: no white space, no member twice');
+    fail('malformed', 'the fleet entry is not in canonical form: no white space, no member twice');
   return { ...read.data, ignored };
 }
 

@@ -56,7 +56,7 @@ export function readCertificate<T extends VoteType>(
   if (signers.size !== votes.length) fail('not-certified', 'the same member votes twice');
   for (const vote of read) {
     for (const [field, expected] of Object.entries(says)) {
-      if (vote[field as keyof Message<T>] !== expected) fail('not-certified', `a ${type} says another ${field}`);
+      if (vote[field as keyof Message<T>] !== expected) fail('not-certified', `a ${type} has a different ${field}`);
     }
   }
   return read;

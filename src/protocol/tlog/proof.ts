@@ -42,7 +42,7 @@ export function parseProof(text: string): LogProof {
   if (split < 0 || head !== HEAD) fail('malformed', `expected a proof of a log: ${HEAD}`);
   const extra = lines[0]?.startsWith(EXTRA) ? lines.shift() : undefined;
   const index = lines.shift();
-  if (!index?.startsWith(INDEX)) return fail('malformed', 'a proof of a log says which leaf it is of: index <decimal>');
+  if (!index?.startsWith(INDEX)) return fail('malformed', 'expected the line "index <decimal>" in the proof');
   if (lines.length > HASHES_MAX) fail('malformed', `a proof of a log has at most ${HASHES_MAX} hashes`, { got: lines.length });
   return {
     index: parseDecimal(index.slice(INDEX.length), 'index of the leaf'),

@@ -51,7 +51,7 @@ export function parseTilePath(path: string): Tile {
   };
   return Number.isSafeInteger(tile.index) && tilePath(tile) === path
     ? tile
-    : fail('malformed', 'the path of a tile is not in its one spelling');
+    : fail('malformed', 'the path of a tile is not in canonical form');
 }
 
 /** The tile that has hash `place` of `level` in a tree of `size` leaves, as wide as it is in that tree. */

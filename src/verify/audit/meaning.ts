@@ -38,7 +38,7 @@ const CHECKS: Readonly<Record<CheckName, Meaning>> = {
     provesNot: 'That the security module is a good one, or that its node runs honest code.',
   },
   inclusion: {
-    means: 'The entry stands in a public log that can only grow, so what you see is what everybody can see.',
+    means: 'The entry is in a public log that can only grow, so what you see is what everybody can see.',
     provesNot: 'That everybody is shown the same log: for that, compare with others.',
   },
   witness: {

@@ -50,7 +50,7 @@ export function finding(name: string, result: Result, words: string, evidence: E
 
 /** A sentence for each outcome. */
 export const OUTCOMES: Readonly<Record<Outcome, string>> = {
-  good: 'GOOD: everything that was looked at holds.',
+  good: 'GOOD: all checks passed.',
   bad: 'BAD: something does not hold. Do not trust these keys with a backup; keep what you have, and tell others.',
   unknown: 'COULD NOT TELL: something did not answer, or was not given. Nothing that was seen is bad.',
   stale: 'STALE: this was right once, but is too old to show what is true today. Look for a newer one.',

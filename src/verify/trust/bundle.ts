@@ -55,7 +55,7 @@ export function parseBundle(text: string): Bundle {
   }
   const { entry, proof, roots } = read.data;
   // Accepts only one encoding. A bundle is identified by its digest, and two parsers must not read it differently.
-  if (spell({ entry, proof, roots }) !== line) return fail('malformed', 'the bundle is not in its one spelling');
+  if (spell({ entry, proof, roots }) !== line) return fail('malformed', 'the bundle is not in canonical form');
   return { entry, proof, roots, line, digest: hash(bytes) };
 }
 

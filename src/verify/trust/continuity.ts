@@ -57,7 +57,7 @@ export function checkKeys(entry: FleetEntry, admitted: readonly FleetEntry[]): R
   for (const { fleets } of [...admitted, entry]) {
     for (const [key, place] of fleets.flatMap(keyPlaces)) {
       const before = places.get(key);
-      if (before !== undefined && before !== place) return found('a key stands in two places', { one: before, other: place });
+      if (before !== undefined && before !== place) return found('the same key is listed twice', { one: before, other: place });
       places.set(key, place);
     }
   }

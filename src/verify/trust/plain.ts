@@ -14,7 +14,7 @@ export const PLAIN_CHECKS: Readonly<Record<CheckName, string>> = {
   inclusion: 'The keys are in a public log. Its rules allow new lines, and no changes to old ones.',
   witness: 'The witness, another organisation, checked them.',
   operator: 'The operator found no keys in the log that are not its own.',
-  'third-parties': 'As many outside organisations as you asked for confirmed the log.',
+  'third-parties': 'Enough outside organisations confirmed the log.',
   sequence: 'The keys are not older than any that this device saw before.',
   'log-forward': 'The log is not shorter than any that this device saw before.',
   validity: 'The keys are valid today.',

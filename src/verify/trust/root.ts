@@ -146,7 +146,7 @@ function readCanonical(text: string): unknown {
     return fail('malformed', 'root.json is not JSON');
   }
   const canonical = isCanonical(value) && canonicalize(value) === text;
-  return canonical ? value : fail('malformed', 'root.json is not in its one spelling, canonical JSON');
+  return canonical ? value : fail('malformed', 'root.json is not in canonical form (canonical JSON)');
 }
 
 /** Maximum depth. A root has five levels. */
@@ -182,7 +182,7 @@ function checkRules(root: Root, signed: Signed): void {
     fail('malformed', 'root.json: the two sides are not exactly the keys of the role root');
   // Neither side can replace the other's keys alone. This is why there are two sides.
   if (threshold <= Math.max(sides.operator.length, sides.witness.length) || threshold > keys.size)
-    fail('malformed', 'root.json: the threshold must be above what either side holds, and reachable', {
+    fail('malformed', 'root.json: the threshold must exceed the number of keys of each side, and not exceed the total', {
       threshold,
       operator: sides.operator.length,
       witness: sides.witness.length,
@@ -191,7 +191,7 @@ function checkRules(root: Root, signed: Signed): void {
   // A signature for one purpose must not count for another.
   const vkeys = [...release.keys, root.log, root.witness, root.operator, ...root.thirdParties];
   const all = [...keys.values(), ...vkeys.map((one) => one.key)].map(toHex);
-  if (new Set(all).size !== all.length) fail('malformed', 'root.json: a key stands in two places');
+  if (new Set(all).size !== all.length) fail('malformed', 'root.json: the same key is listed twice');
   // A signature line names its key by name and id, so two keys must not share both.
   if (new Set(vkeys.map((one) => `${one.name} ${one.keyId}`)).size !== vkeys.length)
     fail('malformed', 'root.json: two keys have one name and id');

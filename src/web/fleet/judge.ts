@@ -42,8 +42,8 @@ export function judge(overview: Overview, nowMs: number): Judgement {
   const spare = voting - quorum;
   const voters = `${voting} of ${nodes.length} nodes vote, and ${quorum} must.`;
   if (nowMs - takenMs > OLD_MS) {
-    const words = `The last numbers are from ${new Date(takenMs).toLocaleTimeString()}. See to "holdfast operator page", or to your connection.`;
-    return { tone: 'warn', title: 'This page hears nothing', words, matters };
+    const words = `The last numbers are from ${new Date(takenMs).toLocaleTimeString()}. Check that "holdfast operator page" runs, and check your connection.`;
+    return { tone: 'warn', title: 'No current data', words, matters };
   }
   if (spare < 0) return { tone: 'bad', title: 'The fleet does not work', words: `${voters} Nobody can make or restore a backup.`, matters };
   if (spare === 0 && nodes.length > quorum)
@@ -70,7 +70,7 @@ const TROUBLES: Readonly<Record<string, readonly [tone: Matter['tone'], next: st
   'peer-unreachable': ['warn', 'Look at the network between the two, and at "peers" in the configuration.'],
   'start-lost': ['warn', 'If its power did not fail, or another node says so too, find out who put old copies of tokens back.'],
   'clock-differs': ['warn', 'Set its clock, and see why its time service failed.'],
-  'account-service-away': ['warn', 'Repair the account service, or the way to it. Who is logged in is served for a day.'],
+  'account-service-away': ['warn', 'Repair the account service, or the way to it. People who are logged in can continue for a day.'],
   'notices-wait': ['warn', "Repair the tenant's service. The nodes keep what they have to tell."],
   'notice-lost': ['warn', 'Ask the tenant why its service refused it.'],
 };
@@ -133,7 +133,7 @@ export const daysUntil = ({ atMs }: Ending, nowMs: number): number => Math.floor
 function endingMatter(ending: Ending, nowMs: number): readonly Matter[] {
   const days = daysUntil(ending, nowMs);
   const [, next] = ENDINGS[ending.what];
-  if (days < 0) return [{ tone: 'bad', words: `${endingName(ending)} has ended.`, next }];
+  if (days < 0) return [{ tone: 'bad', words: `${endingName(ending)}: expired.`, next }];
   const soon = days < WARN_DAYS[ending.what];
   return soon ? [{ tone: 'warn', words: `${endingName(ending)}, ${days} ${days === 1 ? 'day' : 'days'} left.`, next }] : [];
 }

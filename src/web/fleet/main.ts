@@ -12,7 +12,7 @@ let overview: Overview | undefined;
 
 function show(): void {
   if (overview === undefined) return;
-  byId('of').textContent =
+  byId('subtitle').textContent =
     `${overview.namespace}, fleet ${overview.fleet.slice(0, 8)}, at ${new Date(overview.takenMs).toLocaleTimeString()}`;
   byId('now').replaceChildren(...answerParts(overview, Date.now()));
   byId('endings').replaceChildren(endingsCard(overview, Date.now()));
@@ -28,7 +28,7 @@ async function ask(): Promise<void> {
     // The page keeps the last overview, and says how old it is.
     if (overview === undefined) {
       const words = 'Nothing answers. Look whether "holdfast operator page" still runs.';
-      byId('now').replaceChildren(verdict('warn', 'This page hears nothing', element('p', {}, words)));
+      byId('now').replaceChildren(verdict('warn', 'No current data', element('p', {}, words)));
     }
   }
   show();

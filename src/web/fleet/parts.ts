@@ -23,10 +23,10 @@ function mattersCard({ matters }: Judgement): readonly HTMLElement[] {
 function nodesCard({ nodes }: Overview): HTMLElement {
   const columns = [
     { title: 'Node' },
-    { title: 'Now' },
-    { title: 'Place' },
+    { title: 'State' },
+    { title: 'Region' },
     { title: 'Waiting calls', number: true },
-    { title: 'Ways in kept', number: true },
+    { title: 'Registrations', number: true },
     { title: 'New accounts' },
   ];
   const number = (value: number | undefined) => value?.toLocaleString('en') ?? '-';
@@ -49,7 +49,7 @@ function stateOf(node: NodeOverview): HTMLElement {
         ? (node.behind ?? 0) > 0
           ? ['info', 'catches up']
           : ['good', 'votes']
-        : [node.standing === 'starting' ? 'warn' : 'bad', node.standing === 'voting' ? 'cut off' : (node.standing ?? 'unknown')];
+        : [node.standing === 'starting' ? 'warn' : 'bad', node.standing === 'voting' ? 'not ready' : (node.standing ?? 'unknown')];
   return badge(tone, words);
 }
 
@@ -57,8 +57,5 @@ export function endingsCard({ endings }: Overview, nowMs: number): HTMLElement {
   const rows = endings
     .toSorted((one, other) => one.atMs - other.atMs)
     .map((one) => [endingName(one), `${daysUntil(one, nowMs)}`, new Date(one.atMs).toLocaleDateString(undefined, { dateStyle: 'medium' })]);
-  return card(
-    'What ends when',
-    table('What ends when', [{ title: 'What' }, { title: 'Days left', number: true }, { title: 'Ends' }], rows),
-  );
+  return card('Expiry dates', table('Expiry dates', [{ title: 'What' }, { title: 'Days left', number: true }, { title: 'Ends' }], rows));
 }

@@ -3,8 +3,8 @@ import { htmlPage, Markup, markup } from '../../verify/audit/evidence/html.ts';
 
 const BODY = markup`<main class="page wide">
 <header class="stack tight">
-<h1>How the fleet is</h1>
-<p class="lead" id="of">Asking the nodes ...</p>
+<h1>Fleet status</h1>
+<p class="lead" id="subtitle">Asking the nodes ...</p>
 </header>
 <noscript><p class="notice" data-tone="warn">This page needs scripts. The nodes' metrics have the same numbers.</p></noscript>
 <div id="now" class="stack"></div>
@@ -24,5 +24,5 @@ const OWN_STYLE = `
 export function fleetPage(script: string, digest: string, style: string): string {
   const policy = `default-src 'none'; style-src 'unsafe-inline'; script-src 'sha256-${digest}'; connect-src 'self'; form-action 'none'; base-uri 'none'`;
   const body = markup`${BODY}\n<script>${new Markup(script)}</script>`;
-  return htmlPage({ title: 'How the fleet is', body, policy, style: `${style}${OWN_STYLE}` });
+  return htmlPage({ title: 'Fleet status', body, policy, style: `${style}${OWN_STYLE}` });
 }

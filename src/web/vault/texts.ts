@@ -82,7 +82,7 @@ export const texts = {
       ],
       [
         'A spare key for the drawer',
-        'A recovery code on paper opens your backups if the passcode is forgotten or used up. Without both, nobody can open them.',
+        'A recovery code on paper opens your backups if the passcode is forgotten or used up. If you lose both, nobody can open them.',
       ],
     ] as const,
     signIn: 'Sign in',
@@ -151,7 +151,7 @@ export const texts = {
 
   overview: {
     title: 'The vault keeps your key',
-    guessesLeft: (left: number) => `All ${guesses(left)} at your passcode are left.`,
+    guessesLeft: (left: number) => `You have all ${guesses(left)} at your passcode left.`,
     guessesUsed: (used: number, left: number) =>
       `Somebody typed a wrong passcode ${used === 1 ? 'once' : `${used} times`}. ${guesses(left)} left. The right passcode starts the count again. If it was not you, change the password that you sign in with.`,
     locked: 'Your passcode is locked for good',
@@ -254,9 +254,9 @@ export const texts = {
     links: (count: number) => `${count} ${count === 1 ? 'link' : 'links'} could not be restored: a browser cannot make them.`,
     folder: (date: Date) => `Restored ${date.toISOString().slice(0, 16).replace('T', ' ').replace(':', '.')}`,
     compressed: 'This backup is compressed, and browsers cannot read that. Restore it with the command: holdfast restore.',
-    damaged: 'This file is no backup of yours, or it is damaged. Nothing was saved.',
+    damaged: 'This file is not one of your backups, or it is damaged. Nothing was saved.',
     other: 'Choose another backup',
-    noBackup: (name: string) => `${name} is no backup. Choose the file called backup.tar.age.`,
+    noBackup: (name: string) => `${name} is not a backup. Choose the file called backup.tar.age.`,
   },
 
   store: {
@@ -319,10 +319,9 @@ export const texts = {
       'This page could not confirm the vault’s keys, so it stops here. Check the date on your device, and try again tomorrow. If it fails again, call whoever gave you this page. Your backups are unchanged.',
     unfinished: 'Too few of the vault’s computers answered. What you began is saved: open this page again later to finish it.',
     waiting: (seconds: number) =>
-      `Somebody has a key in this account already. Yours comes into force in ${describeSeconds(seconds)}, unless they stop it. Open this page again then. If you never made one, tell your organisation.`,
+      `This account already has a key. Yours replaces it in ${describeSeconds(seconds)}, unless its owner objects. Open this page again then. If you never made one, tell your organisation.`,
     superseded: 'Another device or tab set a passcode meanwhile. Use that one.',
-    earlier:
-      'An earlier change, from this browser, was not finished. It is now, and this one was not made. Make it again if you still want it.',
+    earlier: 'This browser first finished an earlier change. Your new change was not made. Make it again if you still want it.',
     refused: 'The vault refused this.',
     /** What is wrong with something that the person typed or has. Another language tells it from code and evidence. */
     problem: ({ message }: HoldfastError) => sentence(message),
@@ -339,7 +338,7 @@ export const texts = {
     checked: 'What was checked',
     check: ({ name, result, words }: Check) => (result === 'passed' ? PLAIN_CHECKS[name] : words),
     words: 'The vault’s keys in words',
-    compare: 'Read them to somebody who uses the same vault, and has them from elsewhere. The same words are the same keys.',
+    compare: 'Compare these words with somebody who got them from another source. If they match, you have the same keys.',
   },
 
   /** Each change: its title, why it asks for a passcode first, and the button. */
@@ -386,7 +385,7 @@ export const texts = {
     nameHint: 'Such as “my phone” or “blue security key”.',
     add: 'Add the passkey',
     use: 'Use a passkey',
-    of: (relyingParty: string) => `Passkey of ${relyingParty}`,
+    heading: (relyingParty: string) => `Passkey of ${relyingParty}`,
     gone: 'This account has no passkey any more. Use another way in.',
     working: 'Your browser asks for the passkey.',
     made: 'The passkey is made. Your browser now asks for it twice more, to see that it will open your vault.',

@@ -34,7 +34,7 @@ export function nodesCard({ fleet, nodes }: EntryFleet, findings: readonly Findi
         `At least ${fleet.threshold} of them must help to open a key. Fewer learn nothing. ` +
         `Whoever controls ${fleet.threshold} can try passcodes without limit.`,
     ),
-    table('Computers of the vault', [{ title: 'Name' }, { title: 'Now' }, { title: 'Place' }, { title: 'Run by' }], rows),
+    table('Computers of the vault', [{ title: 'Name' }, { title: 'State' }, { title: 'Region' }, { title: 'Run by' }], rows),
   );
 }
 
@@ -42,7 +42,7 @@ export function nodesCard({ fleet, nodes }: EntryFleet, findings: readonly Findi
 export function wordsCard({ fleet }: EntryFleet, ...actions: readonly HTMLElement[]): HTMLElement {
   return card(
     "The vault's keys in words",
-    element('p', {}, 'Read them to somebody who uses the same vault, and has them from elsewhere. The same words are the same keys.'),
+    element('p', {}, 'Compare these words with somebody who got them from another source. If they match, you have the same keys.'),
     element('ol', { class: 'words' }, ...wordsOf(fleet.id).map((word) => element('li', {}, word))),
     ...actions,
   );

@@ -71,7 +71,7 @@ function complain(words: string): void {
 async function submit(): Promise<void> {
   const [bundle, rootFile] = [await textOf('file'), await textOf('root')];
   const request = parseRequest(byId('address').value);
-  complain(request === undefined && bundle === undefined ? 'This is no address. It looks like https://evidence.example.org' : '');
+  complain(request === undefined && bundle === undefined ? 'This is not an address. Type one such as https://evidence.example.org' : '');
   if (request === undefined && bundle === undefined) return byId('address').focus();
   const choices = { thirdParties: Number(byId('third-parties').value), allowSimulated: byId('simulated').checked };
   await check({ ...request, bundle, rootFile, ...choices });

@@ -19,7 +19,7 @@ def to_base64url(data):
 
 def from_base64url(text):
     data = urlsafe_b64decode(text + '=' * (-len(text) % 4))
-    check(to_base64url(data) == text, 'expected base64url in its one spelling')
+    check(to_base64url(data) == text, 'expected base64url in canonical form')
     return data
 
 
@@ -64,7 +64,7 @@ def not_whole(text):
 def one_spelling(line):
     """JSON whose text is the only one that it can have."""
     value = json.loads(line, parse_float=not_whole)
-    check(json.dumps(value, separators=(',', ':'), ensure_ascii=False) == line, 'not in its one spelling')
+    check(json.dumps(value, separators=(',', ':'), ensure_ascii=False) == line, 'not in canonical form')
     return value
 
 
@@ -80,7 +80,7 @@ def read_entry(text):
     check((entry['sequence'] == 1) == (entry['previous'] == '00' * 32), 'zeros in the first entry, and only there')
     fleets = [read_fleet(entry['namespace'], one, ignorable) for one in entry['fleets']]
     keys = [key for fleet in fleets for node in fleet.nodes for key in (node.identity_key, node.sealing_key)]
-    check(len(set(keys)) == len(keys), 'a key stands in two places')
+    check(len(set(keys)) == len(keys), 'the same key is listed twice')
     return entry, fleets
 
 

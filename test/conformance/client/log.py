@@ -13,7 +13,7 @@ NOTE, COSIGNATURE = 1, 4
 
 def from_base64(text):
     data = b64decode(text, validate=True)
-    check(b64encode(data).decode() == text, 'expected base64 in its one spelling')
+    check(b64encode(data).decode() == text, 'expected base64 in canonical form')
     return data
 
 

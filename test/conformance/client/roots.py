@@ -22,7 +22,7 @@ class Root:
     def __init__(self, text):
         self.text = text.removesuffix('\n')
         value = json.loads(self.text)
-        check(canonical(value) == self.text, 'not in its one spelling')
+        check(canonical(value) == self.text, 'not in canonical form')
         signed = value['signed']
         self.signed = canonical(signed).encode()
         self.signatures = [(one['keyid'], bytes.fromhex(one['sig'])) for one in value['signatures']]

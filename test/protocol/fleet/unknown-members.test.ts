@@ -43,7 +43,7 @@ describe('an entry is refused', () => {
 
   test('with a member twice, even an ignored one', () => {
     const twice = golden('later').replace('"motto":"later"', '"motto":"sooner","motto":"later"');
-    expect(() => parseEntry(twice)).toThrow(refused('malformed', 'one spelling'));
+    expect(() => parseEntry(twice)).toThrow(refused('malformed', 'canonical form'));
   });
 });
 

@@ -57,7 +57,7 @@ describe(
         /^Looked at entry 1 of example.org\/vault, from .*: [0-9a-f]{64}\nKeys of its fleet in words, .*:( [a-z]+){24}\n/,
       );
       expect(out).toMatch(/^good +witness +The witness audited the log/m);
-      expect(out).toMatch(/GOOD: everything that was looked at holds\.\n\nThis does not prove:\n {2}- /);
+      expect(out).toMatch(/GOOD: all checks passed\.\n\nThis does not prove:\n {2}- /);
     });
 
     it('explains each check on request, always in JSON, and escapes control characters', async () => {

@@ -75,12 +75,12 @@ describe('a key that was used in one fleet', () => {
     const taken = one.nodes[1]![from];
     const thief = makeFleetWith(two.nodes.map((node, i) => (i === 0 ? { ...node, [to]: taken } : node)));
     const without = entry({ sequence: 2, fleets: [goodFleet(3, 151)] });
-    expect(checkKeys(entry({ sequence: 3, fleets: [thief] }), [first, without])?.words).toContain('two places');
+    expect(checkKeys(entry({ sequence: 3, fleets: [thief] }), [first, without])?.words).toContain('listed twice');
   });
 
   test("cannot return with the fleet's nodes in another order, because that is another fleet", () => {
     const turned = makeFleetWith([...one.nodes].reverse());
-    expect(checkKeys(entry({ sequence: 2, fleets: [turned] }), [first])?.words).toContain('two places');
+    expect(checkKeys(entry({ sequence: 2, fleets: [turned] }), [first])?.words).toContain('listed twice');
   });
 });
 

@@ -143,11 +143,11 @@ describe('a root is refused', () => {
     ['of another type', '_type', (v) => (v.signed._type = 'targets')],
     ['of another TUF', 'spec_version', (v) => (v.signed.spec_version = '2.0.0')],
     ['of version 0', 'version', (v) => (v.signed.version = 0)],
-    ['of a version that is no whole number', 'one spelling', (v) => (v.signed.version = 1e300)],
+    ['of a version that is no whole number', 'canonical form', (v) => (v.signed.version = 1e300)],
     ['with an unknown member of ours', 'Unrecognized key', (v) => (v.signed.holdfast.extra = 1)],
     ['with an unknown member beside what is signed', 'Unrecognized key', (v) => (v.extra = 1)],
-    ['with a threshold that the operator alone reaches', 'above what either side', (v) => (v.signed.roles.root.threshold = 2)],
-    ['with a threshold that nobody reaches', 'above what either side', (v) => (v.signed.roles.root.threshold = 5)],
+    ['with a threshold that the operator alone reaches', 'keys of each side', (v) => (v.signed.roles.root.threshold = 2)],
+    ['with a threshold that nobody reaches', 'keys of each side', (v) => (v.signed.roles.root.threshold = 5)],
     ['with all keys on one side', 'Too small', (v) => (v.signed.holdfast.sides = { operator: v.signed.roles.root.keyids, witness: [] })],
     ['with a key on both sides', 'not exactly the keys', (v) => v.signed.holdfast.sides.operator.push(v.signed.holdfast.sides.witness[0])],
     ['with a key on no side', 'not exactly the keys', (v) => v.signed.holdfast.sides.operator.pop()],
@@ -165,10 +165,10 @@ describe('a root is refused', () => {
     ['whose release threshold cannot be reached', 'cannot be reached', (v) => (v.signed.holdfast.release.threshold = 4)],
     ['whose log is a cosigner', 'type 0x01', (v) => (v.signed.holdfast.log = v.signed.holdfast.witness)],
     ['whose witness is a log', 'type 0x04', (v) => (v.signed.holdfast.witness = v.signed.holdfast.log)],
-    ['whose witness is the operator', 'two places', (v) => (v.signed.holdfast.witness = v.signed.holdfast.operator)],
-    ['whose third party is the witness', 'two places', (v) => v.signed.holdfast.thirdParties.push(v.signed.holdfast.witness)],
-    ['with a third party twice', 'two places', (v) => v.signed.holdfast.thirdParties.push(v.signed.holdfast.thirdParties[0])],
-    ['whose log key is a release key', 'two places', (v) => (v.signed.holdfast.log = releaseKey(v))],
+    ['whose witness is the operator', 'listed twice', (v) => (v.signed.holdfast.witness = v.signed.holdfast.operator)],
+    ['whose third party is the witness', 'listed twice', (v) => v.signed.holdfast.thirdParties.push(v.signed.holdfast.witness)],
+    ['with a third party twice', 'listed twice', (v) => v.signed.holdfast.thirdParties.push(v.signed.holdfast.thirdParties[0])],
+    ['whose log key is a release key', 'listed twice', (v) => (v.signed.holdfast.log = releaseKey(v))],
     ['with a time in another zone', 'expires', (v) => (v.signed.expires = '2028-01-01T00:00:00+01:00')],
     ['with a signature in capitals', 'sig', (v) => (v.signatures[0].sig = v.signatures[0].sig.toUpperCase())],
   ];
@@ -180,14 +180,14 @@ describe('a root is refused', () => {
 
   test('with a release key that is also a root key', () => {
     const both = makeVkey('release-1.example.org', NOTE_KEY, operatorRoots[0]!.publicKey).text;
-    expect(refusalText(() => makeRoot(world.rootPlan({ release: { threshold: 1, keys: [both] } })))).toContain('two places');
+    expect(refusalText(() => makeRoot(world.rootPlan({ release: { threshold: 1, keys: [both] } })))).toContain('listed twice');
   });
 
   test('in a non-canonical form of the same JSON', () => {
-    expect(refusalText(() => parseRoot(JSON.stringify(value(), null, 1)))).toContain('one spelling');
-    expect(refusalText(() => parseRoot(pinned.replace('"version":1', '"version":2,"version":1')))).toContain('one spelling');
-    expect(refusalText(() => parseRoot(pinned.replace('"root"', '"\\u0072oot"')))).toContain('one spelling');
-    expect(refusalText(() => parseRoot(`${pinned}\n\n`))).toContain('one spelling');
+    expect(refusalText(() => parseRoot(JSON.stringify(value(), null, 1)))).toContain('canonical form');
+    expect(refusalText(() => parseRoot(pinned.replace('"version":1', '"version":2,"version":1')))).toContain('canonical form');
+    expect(refusalText(() => parseRoot(pinned.replace('"root"', '"\\u0072oot"')))).toContain('canonical form');
+    expect(refusalText(() => parseRoot(`${pinned}\n\n`))).toContain('canonical form');
     expect(refusalText(() => parseRoot('{'))).toContain('not JSON');
     expect(refusalText(() => parseRoot('x'.repeat(ROOT_BYTES_MAX + 1)))).toContain('too-large');
   });

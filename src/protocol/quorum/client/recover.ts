@@ -101,7 +101,7 @@ export function* recover(client: Client): ClientMachine<Recovered> {
     }
     yield* forget('attempt');
   }
-  return fail('no-quorum', 'every number was taken by another guess: is another device recovering?');
+  return fail('no-quorum', 'other guesses took every attempt number that was tried: is another device recovering?');
 }
 
 /** Returns the interrupted guess, if this is the same passcode and the same registration. */

@@ -64,7 +64,7 @@ export function Account() {
           <Way
             key={one.registration.slot}
             name={one.name}
-            state={texts.passkey.of(one.relyingParty)}
+            state={texts.passkey.heading(one.relyingParty)}
             action={words.removeOne}
             onAct={() => setChange({ act: 'unkey', passkey: one })}
           />

@@ -27,7 +27,7 @@ export function logClaims(publication: Publication): readonly Claim[] {
         ]),
     ...cosigners.flatMap((one) => cosignerClaims(publication, one)),
     {
-      what: `The entry is in that tree, as number ${proof.index} of ${size} (from 0): hashed up to its root, as RFC 9162 says.`,
+      what: `That tree contains the entry at index ${proof.index} of ${size}: the inclusion proof (RFC 9162) leads to its root.`,
       command: inclusionCommand({ index: proof.index, size, hashes: proof.hashes }),
       expect: [toBase64(hashOfTree)],
       note: 'It is the third line of checkpoint.text.',
@@ -71,7 +71,7 @@ export function entryClaims(publication: Publication): readonly Claim[] {
     ...derived.signers
       .filter(isRelease)
       .flatMap((one) => [
-        keyClaim(publication, one, `who releases entries (${one.vkey.name})`),
+        keyClaim(publication, one, `the signer of entries (${one.vkey.name})`),
         { what: `${one.vkey.name} released the entry for the operator.`, command: verifySignature(one), expect: [VERIFIED] },
       ]),
   ];

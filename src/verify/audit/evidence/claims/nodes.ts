@@ -32,7 +32,7 @@ export function nodeClaims(publication: Publication): readonly Claim[] {
 
 function keyClaims({ fleet }: EntryFleet, { name }: EntryNode): readonly Claim[] {
   return (['identity', 'sealing'] as const).map((role) => ({
-    what: `The ${role} key of ${name} stands in the entry.`,
+    what: `The ${role} key of ${name} is in the entry.`,
     command: countKey(`${role}Key`, `${nodeFolder(fleet.id, name)}/${role}.pem`, 'entry.json'),
     expect: ['1'],
   }));
@@ -44,7 +44,7 @@ function statementClaim(fleet: EntryFleet, node: EntryNode): Claim {
   return {
     what:
       last === undefined
-        ? `${name} signed, in its token, that this entry is true of it: the statement ends with the digest of the entry.`
+        ? `${name} signed, in its token, that this entry describes it correctly: the statement ends with the digest of the entry.`
         : `${name} IS ABSENT, says the entry. It signed an earlier entry, under the same keys: the statement ends with the digest of that one.`,
     command: verifyNodeStatement(nodeFolder(fleet.fleet.id, name), last ?? `"$(${ENTRY_DIGEST})"`),
     expect: [VERIFIED_OK],
