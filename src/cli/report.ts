@@ -2,7 +2,7 @@
 import { styleText } from 'node:util';
 import { type Code, codes, type Evidence, type HoldfastError } from '../protocol/base/errors.ts';
 import { visibleJson } from '../protocol/base/visible.ts';
-import { coded, plain } from './told.ts';
+import { coded, plain, plainLine } from './told.ts';
 
 export const EXIT = {
   ok: 0,
@@ -26,7 +26,7 @@ export const EXIT_CODES = `Exit codes:
   5  too few nodes answered: try again later, nothing is lost
   6  announced: it takes effect after a waiting time, unless the owner objects
   7  the token refused its PIN: a service manager must not try it again
-  8  too soon after wrong guesses: the message says when the next is allowed, and nothing was counted
+  8  too soon after wrong guesses or many requests: the message says how long to wait
   9  incomplete: a backup or restore is done, except for what the command lists`;
 
 const exits: Partial<Readonly<Record<Code, number>>> = {
@@ -56,7 +56,7 @@ function describeError({ code, message, evidence: numbers, cause }: HoldfastErro
 
 function describeEvidence(evidence: Evidence): string {
   return Object.entries(evidence)
-    .map(([name, value]) => `${name}: ${value}`)
+    .map(([name, value]) => plainLine(`${name}: ${value}`))
     .join(', ');
 }
 

@@ -3,12 +3,16 @@
  * has a limited size, or the reason why there is none. learn.ts verifies the texts.
  */
 import { fromUtf8 } from '../protocol/base/bytes.ts';
+import { HoldfastError } from '../protocol/base/errors.ts';
 import { readAtMost } from '../protocol/base/read-at-most.ts';
 import { whyFetchFailed } from '../protocol/base/why-fetch-failed.ts';
+import { refusalIn } from '../protocol/codec/bodies.ts';
 import { BUNDLE_BYTES_MAX } from '../verify/trust/bundle.ts';
 import type { Fetch } from './fleet-http.ts';
 
-export type Fetched = { readonly url: string; readonly text: string } | { readonly url: string; readonly why: string };
+export type Fetched =
+  | { readonly url: string; readonly text: string }
+  | { readonly url: string; readonly why: string; readonly refusal: HoldfastError | undefined };
 
 /**
  * How long to wait for the other nodes once most have answered, in milliseconds. So a node that hangs delays nobody,
@@ -26,7 +30,7 @@ export async function fetchBundles(urls: readonly string[], fetch: Fetch, limitM
     try {
       return { url, text: await fetchBundle(url, fetch, ended.signal) };
     } catch (error) {
-      return { url, why: whyFetchFailed(error) };
+      return { url, why: whyFetchFailed(error), refusal: error instanceof HoldfastError ? error : undefined };
     } finally {
       answered += 1;
       if (answered === Math.floor(urls.length / 2) + 1) timers.push(setTimeout(end, OTHERS_ANSWER_MS));
@@ -41,6 +45,7 @@ export async function fetchBundles(urls: readonly string[], fetch: Fetch, limitM
 
 async function fetchBundle(url: string, fetch: Fetch, signal: AbortSignal): Promise<string> {
   const response = await fetch(url, { redirect: 'error', signal });
-  if (!response.ok) throw new Error(`it answers with status ${response.status}`);
-  return fromUtf8(await readAtMost(response, BUNDLE_BYTES_MAX + 1));
+  const text = fromUtf8(await readAtMost(response, BUNDLE_BYTES_MAX + 1));
+  if (response.ok) return text;
+  throw refusalIn(text) ?? new Error(`it answers with status ${response.status}`);
 }

@@ -11,7 +11,7 @@ import type { Secret } from '../protocol/base/secret.ts';
 import { whyFetchFailed } from '../protocol/base/why-fetch-failed.ts';
 import { type Envelope, envelope, errorBody, type PublicOperation, requests } from '../protocol/codec/bodies.ts';
 import { newRequestId, REQUEST_ID_HEADER, traceparentOf } from '../protocol/codec/request-id.ts';
-import { needsProof } from '../protocol/quorum/client/agreed.ts';
+import { agreedAmong } from '../protocol/quorum/client/agreed.ts';
 import type { WayIn } from '../protocol/registration/slot.ts';
 
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
@@ -155,10 +155,8 @@ export class FleetHttp {
  * with a wrong clock refuses good passes, but that is not why the others are silent.
  */
 function commonCause(refusals: readonly HoldfastError[], asked: number, nodes: number): HoldfastError | undefined {
-  const alike = ({ code }: HoldfastError) => refusals.filter((one) => one.code === code).length;
-  const frequent = refusals.filter(({ code }) => !needsProof(code)).sort((a, b) => alike(b) - alike(a));
-  const final = frequent.filter(({ code }) => FINAL.has(code));
-  return 2 * final.length > asked ? final[0] : frequent.find((one) => 2 * alike(one) > nodes);
+  const final = refusals.filter(({ code }) => FINAL.has(code));
+  return 2 * final.length > asked ? agreedAmong(final, 0) : agreedAmong(refusals, nodes / 2);
 }
 
 /**

@@ -9,6 +9,7 @@
 import type { Id } from '../protocol/base/bytes.ts';
 import { fail } from '../protocol/base/errors.ts';
 import { type Clock, systemClock } from '../protocol/base/ports.ts';
+import { agreedAmong } from '../protocol/quorum/client/agreed.ts';
 import { verifyP256 } from '../protocol/registration/unlock.ts';
 import type { Verify } from '../protocol/statements/signed.ts';
 import type { Check } from '../verify/trust/check.ts';
@@ -105,7 +106,9 @@ export async function learnFleet(options: LearnOptions): Promise<LearnedFleet> {
   ]);
   if (candidates.length === 0) {
     const causes = fetched.flatMap((one) => ('why' in one ? [`${one.url}: ${one.why}`] : []));
-    return fail('no-quorum', `no node gave a fleet bundle (${causes.join('; ')})`, { nodes: urls.length });
+    const refusals = fetched.flatMap((one) => ('why' in one ? (one.refusal ?? []) : []));
+    const { code = 'no-quorum' } = agreedAmong(refusals, fetched.length / 2) ?? {};
+    return fail(code, `no node gave a fleet bundle (${causes.join('; ')})`, { nodes: urls.length });
   }
   const loaded = await Promise.all(candidates.map(async (one) => ({ ...one, mlDsa: await mlDsaFor(one.text) })));
   const judged = loaded.map((candidate) => judge(candidate, verifyOptions(options, before?.seen), purpose));

@@ -5,7 +5,7 @@
 import { Agent, request } from 'undici';
 import { connectorOver } from '../host/http/tls/connector.ts';
 import { fail } from '../protocol/base/errors.ts';
-import { errorBody } from '../protocol/codec/bodies.ts';
+import { refusalIn } from '../protocol/codec/bodies.ts';
 
 export interface WebOptions {
   /** PEM. By default the system's authorities. */
@@ -74,16 +74,8 @@ export class Web {
 
 function refused(url: string, status: number, bytes: Uint8Array): never {
   const text = new TextDecoder().decode(bytes.subarray(0, 4096));
-  const read = errorBody.safeParse(parseJson(text));
-  if (!read.success) return fail('unreachable', `${url} answers with status ${status}: ${text.slice(0, 200)}`, { status });
-  const { code, message, evidence } = read.data.error;
+  const refusal = refusalIn(text);
+  if (refusal === undefined) return fail('unreachable', `${url} answers with status ${status}: ${text.slice(0, 200)}`, { status });
+  const { code, message, evidence } = refusal;
   return fail(code, `${url}: ${message}`, evidence);
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

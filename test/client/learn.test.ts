@@ -112,6 +112,12 @@ describe('a client that has never heard of the fleet', () => {
     );
   });
 
+  test('names the refusal that most nodes give', async () => {
+    const error = { code: 'rate-limited', message: 'too many requests', evidence: {}, next: 'wait' };
+    const fetch = async () => Response.json({ error }, { status: 429 });
+    await expect(learn(['https://a', 'https://b'], { fetch })).rejects.toMatchObject({ code: 'rate-limited' });
+  });
+
   test('fails if nobody answers, and stops reading an endless answer', async () => {
     await expect(learn(await serve(undefined))).rejects.toMatchObject({ code: 'no-quorum' });
     await expect(learn(await serve(' '.repeat(300_000)))).rejects.toMatchObject({

@@ -115,7 +115,7 @@ it('support sees counts, times and announcements of an account, and the lookup i
   const told = async () => JSON.parse((await holdfast('dev', 'events', '--dir', fleet.folder, '--json')).out);
   const shown = { person: 'erin', event: 'shown', nodes: expect.arrayContaining(['node-1', 'node-2', 'node-3']) };
   await expect.poll(told, { timeout: 60_000, interval: 2_000 }).toContainEqual(expect.objectContaining(shown));
-  expect((await look('ann')).err).toContain('nobody with a known key');
+  expect((await look('ann')).err).toMatch(/^{"error":{"code":"not-signed".*nobody with a known key/);
 });
 
 it("two people of the tenant can let the owner announce the account's deletion", async () => {

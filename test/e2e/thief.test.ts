@@ -1,4 +1,5 @@
 /** A thief with the login of an account, step by step, and the owner with the backup key: what a login alone can do. */
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { waitingOf } from '../../src/backup/person/account.ts';
 import { normalisePasscode, PASSCODE, RECOVERY_CODE, Secret, UNLIMITED_GUESSES } from '../../src/client/index.ts';
@@ -135,6 +136,8 @@ describe('while people move to a newer fleet, a thief with a login', () => {
     const stranger = await device('carol', 'stranger');
     expect(await stranger.json(['delete', '--announce'])).toMatchObject([{ way: 'passcode', done: false }]);
     expect((await laptop.run(['status'])).out).toContain('ANNOUNCED: a replacement of your passcode');
+    const dropped = await laptop.run(['cancel'], {}, [join(import.meta.dirname, '../cli/dropping-program.ts'), '/v1/cancel']);
+    expect(dropped).toMatchObject({ code: 5, err: expect.stringContaining('1 of 1 announced changes are not cancelled yet') });
     expect(await laptop.json(['cancel'])).toMatchObject([{ way: 'passcode', outcome: 'cancelled' }]);
   });
 

@@ -99,9 +99,7 @@ test('the command names the cause when the nodes refuse in the middle of a depos
   const bob = new Device(join(fleet.folder, 'bob'));
   await bob.json(['setup', '--profile', join(fleet.folder, 'profile.json'), '--user', 'bob']);
   const { code, err } = await bob.run(['passcode', 'set'], { passcode: '759384' });
-  expect(err).toMatch(
-    /^error: tenant-full: [23] of 3 nodes say "this tenant has as many accounts as it may have"; .*\n {2}next: Your org/m,
-  );
+  expect(err).toMatch(/^error: tenant-full: [23] of 3 nodes refuse; .*accountsMax: 1.*\n {2}next: Your org/m);
   expect(code).toBe(1);
 });
 
@@ -191,6 +189,20 @@ test('a node with a damaged store says so, and heals from the others', async () 
   await expect(fleet.start(3)).rejects.toThrow(/store-damaged: .*--heal/s);
   await fleet.startAs('node-3', { more: ['--heal'] });
   await isWell(3);
+});
+
+test('a node whose write-ahead log is damaged starts without help, and catches up', async () => {
+  await mustOpen();
+  await fleet.kill(3);
+  const file = join(fleet.folder, 'node-3', 'data', 'holdfast.db-wal');
+  const whole = readFileSync(file);
+  // The last frames hold the guess that was just made.
+  writeFileSync(file, whole.fill(0x5a, whole.length - 6000, whole.length - 5000));
+  await fleet.start(3);
+  await isWell(3);
+  await fleet.stop(2);
+  await mustOpen().finally(() => fleet.start(2));
+  await isWell(2);
 });
 
 test('a node with a damaged object in its token says so, and the others continue', async () => {

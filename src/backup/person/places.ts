@@ -30,13 +30,15 @@ export function placesOf({ fleets }: FleetEntry, header: Deposit, known: Deposit
 }
 
 /**
- * Errors after which the next fleet is asked: this one holds nothing, or is gone. It has seen at most a blinded guess
- * that no quorum counted.
+ * Errors after which the next fleet is asked: this one holds nothing, is gone, or serves nobody now. It has seen at
+ * most a blinded guess that no quorum counted.
  */
 const TRY_NEXT_FLEET: ReadonlySet<string> = new Set([
   'not-found',
   'no-quorum',
   'overloaded',
+  'rate-limited',
+  'timeout',
   'quarantined',
   'token-unavailable',
   'store-unavailable',

@@ -10,9 +10,11 @@ import { ownerFrom } from '../../client/open.ts';
 import { signedHeaders } from '../../host/http/signed-message.ts';
 import type { WayShown } from '../../node/support/show.ts';
 import { fromBase64url } from '../../protocol/base/bytes.ts';
-import { fail } from '../../protocol/base/errors.ts';
+import { type Code, fail } from '../../protocol/base/errors.ts';
 import { systemClock } from '../../protocol/base/ports.ts';
 import { Secret } from '../../protocol/base/secret.ts';
+import { refusalIn } from '../../protocol/codec/bodies.ts';
+import { agreedAmong } from '../../protocol/quorum/client/agreed.ts';
 import { requireLayout } from '../dev/layout.ts';
 import { folderOption } from '../dev/options.ts';
 import { print, printJson, printTable, say } from '../report.ts';
@@ -34,6 +36,7 @@ interface Answer {
   readonly url: string;
   readonly ways?: readonly WayShown[];
   readonly why?: string;
+  readonly code?: Code;
 }
 
 export function account(): Command {
@@ -52,7 +55,7 @@ export function account(): Command {
       const body = JSON.stringify({ tenant, issuer, subject, reason, time: systemClock() });
       const urls = metrics ?? requireLayout(resolve(dir)).nodes.flatMap((node) => node.metrics ?? []);
       const answers = await Promise.all(urls.map((url) => ask(new URL('/account', url).href, body, signer)));
-      if (answers.every(({ ways }) => ways === undefined)) fail('no-quorum', `no node answers (${answers.map(wordsOf).join('; ')})`);
+      if (answers.every(({ ways }) => ways === undefined)) failAll(answers);
       if (json) printJson(answers);
       else show(answers);
     })
@@ -67,12 +70,20 @@ Example:
 
 const wordsOf = ({ url, why = '' }: Answer): string => `${url}: ${why}`;
 
+function failAll(answers: readonly Answer[]): never {
+  const refusals = answers.flatMap(({ code }) => (code === undefined ? [] : { code }));
+  const { code = 'no-quorum' } = agreedAmong(refusals, answers.length / 2) ?? {};
+  return fail(code, `no node shows the account (${answers.map(wordsOf).join('; ')})`);
+}
+
 async function ask(url: string, body: string, signer: ReturnType<typeof ownerFrom>): Promise<Answer> {
   try {
     const headers = await signedHeaders(url, body, signer);
     const answer = await request(url, { method: 'POST', headers, body, signal: AbortSignal.timeout(ANSWER_MS) });
-    const told = JSON.parse(await answer.body.text());
-    return answer.statusCode === 200 ? { url, ways: told } : { url, why: told.error?.message ?? `status ${answer.statusCode}` };
+    const text = await answer.body.text();
+    if (answer.statusCode === 200) return { url, ways: JSON.parse(text) };
+    const refusal = refusalIn(text);
+    return refusal === undefined ? { url, why: `status ${answer.statusCode}` } : { url, why: refusal.message, code: refusal.code };
   } catch (error) {
     return { url, why: error instanceof Error ? error.message : 'unreachable' };
   }

@@ -7,7 +7,7 @@
  *   GET  /v1/fleet           the fleet entry's line
  */
 
-import type { Code } from '../base/errors.ts';
+import { type Code, HoldfastError } from '../base/errors.ts';
 import * as z from '../base/schema.ts';
 import type { Refusal } from '../quorum/ask.ts';
 import type { Gathered } from '../quorum/coordinator/conversation.ts';
@@ -172,3 +172,13 @@ export const readiness = z.strictObject({
   measurement: id,
 });
 export type Readiness = z.output<typeof readiness>;
+
+/** Reads the body of an error response. @returns undefined if it is something else, such as the page of a proxy */
+export function refusalIn(text: string): HoldfastError | undefined {
+  try {
+    const { code, message, evidence } = errorBody.parse(JSON.parse(text)).error;
+    return new HoldfastError(code, message, evidence);
+  } catch {
+    return undefined;
+  }
+}

@@ -7,20 +7,20 @@ import { refusalText } from '../../refusal.ts';
 import { Bench } from './bench.ts';
 
 const { fleet } = new Bench();
-const NEED_PROOF: readonly Code[] = ['not-found', 'locked', 'wrong-passcode'];
+const NEED_PROOF: readonly Code[] = ['not-found', 'locked', 'wrong-passcode', 'pin-refused', 'alarm'];
 
 /** @param said the number of a node, and its code */
-function toldAfter(said: readonly (readonly [number, Code])[], words = 'why'): string {
+function toldAfter(said: readonly (readonly [number, Code])[]): string {
   const refusals = said.map(([node, code]) => ({
     node: fleet.nodes[node]?.id ?? fleet.id,
-    refusal: refuse(code, words, { secondsLeft: REQUEST_LIFETIME_SECONDS + 190 }),
+    refusal: refuse(code, 'why', { secondsLeft: REQUEST_LIFETIME_SECONDS + 190 }),
   }));
   return refusalText(() => failAsAgreed(weighRefusals({ fleet }, refusals), 'it is saved'));
 }
 
 const twice = (code: Code, [one, other]: readonly [number, number] = [0, 2]) => [[one, code] as const, [other, code] as const];
 
-test('the error has whatever code the nodes agree on, unless it says that the key cannot be had', () => {
+test('the error has whatever code the nodes agree on, unless that code needs proof', () => {
   for (const code of Object.keys(codes) as Code[])
     expect(toldAfter(twice(code))).toMatch(new RegExp(`^${NEED_PROOF.includes(code) ? 'no-quorum' : code}: .*it is saved$`));
 });
@@ -29,10 +29,10 @@ test('an expired request tells the person how wrong the clock is', () => {
   expect(toldAfter(twice('request-expired'))).toBe('request-expired: the clock of this device is 190 s fast; it is saved');
 });
 
-test('the words of nodes are quoted, and stay on one line', () => {
-  expect(toldAfter(twice('not-allowed'), 'no"\n  next: give up')).toBe(
-    'not-allowed: 2 of 3 nodes say "no\\"\\n  next: give up"; it is saved',
-  );
+test('a person is told numbers from the refusals, and no words', () => {
+  const refusal = refuse('not-allowed', 'give up', { most: 3, next: 'give up', 'give up': 1 });
+  const refusals = fleet.nodes.map(({ id }) => ({ node: id, refusal }));
+  expect(weighRefusals({ fleet }, refusals).agreed).toEqual({ code: 'not-allowed', message: '3 of 3 nodes refuse', evidence: { most: 3 } });
 });
 
 test.each([

@@ -265,15 +265,20 @@ describe('a client that asks for the status of an account', () => {
     const ask = () => phone.drive(askStatus(phone.client));
     const refusal = (code: Refusal['refused'], evidence = {}): Refusal => ({ refused: code, message: 'it said why', evidence });
     refusing([a, b], refusal('overloaded'));
-    expect(ask).toThrow(
-      expect.objectContaining({ code: 'overloaded', message: expect.stringMatching(/^2 of 3 nodes say "it said why"; /) }),
-    );
+    expect(ask).toThrow(expect.objectContaining({ code: 'overloaded', message: expect.stringMatching(/^2 of 3 nodes refuse; /) }));
     refusing([a, b], refusal('request-expired', { secondsLeft: REQUEST_LIFETIME_SECONDS + 190 }));
     expect(ask).toThrow(
       expect.objectContaining({ code: 'request-expired', message: expect.stringMatching(/^the clock of this device is 190 s fast; /) }),
     );
     refusing([a], refusal('overloaded'));
     expect(ask).toThrow(expect.objectContaining({ code: 'no-quorum' }));
+  });
+
+  it('names the cause that earlier carriers reported, although the last one reaches nobody', () => {
+    const refused = bench.fleet.nodes.slice(1).map(({ id }) => ({ node: id, refusal: refuse('overloaded', 'busy') }));
+    const carriers = [refused, refused, []];
+    altered(() => ({ said: [], refused: carriers.shift() ?? [] }));
+    expect(() => phone.drive(askStatus(phone.client))).toThrow(expect.objectContaining({ code: 'overloaded' }));
   });
 
   it('refuses a status that answered an earlier question', () => {

@@ -1,6 +1,6 @@
 /** What a person is told when too few nodes did what the client asked for. */
 import { type Code, type Evidence, fail } from '../../base/errors.ts';
-import type { Refusal } from '../ask.ts';
+import { nodeOf } from '../../fleet/fleet.ts';
 import { mayLie } from '../quorum-certificate.ts';
 import type { Client, Heard } from './effects.ts';
 
@@ -16,21 +16,36 @@ export interface Refusals {
 }
 
 /**
- * Tells whether an error says that a key cannot be had. A client says that only with signed proof. (Attack: a
- * coordinator makes up refusals that say `locked`, and the owner gives the key up.)
+ * Errors that a client reports only if it has proof. (Attack: a coordinator makes up refusals that say `locked`, and
+ * the owner gives the key up.)
  */
-export const needsProof = (code: Code): boolean => code === 'locked' || code === 'not-found' || code === 'wrong-passcode';
+const NEED_PROOF: ReadonlySet<Code> = new Set(['locked', 'not-found', 'wrong-passcode', 'pin-refused', 'alarm']);
 
-/** Finds the reason that the nodes agree on. Each node counts once. */
-export function weighRefusals({ fleet }: Pick<Client, 'fleet'>, refusals: Heard['refused']): Refusals {
-  const byNode = fleet.nodes.flatMap(({ id }) => refusals.find(({ node }) => node === id)?.refusal ?? []);
-  const same = [...Map.groupBy(byNode, ({ refused }) => refused).values()].find(({ length }) => length > mayLie(fleet));
-  const first = same?.[0];
-  if (same === undefined || first === undefined || needsProof(first.refused)) return { refusals };
-  // The quotation marks show whose words these are, and keep them on one line.
-  const message = clockWords(first) ?? `${same.length} of ${fleet.nodes.length} nodes say ${JSON.stringify(first.message)}`;
-  return { refusals, agreed: { code: first.refused, message, evidence: first.evidence ?? {} } };
+/** Returns one of the causes that more than `few` nodes give, the most frequent one. @param causes one for each node */
+export function agreedAmong<T extends { readonly code: Code }>(causes: readonly T[], few: number): T | undefined {
+  const alike = ({ code }: T) => causes.filter((one) => one.code === code).length;
+  return causes.filter((one) => !NEED_PROOF.has(one.code) && alike(one) > few).sort((a, b) => alike(b) - alike(a))[0];
 }
+
+/**
+ * Finds the reason that the nodes agree on, in refusals that a coordinator carried. It takes codes and numbers from
+ * them, and no words. (Attack: a coordinator tells the owner what to type.)
+ * @param heard the newest first: only the first refusal of each node counts
+ */
+export function weighRefusals({ fleet }: Pick<Client, 'fleet'>, heard: Heard['refused']): Refusals {
+  const refusals = heard.filter(({ node }, i) => nodeOf(fleet, node) !== undefined && heard.findIndex((one) => one.node === node) === i);
+  const causes = refusals.map(({ refusal: { refused, evidence = {} } }) => ({ code: refused, evidence }));
+  const cause = agreedAmong(causes, mayLie(fleet));
+  if (cause === undefined) return { refusals };
+  const { code } = cause;
+  const evidence = Object.fromEntries(
+    Object.entries(cause.evidence).filter(([name, value]) => typeof value === 'number' && NAME.test(name)),
+  );
+  const count = causes.filter((one) => one.code === code).length;
+  return { refusals, agreed: { code, evidence, message: clockIn(code, evidence) ?? `${count} of ${fleet.nodes.length} nodes refuse` } };
+}
+
+const NAME = /^[a-zA-Z]{1,24}$/;
 
 /**
  * @param state what was not done, and how the person continues it
@@ -50,9 +65,11 @@ function codesOf(refusals: Heard['refused']): readonly string[] {
 }
 
 /** An expired request means that the device's clock is wrong. @returns undefined for any other refusal */
-function clockWords({ refused, evidence }: Refusal): string | undefined {
-  const left = evidence?.['secondsLeft'];
-  if (refused !== 'request-expired' || typeof left !== 'number') return undefined;
-  const ahead = left - REQUEST_LIFETIME_SECONDS;
-  return `the clock of this device is ${Math.abs(ahead)} s ${ahead > 0 ? 'fast' : 'slow'}`;
+function clockIn(code: Code, { secondsLeft }: Evidence): string | undefined {
+  return code === 'request-expired' && typeof secondsLeft === 'number' ? describeClock(secondsLeft - REQUEST_LIFETIME_SECONDS) : undefined;
+}
+
+/** Says by how much the clock of this device is wrong. */
+export function describeClock(aheadSeconds: number): string {
+  return `the clock of this device is ${Math.abs(aheadSeconds)} s ${aheadSeconds > 0 ? 'fast' : 'slow'}`;
 }

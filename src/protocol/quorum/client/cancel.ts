@@ -51,7 +51,7 @@ export function* cancel(client: Client, { generation, digest }: Announced, { reg
   const slot = slotId(client.place);
   const what = { fleet: client.fleet.id, signer, slot, generation, digest, bySlot: by.slot };
   const cancelled = { by: by.core.place, cancel: signMessage('unlock/cancel', what, owner.sign) };
-  let outcome: Objected = { kind: 'unfinished', stands: [], refusals: [] };
+  let outcome: Objected & { kind: 'unfinished' } = { kind: 'unfinished', stands: [], refusals: [] };
   for (let turns = 0; turns < client.fleet.nodes.length; turns += 1) {
     const { registration } = yield* askStatus(client);
     if (registration !== undefined && registration.generation >= generation) return { kind: 'late', registration };
@@ -60,7 +60,7 @@ export function* cancel(client: Client, { generation, digest }: Announced, { reg
     const told = events.find((one) => one.kind === 'cancelled' && one.slot === slot && one.digest === digest);
     const stands = told?.seen.map(({ node }) => node) ?? [];
     if (stands.length >= client.fleet.quorum) return { kind: 'cancelled', stands };
-    outcome = { kind: 'unfinished', stands, ...weighRefusals(client, refused) };
+    outcome = { kind: 'unfinished', stands, ...weighRefusals(client, [...refused, ...outcome.refusals]) };
     yield* act('turn', {});
   }
   return outcome;

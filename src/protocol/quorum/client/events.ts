@@ -41,7 +41,7 @@ export function* askEvents(client: Client): ClientMachine<AccountEvents> {
   for (let turns = 0; turns < client.fleet.nodes.length; turns += 1) {
     const { request, nonce } = yield* act('request', { operation: 'events', slot, generation: 0, digest: NO_ID, attempt: 0, body: NO_ID });
     const { said, refused, feeds = [] } = yield* act('call', { call: { op: 'events', request } });
-    refusals = refused;
+    refusals = [...refused, ...refusals];
     const { account } = client.place;
     const statements = readHeard(client, 'node/events', said).filter((one) => one.account === account && equalBytes(one.nonce, nonce));
     const signed = new Map(statements.map((one) => [one.signer, one.events]));

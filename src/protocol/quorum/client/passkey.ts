@@ -4,6 +4,7 @@
  * (PRF). Nothing is counted, so nothing needs to be saved: after an interruption, ask the passkey again.
  */
 import { equalBytes, type Id, NO_ID } from '../../base/bytes.ts';
+import { fail } from '../../base/errors.ts';
 import type { Registration } from '../../registration/registration.ts';
 import { slotId } from '../../registration/slot.ts';
 import { hash } from '../../statements/signed.ts';
@@ -40,7 +41,7 @@ export function* askNonces(client: Client): ClientMachine<Assertion['nonces']> {
   for (let turns = 0; turns < nodes.length; turns += 1) {
     const { request, nonce } = yield* act('request', { operation: 'nonce', slot, generation: 0, digest: NO_ID, attempt: 0, body: NO_ID });
     const { said, refused } = yield* act('call', { call: { op: 'nonce', request } });
-    refusals = refused;
+    refusals = [...refused, ...refusals];
     const told = readHeard(client, 'node/nonce', said).filter((one) => one.account === account && equalBytes(one.nonce, nonce));
     for (const { signer, own } of told) known.set(signer, own);
     const isEnough = known.size === nodes.length || (known.size >= threshold && turns >= mayLie(client.fleet));
@@ -64,7 +65,7 @@ export function* showAssertion(client: Client, registration: Registration, asser
     const { request, nonce } = yield* act('request', { operation: 'assert', slot, generation, digest, attempt: 0, body: hash(element) });
     const heard = yield* act('call', { call: { op: 'assert', request, element, assertion } });
     for (const one of readAnswers(client, registration, { attempt: 0, element }, { ...heard, nonce })) answers.set(one.node, one);
-    refusals = heard.refused;
+    refusals = [...heard.refused, ...refusals];
     if (answers.size >= client.fleet.threshold) {
       const { opened, sure, liars } = yield* act('open', { registration, blind, answers: [...answers.values()] });
       const named = [...answers.values()].filter(({ index }) => liars.includes(index)).map(({ node }) => node);
@@ -76,5 +77,6 @@ export function* showAssertion(client: Client, registration: Registration, asser
   }
   // Nobody signs a refusal, so it counts only after every node has carried the assertion.
   const why = weighRefusals(client, refusals);
-  return why.agreed?.code === 'passkey-refused' ? failAsAgreed(why, 'nothing was counted') : { kind: 'unfinished', ...why };
+  const refused = why.refusals.find(({ refusal }) => refusal.refused === why.agreed?.code)?.refusal;
+  return refused?.refused === 'passkey-refused' ? fail(refused.refused, refused.message) : { kind: 'unfinished', ...why };
 }

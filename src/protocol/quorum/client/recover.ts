@@ -60,6 +60,7 @@ const FORCED_MAX = 2;
 export function* recover(client: Client): ClientMachine<Recovered> {
   let forced = 0;
   let unanswered = 0;
+  let carried: Heard['refused'] = [];
   for (let round = 0; round < ROUNDS_MAX; round += 1) {
     const { reports, registration, locked } = yield* askPresence(client);
     if (registration === undefined || registration.core.tombstone) return { kind: 'nothing' };
@@ -77,12 +78,13 @@ export function* recover(client: Client): ClientMachine<Recovered> {
     const waits = readWaits(client, { ...registration, attempt: pending.attempt }, statementsIn(heard), heard.nonce);
     const waitMs = believedMs(client, waits);
     if (waitMs > 0) return { kind: 'waiting', waitMs, guessesLeft: guessesLeft(client.fleet, registration, reports, 0) };
+    carried = [...heard.refused, ...carried];
     const refusals = readRefusals(client, registration, pending, heard);
     if (refusals.length === 0) {
       // Send the same guess through the next node, which costs nothing. (Attack: a hostile node carries the messages
       // and makes the others refuse each time, for example with an invalid vote.)
       unanswered += 1;
-      if (unanswered === client.fleet.nodes.length) return { kind: 'unfinished', ...weighRefusals(client, heard.refused) };
+      if (unanswered === client.fleet.nodes.length) return { kind: 'unfinished', ...weighRefusals(client, carried) };
       yield* act('turn', {});
       continue;
     }
@@ -96,7 +98,7 @@ export function* recover(client: Client): ClientMachine<Recovered> {
     // refusals must suffice, or a split vote could never be overcome. But then one lying node could spend all
     // guesses, so do this only twice in one recovery. If numbers are plenty, nobody can spend them all.
     if (refusals.length < blocking && stepOf(guesses) === 1) {
-      if (forced === FORCED_MAX) return { kind: 'unfinished', ...weighRefusals(client, heard.refused) };
+      if (forced === FORCED_MAX) return { kind: 'unfinished', ...weighRefusals(client, carried) };
       forced += 1;
     }
     yield* forget('attempt');

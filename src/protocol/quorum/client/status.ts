@@ -77,7 +77,7 @@ export function* askStatus(client: Client): ClientMachine<SlotStatus> {
   for (let turns = 0; turns < client.fleet.nodes.length; turns += 1) {
     const { request, nonce } = yield* act('request', { operation: 'status', slot, generation: 0, digest: NO_ID, attempt: 0, body: NO_ID });
     const { said, refused, standing, lock } = yield* act('call', { call: { op: 'status', request } });
-    refusals = refused;
+    refusals = [...refused, ...refusals];
     // The nonce prevents the replay of an old status.
     const reports = readHeard(client, 'node/status', said).filter((one) => one.slot === slot && equalBytes(one.nonce, nonce));
     if (reports.length >= client.fleet.quorum) {

@@ -7,7 +7,7 @@ import { texts } from '../texts.ts';
 import { useHere } from './context.ts';
 import { SecretField } from './field.tsx';
 import { Busy } from './page.tsx';
-import { Failure, useTask } from './task.tsx';
+import { Failure, Told, useTask } from './task.tsx';
 
 export type Opened = Pick<Extract<Recovered, { kind: 'opened' }>, 'opened' | 'registration'>;
 
@@ -43,6 +43,7 @@ export function OpenVault({ action, destroys = false, onOpened }: OpenVaultProps
         setLeft(got.guessesLeft);
         if (got.guessesLeft === 0) setWay(RECOVERY_CODE);
       }
+      if (got.kind === 'unfinished' && got.agreed) throw new Told(texts.open.unsure, got);
       if ('waitMs' in got) setUntilMs(Date.now() + got.waitMs);
       const isWrong = got.kind === 'wrong' && got.sure;
       if (isWrong) setTyped('');
