@@ -10,6 +10,7 @@ import { type ClientKey, clientKeyOf, generateClientKey } from '../../client/key
 import { fail, HoldfastError } from '../../protocol/base/errors.ts';
 import { Secret } from '../../protocol/base/secret.ts';
 import { whyFetchFailed } from '../../protocol/base/why-fetch-failed.ts';
+import { describeClock } from '../../protocol/quorum/client/agreed.ts';
 import { clientKeyJwk } from '../../protocol/registration/client-key.ts';
 import type { DeviceHome, KeptLogin, Profile } from './home.ts';
 import { clientOf, discover, loginOf, optionsFor, type Provider, refreshLogin, withNonce } from './openid.ts';
@@ -23,10 +24,12 @@ export interface Entrance {
 const LOGIN_LIMIT_MS = 10_000;
 /** A pass with less time left could expire in the middle of a guess. */
 const SPARE_MS = 120_000;
+/** No provider refuses a proof for a smaller difference. */
+const CLOCK_OFF_SECONDS = 30;
 const ECDSA = { name: 'ECDSA', namedCurve: 'P-256' } as const;
 const loginReply = z.object({ pass: z.string() });
 
-/** @throws `pass-refused`, `account-service-away` */
+/** @throws `pass-refused`, `account-service-away`, `request-expired` */
 export async function logIn(home: DeviceHome, { accounts, user }: Profile, fetch: Fetch): Promise<Entrance> {
   if (typeof accounts !== 'string') return resumeLogin(home, { ...accounts, fetch });
   const clientKey = await generateClientKey();
@@ -72,10 +75,18 @@ async function renew(home: DeviceHome, provider: Provider, kept: KeptLogin): Pro
   return renewed;
 }
 
-const away = ({ issuer }: Provider, error: unknown): never =>
-  error instanceof HoldfastError
-    ? fail(error.code, error.message)
-    : fail('account-service-away', `${issuer} does not answer as documented: ${whyFetchFailed(error)}`, {}, error);
+function away({ issuer }: Provider, error: unknown): never {
+  if (error instanceof HoldfastError) throw error;
+  requireRightClock(issuer, error);
+  return fail('account-service-away', `${issuer} does not answer as documented: ${whyFetchFailed(error)}`, {}, error);
+}
+
+/** A provider refuses a DPoP proof that is not dated now (RFC 9449, section 4.3). Its answer has the right time. */
+function requireRightClock(issuer: string, error: unknown): void {
+  if (!(error instanceof oauth.ResponseBodyError) || !error.error.includes('dpop')) return;
+  const aheadSeconds = Math.round((Date.now() - Date.parse(error.response.headers.get('date') ?? '')) / 1000);
+  if (Math.abs(aheadSeconds) > CLOCK_OFF_SECONDS) fail('request-expired', `${describeClock(aheadSeconds)}, so ${issuer} refuses it`);
+}
 
 /**
  * Signs in for the first time.
@@ -101,6 +112,7 @@ export async function signIn(provider: Provider, show: (url: string, code: strin
     const { d = '', x = '', y = '' } = await crypto.subtle.exportKey('jwk', pair.privateKey);
     return { kept: { key: { kty: 'EC', crv: 'P-256', d, x, y }, login: loginOf(tokens, sub) }, user: sub };
   } catch (error) {
+    requireRightClock(provider.issuer, error);
     if (error instanceof oauth.ResponseBodyError)
       return fail('pass-refused', `${provider.issuer} refused the login: ${error.error_description ?? error.error}`, {
         error: error.error,

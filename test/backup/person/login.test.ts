@@ -2,10 +2,12 @@
  * A device signs in at a stock OpenID provider by a code in a browser, and then gets passes without the person. Nodes
  * take them for the key of the device.
  */
-import { spawn } from 'node:child_process';
+
+import { execFile, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { afterAll, expect, test } from 'vitest';
 import { DeviceHome } from '../../../src/backup/person/home.ts';
 import { logIn } from '../../../src/backup/person/login.ts';
@@ -13,6 +15,7 @@ import { issuerKeys } from '../../../src/host/http/issuer-keys.ts';
 import { makePasses } from '../../../src/host/http/pass.ts';
 import { accountId, PASSCODE } from '../../../src/protocol/registration/slot.ts';
 import { MAIN } from '../../cli/holdfast.ts';
+import { ownClock } from '../../e2e/clock.ts';
 import { AUDIENCE, startProvider, visit, WITH_DPOP } from '../../web/provider.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-login-'));
@@ -60,6 +63,12 @@ test("after sign-in, commands get passes for this device's key, and concurrent c
     expect(place.account).toBe(accountId('example.org', issuer, 'alice'));
   }
   expect(new Set(entered.map(({ pass }) => pass.reveal())).size).toBe(2);
+});
+
+test('a device whose clock is ten minutes off is told so, and not that the provider is away', async () => {
+  const env = { ...process.env, ...ownClock(join(folder, 'clock'), -600).environment };
+  const args = [MAIN, 'setup', '--profile', join(folder, 'profile.json'), '--home', join(folder, 'slow')];
+  await expect(promisify(execFile)(process.execPath, args, { env })).rejects.toThrow(/error: request-expired: .* is (59|60)\d s slow/);
 });
 
 test('a command reports that the login has ended', async () => {
