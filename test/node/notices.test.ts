@@ -23,8 +23,11 @@ let traces: string[];
 /** What the service took, and what it cannot take. */
 let taken: number[];
 let bad: number | undefined;
+/** A load balancer answers in its place. */
+let isDown = false;
 const server = createServer(async (request, response) => {
   const { notices } = JSON.parse(await text(request)) as { notices: number[] };
+  if (isDown) return void response.writeHead(502).end();
   if (bad === undefined || !notices.includes(bad)) taken.push(...notices);
   response.writeHead(bad !== undefined && notices.includes(bad) ? 500 : 204).end();
 });
@@ -34,7 +37,7 @@ const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 beforeEach(async () => {
   tables = await openSite(await kind.site());
   store = await openRecords(tables, tagOf('token'), () => undefined);
-  [now, traces, taken, bad] = [0, [], [], undefined];
+  [now, traces, taken, bad, isDown] = [0, [], [], undefined, false];
   const { slot, record } = anyRecord();
   for (const number of [1, 2, 3, 4]) await store.save(slot, record, undefined, { tenant: 'example', text: `${number}` });
   return () => store.close();
@@ -86,6 +89,15 @@ test('a notice that the service keeps refusing does not block later ones for eve
   expect(taken).toEqual([1, 3, 4]);
   expect(traces).toContain('notice-lost');
   expect(store.outbox.counts('example')).toEqual({ waiting: 0, lost: 1 });
+});
+
+test('no notice is lost while a load balancer answers for a service that is down', async () => {
+  isDown = true;
+  const { turn } = delivery();
+  for (; now < 5 * 3_600_000; now += 1_800_000) await turn(never);
+  isDown = false;
+  for (let i = 0; i < 2; i += 1) await turn(never);
+  expect(taken).toEqual([1, 2, 3, 4]);
 });
 
 test('notices that are damaged on disk count as lost, and do not block later ones', async () => {

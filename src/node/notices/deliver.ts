@@ -2,8 +2,8 @@
  * Posts notices to a tenant's service, in order, until the service accepts each with a 2xx status (docs/events.md).
  * Other messages are retried with growing pauses.
  *
- * If the service answers one notice with errors for an hour, that notice counts as lost, and the others get their turn.
- * The account's own history still has the event.
+ * If the service answers one notice with errors for an hour, although it accepts an empty message, that notice counts
+ * as lost, and the others get their turn. The account's own history still has the event.
  */
 
 import type { TenantsHealth } from '../../host/http/readiness.ts';
@@ -69,6 +69,16 @@ export function deliverer({ tenant, url, fleet, outbox, signer, clock, trace }: 
     }
   }
 
+  /**
+   * Tells whether the first notice causes the errors. A load balancer answers with errors too, while the service behind
+   * it is down. Then the hour begins again.
+   */
+  async function isAtFault(stop: AbortSignal): Promise<boolean> {
+    const works = (await post([], stop)) === undefined;
+    if (!works) refused = undefined;
+    return works;
+  }
+
   return {
     get trouble() {
       return trouble;
@@ -80,10 +90,11 @@ export function deliverer({ tenant, url, fleet, outbox, signer, clock, trace }: 
       if (notices.length === 0) return IDLE_MS;
       const why = await post(notices, stop);
       if (stop.aborted) return IDLE_MS;
-      const isLost = why !== undefined && refused !== undefined && clock() - refused.sinceMs >= REFUSED_MAX_MS;
+      const isOverdue = why !== undefined && refused !== undefined && clock() - refused.sinceMs >= REFUSED_MAX_MS;
+      const isLost = isOverdue && (await isAtFault(stop));
       if (why === undefined || isLost) {
         await outbox.remove(tenant, notices, isLost);
-        if (isLost) trace('notice-lost', { tenant, why, id: String(JSON.parse(notices[0]?.text ?? '{}').id) });
+        if (isLost) trace('notice-lost', { tenant, why, ...namesOf(notices[0]) });
         else if (trouble !== undefined) trace('notices-taken', { tenant });
         refused = undefined;
         failures = 0;
@@ -97,6 +108,12 @@ export function deliverer({ tenant, url, fleet, outbox, signer, clock, trace }: 
       return Math.min(RETRY_MIN_MS * 2 ** (failures - 1), RETRY_MAX_MS);
     },
   };
+}
+
+/** What an operator needs to find a lost notice at other nodes and at the service. It names no account. */
+function namesOf(notice: Numbered | undefined): { id: string; event: string } {
+  const { id, event } = JSON.parse(notice?.text ?? '{}');
+  return { id: String(id), event: String(event) };
 }
 
 export interface Telling extends Omit<Delivery, 'tenant' | 'url'> {
