@@ -9,8 +9,12 @@ import { kindOf } from '../../src/ceremony/kinds.ts';
 import { rehearsed } from '../../src/ceremony/rehearsal.ts';
 import { type Line, parseTranscript } from '../../src/ceremony/transcript.ts';
 import { type Verified, verifyTranscript } from '../../src/ceremony/verify.ts';
+import { cardOf, readCards } from '../../src/host/custody/card.ts';
+import { splitPin } from '../../src/host/custody/shares.ts';
 import { spkiOf } from '../../src/host/http/peer-trust.ts';
 import { fromBase64url, toBase64url } from '../../src/protocol/base/bytes.ts';
+import { systemRandom } from '../../src/protocol/base/ports.ts';
+import { Secret } from '../../src/protocol/base/secret.ts';
 import { parseEntry } from '../../src/protocol/fleet/entry.ts';
 import { openNote, parseReleaseKey } from '../../src/release/note.ts';
 import { openRoot, openRoots } from '../../src/verify/trust/roots.ts';
@@ -152,6 +156,27 @@ describe('next-root', () => {
     },
     WAIT_MS,
   );
+});
+
+it('a card of another ceremony of the same name is named as such', async () => {
+  const room = new ScriptedRoom();
+  const { handOver } = new ScriptedRoom();
+  room.handOver = async (to, file) => {
+    const reply = await handOver.call(room, to, file);
+    const others = readCards(room.cardsOf.get(to.name)!).map(async (share) => {
+      const [other] = await splitPin(new Secret('x'.repeat(24)), share, [to.name, 'another'], 2, systemRandom);
+      return cardOf(other!).reveal();
+    });
+    room.cardsOf.set(to.name, (await Promise.all(others)).join('\n'));
+    return reply;
+  };
+  const held = conduct({
+    kind: 'root-keys',
+    folder: join(folder, 'twin'),
+    parameters: rehearsed(exampleParameters('root-keys'), room),
+    room,
+  });
+  await expect(held).rejects.toThrow(/from another ceremony of the same name/);
 });
 
 describe("a ceremony for a witness's token", () => {

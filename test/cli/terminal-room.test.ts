@@ -42,3 +42,14 @@ it('a custodian types only the cards of their own tokens, and retypes only a wro
   await answering('type', 'Eva', 'type', 'Eve', a, a, b).cards([], 2, wanted, (text) => taken.push(...readCards(text)));
   expect(taken.map(codeOf)).toEqual([a, b]);
 });
+
+it('another custodian can step in after three wrong cards', async () => {
+  const wanted = ['a', 'b'].map((token) => ({ ceremony: 'spring', token, pin: 'user' as const }));
+  const [[ofA], [ofB]] = (await Promise.all(
+    wanted.map((one) => splitPin(new Secret('x'.repeat(24)), one, ['Eve', 'Fay'], 2, systemRandom)),
+  )) as [Share[], Share[]];
+  const [a, b] = [codeOf(ofA!), codeOf(ofB!)];
+  const taken: Share[] = [];
+  await answering('type', 'Eve', a, a, a, a, 'type', 'Eve', a, b).cards([], 2, wanted, (text) => taken.push(...readCards(text)));
+  expect(taken.map(codeOf)).toEqual([a, b]);
+});

@@ -7,10 +7,14 @@ import { once } from 'node:events';
 import { cpSync, mkdirSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { canonicalize } from '@tufjs/canonical-json';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { DevelopmentSite } from '../../src/ceremony/development-site.ts';
 import { inherited, tokenEnvironment } from '../../src/cli/dev/layout.ts';
 import type { Published } from '../../src/operator/publish.ts';
+import { fromBase64url, utf8 } from '../../src/protocol/base/bytes.ts';
 import { verifyP256 } from '../../src/protocol/registration/unlock.ts';
+import { assembleRoot } from '../../src/verify/trust/make-root.ts';
 import { requireTrusted, verifyBundle } from '../../src/verify/trust/verify.ts';
 import { holdfast, MAIN, type Ran } from '../cli/holdfast.ts';
 import { Device } from '../cli/person.ts';
@@ -154,6 +158,18 @@ describe('publishing', () => {
   );
 
   it(
+    'carries a new root to nodes and to clients that pin the first, without a restart',
+    async () => {
+      const { signed } = JSON.parse(readFileSync(join(fleet.folder, 'root.json'), 'utf8')) as { signed: object };
+      const bytes = utf8(canonicalize({ ...signed, version: 2 }));
+      writeFileSync(join(fleet.folder, 'roots', '2.root.json'), assembleRoot(bytes, await signedByRootKeys(bytes)));
+      await until(async () => (await published(['refresh'])).serving.length === 3);
+      for (const url of nodes) expect((await trustedAt(url)).roots.version).toBe(2);
+    },
+    BUSY_MS,
+  );
+
+  it(
     'is refused if a node is unavailable, names the node, and leaves the log unchanged',
     async () => {
       const before = (await trustedAt(nodes[0]!)).entry.sequence;
@@ -276,6 +292,23 @@ describe('the operator does not countersign', () => {
     BUSY_MS,
   );
 });
+
+/** Signs with the root keys in the tokens of the operator and the witness, as the ceremony `next-root` does. */
+async function signedByRootKeys(bytes: Uint8Array) {
+  const site = new DevelopmentSite(fleet.folder);
+  const signatures: { publicKey: Uint8Array; signature: Uint8Array }[] = [];
+  try {
+    for (const token of ['operator', 'witness'].map((side) => site.token(side)!)) {
+      for (const spec of [1, 2].map((i) => ({ label: `holdfast-root-${i}`, kind: 'ed25519' }) as const)) {
+        const publicKey = fromBase64url(String((await token.readKey(spec))?.['publicKey']));
+        signatures.push({ publicKey, signature: await token.sign(spec, bytes) });
+      }
+    }
+    return signatures;
+  } finally {
+    site.close();
+  }
+}
 
 /** Runs a command that publishes. It kills itself when it prints this: a signal from here may come steps later. */
 async function killedAt(mark: RegExp, config?: string): Promise<void> {

@@ -1,5 +1,6 @@
 /** What every listener for many people does before a route sees a request, also behind load balancers. */
 import { writeFileSync } from 'node:fs';
+import { networkInterfaces } from 'node:os';
 import { connect } from 'node:tls';
 import { pino } from 'pino';
 import { Agent, request } from 'undici';
@@ -19,7 +20,7 @@ afterAll(async () => {
   await Promise.all(open.map((it) => it.close(100)));
 });
 
-async function serve(proxies: readonly string[], requestsPerMinute = 1000): Promise<number> {
+async function serve(proxies: readonly string[], requestsPerMinute = 1000, host = '127.0.0.1'): Promise<number> {
   const options = { proxies, trace, requestsPerMinute, requestLimitMs: 20_000, connectionsMax: 20, connectionsPerAddressMax: 20 };
   const app = frontApp(options);
   app.use(limitRate(requestsPerMinute));
@@ -31,7 +32,7 @@ async function serve(proxies: readonly string[], requestsPerMinute = 1000): Prom
   );
   app.use(noSuchRoute);
   app.use(answerError(trace));
-  const listener = await serveFront(app, { ...options, address: { host: '127.0.0.1', port: 0 }, credentials });
+  const listener = await serveFront(app, { ...options, address: { host, port: 0 }, credentials });
   open.push(listener);
   return listener.address.port;
 }
@@ -47,6 +48,13 @@ it('a listener answers ENOSPC with 503 overloaded, and does not treat it as a bu
       body: { error: { code: 'overloaded', evidence: { code: 'ENOSPC' } } },
     });
   }
+});
+
+const hasIpv6 = Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === '::1'));
+it.runIf(hasIpv6)('a listener on "::" serves IPv6 and IPv4, and limits each address by itself', async () => {
+  const port = await serve([], 1, '::');
+  const from = async (host: string) => (await request(`https://${host}:${port}/`, { dispatcher: agent })).statusCode;
+  expect([await from('[::1]'), await from('127.0.0.1'), await from('127.0.0.1')]).toEqual([404, 404, 429]);
 });
 
 it('a listener counts requests by X-Forwarded-For if they come from a configured proxy, and otherwise by address', async () => {
