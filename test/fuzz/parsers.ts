@@ -2,6 +2,7 @@
 import type { Parser } from './parser.ts';
 import { api } from './parsers/api.ts';
 import { backup } from './parsers/backup.ts';
+import { evidence } from './parsers/evidence.ts';
 import { files } from './parsers/files.ts';
 import { log } from './parsers/log.ts';
 import { people } from './parsers/people.ts';
@@ -9,4 +10,14 @@ import { stream } from './parsers/stream.ts';
 import { trust } from './parsers/trust.ts';
 import { wire } from './parsers/wire.ts';
 
-export const parsers: Readonly<Record<string, Parser>> = { ...wire, ...stream, ...api, ...log, ...trust, ...backup, ...people, ...files };
+export const parsers: Readonly<Record<string, Parser>> = {
+  ...wire,
+  ...stream,
+  ...api,
+  ...log,
+  ...trust,
+  ...backup,
+  ...people,
+  ...files,
+  ...evidence,
+};

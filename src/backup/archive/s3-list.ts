@@ -40,9 +40,14 @@ export async function list(place: S3Location, query: Readonly<Record<string, str
 
 const CHARACTERS: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" };
 
+const CODE_POINT_MAX = 0x10ffff;
+
+/** Replaces references to characters (XML 1.0, section 4.1). Leaves those that name none. */
 export function readXml(text: string): string {
   return text.replace(/&(?:#(\d+)|#x([0-9a-f]+)|(\w+));/gi, (whole, decimal?: string, hex?: string, name?: string) => {
-    if (name !== undefined) return CHARACTERS[name] ?? whole;
-    return String.fromCodePoint(decimal === undefined ? Number.parseInt(hex ?? '', 16) : Number(decimal));
+    if (name !== undefined) return Object.hasOwn(CHARACTERS, name) ? (CHARACTERS[name] as string) : whole;
+    const point = decimal === undefined ? Number.parseInt(hex ?? '', 16) : Number(decimal);
+    const character = point > CODE_POINT_MAX ? undefined : String.fromCodePoint(point);
+    return character?.isWellFormed() ? character : whole;
   });
 }
