@@ -64,7 +64,7 @@ docs/transparency.md in the repository tells what each check proves, and what it
     commands: { holdfast: 'src/cli/main.ts' },
     files: ['softhsm', 'scripts/build-provider', 'src/host/http/tls/provider.c', 'src/host/openssl/proven.c'],
     hasPages: true,
-    engines: '^24.24.0 || >=26',
+    engines: '^24.24.0 || >=26.15.0',
     versions: 'exact',
     sideEffects: true,
     readme: `The command of Holdfast: \`holdfast --help\`.

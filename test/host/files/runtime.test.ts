@@ -13,7 +13,10 @@ test.each([
   ['22.99.0', 'configuration'],
   ['24.3.0', 'configuration'],
   ['25.9.0', 'configuration'],
+  ['26.14.0', 'configuration'],
   ['24.100.0', 'accepted'],
+  ['26.15.0', 'accepted'],
+  ['27.0.0', 'accepted'],
 ])('Node %s: %s', (version, verdict) => expect(refusalOf(() => requireSafeNode(version))).toBe(verdict));
 
 test('the oldest safe Node is the latest security release up to the pinned version, and `engines` agrees', () => {
