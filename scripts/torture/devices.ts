@@ -24,6 +24,7 @@ export const DEVICES: Troubles = {
   'token fault': {
     weight: 4,
     nodes: living,
+    happened: ({ scene, node }) => scene.shims.get(node)?.hasFailed === true,
     strike: ({ scene, chance, history, node }) => {
       const shim = scene.shims.get(node);
       shim?.set({ ...chance.pick(FAULTS), after: chance.below(20) });

@@ -6,8 +6,9 @@ A history has one JSON object in each line. `at` is in milliseconds.
 
     begin   person, device, act, passcode     somebody begins to do something, with a number
     end     outcome, and what came with it    the same number: what the device was told
-    fault   kind, nodes                       something was broken on purpose; `healed` ends it
-    dead    node, why                         a node ended at its start
+    fault   kind, nodes                       something was broken on purpose
+    healed  kind, nodes, happened             that has ended; it may not have taken effect
+    dead    node, why                         a node ended by itself
     accepted node, what                       a node started with what it must refuse
     node    name, ready, standing, why        how a node is when everything had time to heal
     refresh done, why                         the operator had the fleet's keys cosigned anew
@@ -19,6 +20,7 @@ Acts: deposit (a key under a passcode), recover (one guess), remove, finish (wha
 thief announced), add passkey, open passkey, move (the key to a newer fleet, and open it there). Devices whose name ends with "thief" have the person's login, and no key.
 """
 import collections
+import datetime
 import json
 import sys
 
@@ -26,10 +28,13 @@ GUESSES = 10
 # An operation waits for nodes for 45 seconds at most (docs/design.md), and no act takes more than three.
 ACT_MS = 3 * 45_000
 DID_NOTHING = {"refused", "waiting", "superseded", "nothing"}
+# A recovery that ends so was not answered.
+NO_GUESS = {"last-guess", "locked", "nothing", "waiting"}
 UNSETTLED = {"unfinished", "error", "unheard"}
 FAULTS = [
     *("kill", "freeze", "power cut", "rolling restart", "other release", "lost node", "wrong clock"),
-    *("old store", "lost store", "damaged store", "old token", "damaged token", "token fault", "full disk", "database away"),
+    *("old store", "lost store", "damaged store", "old token", "damaged token", "unreadable store", "unreadable token"),
+    *("token fault", "full disk", "database away"),
     *("partition", "one-way link", "delay", "loss", "lost answers", "account service away", "event service away", "witness away"),
 ]
 
@@ -114,6 +119,16 @@ def too_many_guesses(acts):
         answered = [act for act in wrong if act.begin >= begin and act.end <= end]
         if len(answered) > GUESSES:
             yield f"{len(answered)} wrong guesses were answered in a row, the last one {answered[-1]}"
+    # An act that stays unsettled leaves no such moment. But it gives the guesses back only once.
+    for i, first in enumerate(wrong):
+        for count, last in enumerate(wrong[i:], 1):
+            end = max(act.end for act in wrong[i : i + count])
+            between = sum(act.begin <= end and act.until >= first.begin for act in refills)
+            if between > 0 and count > GUESSES * (1 + between):
+                yield f"{count} wrong guesses were answered around {between} refills, the last one {last}"
+                return
+            if between > 3:
+                break
     for opened in (act for act in acts if act.act == "recover" and act.outcome == "opened"):
         begin = max((act.until for act in refills if act is not opened and act.begin < opened.end), default=0)
         before = [act for act in wrong if begin <= act.begin and act.end <= opened.begin]
@@ -126,7 +141,7 @@ def false_outcomes(acts):
     for act in acts:
         if act.outcome == "opened" and not act.told["right"]:
             yield f"another key came out: {act}"
-        if act.told.get("code") == "alarm":
+        if act.told.get("code") in ("alarm", "unknown"):
             yield f"a device met what must be impossible: {act}"
         if act.act == "move":
             if act.outcome in ("wrong", "locked", "nothing"):
@@ -144,8 +159,8 @@ def false_outcomes(acts):
             yield f"an acknowledged deposit was not there: {act}"
         if act.act == "open passkey" and (act.outcome == "another-value" or (act.outcome == "nothing" and has_passkey(acts, act))):
             yield f"a passkey opens nothing: {act}"
-        if act.outcome == "locked" and possible_guesses(acts, act) < GUESSES:
-            yield f"locked after {possible_guesses(acts, act)} guesses: {act}"
+        if act.outcome in ("locked", "last-guess") and possible_guesses(acts, act) < GUESSES:
+            yield f"{act.outcome} after {possible_guesses(acts, act)} guesses: {act}"
 
 
 def has_passkey(acts, during):
@@ -179,7 +194,10 @@ def possible_guesses(acts, lock):
     since = max((act.begin for act in refills if act.told.get("passcode", act.passcode) == act.passcode), default=0)
     tries = [act for act in acts if act.act == "recover" and act is not lock and act.end >= since and act.begin < lock.end]
     # Guesses at the same time may split the votes on a number, which is then used up.
-    return sum(1 + any(one is not act and one.begin < act.end and act.begin < one.end for one in tries) for act in tries)
+    together = [any(one is not act and one.begin < act.end and act.begin < one.end for one in [*tries, lock]) for act in tries]
+    guesses = sum(1 + split for act, split in zip(tries, together) if act.outcome not in NO_GUESS)
+    # Only the first ones that were told of no guesses left can have used the last number.
+    return guesses + any(act.outcome in NO_GUESS and split for act, split in zip(tries, together))
 
 
 def locked_and_opened(acts):
@@ -211,15 +229,16 @@ def thief_wins(acts):
 
 
 def lost_for_good(acts, final):
-    """Once everything has healed, the owner gets in, unless the guesses are used up or the key was removed."""
+    """Once everything has healed, the owner gets in, unless the guesses are used up or the key was removed, and deposits."""
     tries = [act for act in acts if act.begin >= final and act.act == "recover"]
     # Votes on the last guess may be split, so that no quorum states the lock
     # (docs/design.md, "When only one member states a lock").
-    is_used_up = any(act.outcome == "last-guess" and possible_guesses([one for one in acts if one.outcome != "last-guess" or one.begin < final], act) >= GUESSES for act in tries)
-    if not is_used_up and not any(act.outcome in ("opened", "locked", "nothing") for act in tries):
+    if not any(act.outcome in ("opened", "locked", "last-guess", "nothing") for act in tries):
         yield f"the owner does not get in any more; the last try was {tries[-1] if tries else 'never made'}"
     if tries and has_passkey(acts, tries[0]) and not any(act.act == "open passkey" and act.outcome == "opened" and act.begin >= final for act in acts):
         yield "the passkey opens nothing any more"
+    if not any(act.act == "deposit" and act.outcome == "deposited" and act.begin >= final for act in acts):
+        yield "the owner cannot set a passcode any more"
 
 
 def owners_delayed(acts):
@@ -244,12 +263,16 @@ def never_told(acts, told):
     answered = [act for act in acts if act.act == "recover" and (act.outcome == "opened" or (act.outcome == "wrong" and act.told["sure"]))]
     if len(guesses) < len(answered):
         yield f"{len(answered)} guesses were answered, and the account service heard of {len(guesses)}"
+    successes = {line["generation"] for line in told if line["way"] == "passcode" and line["event"] == "success"}
+    for act in answered:
+        if act.outcome == "opened" and act.told["confirmed"] and act.told["generation"] not in successes:
+            yield f"the account service heard of no success: {act}"
 
 
 def nodes_unwell(others):
     """Every node starts, and is well in the end. Only one whose token was put back votes no more."""
-    for line in others["dead"]:
-        yield f"node {line['node']} ended by itself: {line['why']}"
+    for node, why in dict.fromkeys((line["node"], line["why"]) for line in others["dead"]):
+        yield f"node {node} ended by itself: {why}"
     for line in others["accepted"]:
         yield f"node {line['node']} started with {line['what']}"
     forgot = {f"node-{line['nodes']}" for line in others["fault"] if line["kind"] == "old token"}
@@ -265,15 +288,23 @@ def keys_go_stale(refreshes, final):
             yield f"the fleet's keys cannot be refreshed: {line['why']}"
 
 
+def broken_spans(others):
+    """Returns from when to when each fault lasted that took effect and was healed later."""
+    healed = [line for line in others["healed"] if line.get("happened", True)]
+    return [(max(one["at"] for one in others["fault"] if one["kind"] == line["kind"] and one["at"] <= line["at"]), line["at"]) for line in healed]
+
+
 def proves_nothing(acts, others, final):
     """A run that ended early, or in which nobody looked, must not pass for a good one."""
     if not acts:
         yield "nobody did anything"
-    broken = min((line["at"] for line in others["fault"]), default=None)
-    if broken is None:
+    spans = broken_spans(others)
+    # Moves go to a fleet that gets no faults.
+    meanwhile = {act.outcome for act in acts if act.act != "move" and act.end < final and any(begin <= act.end <= end for begin, end in spans)}
+    if not others["fault"]:
         yield "nobody broke anything"
-    elif not any(act.outcome == "opened" and broken <= act.begin and act.end < final for act in acts):
-        yield "nobody got a key back while things were broken"
+    elif not {"opened", "deposited"} <= meanwhile:
+        yield "nobody deposited a key, or nobody got one back, while things were broken"
     wrong = [act for act in acts if act.act == "recover" and act.outcome == "wrong"]
     if len(wrong) > GUESSES and not any(act.told["sure"] for act in wrong):
         yield "nobody was sure of a wrong guess, so none could be counted"
@@ -295,6 +326,7 @@ def judge(lines):
         rules += [lost_for_good(own, final), never_told(own, told)]
         wrong += [f"{person}: {finding}" for rule in rules for finding in rule]
     faults = collections.Counter(line["kind"] for line in others["fault"])
+    faults -= collections.Counter(line["kind"] for line in others["healed"] if not line.get("happened", True))
     refreshes = [f"refresh: {'done' if line['done'] else 'error'}" for line in others["refresh"]]
     return wrong, collections.Counter([f"{act.act}: {act.outcome}" for act in acts] + refreshes), faults
 
@@ -314,7 +346,7 @@ def main():
             print(f"Nobody was told: {outcome}")
     for finding in wrong:
         print(f"WRONG: {finding}")
-    print(f"{sum(outcomes.values())} acts, {sum(faults.values())} faults, {len(wrong)} wrong")
+    print(f"{datetime.date.today()}: {sum(outcomes.values())} acts, {sum(faults.values())} faults, {len(wrong)} wrong")
     sys.exit(1 if wrong else 0)
 
 

@@ -2,8 +2,8 @@
  *   npm run torture -- [--minutes N] [--seed S] [--people N] [--keep FOLDER]
  *
  * Runs a fleet of five real nodes under load, and breaks it on purpose. Then judge.py, which knows nothing of this
- * code, reads the history of what every device was told. The command fails if anything in it is wrong. The same seed
- * gives the same faults in the same order, but not at the same moments.
+ * code, reads the history of what every device was told. The command fails if anything in it is wrong. The seed
+ * decides what is drawn. What can be drawn depends on timing, so two runs with one seed are similar, and not equal.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
@@ -19,7 +19,7 @@ import { History } from './history.ts';
 import { operate, refresh } from './operator.ts';
 import { Person } from './people.ts';
 import { living, nameOf, type Scene, setScene } from './scene.ts';
-import { start, trouble } from './troubles.ts';
+import { noteCrashes, start, trouble } from './troubles.ts';
 
 const NAMES = ['ada', 'ben', 'cleo', 'dan', 'eve', 'finn', 'gus', 'hedy'] as const;
 /** How long everything may take to heal. Nodes try an event service again after five minutes at most. */
@@ -81,6 +81,7 @@ async function run(scene: Scene, history: History, { minutes, seed, names }: Run
     ...people.map((person, i) => person.live(new Chance(seed + i + 1), stop)),
   ]);
   say('torture: everything heals');
+  noteCrashes({ scene, history, busy });
   await start(scene, history, ...living(scene));
   await healed(scene, history);
   history.write({ line: 'final' });

@@ -2,7 +2,7 @@
  * Faults in the nodes' state: stores that are lost, damaged or put back, and a token that forgets. The next one
  * begins when the node is healthy again, because a fleet survives the loss of one store at a time (docs/operations.md).
  */
-import { closeSync, mkdirSync, openSync, rmSync, truncateSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync, renameSync, rmSync, symlinkSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { nameOf, type Scene } from './scene.ts';
@@ -29,17 +29,14 @@ export const MEMORIES: Troubles = {
       const { scene, history, node } = at;
       await scene.fleet.stop(node);
       const back = scene.fleet.damageToken(node);
-      // The node must refuse to start without its keys and counters.
-      await scene.fleet.start(node).then(
-        () => history.write({ line: 'accepted', node, what: 'a damaged token' }),
-        () => undefined,
-      );
-      await scene.fleet.stop(node);
+      await mustRefuse(at, 'a damaged token');
       back();
       await start(scene, history, node);
       return healed(at);
     },
   },
+  'unreadable token': { weight: 0.5, nodes: inFolders, strike: (at) => hide(at, 'tokens') },
+  'unreadable store': { weight: 0.5, nodes: inFolders, strike: (at) => hide(at, 'data/holdfast.db') },
   'lost store': {
     weight: 1,
     nodes: inFolders,
@@ -75,9 +72,33 @@ async function replaceStore(at: Struck, change: (data: string) => void): Promise
   const data = join(scene.fleet.folder, nameOf(node), 'data');
   await scene.fleet.stop(node);
   change(data);
+  await mustRefuse(at, 'a lost or damaged store');
   closeSync(openSync(join(data, 'healing'), 'w'));
   await start(scene, history, node);
   return healed(at);
+}
+
+/** Makes a file or folder unreadable for a while. Modes would not stop root, so a link to itself takes its place. */
+async function hide(at: Struck, what: string): Promise<undefined> {
+  const { scene, history, node } = at;
+  const path = join(scene.fleet.folder, nameOf(node), what);
+  await scene.fleet.stop(node);
+  renameSync(path, `${path}.hidden`);
+  symlinkSync(path, path);
+  await mustRefuse(at, `unreadable ${what}`);
+  rmSync(path);
+  renameSync(`${path}.hidden`, path);
+  await start(scene, history, node);
+  return healed(at);
+}
+
+/** Starts a node that must end at once, with an error that names a cause. */
+async function mustRefuse({ scene: { fleet }, history, node }: Struck, what: string): Promise<void> {
+  await fleet.start(node).catch(() => undefined);
+  const why = fleet.whyEnded(node);
+  if (why === undefined) history.write({ line: 'accepted', node, what });
+  else if (!/^error: (?!alarm)/m.test(why)) history.write({ line: 'dead', node, why: `with ${what}: ${why.slice(-500)}` });
+  await fleet.stop(node);
 }
 
 async function healed({ scene, node, stop }: Struck): Promise<undefined> {

@@ -119,11 +119,16 @@ export class Person {
     await Promise.all([this.#stayLoggedIn(stop), ...Object.entries(this.#life).map(loop)]);
   }
 
-  /** Finishes what was interrupted, and gets the key back with the passkey and with the current passcode. */
+  /** Finishes what was interrupted, gets the key back with the passkey and the passcode, and sets a new passcode. */
   async settle(): Promise<void> {
     await this.#logIn();
     for (const device of Object.keys(this.#life)) if (!isThiefs(device)) await this.#finish(device);
     for (let tries = 0; tries < TRIES && (await this.#openByPasskey('phone'))?.kind !== 'opened'; tries += 1) await sleep(TRY_AGAIN_MS);
+    await this.#recoverAtLast();
+    for (let tries = 0; tries < TRIES && (await this.#deposit('phone'))?.kind !== 'deposited'; tries += 1) await sleep(TRY_AGAIN_MS);
+  }
+
+  async #recoverAtLast(): Promise<void> {
     for (let tries = 0; tries < TRIES; tries += 1) {
       for (const passcode of new Set([this.#passcode, ...this.#passcodes.toReversed().slice(0, 3)])) {
         const { kind = '' } = (await this.#recover('phone', passcode)) ?? {};

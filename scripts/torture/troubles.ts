@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Chance } from '../../test/simulation/random.ts';
 import type { History } from './history.ts';
-import type { Scene } from './scene.ts';
+import { living, type Scene } from './scene.ts';
 
 export interface Trouble {
   /** Its frequency, relative to the other faults in its table. */
@@ -14,6 +14,8 @@ export interface Trouble {
   readonly nodes?: (scene: Scene) => readonly number[];
   /** Hits all those nodes at once, except the ones that have another fault. */
   readonly all?: true;
+  /** Tells after a while whether the fault took effect. By default it always does. */
+  readonly happened?: (at: Pick<Struck, 'scene' | 'node'>) => boolean;
   readonly strike: (at: Struck) => Promise<Heal | undefined> | Heal;
 }
 
@@ -58,6 +60,7 @@ export async function trouble(table: Troubles, { scene, history, chance, busy }:
   const seen = new Set<string>();
   while (!stop.aborted) {
     await rest(PAUSE_MS);
+    noteCrashes({ scene, history, busy });
     const possible = Object.entries(table).filter(([, one]) => mayHappen(one));
     const unseen = possible.filter(([kind]) => !seen.has(kind));
     const choice = unseen.length > 0 ? unseen : possible;
@@ -77,10 +80,20 @@ export async function trouble(table: Troubles, { scene, history, chance, busy }:
     history.write({ line: 'fault', ...line });
     if (heal !== undefined) {
       await lasts();
+      const happened = one.happened?.({ scene, node: nodes[0] ?? 0 }) ?? true;
       await heal();
-      history.write({ line: 'healed', ...line });
+      history.write({ line: 'healed', ...line, happened });
+      if (!happened) seen.delete(kind);
     }
     nodes.forEach(isWell);
+  }
+}
+
+/** Records nodes that ended although they have no fault. The next fault would start them again, and hide that. */
+export function noteCrashes({ scene, history, busy }: Omit<Making, 'chance'>): void {
+  for (const node of living(scene)) {
+    const why = busy.has(node) ? undefined : scene.fleet.whyEnded(node);
+    if (why !== undefined) history.write({ line: 'dead', node, why: why.slice(-500) });
   }
 }
 

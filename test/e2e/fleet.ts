@@ -10,7 +10,7 @@ import { promisify } from 'node:util';
 import { bringUp, startOne, takeDown } from '../../src/cli/dev/bring-up.ts';
 import { type FleetLayout, type Member, memberOf, requireLayout } from '../../src/cli/dev/layout.ts';
 import { makeFleetIn } from '../../src/cli/dev/make.ts';
-import { stop } from '../../src/cli/dev/processes.ts';
+import { lastWords, pidOf, stop } from '../../src/cli/dev/processes.ts';
 import { type FleetStatus, fleetStatus } from '../../src/cli/dev/status.ts';
 import {
   type ClientOptions,
@@ -146,6 +146,11 @@ export class TestFleet {
     // A killed process stays until its last write to the disk has ended.
     if (this.#slain.delete(node)) await stop(this.#member(node), true);
     await startOne(this.#layout, this.#member(node));
+  }
+
+  /** @returns the last lines of a node that does not run; undefined if it runs */
+  whyEnded(node: number): string | undefined {
+    return pidOf(this.#member(node)) === undefined ? lastWords(this.#member(node)) : undefined;
   }
 
   /** Starts one program in another way than usual. */

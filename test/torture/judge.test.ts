@@ -20,6 +20,8 @@ const wrong = { outcome: 'wrong', sure: true, left: 5 };
 const phone = (act: string, passcode: string, outcome: Outcome): Act => ['phone', act, passcode, outcome];
 const thief = (act: string, passcode: string, outcome: Outcome): Act => ['thief', act, passcode, outcome];
 const DEPOSIT = phone('deposit', 'one', deposited(1));
+/** The owner's last deposit, when everything has healed. */
+const ANEW = phone('deposit', 'last', deposited(9, 'last'));
 const LOCKED = phone('recover', 'one', { outcome: 'locked' });
 const PASSKEY = phone('add passkey', '', { outcome: 'deposited' });
 const RECOVER = phone('recover', 'one', opened);
@@ -42,13 +44,15 @@ function judge(
     last = RECOVER,
     generations = [1],
     guessesTold = 99,
-    events = ['announced', 'locked'],
+    events = ['announced', 'locked', 'success'],
     brokenAt = 0,
+    happened = true,
+    anew = ANEW,
     more = [] as readonly object[],
   } = {},
 ) {
   let at = 0;
-  const spelled = [...acts, 'final' as const, last].flatMap((one, number) => {
+  const spelled = [...acts, 'final' as const, last, anew].flatMap((one, number) => {
     at += 100;
     if (one === 'final') return [{ line: 'final', at }];
     const [device, act, passcode, outcome] = one;
@@ -58,12 +62,14 @@ function judge(
   const common = { line: 'told', at, person: 'ada', way: 'passcode' };
   const told = generations.flatMap((generation) => [
     { ...common, event: 'registered', generation },
+    ...events.map((event) => ({ ...common, event, generation })),
     ...Array.from({ length: guessesTold }, (_, attempt) => ({ ...common, event: 'guess', generation, attempt })),
   ]);
-  told.push(...events.map((event) => ({ ...common, event, generation: 2 })));
+  told.push({ ...common, event: 'replaced', generation: 9 });
   const file = join(folder, 'history.jsonl');
   const checked = [
     { line: 'fault', at: brokenAt, kind: 'kill', nodes: '2' },
+    { line: 'healed', at, kind: 'kill', nodes: '2', happened },
     { line: 'begin', at: 10, number: -1, person: 'ada', device: 'tablet', act: 'open passkey' },
     { line: 'end', at: 20, number: -1, ...opened },
     { line: 'node', name: 'node-1', ready: true },
@@ -93,6 +99,11 @@ it('the judge reports nothing if a correct fleet could have produced the history
   const unconfirmed = phone('recover', 'one', { ...opened, confirmed: false });
   expect(judge([DEPOSIT, unconfirmed, ...guesses(11)]).findings).toEqual([]);
   expect(judge([DEPOSIT, ...guesses(10)], { last: LAST_GUESS }).findings).toEqual([]);
+  const split = [
+    { line: 'begin', at: 1090, number: -3, person: 'ada', device: 'thief', act: 'recover', passcode: 'mistyped' },
+    { line: 'end', at: 1260, number: -3, outcome: 'last-guess' },
+  ];
+  expect(judge([DEPOSIT, ...guesses(9), LAST_GUESS], { last: LAST_GUESS, more: split }).findings).toEqual([]);
   const putBack = { line: 'fault', at: 0, kind: 'old token', nodes: '2' };
   const more = [putBack, { line: 'node', name: 'node-2', ready: false, standing: 'quarantined' }];
   expect(judge([DEPOSIT], { more }).findings).toEqual([]);
@@ -111,7 +122,7 @@ it.each<[string, readonly Act[], RegExp, Parameters<typeof judge>[1]?]>([
     'an announcement that nobody was told',
     [DEPOSIT, thief('deposit', "thief's", { outcome: 'waiting' })],
     /heard of nothing announced/,
-    { events: [] },
+    { events: ['success'] },
   ],
   ['another key', [DEPOSIT, phone('recover', 'one', { ...opened, right: false })], /another key came out/],
   ['a passcode that nobody set', [DEPOSIT, phone('recover', 'two', opened)], /a passcode opened that nobody set/],
@@ -126,6 +137,7 @@ it.each<[string, readonly Act[], RegExp, Parameters<typeof judge>[1]?]>([
     { last: phone('recover', 'two', second), generations: [1, 2] },
   ],
   ['a lock that nobody was told', [DEPOSIT, ...guesses(10)], /heard of nothing locked/, { last: LOCKED, events: [] }],
+  ['a success that nobody was told', [DEPOSIT], /heard of no success/, { events: [] }],
   [
     'a removed key that opens',
     [DEPOSIT, phone('remove', '', { outcome: 'deposited', generation: 2 })],
@@ -167,7 +179,15 @@ it.each<[string, readonly Act[], RegExp, Parameters<typeof judge>[1]?]>([
   ],
   ['a passkey that stays out', [DEPOSIT, PASSKEY], /the passkey opens nothing any more/],
   ['an owner who hears nothing for minutes', [DEPOSIT], /heard nothing for 200 s/, passkeyOpens(200_000)],
-  ['a last guess that is not the last', [DEPOSIT, ...guesses(5)], /does not get in any more/, { last: LAST_GUESS }],
+  ['a last guess that is not the last', [DEPOSIT, ...guesses(5)], /last-guess after 5 guesses/, { last: LAST_GUESS }],
+  ['an owner who cannot deposit', [DEPOSIT], /cannot set a passcode/, { anew: phone('deposit', 'last', { outcome: 'refused' }) }],
+  ['an error without a code', [DEPOSIT, phone('recover', 'one', { outcome: 'error', code: 'unknown' })], /must be impossible/],
+  ['a fault that did not take effect', [DEPOSIT], /while things were broken/, { happened: false }],
+  [
+    'guesses without end after a success that was not confirmed',
+    [DEPOSIT, phone('recover', 'one', { ...opened, confirmed: false }), ...guesses(21)],
+    /21 wrong guesses were answered around 1 refills/,
+  ],
   [
     'a passkey that opens another key',
     [DEPOSIT, PASSKEY, phone('open passkey', '', { ...opened, right: false })],
@@ -179,7 +199,7 @@ it.each<[string, readonly Act[], RegExp, Parameters<typeof judge>[1]?]>([
     'an event that nobody was told',
     [DEPOSIT, phone('deposit', 'two', deposited(2, 'two'))],
     /never heard of it.*two/,
-    { last: phone('recover', 'two', second) },
+    { last: phone('recover', 'two', { ...second, confirmed: false }) },
   ],
   [
     'keys that go stale',
@@ -205,6 +225,11 @@ it.each<[string, readonly Act[], RegExp, Parameters<typeof judge>[1]?]>([
   const { status, findings } = judge(acts, around);
   expect(findings).toEqual([expect.stringMatching(finding)]);
   expect(status).toBe(1);
+});
+
+it('the judge does not take refusals for guesses', () => {
+  const { findings } = judge([DEPOSIT, ...Array.from({ length: 10 }, () => LAST_GUESS)], { last: LOCKED });
+  expect(findings.at(-1)).toMatch(/locked after 0 guesses/);
 });
 
 it('the judge does not accept a history in which nobody did or saw anything', () => {

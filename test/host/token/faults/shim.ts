@@ -3,11 +3,15 @@
  * its sessions.
  */
 import { execFileSync } from 'node:child_process';
-import { closeSync, openSync, writeFileSync, writeSync } from 'node:fs';
+import { closeSync, openSync, readFileSync, writeFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { SOFTHSM } from '../softhsm.ts';
 
 const ACTIONS = ['none', 'answer', 'answer-after', 'hang', 'close-sessions', 'log-out', 'abort'] as const;
+
+const ALWAYS = 0xffffffff;
+/** The offset of `times` in `struct fault`, which the module counts down. */
+const TIMES_AT = 40;
 
 export interface Fault {
   /** As `C_Sign`; any function when it is missing. */
@@ -29,6 +33,7 @@ export class Shim {
   /** For the configuration of a token. */
   readonly module: string;
   readonly #faults: string;
+  #times = 0;
 
   /** @param folder where it is built: one for each process, since all that load it fail alike */
   constructor(folder: string) {
@@ -42,6 +47,12 @@ export class Shim {
     const file = openSync(this.#faults, 'r+');
     writeSync(file, spell(fault), 0, undefined, 0);
     closeSync(file);
+    this.#times = fault.times ?? ALWAYS;
+  }
+
+  /** Whether a call has failed since `set`. */
+  get hasFailed(): boolean {
+    return readFileSync(this.#faults).readUInt32LE(TIMES_AT) < this.#times;
   }
 
   heal(): void {
@@ -59,7 +70,7 @@ export function compile(source: string, module: string, defined: Readonly<Record
 }
 
 /** `struct fault` of shim.c. */
-function spell({ function: name = '', action, after = 0, times = 0xffffffff, value = 0 }: Fault): Buffer {
+function spell({ function: name = '', action, after = 0, times = ALWAYS, value = 0 }: Fault): Buffer {
   const bytes = Buffer.alloc(48);
   bytes.write(name, 'latin1');
   for (const [i, one] of [ACTIONS.indexOf(action), after, times, value].entries()) bytes.writeUInt32LE(one, 32 + 4 * i);
