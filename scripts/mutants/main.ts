@@ -69,9 +69,11 @@ async function sweep(): Promise<boolean> {
   };
   await Promise.all(Array.from({ length: Math.max(1, Number(values.workers)) }, worker));
   const count = (verdict: Verdict['verdict']) => done.filter((one) => one.verdict === verdict).length;
+  const date = new Date().toISOString().slice(0, 10);
   const summary = { caught: count('caught'), survived: count('survived'), notTried: count('not tried') };
-  if (values.json) console.log(JSON.stringify({ ...summary, mutants: done }, null, 2));
-  else console.log(`${done.length} mutants: ${summary.caught} caught, ${summary.survived} survived, ${summary.notTried} not tried`);
+  if (values.json) console.log(JSON.stringify({ date, ...summary, mutants: done }, null, 2));
+  else
+    console.log(`${date}: ${done.length} mutants: ${summary.caught} caught, ${summary.survived} survived, ${summary.notTried} not tried`);
   return done.length > 0 && summary.caught === done.length;
 }
 
