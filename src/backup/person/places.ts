@@ -44,16 +44,20 @@ const TRY_NEXT_FLEET: ReadonlySet<string> = new Set([
   'store-unavailable',
 ]);
 
-/** Returns the result of the first fleet that holds something. Throws the first refusal if none does. */
+/**
+ * Returns the result of the first fleet that holds something.
+ * @throws `not-found` only if every fleet says so; else the first other refusal
+ */
 export async function firstThatHolds<T>(places: readonly Id[], ask: (place: Id) => Promise<T>): Promise<T> {
-  let refused: unknown;
+  const refusals: HoldfastError[] = [];
   for (const place of places) {
     try {
       return await ask(place);
     } catch (error) {
       if (!(error instanceof HoldfastError) || !TRY_NEXT_FLEET.has(error.code)) throw error;
-      refused ??= error;
+      refusals.push(error);
     }
   }
+  const refused = refusals.find(({ code }) => code !== 'not-found') ?? refusals[0];
   throw refused ?? new HoldfastError('not-found', 'the fleet entry names no fleet that still keeps keys');
 }
