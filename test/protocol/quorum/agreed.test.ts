@@ -3,11 +3,12 @@ import { expect, test } from 'vitest';
 import { type Code, codes } from '../../../src/protocol/base/errors.ts';
 import { refuse } from '../../../src/protocol/quorum/ask.ts';
 import { failAsAgreed, REQUEST_LIFETIME_SECONDS, weighRefusals } from '../../../src/protocol/quorum/client/agreed.ts';
-import { refusalText } from '../../refusal.ts';
+import { failure, refusalText } from '../../refusal.ts';
 import { Bench } from './bench.ts';
 
 const { fleet } = new Bench();
-const NEED_PROOF: readonly Code[] = ['not-found', 'locked', 'wrong-passcode', 'pin-refused', 'alarm'];
+const NEED_PROOF = ['not-found', 'locked', 'wrong-passcode', 'cooling-off', 'pin-refused', 'alarm'];
+const ABOUT_NUMBERS = ['already-voted', 'attempt-out-of-range', 'unknown-generation', 'not-certified'];
 
 /** @param said the number of a node, and its code */
 function toldAfter(said: readonly (readonly [number, Code])[]): string {
@@ -20,9 +21,11 @@ function toldAfter(said: readonly (readonly [number, Code])[]): string {
 
 const twice = (code: Code, [one, other]: readonly [number, number] = [0, 2]) => [[one, code] as const, [other, code] as const];
 
-test('the error has whatever code the nodes agree on, unless that code needs proof', () => {
+test('the error has whatever code the nodes agree on, unless it needs proof or is meant for the client', () => {
   for (const code of Object.keys(codes) as Code[])
-    expect(toldAfter(twice(code))).toMatch(new RegExp(`^${NEED_PROOF.includes(code) ? 'no-quorum' : code}: .*it is saved$`));
+    expect(toldAfter(twice(code))).toMatch(
+      new RegExp(`^${[...NEED_PROOF, ...ABOUT_NUMBERS].includes(code) ? 'no-quorum' : code}: .*it is saved$`),
+    );
 });
 
 test('an expired request tells the person how wrong the clock is', () => {
@@ -30,9 +33,15 @@ test('an expired request tells the person how wrong the clock is', () => {
 });
 
 test('a person is told numbers from the refusals, and no words', () => {
-  const refusal = refuse('not-allowed', 'give up', { most: 3, next: 'give up', 'give up': 1 });
+  const refusal = refuse('tenant-full', 'give up', { most: 3, next: 'give up', 'give up': 1 });
   const refusals = fleet.nodes.map(({ id }) => ({ node: id, refusal }));
-  expect(weighRefusals({ fleet }, refusals).agreed).toEqual({ code: 'not-allowed', message: '3 of 3 nodes refuse', evidence: { most: 3 } });
+  expect(weighRefusals({ fleet }, refusals).agreed).toEqual({ code: 'tenant-full', message: '3 of 3 nodes refuse', evidence: { most: 3 } });
+});
+
+test('the name of an unknown code is shown only if it looks like one', () => {
+  const named = (code: string) => [{ node: fleet.id, refusal: refuse('unrecognised', 'why', { code }) }];
+  const told = (code: string) => failure(() => failAsAgreed({ refusals: named(code) }, 'it is saved')).evidence['refused'];
+  expect([told('too-hot'), told('give up')]).toEqual(['unrecognised (too-hot)', 'unrecognised (unnamed)']);
 });
 
 test.each([

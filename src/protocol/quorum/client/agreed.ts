@@ -19,7 +19,18 @@ export interface Refusals {
  * Errors that a client reports only if it has proof. (Attack: a coordinator makes up refusals that say `locked`, and
  * the owner gives the key up.)
  */
-const NEED_PROOF: ReadonlySet<Code> = new Set(['locked', 'not-found', 'wrong-passcode', 'pin-refused', 'alarm']);
+const NEED_PROOF: ReadonlySet<Code> = new Set(['locked', 'not-found', 'wrong-passcode', 'cooling-off', 'pin-refused', 'alarm']);
+
+/** Refusals that the client answers by itself, with another number or a proof. If it gives up, a person tries again. */
+const FOR_THE_CLIENT: ReadonlySet<Code> = new Set(['already-voted', 'attempt-out-of-range', 'unknown-generation', 'not-certified']);
+
+/** The client's own words for codes whose next step refers to the message. */
+const REASONS: Partial<Readonly<Record<Code, string>>> = {
+  'not-allowed':
+    ": the account does not allow this now. Set a passcode first, choose a waiting time within your organisation's limits, or finish an earlier change",
+  'token-unavailable': ', because their security modules do not answer',
+  'store-unavailable': ', because their stores do not answer: try again later',
+};
 
 /** Returns one of the causes that more than `few` nodes give, the most frequent one. @param causes one for each node */
 export function agreedAmong<T extends { readonly code: Code }>(causes: readonly T[], few: number): T | undefined {
@@ -36,16 +47,20 @@ export function weighRefusals({ fleet }: Pick<Client, 'fleet'>, heard: Heard['re
   const refusals = heard.filter(({ node }, i) => nodeOf(fleet, node) !== undefined && heard.findIndex((one) => one.node === node) === i);
   const causes = refusals.map(({ refusal: { refused, evidence = {} } }) => ({ code: refused, evidence }));
   const cause = agreedAmong(causes, mayLie(fleet));
-  if (cause === undefined) return { refusals };
+  if (cause === undefined || FOR_THE_CLIENT.has(cause.code)) return { refusals };
   const { code } = cause;
   const evidence = Object.fromEntries(
     Object.entries(cause.evidence).filter(([name, value]) => typeof value === 'number' && NAME.test(name)),
   );
   const count = causes.filter((one) => one.code === code).length;
-  return { refusals, agreed: { code, evidence, message: clockIn(code, evidence) ?? `${count} of ${fleet.nodes.length} nodes refuse` } };
+  return {
+    refusals,
+    agreed: { code, evidence, message: clockIn(code, evidence) ?? `${count} of ${fleet.nodes.length} nodes refuse${REASONS[code] ?? ''}` },
+  };
 }
 
-const NAME = /^[a-zA-Z]{1,24}$/;
+/** The name of a number or of a code, which is too short for a message. */
+const NAME = /^[a-zA-Z][a-zA-Z-]{0,23}$/;
 
 /**
  * @param state what was not done, and how the person continues it
@@ -58,9 +73,10 @@ export function failAsAgreed({ refusals, agreed }: Refusals, state: string): nev
 
 /** The reasons for refusals, each once. An unknown reason of a later release has its own name. */
 function codesOf(refusals: Heard['refused']): readonly string[] {
-  const names = refusals.map(({ refusal: { refused, evidence } }) =>
-    refused === 'unrecognised' ? `${refused} (${evidence?.['code'] ?? 'unnamed'})` : refused,
-  );
+  const names = refusals.map(({ refusal: { refused, evidence } }) => {
+    const [later = 'unnamed'] = NAME.exec(`${evidence?.['code'] ?? ''}`) ?? [];
+    return refused === 'unrecognised' ? `${refused} (${later})` : refused;
+  });
   return [...new Set(names)];
 }
 

@@ -77,6 +77,6 @@ export function* showAssertion(client: Client, registration: Registration, asser
   }
   // Nobody signs a refusal, so it counts only after every node has carried the assertion.
   const why = weighRefusals(client, refusals);
-  const refused = why.refusals.find(({ refusal }) => refusal.refused === why.agreed?.code)?.refusal;
-  return refused?.refused === 'passkey-refused' ? fail(refused.refused, refused.message) : { kind: 'unfinished', ...why };
+  if (why.agreed?.code === 'passkey-refused') fail('passkey-refused', "the nodes refuse the passkey's signature, or it came too late");
+  return { kind: 'unfinished', ...why };
 }
