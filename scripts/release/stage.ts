@@ -18,7 +18,7 @@ const COMMANDS = join(PROJECT, 'node_modules/.bin');
 /** Files and folders of the repository that a release contains, besides its packages. */
 const SOURCES = ['LICENSE', 'package.json', 'bin', 'src', 'softhsm'];
 const ONLY_FOR_STAGING = ['package-lock.json', '.npmrc'];
-/** The npm package has these. Signed code must have no account service that lets anybody log in. */
+/** Only the npm package has these. What nodes run must have no account service that lets anybody log in. */
 const ONLY_FOR_DEVELOPMENT = ['src/development', 'src/cli/accounts.js', 'src/cli/dev.js'];
 const ADDON = 'node_modules/pkcs11js/build/Release/pkcs11.node';
 /** The package that has the program, and the program's file in it. */

@@ -18,7 +18,7 @@ export interface FleetKeys {
   readonly entry: FleetEntry;
   /** Only if the keys came over the air: the checks, and what the keys may be used for. */
   readonly learned?: LearnedFleet;
-  /** Verifies signatures under these keys. In JavaScript that would be half of a command's work. */
+  /** Verifies signatures under these keys. In JavaScript that took a third of the CPU time of a status. */
   readonly verify: Verify;
 }
 

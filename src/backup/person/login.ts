@@ -24,7 +24,7 @@ export interface Entrance {
 const LOGIN_LIMIT_MS = 10_000;
 /** A pass with less time left could expire in the middle of a guess. */
 const SPARE_MS = 120_000;
-/** No provider refuses a proof for a smaller difference. */
+/** A smaller difference is unlikely to be the cause of a refusal. */
 const CLOCK_OFF_SECONDS = 30;
 const ECDSA = { name: 'ECDSA', namedCurve: 'P-256' } as const;
 const loginReply = z.object({ pass: z.string() });
