@@ -7,7 +7,8 @@ import { type ClientKey, clientKeyJwk, DEFAULT_POLICY, generateClientKey, normal
 export interface Account {
   readonly user: string;
   readonly clientKey: ClientKey;
-  readonly pass: Secret<string>;
+  /** Returns a pass that is valid for some minutes more. */
+  pass(): Promise<Secret<string>>;
 }
 
 /** A client of one account. It makes one call at a time. */
@@ -27,14 +28,27 @@ export interface BenchClient {
 export const BENCH_POLICY = { ...DEFAULT_POLICY, coolingOffSeconds: 3600, graceSeconds: 0 };
 export const INPUT = normalisePasscode('271828');
 
+/** A pass of the development account service lasts 15 minutes. */
+const RENEW_MS = 10 * 60_000;
+
 /** @param accounts URL of the account service */
 export async function logIn(accounts: string, user: string): Promise<Account> {
   const clientKey = await generateClientKey();
+  const fresh = async () => ({ atMs: performance.now(), pass: await fetchPass(accounts, user, clientKey) });
+  let latest = await fresh();
+  const pass = async () => {
+    if (performance.now() - latest.atMs > RENEW_MS) latest = await fresh();
+    return latest.pass;
+  };
+  return { user, clientKey, pass };
+}
+
+async function fetchPass(accounts: string, user: string, clientKey: ClientKey): Promise<Secret<string>> {
   const response = await fetch(`${accounts}/login`, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify({ user, clientKey: clientKeyJwk(clientKey.publicKey) }),
   });
   const { pass } = (await response.json()) as { pass: string };
-  return { user, clientKey, pass: new Secret(pass) };
+  return new Secret(pass);
 }

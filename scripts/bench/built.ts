@@ -13,6 +13,7 @@ import { closing, temporaryFolder } from './closing.ts';
 import { DevelopmentFleet } from './development-fleet.ts';
 import { moduleAt } from './distant.ts';
 import { type FleetLoad, peopleOf } from './fleet-recoveries.ts';
+import { type Loaded, requireAllDone } from './load.ts';
 import { percentile, report, round, tell } from './report.ts';
 
 const PROJECT = join(import.meta.dirname, '../..');
@@ -43,13 +44,16 @@ export async function built(how: FleetLoad, restMs: number): Promise<void> {
     const idleMiB = most(at.residentMiB());
     const clients = Child.start(new URL('./clients-process.ts', import.meta.url));
     await clients.call('prepare', peopleOf(at, how));
-    await clients.call('register', { inFlight: how.inFlight });
+    requireAllDone(await clients.call<Loaded>('register', { inFlight: how.inFlight }));
+    let recoveries = 0;
     const loadedForHalf = async (): Promise<number> => {
-      await clients.call('recover', { inFlight: how.inFlight, durationMs: how.durationMs / 2 });
+      const loaded = await clients.call<Loaded>('recover', { inFlight: how.inFlight, durationMs: how.durationMs / 2 });
+      requireAllDone(loaded);
+      recoveries += loaded.done;
       return most(at.residentMiB());
     };
     const [halfwayMiB, loadedMiB] = [await loadedForHalf(), await loadedForHalf()];
-    report('node', { nodes: how.nodes, idleMiB, idleCpuPercent: cpuPercent, halfwayMiB, loadedMiB });
+    report('node', { nodes: how.nodes, idleMiB, idleCpuPercent: cpuPercent, recoveries, halfwayMiB, loadedMiB });
     await clients.end();
   } finally {
     await at.remove();

@@ -10,7 +10,7 @@ import { closing } from './closing.ts';
 import { DevelopmentFleet } from './development-fleet.ts';
 import { moduleAt } from './distant.ts';
 import { type FleetLoad, peopleOf } from './fleet-recoveries.ts';
-import type { Loaded } from './load.ts';
+import { type Loaded, requireAllDone } from './load.ts';
 import { percentile, report, round, tell } from './report.ts';
 import { tokenCeiling } from './token-ceiling.ts';
 
@@ -38,9 +38,9 @@ export async function distance(how: FleetLoad, distancesMs: readonly number[]): 
     await clients.call('register', { inFlight: 1 });
     const median = async (call: 'recover' | 'attempt'): Promise<number> => {
       await clients.call(call, { inFlight: 1, durationMs: durationMs / 4 });
-      const { latenciesMs, failed } = await clients.call<Loaded>(call, { inFlight: 1, durationMs });
-      if (Object.keys(failed).length > 0) throw new Error(`calls failed: ${JSON.stringify(failed)}`);
-      return percentile(latenciesMs, 0.5);
+      const loaded = await clients.call<Loaded>(call, { inFlight: 1, durationMs });
+      requireAllDone(loaded);
+      return percentile(loaded.latenciesMs, 0.5);
     };
     let near: { readonly recoveryMs: number; readonly guessMs: number } | undefined;
     for (const distanceMs of distancesMs) {

@@ -10,7 +10,7 @@ import { DevelopmentFleet } from './development-fleet.ts';
 import { moduleAt } from './distant.ts';
 import { hasEtcd, startEtcd, write } from './etcd-cluster.ts';
 import { type FleetLoad, peopleOf } from './fleet-recoveries.ts';
-import { type Loaded, load } from './load.ts';
+import { type Loaded, load, requireAllDone } from './load.ts';
 import { percentile, report, round, tell } from './report.ts';
 
 /** A value of the same length as a vote. */
@@ -28,8 +28,7 @@ export async function etcd(how: FleetLoad): Promise<void> {
   const { nodes, inFlight } = how;
   const writes = await etcdWrites(how);
   const attempts = await fleetAttempts(how);
-  const failed = { ...writes.failed, ...attempts.failed };
-  if (Object.keys(failed).length > 0) throw new Error(`calls failed: ${JSON.stringify(failed)}`);
+  for (const loaded of [writes, attempts]) requireAllDone(loaded);
   const perSecond = ({ done, seconds }: Loaded) => done / seconds;
   const cpuMsEach = ({ cpuSeconds, done }: Measured) => (1000 * cpuSeconds) / done;
   report('etcd', {

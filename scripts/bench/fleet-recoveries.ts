@@ -8,7 +8,7 @@ import { Child } from './child.ts';
 import type { People } from './clients-process.ts';
 import { DevelopmentFleet } from './development-fleet.ts';
 import { moduleAt } from './distant.ts';
-import type { Loaded } from './load.ts';
+import { type Loaded, requireAllDone } from './load.ts';
 import { cpuSeconds } from './proc.ts';
 import { percentile, report, round, tell } from './report.ts';
 import { type Ceiling, tokenCeiling } from './token-ceiling.ts';
@@ -33,7 +33,7 @@ interface Phase {
   readonly objectsMade: number;
 }
 
-/** Runs the measurement. Throws if any request failed: otherwise a fleet that refuses quickly would look fast. */
+/** Runs the measurement. Throws if any request failed. */
 export async function fleetRecoveries(how: FleetLoad): Promise<void> {
   const { nodes, accounts, inFlight, durationMs, ceilingMs, raw, deviceMs, profileInto } = how;
   const at = await DevelopmentFleet.make(nodes, moduleAt(deviceMs));
@@ -60,8 +60,7 @@ export async function fleetRecoveries(how: FleetLoad): Promise<void> {
     const common = { nodes, clients: raw ? 'raw' : 'full', inFlight, accounts, deviceMs };
     report('fleet-registrations', { ...common, ...figuresOf(registering, ceiling, 'registrations') });
     report('fleet-recoveries', { ...common, ...figuresOf(recovering, ceiling, 'recoveries'), residentMiB });
-    const failed = { ...registering.loaded.failed, ...recovering.loaded.failed };
-    if (Object.keys(failed).length > 0) throw new Error(`calls failed: ${JSON.stringify(failed)}`);
+    for (const { loaded } of [registering, recovering]) requireAllDone(loaded);
   } finally {
     await at.remove();
   }

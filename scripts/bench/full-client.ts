@@ -30,26 +30,28 @@ export function fullClients({ entryLine, authority, tenant, connections }: Reach
       const { origin, pathname } = new URL(url);
       return `${origins[(origins.indexOf(origin) + via) % origins.length]}${pathname}`;
     };
-    const client = new VaultClient({
-      entry,
-      allowSimulated: true,
-      tenant,
-      pass,
-      clientKey,
-      memos: memoryMemos(),
-      verify,
-      argon2id: nativeArgon2id,
-      fetch: (url, init) =>
-        undiciFetch(through(url), { ...init, dispatcher } as Parameters<typeof undiciFetch>[1]) as unknown as Promise<Response>,
-    });
+    const memos = memoryMemos();
+    const client = async () =>
+      new VaultClient({
+        entry,
+        allowSimulated: true,
+        tenant,
+        pass: await pass(),
+        clientKey,
+        memos,
+        verify,
+        argon2id: nativeArgon2id,
+        fetch: (url, init) =>
+          undiciFetch(through(url), { ...init, dispatcher } as Parameters<typeof undiciFetch>[1]) as unknown as Promise<Response>,
+      });
     return {
       register: async () => {
-        const done = await client.deposit(PASSCODE, new Secret(systemRandom(32)), INPUT, { kdf: KDF_MIN, policy: BENCH_POLICY });
+        const done = await (await client()).deposit(PASSCODE, new Secret(systemRandom(32)), INPUT, { kdf: KDF_MIN, policy: BENCH_POLICY });
         if (done.kind !== 'deposited') throw new Error(`register: ${done.kind}`);
       },
       attempt: () => Promise.reject(new Error('a real client always goes on to the end')),
       recover: async () => {
-        const done = await client.recover(PASSCODE, INPUT);
+        const done = await (await client()).recover(PASSCODE, INPUT);
         if (done.kind !== 'opened' || !done.confirmed) throw new Error(`recover: ${done.kind}`);
       },
     };

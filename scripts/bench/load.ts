@@ -9,6 +9,11 @@ export interface Loaded {
   readonly failed: Readonly<Record<string, number>>;
 }
 
+/** @throws if a task failed. Otherwise a fleet that refuses everything would look fast, or small. */
+export function requireAllDone({ failed }: Loaded): void {
+  if (Object.keys(failed).length > 0) throw new Error(`calls failed: ${JSON.stringify(failed)}`);
+}
+
 /**
  * @param next returns the next task of a worker, or undefined if there is none left
  * @param durationMs no task begins after this time

@@ -54,14 +54,13 @@ export function rawClients(reach: Reach, issuer: string): (account: Account, via
     const elementHash = hash(element);
     const caller = { way: { kind: 'passcode', name: '' }, clientKey: toBase64url(clientKey.publicKey) };
     const signer = clientKeyId(clientKey.publicKey);
-    const authorization = `Bearer ${pass.reveal()}`;
     let tried = 0;
 
     const post = async (operation: Operation, own: object): Promise<Envelope> => {
       const { statusCode, body } = await (pools[via % pools.length] as Pool).request({
         method: 'POST',
         path: `/v1/${operation}`,
-        headers: { authorization, 'content-type': 'application/json' },
+        headers: { authorization: `Bearer ${(await pass()).reveal()}`, 'content-type': 'application/json' },
         body: JSON.stringify({ ...caller, ...own }),
       });
       const answer: unknown = await body.json();

@@ -4,7 +4,7 @@
  */
 import { Child } from './child.ts';
 import { temporaryFolder } from './closing.ts';
-import type { Loaded } from './load.ts';
+import { type Loaded, requireAllDone } from './load.ts';
 import { percentile, report, round, tell } from './report.ts';
 import type { Filled, Filling } from './slots-process.ts';
 import { confIn } from './softhsm.ts';
@@ -24,11 +24,12 @@ export async function slots(sizes: readonly number[], durationMs: number): Promi
       tell(`filling ${size} slots`);
       const filled = await child.call<Filled>('fill', { folder, slots: size, pages } satisfies Filling);
       tell(`votes and answers, ${durationMs / 1000} s`);
-      const { done, seconds, latenciesMs, failed, residentMiB } = await child.call<Loaded & { residentMiB: number }>('run', {
+      const loaded = await child.call<Loaded & { residentMiB: number }>('run', {
         inFlight: IN_FLIGHT,
         durationMs,
       });
-      if (Object.keys(failed).length > 0) throw new Error(`calls failed: ${JSON.stringify(failed)}`);
+      requireAllDone(loaded);
+      const { done, seconds, latenciesMs, residentMiB } = loaded;
       await child.call('close', undefined);
       const perSecond = done / seconds;
       first ??= perSecond;

@@ -76,6 +76,7 @@ const line = z.discriminatedUnion('bench', [
     nodes: z.literal(3),
     idleMiB: rate,
     idleCpuPercent: z.number(),
+    recoveries: rate,
     halfwayMiB: rate,
     loadedMiB: rate,
     ...every,
