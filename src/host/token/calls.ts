@@ -39,11 +39,11 @@ export type CallOutcome = { readonly value: Value } | { readonly refused: Refusa
 
 /**
  * What the thread is for. `compute`: `suite` says whether it probes the HSM, uses the suite that another thread
- * found, or only signs. `counters`: it opens the counter bank.
+ * found, or only signs. `counters`: it opens the counter bank (`resumes`: as in bank/owner.ts).
  */
 export type ThreadPart =
   | { readonly role: 'compute'; readonly suite: ShareSuite | 'probe' | 'none'; readonly keys: readonly KeySpec[] }
-  | { readonly role: 'counters'; readonly outside: Outside | undefined };
+  | { readonly role: 'counters'; readonly outside: Outside | undefined; readonly resumes: boolean };
 
 export interface ConnectRequest {
   readonly module: string;
@@ -53,7 +53,7 @@ export interface ConnectRequest {
   readonly initString: string | undefined;
   readonly profile: string | undefined;
   readonly part: ThreadPart;
-  /** Whether to finalize the module first, because the HSM went away. */
+  /** Whether to finalize the module first. */
   readonly anew: boolean;
 }
 

@@ -14,6 +14,7 @@ import { type BankState, COMMITS_MAX } from './bank/bank.ts';
 import { type Call, type Connected, type ConnectRequest, fromRefusal, type Value } from './calls.ts';
 import type { Outside } from './counters.ts';
 import { type FailingCall, Failures } from './failing.ts';
+import { profiles } from './profiles.ts';
 import { type Outcome, Queue, type QueueLimits } from './queue.ts';
 import type { KeySpec } from './roles.ts';
 import { Thread } from './thread.ts';
@@ -34,6 +35,14 @@ export interface PoolOptions extends QueueLimits {
    */
   readonly node: boolean;
   readonly outside?: Outside | undefined;
+  readonly reloadAfter?: number;
+}
+
+interface Reopening {
+  /** Whether to finalize the module and load it again. */
+  readonly anew: boolean;
+  /** Whether the pool closed its sessions on purpose, while the token worked. */
+  readonly resumes: boolean;
 }
 
 type LaneName = 'compute' | 'handshakes' | 'reads' | 'counters';
@@ -52,6 +61,10 @@ function restAfterWriting(commits: number, tookMs: number): number {
 
 const RETRY_MS = { first: 100, most: 5000 };
 
+/** Calls for which the token makes and destroys objects. All commits of a batch share theirs. */
+const objectCallsIn = (calls: readonly Call[]): number =>
+  calls.filter(({ op }) => op === 'open' || op === 'evaluate').length + Number(calls.some(({ op }) => op === 'commit'));
+
 /** Number of pools of this process that use a module. Only the last one may finalize it. */
 const users = new Map<string, number>();
 
@@ -67,6 +80,8 @@ export class Pool {
   #first: Connected = {};
   #bank: BankState | undefined;
   readonly #failures = new Failures();
+  /** Calls that made objects since the module was loaded. */
+  #objectCalls = 0;
 
   private constructor(options: PoolOptions) {
     this.#options = options;
@@ -89,7 +104,7 @@ export class Pool {
   static async open(options: PoolOptions): Promise<Pool> {
     const pool = new Pool(options);
     try {
-      pool.#first = await pool.#connect(false);
+      pool.#first = await pool.#connect({ anew: false, resumes: false });
       pool.#state = 'up';
       return pool;
     } catch (error) {
@@ -147,7 +162,7 @@ export class Pool {
   }
 
   /** Connects all threads. The first one probes the HSM, and the others use its result. */
-  async #connect(anew: boolean): Promise<Connected> {
+  async #connect({ anew, resumes }: Reopening): Promise<Connected> {
     const { module, label, serial, pin, initString, profile, keys, outside } = this.#options;
     const request = (part: ConnectRequest['part'], first: boolean): ConnectRequest => {
       // Finalizing the module affects every token of this process. So if another pool uses it, only open new
@@ -160,7 +175,7 @@ export class Pool {
     for (const thread of others) await thread.connect(request({ role: 'compute', suite, keys: [] }, false));
     await this.#tlsSigner?.connect(request({ role: 'compute', suite: 'none', keys: [] }, false));
     if (this.#writer === undefined) return connected;
-    const { bank } = await this.#writer.connect(request({ role: 'counters', outside }, false));
+    const { bank } = await this.#writer.connect(request({ role: 'counters', outside, resumes }, false));
     if (bank !== undefined) this.#keep(bank);
     return { ...connected, ...(bank && { bank }) };
   }
@@ -180,12 +195,27 @@ export class Pool {
     const last = new Map(outcomes.map((outcome, i) => [calls[i]?.op ?? '', 'error' in outcome ? outcome.error.evidence : undefined]));
     for (const [asked, evidence] of last) this.#failures.note(asked, evidence);
     if (reply.gone) this.#lose(outcomes.find((outcome) => 'error' in outcome)?.error);
+    else this.#reloadIfDue(objectCallsIn(calls));
     return outcomes;
+  }
+
+  /** Makes a module free the objects that it keeps after they were destroyed (`reloadAfter` in profiles.ts). */
+  #reloadIfDue(objectCalls: number): void {
+    const { module, reloadAfter = profiles.find(({ name }) => name === this.#first.findings?.profile)?.reloadAfter } = this.#options;
+    this.#objectCalls += objectCalls;
+    if (reloadAfter === undefined || this.#objectCalls < reloadAfter || users.get(module) !== 1) return;
+    // Batches that are still running must not begin a second reload.
+    this.#objectCalls = Number.NEGATIVE_INFINITY;
+    void this.#queue.between(async () => {
+      this.#objectCalls = 0;
+      if (this.#state !== 'up' || this.#closed) return;
+      await this.#reopen({ anew: true, resumes: true }).catch((error) => this.#lose(error));
+    });
   }
 
   #lose(cause: HoldfastError | undefined): void {
     if (this.#state !== 'up' || this.#closed) return;
-    if (cause?.code === 'alarm') {
+    if (cause?.code === 'alarm' || cause?.code === 'pin-refused') {
       this.#die(cause);
       return;
     }
@@ -202,12 +232,7 @@ export class Pool {
       await this.#queue.idle();
       if (this.#closed) return;
       try {
-        await Promise.all(this.#threads().map((thread) => thread.order({ kind: 'disconnect' })));
-        const again = await this.#connect(anew);
-        for (const [label, publicKey] of Object.entries(this.#first.publicKeys ?? {})) {
-          const found = again.publicKeys?.[label];
-          if (found === undefined || !equalBytes(found, publicKey)) alarm('the token came back with other keys', { label });
-        }
+        await this.#reopen({ anew, resumes: false });
         this.#state = 'up';
         this.#failures.note('connect', undefined);
         this.#queue.resume();
@@ -222,6 +247,16 @@ export class Pool {
         if (isRefused || (anew && !passing)) this.#die(error);
         anew = true;
       }
+    }
+  }
+
+  /** Replaces all sessions. @throws `alarm` if the token has other keys now */
+  async #reopen(how: Reopening): Promise<void> {
+    await Promise.all(this.#threads().map((thread) => thread.order({ kind: 'disconnect' })));
+    const again = await this.#connect(how);
+    for (const [label, publicKey] of Object.entries(this.#first.publicKeys ?? {})) {
+      const found = again.publicKeys?.[label];
+      if (found === undefined || !equalBytes(found, publicKey)) alarm('the token came back with other keys', { label });
     }
   }
 

@@ -29,6 +29,11 @@ export interface Profile {
   readonly shareExtra?: Template;
   /** Maximum CKA_VALUE of a data object in bytes. It limits the size of a page of counters. */
   readonly pageBytes: number;
+  /**
+   * Set if the module frees destroyed objects only in C_Finalize. A node then loads the module again after this many
+   * calls that make objects.
+   */
+  readonly reloadAfter?: number;
 }
 
 const { CKM_AES_KEY_WRAP_PAD, CKM_AES_KEY_WRAP_KWP, CKM_LUNA_AES_KWP, CKA_NSS_DB } = P11;
@@ -44,6 +49,8 @@ export const profiles: readonly Profile[] = [
     points: ['der', 'raw'],
     // SoftHSM takes any size. A page of this size takes 9 ms to write, and 72 pages hold a million slots.
     pageBytes: 512 * 1024,
+    // SoftHSM 2.6 and 2.7 keep 1.5 KB for each evaluation (`allObjects` in SessionObjectStore.cpp).
+    reloadAfter: 4096,
   },
   {
     // Objects are in the HSM, and administrators can clone and restore them within a cloning domain. FIPS mode

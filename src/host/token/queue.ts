@@ -51,6 +51,7 @@ export class Queue<Lanes extends string, Q, R> {
   #taken = 0;
   #spentMs = 0;
   #paused: HoldfastError | undefined;
+  #held = false;
   #whenIdle: (() => void)[] = [];
 
   constructor(limits: QueueLimits) {
@@ -124,13 +125,25 @@ export class Queue<Lanes extends string, Q, R> {
     this.#paused = undefined;
   }
 
+  /** Runs `work` while no server is working. Calls wait meanwhile, within their deadlines. */
+  async between(work: () => Promise<void>): Promise<void> {
+    this.#held = true;
+    try {
+      await this.idle();
+      await work();
+    } finally {
+      this.#held = false;
+      for (const lane of this.#lanes.values()) this.#serve(lane);
+    }
+  }
+
   /** Resolves when no server is working. */
   idle(): Promise<void> {
     return this.#running === 0 ? Promise.resolve() : new Promise((resolve) => this.#whenIdle.push(resolve));
   }
 
   #serve(lane: Lane<Q, R>): void {
-    while (lane.free.length > 0) {
+    while (lane.free.length > 0 && !this.#held) {
       lane.waiting = lane.waiting.filter((job) => !job.settled);
       const batch = lane.waiting.splice(0, Math.min(lane.batchMax, Math.ceil(lane.waiting.length / lane.free.length)));
       const server = batch.length > 0 ? lane.free.pop() : undefined;

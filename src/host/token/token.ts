@@ -37,6 +37,8 @@ export interface TokenConfig {
   readonly outside?: Outside;
   readonly queueMax?: number;
   readonly deadlineMs?: number;
+  /** Replaces `reloadAfter` of the profile. */
+  readonly reloadAfter?: number;
 }
 
 export interface TokenDescription {

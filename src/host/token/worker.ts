@@ -73,7 +73,7 @@ function connect({ module: path, label, serial, pin, initString, profile, part, 
   const session = module.openSession({ slot, info }, new Secret(pin));
   try {
     if (part.role === 'counters') {
-      const bank = openCounters(new TokenShelf(session), part.outside, { owner, knownSequence });
+      const bank = openCounters(new TokenShelf(session), part.outside, { owner, knownSequence, resumes: part.resumes });
       knownSequence = bank.state.sequence;
       open = { session, bank, keys: new Map() };
       return { bank: bank.state };

@@ -6,7 +6,7 @@ import { toHex } from '../../../protocol/base/bytes.ts';
 import { alarm, fail } from '../../../protocol/base/errors.ts';
 import { Bank } from './bank.ts';
 import { Inside, type InsideOptions } from './inside.ts';
-import { type Claim, sweep, takeOwnership } from './owner.ts';
+import { type Claim, needsStart, sweep, takeOwnership } from './owner.ts';
 import { type Proven, prove } from './proof.ts';
 import type { Shelf } from './shelf.ts';
 
@@ -38,6 +38,6 @@ export function openBank(shelf: Shelf, options: Claim & InsideOptions = {}): Ban
   }
   const tornFound = found.filter(({ whole }) => whole === undefined).length;
   const bank = new Bank(new Inside(shelf, { proven, owner, handles }, options), proven, { knownSequence, tornFound });
-  bank.restart(0n);
+  if (needsStart(options, proven.sequence)) bank.restart(0n);
   return bank;
 }

@@ -15,6 +15,16 @@ export interface Claim {
   readonly owner?: Uint8Array;
   /** The last sequence that this process knows to be durable, if it opens the token again after losing it. */
   readonly knownSequence?: bigint;
+  /** True if this process closed the bank on purpose, after all of its writes succeeded. */
+  readonly resumes?: boolean;
+}
+
+/**
+ * Whether the bank begins a new start when it is opened. It need not if it holds exactly what this process left there.
+ * A new start would make the votes of running attempts invalid (quorum/member/rollback.ts, rule 2).
+ */
+export function needsStart({ knownSequence, resumes }: Claim, foundSequence: bigint): boolean {
+  return resumes !== true || foundSequence !== knownSequence;
 }
 
 const TAKEN = 'another process took this token: nothing more is counted here';

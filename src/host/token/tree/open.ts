@@ -17,7 +17,7 @@ import { alarm, fail, HoldfastError } from '../../../protocol/base/errors.ts';
 import { Bank } from '../bank/bank.ts';
 import { TAG_BYTES } from '../bank/entry.ts';
 import { decodeObject, encodeObject, type Whole } from '../bank/objects.ts';
-import { type Claim, sweep, takeOwnership } from '../bank/owner.ts';
+import { type Claim, needsStart, sweep, takeOwnership } from '../bank/owner.ts';
 import { prove } from '../bank/proof.ts';
 import type { Found as Held, Shelf } from '../bank/shelf.ts';
 import type { Disk, Row } from './disk.ts';
@@ -74,7 +74,7 @@ export function openTree(shelf: Shelf, disk: Disk, options: TreeOptions = {}): B
   const outside = new Outside(shelf, disk, { bank, owner, newest: newest?.handle, tree, slots, paged, sealed });
   const tornFound = found.filter(({ whole }) => whole === undefined).length;
   const opened = new Bank(outside, { ...summit, quarantined }, { knownSequence, tornFound });
-  opened.restart(0n);
+  if (needsStart(options, summit.sequence)) opened.restart(0n);
   // Now the token names the tree, so the pages that the counters came from are not needed any more.
   for (const { handle, whole } of found) if (whole?.kind !== 'owner' && whole?.kind !== 'tree') sweep(shelf, handle);
   return opened;

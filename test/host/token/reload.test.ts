@@ -1,0 +1,47 @@
+/** SoftHSM keeps every destroyed object until C_Finalize. A node frees them from time to time, and nobody notices. */
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { findToken } from '../../../src/host/token/find.ts';
+import { createNodeKeys, openToken } from '../../../src/host/token/index.ts';
+import { Module } from '../../../src/host/token/pkcs11.ts';
+import { concatBytes } from '../../../src/protocol/base/bytes.ts';
+import { NEW_COUNTERS } from '../../../src/protocol/quorum/counters.ts';
+import { hash } from '../../../src/protocol/statements/signed.ts';
+import { CONTEXT, sealFor } from './sealed.ts';
+import { makeSoftHsm, SOFTHSM } from './softhsm.ts';
+
+const hsm = makeSoftHsm(['node']);
+const config = { ...hsm.config('node'), deadlineMs: 120_000 };
+beforeAll(() => void createNodeKeys({ ...config, pages: 4 }));
+afterAll(() => hsm.remove());
+
+it.each([
+  ['in the token', {}],
+  ['on the disk', { outside: { folder: join(hsm.folder, 'counters'), heal: false } }],
+])('loads SoftHSM again under load, and loses no call, no count and no vote: counters %s', async (name, where) => {
+  const token = await openToken({ ...config, ...where, reloadAfter: 10 });
+  const module = new Module(SOFTHSM);
+  const bystander = module.openSession(findToken(module, { label: 'node' }), config.pin);
+  const { sealed, publicShare } = sealFor(token, 7n);
+  const evaluate = () => token.evaluate(sealed, CONTEXT, concatBytes(publicShare, publicShare));
+  const [expected, start] = [await evaluate(), token.counters.sequence >> 32n];
+  const slots = [1, 2, 3].map((n) => hash(Buffer.from(`${name} ${n}`)));
+
+  await Promise.all(
+    slots.map(async (slot) => {
+      for (let voted = 1; voted <= 6; voted += 1) {
+        await token.counters.commit(slot, { ...NEW_COUNTERS, voted });
+        expect(await evaluate()).toEqual(expected);
+      }
+    }),
+  );
+
+  // Only C_Finalize ends a session that is not the pool's.
+  expect(() => bystander.find({})).toThrow(/C_FindObjectsInit/);
+  // After a new start, other members would refuse the votes of running attempts.
+  expect(token.counters.sequence >> 32n).toBe(start);
+  await token.close();
+  const again = await openToken({ ...config, ...where });
+  for (const slot of slots) expect(await again.counters.read(slot)).toEqual({ ...NEW_COUNTERS, voted: 6 });
+  await again.close();
+});
