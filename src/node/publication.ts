@@ -44,6 +44,7 @@ export class Publication implements PublicationPort {
    * Offers are checked one after the other, so that each is compared with the bundle that is served when it is taken.
    */
   #last: Promise<unknown> = Promise.resolve();
+  #onTaken = (): void => undefined;
 
   private constructor(parts: PublicationParts) {
     this.#parts = parts;
@@ -73,6 +74,11 @@ export class Publication implements PublicationPort {
     return this.#served?.bundle;
   }
 
+  /** Calls `run` whenever this node takes a newer bundle. */
+  whenTaken(run: () => void): void {
+    this.#onTaken = run;
+  }
+
   offer(text: string): Promise<boolean> {
     this.#requirePolicy();
     const weighed = this.#last.then(() => this.#weigh(text, this.#requirePolicy()));
@@ -92,6 +98,7 @@ export class Publication implements PublicationPort {
     }
     await store.keepBundle(offered.bundle.text);
     this.#served = offered;
+    this.#onTaken();
     return true;
   }
 

@@ -31,14 +31,17 @@ export function readmissionIn(entry: FleetEntry | undefined, self: Id): Readmiss
  * Records a readmission in the token, so that this member raises the guess counts of the slots that it touches from
  * now on. A readmitted member that does not vote yet records it later, when it has heard the others
  * (tasks/rejoin.ts).
+ * @returns false while a readmission is left to record
  */
 export async function noteReadmission(
   act: Readmission | undefined,
   { readmitted, readmit }: Pick<CounterBank, 'readmitted' | 'readmit'>,
   votes: boolean,
   trace: Trace,
-): Promise<void> {
-  if (act === undefined || act.entry <= readmitted || (act.self && !votes)) return;
+): Promise<boolean> {
+  if (act === undefined || act.entry <= readmitted) return true;
+  if (act.self && !votes) return false;
   await readmit(act.entry, act.self);
   trace('readmission', { entry: act.entry });
+  return true;
 }

@@ -86,6 +86,7 @@ export class NodeService implements ServicePort {
   #loops: Loop[] = [];
   #healed = false;
   #due: Loop | undefined;
+  #readmitting: Loop | undefined;
 
   /** Answers calls from the beginning, and starts its tasks with `start`. The caller closes token and store. */
   constructor(parts: NodeParts) {
@@ -134,10 +135,10 @@ export class NodeService implements ServicePort {
     const rejoin = rejoinTurn(parts, this.#driver, this.#fellowship, rejoining);
     begin('rejoin', async (signal) => ((await this.#isHealed()) ? rejoin(signal) : rejoinIntervalMs), rejoinIntervalMs);
     const note = async () => {
-      await noteReadmission(readmission(), parts.token.counters, this.#driver.standing === 'full', trace);
-      return rejoinIntervalMs;
+      const isDone = await noteReadmission(readmission(), parts.token.counters, this.#driver.standing === 'full', trace);
+      return isDone ? dueIntervalMs : rejoinIntervalMs;
     };
-    begin('readmission', note, rejoinIntervalMs);
+    this.#readmitting = begin('readmission', note, rejoinIntervalMs);
     const learn = (proof: Proof) => this.member.learn(proof);
     const behind = (peer: Id, changes: number) => this.#behind.set(peer, changes);
     for (const peer of this.#fellowship.others) {
@@ -146,6 +147,11 @@ export class NodeService implements ServicePort {
     }
     const attending = { intervalMs: dueIntervalMs, retryMs: lockRetryMs, limitMs, about };
     this.#due = begin('due', dueTurn(parts, this.#driver, this.#fellowship, attending), dueIntervalMs);
+  }
+
+  /** Call it when another fleet entry comes into force. It may contain a readmission. */
+  entryChanged(): void {
+    this.#readmitting?.wake();
   }
 
   /** Whether this node has read the lost records from enough others. Some of them know every vote that was used. */

@@ -5,6 +5,7 @@
 import { X509Certificate } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, statfsSync } from 'node:fs';
 import type { Surroundings } from '../host/http/readiness.ts';
+import { Recent } from '../protocol/base/recent.ts';
 import type { Config } from './config.ts';
 import { descriptorsMax } from './descriptors.ts';
 
@@ -15,8 +16,11 @@ export interface Watched extends Surroundings {
 }
 
 export function watchSurroundings({ dataDir, public: { proxies } }: Config, certificate: () => string): Watched {
+  // Parsing a certificate takes longer than everything else here.
+  const parsed = new Recent<string, X509Certificate>(1);
   const look = (): Surroundings => {
-    const { validFrom, validTo } = new X509Certificate(certificate());
+    const pem = certificate();
+    const { validFrom, validTo } = parsed.get(pem, () => new X509Certificate(pem));
     const { bavail, bsize } = statfsSync(dataDir);
     const endsMs = Date.parse(validTo);
     return {

@@ -13,9 +13,12 @@ export const systemTimer: Timer = (ms, run) => {
   return () => clearTimeout(timer);
 };
 
+/** One shared object, because an error takes long to make, and the time of most calls is up after they ended. */
+const LATE = new Error('the time is up');
+
 /** Returns a signal that aborts with `stop`, and when the time is up. */
 export function within(timer: Timer, stop: AbortSignal, ms: number): AbortSignal {
   const late = new AbortController();
-  timer(ms, () => late.abort(new Error('the time is up')));
+  timer(ms, () => late.abort(LATE));
   return AbortSignal.any([stop, late.signal]);
 }

@@ -45,7 +45,7 @@ export function makeKeys(creation: Creation, config: Config): WitnessKeys {
   );
 }
 
-export interface WitnessToken extends Pick<Signers, 'state' | 'keep' | 'kept' | 'close'> {
+export interface WitnessToken extends Pick<Signers, 'state' | 'died' | 'keep' | 'kept' | 'close'> {
   readonly keys: WitnessKeys;
   readonly signAsWitness: SignBytes;
   readonly signAsLog: SignBytes;

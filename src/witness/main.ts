@@ -112,7 +112,7 @@ async function assemble(config: Config, stop: AbortSignal, clock: Clock, parts: 
     name: config.name,
     public: all.address,
     ...(operator && { operator: operator.address }),
-    spent: Promise.race([stopped.promise, whenSpent(tokens, 'witness', parts, tlsThread())]),
+    spent: Promise.race([stopped.promise, whenSpent(tokens, 'witness', tlsThread())]),
     close: async () => {
       trace.info({}, 'stopping');
       stopByMs = clock() + config.shutdownMs;

@@ -62,7 +62,7 @@ function read(file: string): KeyObject {
 export interface OpenTlsKey {
   /** For `fileCredentials`. Empty if the key is in a file, which that function reads. */
   readonly key: TlsKey;
-  readonly token: Pick<Signers, 'state'> | undefined;
+  readonly token: Pick<Signers, 'died'> | undefined;
   close(): Promise<void>;
 }
 

@@ -80,6 +80,7 @@ export class TestFleet {
   /** Publishes an entry with this number that readmits some nodes and states others as absent. */
   readmit(entry: number | undefined, nodes: readonly number[] = [], absent: readonly number[] = []): void {
     this.#readmission = entry === undefined ? undefined : { entry, nodes, absent };
+    for (const { service } of this.#live.values()) service.entryChanged();
   }
 
   #readmissionAt(node: number): Readmission | undefined {

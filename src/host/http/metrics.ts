@@ -36,8 +36,8 @@ const KNOWN = new Set<string>([
 export function processRegistry(): Registry {
   const registry = new Registry();
   // The default measures delays of the event loop a hundred times a second, which keeps an idle process busy.
-  collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: 1000 });
-  // At this sampling rate these metrics show the one-second interval instead of the delay, so remove them.
+  collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: 3_600_000 });
+  // At this sampling rate these metrics show the interval instead of the delay, so remove them.
   // nodejs_eventloop_lag_seconds stays.
   for (const part of ['min', 'max', 'mean', 'stddev', 'p50', 'p90', 'p99'])
     registry.removeSingleMetric(`nodejs_eventloop_lag_${part}_seconds`);

@@ -80,6 +80,7 @@ export class Pool {
   #first: Connected = {};
   #bank: BankState | undefined;
   readonly #failures = new Failures();
+  readonly #death = Promise.withResolvers<void>();
   /** Calls that made objects since the module was loaded. */
   #objectCalls = 0;
 
@@ -119,6 +120,10 @@ export class Pool {
 
   get state(): PoolState {
     return this.#state;
+  }
+
+  get died(): Promise<void> {
+    return this.#death.promise;
   }
 
   get bank(): BankState | undefined {
@@ -263,6 +268,7 @@ export class Pool {
   #die(cause: unknown): void {
     if (this.#closed) return;
     this.#state = 'dead';
+    this.#death.resolve();
     const why = cause instanceof HoldfastError ? cause : new HoldfastError('alarm', 'a thread of the token failed', {}, cause);
     this.#queue.pause(
       new HoldfastError('token-unavailable', `the token is not used any more by this process: ${why.message}`, why.evidence, why),

@@ -106,6 +106,8 @@ export interface Token {
    * be replaced.
    */
   readonly state: 'up' | 'away' | 'dead';
+  /** Resolves when the state becomes `dead`. */
+  readonly died: Promise<void>;
   /** The function of the HSM that answers every call with an error, if there is one. */
   readonly failing: FailingCall | undefined;
   /** Number of calls to the token by this process. */
@@ -164,6 +166,7 @@ export async function openToken(config: TokenConfig): Promise<Token> {
       sealings: findings.suite.sealings,
     },
     counters: countersOf(pool),
+    died: pool.died,
     get state() {
       return pool.state;
     },
@@ -244,6 +247,7 @@ export interface Signers {
   readonly publicKeys: readonly Uint8Array[];
   /** As in `Token`. */
   readonly state: Token['state'];
+  readonly died: Token['died'];
   sign(signingKey: KeySpec, bytes: Uint8Array): Promise<Uint8Array>;
   /** Stores a value under this name and replaces older ones (kept.ts). Resolves when the token has it. */
   keep(name: string, value: Uint8Array): Promise<void>;
@@ -260,6 +264,7 @@ export async function openSigners(config: TokenConfig, signingKeys: readonly Key
   );
   return {
     publicKeys,
+    died: pool.died,
     get state() {
       return pool.state;
     },

@@ -83,7 +83,7 @@ export async function listen(node: Identified, { store, publication }: Records, 
     peer: peer.address,
     ...(metrics && { metrics: metrics.address }),
     // A new process reads the store again, or finds out which process owns it.
-    spent: Promise.race([whenSpent([token], 'node', parts, tlsThread()), tables.ended.then((why) => ({ why, anew: true }))]),
+    spent: Promise.race([whenSpent([token], 'node', tlsThread()), tables.ended.then((why) => ({ why, anew: true }))]),
     close: async () => {
       logger.info({}, 'stopping');
       stopping = true;

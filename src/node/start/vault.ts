@@ -27,7 +27,7 @@ export function openVault(node: Identified, { store, healer, publication }: Reco
       logger.warn({ why: messageOf(error) }, 'the folder of the token could not be synced');
     }
   };
-  return parts.add(
+  const service = parts.add(
     new NodeService({
       fleet,
       elsewhere: () => fleetsBeside(inForce(entry, publication.entry), fleet.id).map((other) => other.fleet),
@@ -53,6 +53,8 @@ export function openVault(node: Identified, { store, healer, publication }: Reco
     }),
     (it) => it.close(),
   );
+  publication.whenTaken(() => service.entryChanged());
+  return service;
 }
 
 /** Remembers this node's own signatures as verified, because its votes come back in every quorum certificate. */

@@ -3,7 +3,7 @@
  * cannot connect before one tries. The token signs each handshake, so the check also detects an HSM that lost its
  * sessions, and the token is then opened again.
  */
-import { connect } from 'node:tls';
+import { connect, createSecureContext, type SecureContext } from 'node:tls';
 import type { Address } from '../../host/http/listen.ts';
 import { messageOf, type Trace } from '../trace.ts';
 import { startLoop } from './loop.ts';
@@ -23,9 +23,11 @@ export interface Hearing {
 export function startHearing(address: Address, trace: Trace, everyMs = EVERY_MS): Hearing {
   let failures = 0;
   let why = '';
+  // Shared by all handshakes, and without the system's authorities, which take milliseconds to load.
+  const secureContext = createSecureContext({ ca: [] });
   const loop = startLoop(
     async (stop) => {
-      await greet(address, AbortSignal.any([stop, AbortSignal.timeout(LIMIT_MS)]));
+      await greet(address, secureContext, AbortSignal.any([stop, AbortSignal.timeout(LIMIT_MS)]));
       if (failures >= IN_A_ROW) trace('hears-again', {});
       failures = 0;
       return everyMs;
@@ -40,10 +42,10 @@ export function startHearing(address: Address, trace: Trace, everyMs = EVERY_MS)
   return { deaf: () => (failures >= IN_A_ROW ? why : undefined), stop: loop.stop };
 }
 
-function greet({ host, port }: Address, stop: AbortSignal): Promise<void> {
+function greet({ host, port }: Address, secureContext: SecureContext, stop: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     // Only this process listens there, so the certificate needs no check.
-    const socket = connect({ host, port, rejectUnauthorized: false });
+    const socket = connect({ host, port, secureContext, rejectUnauthorized: false });
     const give = () => socket.destroy(new Error('no answer to a TLS handshake in time'));
     stop.addEventListener('abort', give, { once: true });
     socket.once('secureConnect', () => {

@@ -83,6 +83,7 @@ describe('a token with a second owner', () => {
     const second = await open();
     await expect(first.counters.commit(slot, { ...NEW_COUNTERS, voted: voted + 1 })).rejects.toMatchObject({ code: 'alarm' });
     expect(first.state).toBe('dead');
+    await first.died;
     expect(await second.counters.read(slot)).toEqual({ ...NEW_COUNTERS, voted });
     expect(await vote(second)).toBe(second.counters.sequence);
   });

@@ -47,11 +47,13 @@ export class TlsThread {
   readonly #accepting = new Map<number, Takes>();
   #count = 0;
   #ended = false;
+  readonly #death = Promise.withResolvers<void>();
 
   constructor() {
     this.#worker.on('message', (report: Report) => this.#hear(report));
     const end = () => {
       this.#ended = true;
+      this.#death.resolve();
       for (const { reject } of this.#waiting.values()) reject(new Error('the TLS thread ended'));
     };
     this.#worker.on('error', end);
@@ -59,9 +61,9 @@ export class TlsThread {
     this.#worker.unref();
   }
 
-  /** Whether the TLS thread has ended, which only a bug causes. The process then accepts no more connections. */
-  get ended(): boolean {
-    return this.#ended;
+  /** Resolves when the TLS thread ends, which only a bug causes. The process then accepts no more connections. */
+  get died(): Promise<void> {
+    return this.#death.promise;
   }
 
   /** @throws the error of the socket or of OpenSSL, with its code */

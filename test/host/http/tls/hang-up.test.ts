@@ -74,7 +74,7 @@ test('a process that has no file descriptor for a new connection keeps its exist
     // To raise the limit takes descriptors, too.
     await vi.waitFor(() => limit(Number(before)), { timeout: 10_000 });
   }
-  expect(tlsThread().ended).toBe(false);
+  expect(await Promise.race([tlsThread().died, 'lives'])).toBe('lives');
   expect([first?.destroyed, await serves()]).toEqual([false, true]);
   first?.destroy();
   close();
