@@ -126,6 +126,7 @@ export const ofConversations = [
       ' || attempt.generation !== generation || attempt.digest !== digest) return',
       ') return',
     ],
+    ['forgets the last success when the passcode is replaced', '[...before, ...after]', 'after'],
     ['counts the answer of a node twice', '.filter(({ node }) => !known.has(node));', ';'],
     ['promises the guess that it has just made', '    attempt,\n    nextNumber(', '    0,\n    nextNumber('],
     [

@@ -59,6 +59,19 @@ describe('a client that recovers', () => {
     expect(phone.drive(recover(phone.client))).toMatchObject({ kind: 'wrong', guessesLeft: 2 });
   });
 
+  it('counts the guesses left from the last success, also if another device replaces the passcode meanwhile', () => {
+    for (let i = 0; i < 3; i += 1) phone.drive(recover(phone.client));
+    phone.passcode = '000000';
+    const next = bench.deal(2);
+    phone.instead = (call) => {
+      if (call.op !== 'attempt') return undefined;
+      const answers = phone.carry(call);
+      bench.stand(next, bench.replacing(next, deal));
+      return answers;
+    };
+    expect(phone.drive(recover(phone.client))).toMatchObject({ kind: 'wrong', guessesLeft: 2 });
+  });
+
   it('makes no guess when all are used', () => {
     for (const attempt of [1, 2, 3]) bench.guess(deal, attempt, new Uint8Array(33).fill(attempt), bench.members);
     expect(phone.drive(recover(phone.client)).kind).toBe('last-guess');

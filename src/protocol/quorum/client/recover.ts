@@ -233,7 +233,10 @@ function* finish(
   const liars = answers.filter((answer) => wrong.includes(answer.index)).map((answer) => answer.node);
   if (opened === undefined) {
     if (sure) yield* forget('attempt');
-    const reports = (yield* ifAnswered(askStatus(client)))?.reports ?? before;
+    // A member may be silent now, or have another registration in force. Then its earlier status counts: without it,
+    // the client would miss the last success, and tell the person that no guess is left.
+    const after = (yield* ifAnswered(askStatus(client)))?.reports.filter((one) => one.generation === registration.generation) ?? [];
+    const reports = [...new Map([...before, ...after].map((one) => [one.signer, one])).values()];
     const waitMs = yield* askWait(client);
     return { kind: 'wrong', sure, guessesLeft: guessesLeft(client.fleet, registration, reports, pending.attempt), waitMs, liars };
   }
