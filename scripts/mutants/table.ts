@@ -4,6 +4,7 @@ import { ofAccounts } from './accounts.ts';
 import { ofActivation } from './activation.ts';
 import { ofConversations } from './conversations.ts';
 import { ofCounters } from './counters.ts';
+import { ofKeys } from './keys.ts';
 import { ofLocks } from './locks.ts';
 import { ofMembers } from './members.ts';
 import type { Mutant } from './mutant.ts';
@@ -23,4 +24,5 @@ export const table: readonly Mutant[] = [
   ...ofSides,
   ...ofCounters,
   ...ofRegistrations,
+  ...ofKeys,
 ];

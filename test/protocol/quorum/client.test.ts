@@ -259,6 +259,21 @@ describe('a client that asks for the status of an account', () => {
     expect(() => phone.drive(askStatus(phone.client))).toThrow(expect.objectContaining({ code: 'no-quorum' }));
   });
 
+  it('counts no statement that strangers signed', () => {
+    for (const inOwnName of [false, true]) {
+      const forged = ({ node, signed }: Heard['said'][number], i: number) => {
+        const stranger = bench.keys.make(`stranger ${i}`);
+        const signer = inOwnName ? stranger.id : node;
+        return {
+          node: signer,
+          signed: signMessage('node/status', { ...decodeMessage('node/status', signed.bytes), signer }, stranger.sign),
+        };
+      };
+      altered(({ said: all, ...rest }) => ({ ...rest, said: all.map(forged) }));
+      expect(() => phone.drive(askStatus(phone.client))).toThrow(expect.objectContaining({ code: 'no-quorum' }));
+    }
+  });
+
   it('says why the nodes refuse if enough agree that one must be honest, and how far off its own clock is', () => {
     const refusing = (members: readonly BenchMember[], refusal: Refusal) =>
       altered((now) => ({ ...now, said: [], refused: members.map(({ key }) => ({ node: key.id, refusal })) }));
