@@ -13,6 +13,8 @@ export const PYTHON = '/usr/bin/python3';
 const DOCUMENT = join(import.meta.dirname, '../../docs/events.md');
 
 interface Told {
+  /** All nodes give an event the same id. */
+  readonly id: string;
   readonly person: string;
   /** `passcode`, for example. */
   readonly way: string;
@@ -65,7 +67,7 @@ export class EventService {
     if (!existsSync(this.#log)) return [];
     const lines = readFileSync(this.#log, 'utf8').split('\n').filter(Boolean);
     const all = lines.map((line) => JSON.parse(line) as Told);
-    return all.map(({ person, way, event, generation, attempt }) => ({ person, way, event, generation, attempt }));
+    return all.map(({ id, person, way, event, generation, attempt }) => ({ id, person, way, event, generation, attempt }));
   }
 
   async end(): Promise<void> {

@@ -1,10 +1,14 @@
 /** Faults in the machines that nodes run on: processes and clocks. */
 import { join } from 'node:path';
 import { ownClock } from '../../test/e2e/clock.ts';
-import { living, nameOf } from './scene.ts';
-import { noting, start, type Troubles } from './troubles.ts';
+import { living, metricsOf, nameOf, type Scene } from './scene.ts';
+import { noting, type Struck, start, type Troubles } from './troubles.ts';
 
 const DAY_S = 86_400;
+/** Longer than the short cooling-off time of lives.ts, and so short that passes stay valid. */
+const JUMP_S = 60;
+/** A clock counts as wrong if it is off by this much. */
+const WRONG_MS = 20_000;
 
 export const MACHINES: Troubles = {
   kill: {
@@ -72,6 +76,10 @@ export const MACHINES: Troubles = {
     weight: 0.3,
     // One node may be lost, and the one whose token forgets may not vote. More would leave no quorum.
     nodes: ({ lost, roles }) => (lost.size > 0 ? [] : [roles.onDatabase, roles.onDisk, ...roles.inFolders]),
+    spares: ({ roles }, missing) => [
+      ...(missing.has('database away') ? [roles.onDatabase] : []),
+      ...(missing.has('full disk') ? [roles.onDisk] : []),
+    ],
     strike: async ({ scene: { fleet, lost }, node }) => {
       lost.add(node);
       await fleet.kill(node);
@@ -81,16 +89,39 @@ export const MACHINES: Troubles = {
   'wrong clock': {
     weight: 2,
     nodes: living,
-    strike: async ({ scene: { fleet }, chance, history, node }) => {
-      const aheadS = (chance.happens(0.5) ? 1 : -1) * chance.pick([30, 600, DAY_S, 40 * DAY_S]);
+    happened: hasWrongClock,
+    strike: (at) => startWithClocks(at, (at.chance.happens(0.5) ? 1 : -1) * at.chance.pick([30, 600, DAY_S, 40 * DAY_S])),
+  },
+  // One wrong clock cannot end a waiting time early, whatever its node does. Those of a quorum could.
+  'all clocks ahead': {
+    weight: 1,
+    nodes: living,
+    all: true,
+    happened: hasWrongClock,
+    strike: (at) => startWithClocks(at, JUMP_S),
+  },
+};
+
+/** @returns a function that makes the clocks jump to the right time while the nodes run */
+async function startWithClocks({ scene: { fleet }, history, nodes }: Struck, aheadS: number): Promise<() => void> {
+  const clocks = await Promise.all(
+    nodes.map(async (node) => {
       const clock = ownClock(join(fleet.folder, nameOf(node), 'clock'), aheadS);
       await fleet.stop(node);
       await noting(history, node, fleet.startAs(nameOf(node), clock));
-      // The clock jumps back while the node runs.
-      return () => clock.set(0);
-    },
-  },
-};
+      return clock;
+    }),
+  );
+  return () => {
+    for (const clock of clocks) clock.set(0);
+  };
+}
+
+/** Asks the node for its time. A program starts with the right clock, and no error, if libfaketime does not load. */
+async function hasWrongClock({ scene, node }: { scene: Scene; node: number }): Promise<boolean> {
+  const date = (await metricsOf(scene, node))?.date;
+  return date !== undefined && Math.abs(Date.parse(date) - Date.now()) > WRONG_MS;
+}
 
 /** Reads the code of an error that a command wrote. */
 function asTold({ stderr }: { stderr: string }): never {

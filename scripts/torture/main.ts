@@ -4,6 +4,7 @@
  * Runs a fleet of five real nodes under load, and breaks it on purpose. Then judge.py, which knows nothing of this
  * code, reads the history of what every device was told. The command fails if anything in it is wrong. The seed
  * decides what is drawn. What can be drawn depends on timing, so two runs with one seed are similar, and not equal.
+ * A run of ten minutes or more must have every kind of fault that this machine can have, and goes on until it has.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
@@ -11,19 +12,21 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { requireLayout } from '../../src/cli/dev/layout.ts';
 import { Chance } from '../../test/simulation/random.ts';
 import { PYTHON } from './event-service.ts';
 import { HANDS } from './hands.ts';
 import { History } from './history.ts';
 import { operate, refresh } from './operator.ts';
 import { Person } from './people.ts';
-import { living, nameOf, type Scene, setScene } from './scene.ts';
+import { living, metricsOf, nameOf, type Scene, setScene } from './scene.ts';
+import { type Schedule, scheduleOf } from './schedule.ts';
 import { noteCrashes, start, trouble } from './troubles.ts';
 
 const NAMES = ['ada', 'ben', 'cleo', 'dan', 'eve', 'finn', 'gus', 'hedy'] as const;
 /** How long everything may take to heal. Nodes try an event service again after five minutes at most. */
 const HEALING_MS = 330_000;
+/** A run of this length has every kind of fault. If one is still missing after twice its time, the run fails. */
+const LONG_MINUTES = 10;
 const LOOK_MS = 1000;
 const WAITING = /^holdfast_notices_waiting\S* [1-9]/m;
 
@@ -72,16 +75,19 @@ interface Run {
 async function run(scene: Scene, history: History, { minutes, seed, names }: Run): Promise<void> {
   const people = names.map((name, i) => new Person(name, i, scene, history));
   await Promise.all(people.map((person) => person.begin()));
-  const stop = AbortSignal.timeout(minutes * 60_000);
-  const busy = new Set<number>();
-  const troubles = HANDS.map((table, i) => trouble(table, { scene, history, chance: new Chance(seed + 100 + i), busy }, stop));
+  const schedule = scheduleOf(HANDS, scene);
+  if (minutes >= LONG_MINUTES) for (const kind of schedule.missing) history.write({ line: 'planned', kind });
+  const ending = new AbortController();
+  const stop = ending.signal;
+  const troubles = HANDS.map((table, i) => trouble(table, { scene, history, chance: new Chance(seed + 100 + i), schedule }, stop));
   await Promise.all([
+    timeIsUp(minutes, schedule).then(() => ending.abort()),
     ...troubles,
     operate(scene, history, stop),
     ...people.map((person, i) => person.live(new Chance(seed + i + 1), stop)),
   ]);
   say('torture: everything heals');
-  noteCrashes({ scene, history, busy });
+  noteCrashes({ scene, history, schedule });
   await start(scene, history, ...living(scene));
   await healed(scene, history);
   history.write({ line: 'final' });
@@ -89,6 +95,13 @@ async function run(scene: Scene, history: History, { minutes, seed, names }: Run
   for (const person of people) await person.settle();
   await told(scene);
   for (const one of scene.events.told) history.write({ line: 'told', ...one });
+}
+
+async function timeIsUp(minutes: number, { missing }: Schedule): Promise<void> {
+  // The timer does not keep the process alive if the run fails.
+  await sleep(minutes * 60_000, undefined, { ref: false });
+  if (minutes < LONG_MINUTES) return;
+  for (let leftMs = minutes * 60_000; leftMs > 0 && missing.size > 0; leftMs -= LOOK_MS) await sleep(LOOK_MS);
 }
 
 /** Waits until all nodes are healthy, and records which ones are. */
@@ -108,18 +121,9 @@ async function healed(scene: Scene, history: History): Promise<void> {
 
 /** Waits until the nodes have delivered all events. */
 async function told(scene: Scene): Promise<void> {
-  const { nodes } = requireLayout(scene.fleet.folder);
-  const addresses = nodes.filter(({ name }) => living(scene).some((node) => nameOf(node) === name)).map(({ metrics = '' }) => metrics);
   for (let leftMs = HEALING_MS; leftMs > 0; leftMs -= LOOK_MS) {
-    const texts = await Promise.all(
-      addresses.map((address) =>
-        fetch(address).then(
-          (answer) => answer.text(),
-          () => undefined,
-        ),
-      ),
-    );
-    if (texts.every((text) => text !== undefined && !WAITING.test(text))) return;
+    const all = await Promise.all(living(scene).map((node) => metricsOf(scene, node)));
+    if (all.every((metrics) => metrics !== undefined && !WAITING.test(metrics.text))) return;
     await sleep(LOOK_MS);
   }
 }

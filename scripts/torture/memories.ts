@@ -35,8 +35,9 @@ export const MEMORIES: Troubles = {
       return healed(at);
     },
   },
-  'unreadable token': { weight: 0.5, nodes: inFolders, strike: (at) => hide(at, 'tokens') },
-  'unreadable store': { weight: 0.5, nodes: inFolders, strike: (at) => hide(at, 'data/holdfast.db') },
+  'empty token': { weight: 0.5, nodes: inFolders, strike: (at) => hide(at, 'tokens', 'empty') },
+  'unreadable token': { weight: 0.5, nodes: inFolders, strike: (at) => hide(at, 'tokens', 'unreadable') },
+  'unreadable store': { weight: 0.5, nodes: inFolders, strike: (at) => hide(at, 'data/holdfast.db', 'unreadable') },
   'lost store': {
     weight: 1,
     nodes: inFolders,
@@ -78,15 +79,16 @@ async function replaceStore(at: Struck, change: (data: string) => void): Promise
   return healed(at);
 }
 
-/** Makes a file or folder unreadable for a while. Modes would not stop root, so a link to itself takes its place. */
-async function hide(at: Struck, what: string): Promise<undefined> {
+/** Makes a file or folder empty or unreadable for a while. Modes would not stop root, but a link to itself does. */
+async function hide(at: Struck, what: string, how: 'empty' | 'unreadable'): Promise<undefined> {
   const { scene, history, node } = at;
   const path = join(scene.fleet.folder, nameOf(node), what);
   await scene.fleet.stop(node);
   renameSync(path, `${path}.hidden`);
-  symlinkSync(path, path);
-  await mustRefuse(at, `unreadable ${what}`);
-  rmSync(path);
+  if (how === 'empty') mkdirSync(path, { mode: 0o700 });
+  else symlinkSync(path, path);
+  await mustRefuse(at, `${how} ${what}`);
+  rmSync(path, { recursive: true });
   renameSync(`${path}.hidden`, path);
   await start(scene, history, node);
   return healed(at);

@@ -29,6 +29,8 @@ export class Network {
   readonly #sockets = new Set<Socket>();
   /** Probability with which a request of a device fails. */
   devicesLose = 0;
+  /** Whether any data was blocked, delayed or lost since `clear`. */
+  wasFelt = false;
 
   private constructor(chance: Chance) {
     this.#chance = chance;
@@ -57,12 +59,14 @@ export class Network {
 
   clear(): void {
     this.#weather.clear();
+    this.devicesLose = 0;
+    this.wasFelt = false;
   }
 
   /** Wraps a device's `fetch`, so that it sometimes loses the request or the answer. */
   ofDevices(fetch: Fetch): Fetch {
     return async (url, init) => {
-      const isLost = this.#chance.happens(this.devicesLose);
+      const isLost = this.#loses(this.devicesLose);
       if (isLost && this.#chance.happens(0.5)) throw new Error('this request was lost');
       const answer = await fetch(url, init);
       if (!isLost) return answer;
@@ -100,7 +104,7 @@ export class Network {
     try {
       for await (const piece of source) {
         await this.#passes(along);
-        if (this.#chance.happens(this.#weather.get(along)?.breaks ?? 0)) break;
+        if (this.#loses(this.#weather.get(along)?.breaks ?? 0)) break;
         if (!target.write(piece)) await Promise.race([once(target, 'drain'), once(target, 'close')]);
       }
     } catch {
@@ -111,8 +115,16 @@ export class Network {
     target.destroySoon();
   }
 
+  #loses(probability: number): boolean {
+    const isLost = this.#chance.happens(probability);
+    this.wasFelt ||= isLost;
+    return isLost;
+  }
+
   async #passes(along: string): Promise<void> {
-    await sleep(this.#weather.get(along)?.delayMs ?? 0);
+    const { blocked = false, delayMs = 0 } = this.#weather.get(along) ?? {};
+    this.wasFelt ||= blocked || delayMs > 0;
+    await sleep(delayMs);
     while (this.#weather.get(along)?.blocked) await sleep(LOOK_MS);
   }
 }

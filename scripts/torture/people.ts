@@ -7,7 +7,7 @@ import { waitingOf } from '../../src/backup/person/account.ts';
 import {
   type Deposited,
   type Id,
-  memoryMemos,
+  type MemoStore,
   normalisePasscode,
   PASSCODE,
   type PasskeyClient,
@@ -22,32 +22,21 @@ import { SoftwareAuthenticator } from '../../test/client/authenticator.ts';
 import { QUICK, type TestFleet } from '../../test/e2e/fleet.ts';
 import type { Chance } from '../../test/simulation/random.ts';
 import type { History, Line } from './history.ts';
+import { type Act, type Habits, isThiefs, LIVES, type Life } from './lives.ts';
 import type { Scene } from './scene.ts';
+import { notingMemos } from './sent.ts';
 
-type Act = 'recover' | 'mistype' | 'deposit' | 'remove' | 'object' | 'open passkey' | 'announce' | 'move' | 'rest';
-/** The relative frequency of each action of a device. */
-type Habits = Readonly<Partial<Record<Act, number>>>;
-
-const OWNER = { recover: 6, mistype: 1, deposit: 2, object: 2, 'open passkey': 2 } as const;
-/** Only people whose login nobody else has delete their key: an empty account goes to whoever registers first. */
-const ALONE = { ...OWNER, remove: 0.5 } as const;
-/**
- * The kinds of people, with the habits of each device. The last kind never recovers the key, so only a new deposit
- * gives the thieves new guesses.
- */
-const LIVES: readonly Readonly<Record<string, Habits>>[] = [
-  { phone: OWNER, laptop: OWNER, thief: { mistype: 3, announce: 2, remove: 0.5 } },
-  { phone: { ...ALONE, move: 1 }, laptop: ALONE },
-  { phone: { rest: 40, deposit: 1 }, thief: { mistype: 1 }, 'second thief': { mistype: 1 } },
-];
+const QUORUM = 3;
 const PAUSE_MS = 1000;
 /** People give up after this time and start again, which interrupts many operations. */
 const PATIENCE_MS = 20_000;
 /** The device with which people use the newer fleet, and their passcode there. */
 const NEWER = 'newer fleet';
 const MOVED = normalisePasscode('moved');
-/** How often somebody tries at the end, when everything has healed. */
-const TRIES = 8;
+/** A thief's device that is first used when everything has healed. */
+const LAST_THIEF = 'last thief';
+/** How often somebody tries at the end, when everything has healed. It is enough to use up all guesses. */
+const TRIES = 12;
 const TRY_AGAIN_MS = 3000;
 /** A pass is valid for a quarter of an hour. */
 const LOGIN_EVERY_MS = 240_000;
@@ -59,39 +48,49 @@ export class Person {
   readonly name: string;
   readonly #scene: Scene;
   readonly #history: History;
-  readonly #life: Readonly<Record<string, Habits>>;
+  readonly #life: Life;
+  readonly #options: typeof QUICK;
   readonly #key = new Secret(systemRandom(32));
   readonly #devices = new Map<string, PasskeyClient>();
   /** What each device keeps from one login to the next. */
-  readonly #memos = new Map<string, ReturnType<typeof memoryMemos>>();
+  readonly #memos = new Map<string, MemoStore>();
   /** All devices of the person share this authenticator. */
   readonly #authenticators = new SoftwareAuthenticator();
   /**
    * The passcodes that the person chose, the newest last. After an interrupted deposit, an older one may be in force.
    */
   readonly #passcodes: string[] = [];
-  /** The newest registration that the person was told of. */
+  /** The announcements that a quorum of nodes has shown. */
+  readonly #announced = new Set<Id>();
+  /** The keys that thieves deposited, by their passcodes. */
+  readonly #stolen = new Map<string, Secret<Uint8Array>>();
+  /** The newest registration that any device was told of. If it is a thief's, recoveries show that it is in force. */
   #known: { readonly generation: number; readonly note?: string } = { generation: 0 };
 
   constructor(name: string, number: number, scene: Scene, history: History) {
     this.name = name;
-    this.#life = LIVES[number % LIVES.length] ?? {};
+    this.#life = LIVES[number % LIVES.length] ?? { devices: {} };
+    const { coolingOffSeconds = QUICK.policy.coolingOffSeconds } = this.#life;
+    this.#options = { ...QUICK, policy: { ...QUICK.policy, coolingOffSeconds } };
     this.#scene = scene;
     this.#history = history;
   }
 
   async begin(): Promise<void> {
+    this.#history.write({ line: 'person', person: this.name, coolingOffMs: this.#coolingOffMs });
     await this.#logIn();
     // Deposit first, or a thief could register the account before its owner.
     while ((await this.#deposit('phone'))?.kind !== 'deposited') await sleep(TRY_AGAIN_MS);
-    await this.#addPasskey('phone');
+    while ((await this.#addPasskey('phone'))?.kind !== 'deposited') await sleep(TRY_AGAIN_MS);
   }
 
   async #logIn(): Promise<void> {
     const { fleet, newer, both, network, web } = this.#scene;
     const fetch = network.ofDevices(web.fetch);
-    for (const [first, device] of [...Object.keys(this.#life), NEWER].entries()) {
-      const memos = this.#memos.get(device) ?? memoryMemos();
+    const devices = [...Object.keys(this.#life.devices), NEWER, ...(this.#isCareless ? [LAST_THIEF] : [])];
+    for (const [first, device] of devices.entries()) {
+      const isNoted = (slot: Id) => device !== NEWER && slot === this.#client(device).slot(PASSCODE);
+      const memos = this.#memos.get(device) ?? notingMemos(isNoted, (line) => this.#history.write({ ...line, person: this.name, device }));
       const there = device === NEWER && { entry: both, fleet: idOf(newer) };
       this.#memos.set(device, memos);
       this.#devices.set(device, await fleet.device(this.name, first, { ...there, memos, fetch, verify, patienceMs: PATIENCE_MS }));
@@ -116,16 +115,32 @@ export class Person {
         await sleep(chance.below(2 * (done === undefined ? TRY_AGAIN_MS : PAUSE_MS)));
       }
     };
-    await Promise.all([this.#stayLoggedIn(stop), ...Object.entries(this.#life).map(loop)]);
+    await Promise.all([this.#stayLoggedIn(stop), ...Object.entries(this.#life.devices).map(loop)]);
   }
 
   /** Finishes what was interrupted, gets the key back with the passkey and the passcode, and sets a new passcode. */
   async settle(): Promise<void> {
     await this.#logIn();
-    for (const device of Object.keys(this.#life)) if (!isThiefs(device)) await this.#finish(device);
-    for (let tries = 0; tries < TRIES && (await this.#openByPasskey('phone'))?.kind !== 'opened'; tries += 1) await sleep(TRY_AGAIN_MS);
+    for (const device of Object.keys(this.#life.devices)) await this.#finish(device);
+    await until('opened', () => this.#openByPasskey('phone'));
     await this.#recoverAtLast();
-    for (let tries = 0; tries < TRIES && (await this.#deposit('phone'))?.kind !== 'deposited'; tries += 1) await sleep(TRY_AGAIN_MS);
+    await until('deposited', () => this.#deposit('phone'));
+    if (this.#isCareless) await this.#loseAccount();
+  }
+
+  /**
+   * The owner objects to one announcement, and then no more. So the thief replaces the key, and deletes it. This makes
+   * sure that every run has all three, however the faults fell.
+   */
+  async #loseAccount(): Promise<void> {
+    await this.#logIn();
+    await until('waiting', () => this.#announce(LAST_THIEF));
+    await until('cancelled', () => this.#object('phone'));
+    await sleep(this.#coolingOffMs);
+    for (const change of [() => this.#announce(LAST_THIEF), () => this.#remove(LAST_THIEF)]) {
+      await until('deposited', change);
+      await this.#recover('phone', this.#passcode);
+    }
   }
 
   async #recoverAtLast(): Promise<void> {
@@ -159,7 +174,17 @@ export class Person {
         return this.#openByPasskey(device);
       case 'rest':
         return Promise.resolve(NOTHING);
+      case 'lurk':
+        return sleep(this.#coolingOffMs, NOTHING);
     }
+  }
+
+  get #isCareless(): boolean {
+    return this.#life.coolingOffSeconds !== undefined;
+  }
+
+  get #coolingOffMs(): number {
+    return this.#options.policy.coolingOffSeconds * 1000;
   }
 
   get #passcode(): string {
@@ -176,7 +201,7 @@ export class Person {
       () => this.#client(device).recover(PASSCODE, normalisePasscode(passcode)),
       (got) => ({
         ...(got.kind === 'opened' && {
-          right: this.#isKey(got.opened.secret),
+          right: this.#isKey(got.opened.secret, this.#stolen.get(passcode)),
           confirmed: got.confirmed,
           generation: got.registration.generation,
         }),
@@ -193,21 +218,34 @@ export class Person {
 
   /** The thief announces a key of their own, which the owner key would have to approve. */
   #announce(device: string): Promise<Deposited | undefined> {
-    return this.#depositAs(device, "thief's", new Secret(systemRandom(32)));
+    const [passcode, key] = [`thief's passcode ${this.#stolen.size + 1}`, new Secret(systemRandom(32))];
+    this.#stolen.set(passcode, key);
+    return this.#depositAs(device, passcode, key);
   }
 
   #depositAs(device: string, passcode: string, key: Secret<Uint8Array>): Promise<Deposited | undefined> {
-    return this.#history.during(
-      { person: this.name, device, act: 'deposit', passcode },
-      () => this.#client(device).deposit(PASSCODE, key, normalisePasscode(passcode), { ...QUICK, note: passcode }),
-      this.#inForce,
-    );
+    const deposit = () => this.#client(device).deposit(PASSCODE, key, normalisePasscode(passcode), { ...this.#options, note: passcode });
+    return this.#write(device, { act: 'deposit', passcode }, deposit);
   }
 
   #remove(device: string, movedTo?: Id): Promise<Deposited | undefined> {
     const options = { policy: QUICK.policy, ...(!isThiefs(device) && { owner: ownerOf(this.#key) }), ...(movedTo && { movedTo }) };
-    const remove = () => this.#client(device).remove(PASSCODE, options);
-    return this.#history.during({ person: this.name, device, act: 'remove' }, remove, this.#inForce);
+    return this.#write(device, { act: 'remove' }, () => this.#client(device).remove(PASSCODE, options));
+  }
+
+  /** Whoever must wait looks which nodes have the announcement. One node alone may lose it before it tells anybody. */
+  async #write(device: string, begun: Line, work: () => Promise<Deposited>): Promise<Deposited | undefined> {
+    const done = await this.#history.during({ person: this.name, device, ...begun }, work, this.#inForce);
+    if (done?.kind !== 'waiting') return done;
+    const feed = await this.#client(device)
+      .events(PASSCODE)
+      .catch(() => undefined);
+    for (const { kind, generation, digest, seen } of feed?.events ?? []) {
+      if (kind !== 'announced' || seen.length < QUORUM || this.#announced.has(digest)) continue;
+      this.#announced.add(digest);
+      this.#history.write({ line: 'announced', person: this.name, generation, digest });
+    }
+    return done;
   }
 
   #finish(device: string): Promise<object | undefined> {
@@ -231,26 +269,27 @@ export class Person {
   }
 
   /** Objects to what a thief announced. */
-  #object(device: string): Promise<object | undefined> {
+  #object(device: string): Promise<Told | undefined> {
     const client = this.#client(device);
     const object = async () => {
       const [{ registration }, { events }] = await Promise.all([client.status(PASSCODE), client.events(PASSCODE)]);
       if (registration === undefined) return NOTHING;
       const ofPasscode = events.filter(({ slot }) => slot === client.slot(PASSCODE));
       const [announced] = waitingOf(ofPasscode, registration.generation);
-      return announced === undefined ? NOTHING : client.cancel(PASSCODE, announced, { registration, owner: ownerOf(this.#key) });
+      if (announced === undefined) return NOTHING;
+      return { ...announced, kind: (await client.cancel(PASSCODE, announced, { registration, owner: ownerOf(this.#key) })).kind };
     };
-    return this.#history.during({ person: this.name, device, act: 'object' }, object);
+    return this.#history.during({ person: this.name, device, act: 'object' }, object, ({ kind: _, ...announced }) => announced);
   }
 
-  #addPasskey(device: string): Promise<object | undefined> {
+  #addPasskey(device: string): Promise<Told | undefined> {
     const [id, name] = ['vault.example', this.name];
     const options = { name, relyingParty: { id, name: id }, user: { name, displayName: name }, authenticators: this.#authenticators };
     const add = () => this.#client(device).addPasskey(this.#key, options);
     return this.#history.during({ person: name, device, act: 'add passkey' }, add);
   }
 
-  #openByPasskey(device: string): Promise<{ readonly kind: string } | undefined> {
+  #openByPasskey(device: string): Promise<Told | undefined> {
     return this.#history.during(
       { person: this.name, device, act: 'open passkey' },
       () => this.#client(device).recoverByPasskey({ authenticators: this.#authenticators }),
@@ -266,13 +305,19 @@ export class Person {
     return { generation: done.generation, passcode: done.note };
   };
 
-  #isKey(secret: Uint8Array): boolean {
-    return Buffer.from(secret).equals(this.#key.reveal());
+  #isKey(secret: Uint8Array, key = this.#key): boolean {
+    return Buffer.from(secret).equals(key.reveal());
   }
 }
 
-const idOf = ({ entry }: TestFleet): Id => (entry.fleets[0] ?? fail('alarm', 'this fleet has no entry')).fleet.id;
+interface Told {
+  readonly kind: string;
+}
 
-const isThiefs = (device: string): boolean => device.endsWith('thief');
+async function until(kind: string, act: () => Promise<Told | undefined>): Promise<void> {
+  for (let tries = 0; tries < TRIES && (await act())?.kind !== kind; tries += 1) await sleep(TRY_AGAIN_MS);
+}
+
+const idOf = ({ entry }: TestFleet): Id => (entry.fleets[0] ?? fail('alarm', 'this fleet has no entry')).fleet.id;
 
 const NOTHING = { kind: 'nothing' } as const;

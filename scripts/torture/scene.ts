@@ -7,6 +7,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { requireLayout } from '../../src/cli/dev/layout.ts';
 import { type FleetEntry, parseEntry } from '../../src/client/index.ts';
 import { fetchWith, type Web } from '../../src/client/node/index.ts';
 import { newerThan, nextEntry } from '../../test/backup/person/two-fleets.ts';
@@ -18,6 +19,7 @@ import type { Chance } from '../../test/simulation/random.ts';
 import { EventService } from './event-service.ts';
 import { Network } from './network.ts';
 
+const ANSWER_MS = 10_000;
 const NODES = [1, 2, 3, 4, 5] as const;
 /** The first commit that reads today's configuration and stores. */
 const EARLIER = '0633bed';
@@ -105,6 +107,17 @@ export const nameOf = (node: number): string => `node-${node}`;
 
 /** The nodes that are not lost for good. */
 export const living = ({ lost }: Scene): number[] => NODES.filter((node) => !lost.has(node));
+
+/** @returns the node's metrics, and its time; undefined if it does not answer */
+export async function metricsOf({ fleet }: Scene, node: number): Promise<{ text: string; date: string } | undefined> {
+  const { metrics = '' } = requireLayout(fleet.folder).nodes.find(({ name }) => name === nameOf(node)) ?? {};
+  try {
+    const answer = await fetch(metrics, { signal: AbortSignal.timeout(ANSWER_MS) });
+    return { text: await answer.text(), date: answer.headers.get('date') ?? '' };
+  } catch {
+    return undefined;
+  }
+}
 
 function getEarlier(): string | undefined {
   if (!isCommit(EARLIER)) return undefined;

@@ -6,16 +6,19 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Chance } from '../../test/simulation/random.ts';
 import type { History } from './history.ts';
 import { living, type Scene } from './scene.ts';
+import { nextFault, type Schedule } from './schedule.ts';
 
 export interface Trouble {
   /** Its frequency, relative to the other faults in its table. */
   readonly weight: number;
   /** The nodes that the fault may hit, one at a time. If absent, it hits the network or a service. */
   readonly nodes?: (scene: Scene) => readonly number[];
+  /** Nodes that it must not hit yet, because a kind of fault that is still missing needs them. */
+  readonly spares?: (scene: Scene, missing: ReadonlySet<string>) => readonly number[];
   /** Hits all those nodes at once, except the ones that have another fault. */
   readonly all?: true;
   /** Tells after a while whether the fault took effect. By default it always does. */
-  readonly happened?: (at: Pick<Struck, 'scene' | 'node'>) => boolean;
+  readonly happened?: (at: Pick<Struck, 'scene' | 'nodes' | 'node'>) => boolean | Promise<boolean>;
   readonly strike: (at: Struck) => Promise<Heal | undefined> | Heal;
 }
 
@@ -41,34 +44,23 @@ export type Troubles = Readonly<Record<string, Trouble>>;
 const PAUSE_MS = 2000;
 const TROUBLE_MS = 4000;
 
-/** The nodes that have a fault now. */
-export type Busy = Set<number>;
-
 export interface Making {
   readonly scene: Scene;
   readonly history: History;
   readonly chance: Chance;
-  readonly busy: Busy;
+  readonly schedule: Schedule;
 }
 
-/** Injects one fault after the other, until `stop`. Each kind comes once before any comes again. */
-export async function trouble(table: Troubles, { scene, history, chance, busy }: Making, stop: AbortSignal): Promise<void> {
+/** Injects one fault after the other, until `stop`. */
+export async function trouble(table: Troubles, { scene, history, chance, schedule }: Making, stop: AbortSignal): Promise<void> {
+  const { busy, missing } = schedule;
   const rest = (ms: number): Promise<void> => sleep(chance.below(2 * ms), undefined, { signal: stop }).catch(() => undefined);
-  const free = ({ nodes }: Trouble): number[] => (nodes?.(scene) ?? []).filter((node) => !busy.has(node) && !scene.lost.has(node));
-  // Once a node is lost, only one other may be down. More would leave no quorum.
-  const mayHappen = (one: Trouble): boolean => one.nodes === undefined || (free(one).length > 0 && scene.lost.size * busy.size === 0);
-  const seen = new Set<string>();
   while (!stop.aborted) {
     await rest(PAUSE_MS);
-    noteCrashes({ scene, history, busy });
-    const possible = Object.entries(table).filter(([, one]) => mayHappen(one));
-    const unseen = possible.filter(([kind]) => !seen.has(kind));
-    const choice = unseen.length > 0 ? unseen : possible;
-    if (choice.length === 0) continue;
-    const kind = chance.weighted(Object.fromEntries(choice.map(([name, { weight }]) => [name, weight])));
-    seen.add(kind);
-    const one = table[kind] as Trouble;
-    const nodes = one.all || one.nodes === undefined ? free(one) : [chance.pick(free(one))];
+    noteCrashes({ scene, history, schedule });
+    const next = nextFault(table, scene, schedule, chance);
+    if (next === undefined) continue;
+    const { kind, one, nodes } = next;
     for (const node of nodes) busy.add(node);
     const line = { kind, nodes: nodes.join(' ') };
     history.write({ line: 'strikes', ...line });
@@ -76,21 +68,23 @@ export async function trouble(table: Troubles, { scene, history, chance, busy }:
     const held = new Set(nodes);
     const isWell = (node: number): void => void (held.delete(node) && busy.delete(node));
     const lasts = (): Promise<void> => rest(TROUBLE_MS);
-    const heal = await one.strike({ scene, chance, history, nodes, node: nodes[0] ?? 0, isWell, lasts, stop });
+    const at = { scene, nodes, node: nodes[0] ?? 0 };
+    const heal = await one.strike({ ...at, chance, history, isWell, lasts, stop });
     history.write({ line: 'fault', ...line });
+    let happened = true;
     if (heal !== undefined) {
       await lasts();
-      const happened = one.happened?.({ scene, node: nodes[0] ?? 0 }) ?? true;
+      happened = (await one.happened?.(at)) ?? true;
       await heal();
       history.write({ line: 'healed', ...line, happened });
-      if (!happened) seen.delete(kind);
     }
+    if (happened) missing.delete(kind);
     nodes.forEach(isWell);
   }
 }
 
 /** Records nodes that ended although they have no fault. The next fault would start them again, and hide that. */
-export function noteCrashes({ scene, history, busy }: Omit<Making, 'chance'>): void {
+export function noteCrashes({ scene, history, schedule: { busy } }: Omit<Making, 'chance'>): void {
   for (const node of living(scene)) {
     const why = busy.has(node) ? undefined : scene.fleet.whyEnded(node);
     if (why !== undefined) history.write({ line: 'dead', node, why: why.slice(-500) });

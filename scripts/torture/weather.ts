@@ -3,9 +3,12 @@ import type { Weather } from './network.ts';
 import { living, nameOf } from './scene.ts';
 import type { Struck, Troubles } from './troubles.ts';
 
+const happened = ({ scene }: Pick<Struck, 'scene'>): boolean => scene.network.wasFelt;
+
 export const WEATHER: Troubles = {
   partition: {
     weight: 3,
+    happened,
     strike: (at) => {
       const nodes = at.chance.shuffled(living(at.scene));
       const apart = nodes.slice(0, at.chance.between(1, 2));
@@ -14,6 +17,7 @@ export const WEATHER: Troubles = {
   },
   'one-way link': {
     weight: 3,
+    happened,
     strike: (at) => {
       const [deaf] = at.chance.shuffled(living(at.scene));
       return between(at, (_, to) => to === deaf && { blocked: true });
@@ -21,19 +25,19 @@ export const WEATHER: Troubles = {
   },
   delay: {
     weight: 2,
+    happened,
     strike: (at) => {
       const delayMs = at.chance.between(50, 500);
       return between(at, () => at.chance.happens(0.5) && { delayMs });
     },
   },
-  loss: { weight: 2, strike: (at) => between(at, () => ({ breaks: 0.05 })) },
+  loss: { weight: 2, happened, strike: (at) => between(at, () => ({ breaks: 0.05 })) },
   'lost answers': {
     weight: 2,
+    happened,
     strike: ({ scene: { network } }) => {
       network.devicesLose = 0.2;
-      return () => {
-        network.devicesLose = 0;
-      };
+      return () => network.clear();
     },
   },
 };

@@ -1,85 +1,47 @@
 /** The judge of torture runs (scripts/torture/judge.py) finds each kind of fault, and none in a good history. */
-import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterAll, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import { HANDS } from '../../scripts/torture/hands.ts';
+import { type Act, type Around, deposited, judge, judgeLines, type Line, opened, phone, RECOVER, thief } from './history.ts';
 
-const JUDGE = join(import.meta.dirname, '../../scripts/torture/judge.py');
-const folder = mkdtempSync(join(tmpdir(), 'holdfast-judge-'));
-afterAll(() => rmSync(folder, { recursive: true }));
-
-type Outcome = Readonly<Record<string, string | number | boolean>>;
-type Act = readonly [device: string, act: string, passcode: string, outcome: Outcome];
-
-const deposited = (generation: number, passcode = 'one') => ({ outcome: 'deposited', generation, passcode });
-const opened = { outcome: 'opened', right: true, confirmed: true, generation: 1 };
 const second = { ...opened, generation: 2 };
-const wrong = { outcome: 'wrong', sure: true, left: 5 };
-const phone = (act: string, passcode: string, outcome: Outcome): Act => ['phone', act, passcode, outcome];
-const thief = (act: string, passcode: string, outcome: Outcome): Act => ['thief', act, passcode, outcome];
+const wrong = { outcome: 'wrong', sure: true };
 const DEPOSIT = phone('deposit', 'one', deposited(1));
-/** The owner's last deposit, when everything has healed. */
-const ANEW = phone('deposit', 'last', deposited(9, 'last'));
 const LOCKED = phone('recover', 'one', { outcome: 'locked' });
 const PASSKEY = phone('add passkey', '', { outcome: 'deposited' });
-const RECOVER = phone('recover', 'one', opened);
 const LAST_GUESS = phone('recover', 'one', { outcome: 'last-guess' });
+/** A deposit whose device got the votes of a quorum, and heard no more. */
+const INTERRUPTED = phone('deposit', 'two', { outcome: 'unheard', voted: 2 });
 /** The passkey opens when everything has healed. */
-const passkeyOpens = (ms = 10) => ({
+const passkeyOpens = (ms = 10): Around => ({
   more: [
     { line: 'begin', at: 9e6, number: -2, person: 'ada', device: 'tablet', act: 'open passkey' },
     { line: 'end', at: 9e6 + ms, number: -2, ...opened },
+    { line: 'told', id: 'last use', person: 'ada', way: 'passkey', event: 'success', generation: 1, attempt: 0 },
   ],
 });
-const guesses = (count: number) => Array.from({ length: count }, () => thief('recover', 'mistyped', wrong));
+const times = (count: number, ...acts: readonly Act[]) => Array.from({ length: count }, () => acts).flat();
+const guess = (changed: Line = {}) => thief('recover', 'mistyped', { ...wrong, ...changed });
+const guesses = (count: number) => times(count, guess());
+const unheard = (count: number) => times(count, guess({ outcome: 'unheard' }));
+/** Nobody tells the account service of these events. */
+const untold = (event: string, like: Line = {}): Around => ({
+  without: (line) => Object.entries({ event, ...like }).every(([name, value]) => line[name] === value),
+});
+const told = (event: string, generation: number, attempt: number): Around => ({
+  more: [{ line: 'told', id: 'planted', person: 'ada', way: 'passcode', event, generation, attempt }],
+});
 
-const unheard = (count: number) => Array.from({ length: count }, () => thief('recover', 'mistyped', { outcome: 'unheard' }));
-
-/** Somebody does one thing after the other, and gets in at the end. The account service hears of `generations`. */
-function judge(
-  acts: readonly Act[],
-  {
-    last = RECOVER,
-    generations = [1],
-    guessesTold = 99,
-    events = ['announced', 'locked', 'success'],
-    brokenAt = 0,
-    happened = true,
-    anew = ANEW,
-    more = [] as readonly object[],
-  } = {},
-) {
-  let at = 0;
-  const spelled = [...acts, 'final' as const, last, anew].flatMap((one, number) => {
-    at += 100;
-    if (one === 'final') return [{ line: 'final', at }];
-    const [device, act, passcode, outcome] = one;
-    const begin = { line: 'begin', at, number, person: 'ada', device, act, passcode };
-    return [begin, ...(outcome['outcome'] === 'unheard' ? [] : [{ line: 'end', at: at + 50, number, ...outcome }])];
-  });
-  const common = { line: 'told', at, person: 'ada', way: 'passcode' };
-  const told = generations.flatMap((generation) => [
-    { ...common, event: 'registered', generation },
-    ...events.map((event) => ({ ...common, event, generation })),
-    ...Array.from({ length: guessesTold }, (_, attempt) => ({ ...common, event: 'guess', generation, attempt })),
-  ]);
-  told.push({ ...common, event: 'replaced', generation: 9 });
-  const file = join(folder, 'history.jsonl');
-  const checked = [
-    { line: 'fault', at: brokenAt, kind: 'kill', nodes: '2' },
-    { line: 'healed', at, kind: 'kill', nodes: '2', happened },
-    { line: 'begin', at: 10, number: -1, person: 'ada', device: 'tablet', act: 'open passkey' },
-    { line: 'end', at: 20, number: -1, ...opened },
-    { line: 'node', name: 'node-1', ready: true },
-    { line: 'refresh', at, done: true },
-  ];
-  writeFileSync(file, [...spelled, ...told, ...checked, ...more].map((line) => JSON.stringify(line)).join('\n'));
-  const { status, stdout, stderr } = spawnSync('/usr/bin/python3', [JUDGE, file], { encoding: 'utf8' });
-  expect(stderr).toBe('');
-  return { status, findings: stdout.split('\n').filter((line) => line.startsWith('WRONG: ')), stdout };
-}
+const announces = (generation: number, digest: string) => thief('deposit', "thief's", { outcome: 'waiting', generation, digest });
+const objects = (generation: number, digest: string) => phone('object', '', { outcome: 'cancelled', generation, digest });
+const wins = (generation: number, digest: string) => thief('deposit', "thief's", { ...deposited(generation, "thief's"), digest });
+/** Takes as long as the cooling-off time of a careless person. */
+const WAIT = times(3, phone('object', '', { outcome: 'nothing' }));
+const ENDING = [
+  ...[announces(10, 'x'), objects(10, 'x'), announces(10, 'y'), ...WAIT, wins(10, 'y')],
+  ...[announces(11, 'z'), ...WAIT, thief('remove', '', { outcome: 'deposited', generation: 11, digest: 'z' })],
+];
+const CARELESS = { coolingOffMs: 300, ending: ENDING };
+const ROBBED = { ...CARELESS, last: phone('recover', "thief's", second) };
 
 it('the judge finds nothing in a good history, and says what was not tried', () => {
   const { status, findings, stdout } = judge([DEPOSIT, ...guesses(9), RECOVER, ...guesses(10)], {
@@ -94,35 +56,106 @@ it('the judge finds nothing in a good history, and says what was not tried', () 
 });
 
 it('the judge reports nothing if a correct fleet could have produced the history', () => {
-  const unheard = phone('deposit', 'two', { outcome: 'unheard' });
-  expect(judge([DEPOSIT, unheard, thief('recover', 'one', wrong), thief('recover', 'two', opened)]).findings).toEqual([]);
+  expect(judge([DEPOSIT, INTERRUPTED, phone('recover', 'one', wrong)], { last: phone('recover', 'two', second) }).findings).toEqual([]);
   const unconfirmed = phone('recover', 'one', { ...opened, confirmed: false });
   expect(judge([DEPOSIT, unconfirmed, ...guesses(11)]).findings).toEqual([]);
   expect(judge([DEPOSIT, ...guesses(10)], { last: LAST_GUESS }).findings).toEqual([]);
-  const split = [
-    { line: 'begin', at: 1090, number: -3, person: 'ada', device: 'thief', act: 'recover', passcode: 'mistyped' },
-    { line: 'end', at: 1260, number: -3, outcome: 'last-guess' },
-  ];
-  expect(judge([DEPOSIT, ...guesses(9), LAST_GUESS], { last: LAST_GUESS, more: split }).findings).toEqual([]);
+  // Split votes use up a number, and a node that missed a success makes a figure too low.
+  expect(judge([DEPOSIT, ...guesses(8), guess({ numbers: 2 })], { last: LAST_GUESS }).findings).toEqual([]);
+  expect(judge([DEPOSIT, RECOVER, guess({ left: 8 }), ...guesses(8)]).findings).toEqual([]);
+  expect(judge([DEPOSIT, announces(2, 'a'), ...WAIT, wins(2, 'a'), phone('recover', 'one', wrong)], ROBBED).findings).toEqual([]);
   const putBack = { line: 'fault', at: 0, kind: 'old token', nodes: '2' };
   const more = [putBack, { line: 'node', name: 'node-2', ready: false, standing: 'quarantined' }];
   expect(judge([DEPOSIT], { more }).findings).toEqual([]);
 });
 
-it.each<[string, readonly Act[], RegExp, Parameters<typeof judge>[1]?]>([
+it.each<[string, readonly Act[], RegExp, Around?]>([
   ['an eleventh guess', [DEPOSIT, ...guesses(11)], /11 wrong guesses were answered/, { last: LOCKED }],
   ['an eleventh guess that opens', [DEPOSIT, ...guesses(10), RECOVER], /answered after 10 wrong ones/],
   [
     'a passcode that was replaced',
     [DEPOSIT, phone('deposit', 'two', deposited(2, 'two')), RECOVER],
     /opened that was replaced/,
-    { last: phone('recover', 'two', second), generations: [1, 2] },
+    { last: phone('recover', 'two', second) },
   ],
   [
-    'an announcement that nobody was told',
-    [DEPOSIT, thief('deposit', "thief's", { outcome: 'waiting' })],
-    /heard of nothing announced/,
-    { events: ['success'] },
+    'one of two announcements that nobody was told',
+    [DEPOSIT, announces(2, 'a'), announces(2, 'b')],
+    /1 of 2 events: passcode announced/,
+    untold('announced', { id: 'announced b' }),
+  ],
+  [
+    'one of two objections that nobody was told',
+    [DEPOSIT, objects(2, 'a'), objects(2, 'b')],
+    /1 of 2 events: passcode cancelled/,
+    untold('cancelled', { id: 'cancelled a' }),
+  ],
+  [
+    'a passkey that nobody was told',
+    [DEPOSIT, PASSKEY],
+    /0 of 1 events: passkey registered/,
+    { ...passkeyOpens(), ...untold('registered', { way: 'passkey' }) },
+  ],
+  ['a use of a passkey that nobody was told', [DEPOSIT], /0 of 1 events: passkey success/, untold('success', { way: 'passkey' })],
+  [
+    'a deletion that is told as a replacement',
+    [DEPOSIT, phone('remove', '', { outcome: 'deposited', generation: 2 })],
+    /never heard of it.*remove/,
+    { last: phone('recover', 'one', { outcome: 'nothing' }), ...untold('deleted'), ...told('replaced', 2, 0) },
+  ],
+  ['a guess that is told, and that nobody made', [DEPOSIT], /what nobody did: guess 1, 7/, told('guess', 1, 7)],
+  ['a deletion that is told, and that had no quorum', [DEPOSIT], /what nobody did: deleted 5/, told('deleted', 5, 0)],
+  ['a guess too many that is left', [DEPOSIT, guess(), guess({ left: 9 })], /guesses left are none of \[8\]/],
+  ['a guess too few that is left', [DEPOSIT, guess({ left: 8 })], /guesses left are none of \[9\]/],
+  ['guesses left that ignore successes', [DEPOSIT, ...times(10, RECOVER), ...times(6, guess({ left: 0 }))], /all 6 figures/],
+  ['two guesses under one number', [DEPOSIT, guess(), guess({ numbers: 0 })], /without a number of its own/],
+  ['a recovery that wastes numbers', [DEPOSIT, guess({ numbers: 4 })], /used up 4 numbers/],
+  ['an erasure after the last guess was right', [DEPOSIT, ...guesses(9)], /erased in spite of this success/, told('erased', 1, 10)],
+  ['a thief who does not wait long enough', [DEPOSIT, announces(2, 'a'), wins(2, 'a')], /got a quorum after 1\d\d ms/, ROBBED],
+  [
+    'a thief who gets a quorum early, and hears no more',
+    [DEPOSIT, thief('remove', '', { outcome: 'unheard', voted: 2 })],
+    /got a quorum after \d+ ms/,
+  ],
+  [
+    'a thief who wins after an objection',
+    [DEPOSIT, announces(2, 'a'), objects(2, 'a'), ...WAIT, wins(2, 'a')],
+    /what the owner cancelled/,
+    ROBBED,
+  ],
+  [
+    'an objection that is acknowledged too late',
+    [DEPOSIT, announces(2, 'a'), ...WAIT, wins(2, 'a'), objects(2, 'a')],
+    /what the owner cancelled/,
+    ROBBED,
+  ],
+  [
+    'a thief who wins without votes',
+    [DEPOSIT, wins(2, 'a')],
+    /in force without votes/,
+    {
+      ...ROBBED,
+      without: ({ line, digest }) => line === 'voted' && digest === 'a',
+      more: [{ line: 'voted', at: 0, person: 'ada', device: 'phone', generation: 2, digest: 'b' }],
+    },
+  ],
+  [
+    'an announced replacement that changes nothing',
+    [DEPOSIT, announces(2, 'a'), ...WAIT, wins(2, 'a'), RECOVER],
+    /opened that was replaced/,
+    ROBBED,
+  ],
+  [
+    'an announced deletion that never comes into force',
+    [DEPOSIT],
+    /no thief's remove ended as deposited/,
+    { ...CARELESS, ending: ENDING.slice(0, -1) },
+  ],
+  [
+    'a long run that lacks a kind of fault',
+    [DEPOSIT],
+    /lacks a kind of fault: database away/,
+    { more: ['kill', 'database away'].map((kind) => ({ line: 'planned', kind })) },
   ],
   ['another key', [DEPOSIT, phone('recover', 'one', { ...opened, right: false })], /another key came out/],
   ['a passcode that nobody set', [DEPOSIT, phone('recover', 'two', opened)], /a passcode opened that nobody set/],
@@ -134,36 +167,27 @@ it.each<[string, readonly Act[], RegExp, Parameters<typeof judge>[1]?]>([
     'a lock that opens, and is replaced later',
     [DEPOSIT, ...unheard(10), LOCKED, RECOVER, phone('deposit', 'two', deposited(2, 'two'))],
     /opened after it was locked/,
-    { last: phone('recover', 'two', second), generations: [1, 2] },
+    { last: phone('recover', 'two', second) },
   ],
-  ['a lock that nobody was told', [DEPOSIT, ...guesses(10)], /heard of nothing locked/, { last: LOCKED, events: [] }],
-  ['a success that nobody was told', [DEPOSIT], /heard of no success/, { events: [] }],
   [
-    'a removed key that opens',
-    [DEPOSIT, phone('remove', '', { outcome: 'deposited', generation: 2 })],
-    /replaced or removed/,
-    { generations: [1, 2] },
+    'a second lock that nobody was told',
+    [DEPOSIT, ...guesses(10), LOCKED, phone('deposit', 'two', deposited(2, 'two')), ...guesses(10)],
+    /never heard of the lock/,
+    { last: LOCKED, ...untold('locked', { generation: 2 }) },
   ],
+  ['one of two successes that nobody was told', [DEPOSIT, RECOVER], /never heard of the success/, untold('success', { attempt: 1 })],
+  ['a removed key that opens', [DEPOSIT, phone('remove', '', { outcome: 'deposited', generation: 2 })], /replaced or removed/],
   [
     'a key that is gone after an interrupted deposit',
-    [DEPOSIT, phone('deposit', 'two', { outcome: 'unheard' })],
+    [DEPOSIT, INTERRUPTED],
     /an acknowledged deposit was not there/,
     { last: phone('recover', 'one', { outcome: 'nothing' }) },
   ],
   ['an alarm at a device', [DEPOSIT, phone('recover', 'one', { outcome: 'error', code: 'alarm' })], /must be impossible/],
-  ['a fleet that serves nobody under faults', [DEPOSIT], /while things were broken/, { brokenAt: 50 }],
-  [
-    'guesses that are never sure',
-    [DEPOSIT, ...guesses(11).map(() => thief('recover', 'mistyped', { ...wrong, sure: false }))],
-    /none could be counted/,
-  ],
+  ['a fleet that serves nobody under faults', [DEPOSIT], /while things were broken/, { brokenAt: 60 }],
+  ['guesses that are never sure', [DEPOSIT, ...times(11, guess({ sure: false }))], /none could be counted/],
   ['two registrations in one generation', [DEPOSIT, ['laptop', 'deposit', 'two', deposited(1, 'two')]], /generation 1 stands twice/],
-  [
-    'a thief who replaces the key',
-    [DEPOSIT, thief('deposit', "thief's", deposited(2, "thief's"))],
-    /replaced the key/,
-    { generations: [1, 2] },
-  ],
+  ['a thief who replaces the key', [DEPOSIT, wins(2, 'a')], /a thief with the login got a quorum/, { last: ROBBED.last }],
   ['an owner who waits', [DEPOSIT, phone('deposit', 'two', { outcome: 'waiting' })], /the owner had to wait/],
   [
     'an owner who is locked out',
@@ -199,7 +223,7 @@ it.each<[string, readonly Act[], RegExp, Parameters<typeof judge>[1]?]>([
     'an event that nobody was told',
     [DEPOSIT, phone('deposit', 'two', deposited(2, 'two'))],
     /never heard of it.*two/,
-    { last: phone('recover', 'two', { ...second, confirmed: false }) },
+    { last: phone('recover', 'two', second), ...untold('replaced', { generation: 2 }) },
   ],
   [
     'keys that go stale',
@@ -207,7 +231,7 @@ it.each<[string, readonly Act[], RegExp, Parameters<typeof judge>[1]?]>([
     /cannot be refreshed: no witness/,
     { more: [{ line: 'refresh', at: 9e9, done: false, why: 'no witness' }] },
   ],
-  ['a guess that nobody was told of', [DEPOSIT, RECOVER], /2 guesses were answered, .* heard of 1/, { guessesTold: 1 }],
+  ['a guess that nobody was told of', [DEPOSIT, RECOVER], /never heard of the guess/, untold('guess', { attempt: 1 })],
   [
     'a node that takes anything',
     [DEPOSIT],
@@ -228,13 +252,11 @@ it.each<[string, readonly Act[], RegExp, Parameters<typeof judge>[1]?]>([
 });
 
 it('the judge does not take refusals for guesses', () => {
-  const { findings } = judge([DEPOSIT, ...Array.from({ length: 10 }, () => LAST_GUESS)], { last: LOCKED });
+  const { findings } = judge([DEPOSIT, ...times(10, LAST_GUESS)], { last: LOCKED });
   expect(findings.at(-1)).toMatch(/locked after 0 guesses/);
 });
 
 it('the judge does not accept a history in which nobody did or saw anything', () => {
-  const file = join(folder, 'empty.jsonl');
-  writeFileSync(file, '');
-  const { status, stdout } = spawnSync('/usr/bin/python3', [JUDGE, file], { encoding: 'utf8' });
+  const { status, stdout } = judgeLines([]);
   expect({ status, findings: stdout.match(/^WRONG: nobody .*$/gm) }).toMatchObject({ status: 1, findings: { length: 4 } });
 });

@@ -1,0 +1,30 @@
+/** The kinds of people in a torture run. Devices whose name ends with "thief" have the login, but not the key. */
+
+export type Act = 'recover' | 'mistype' | 'deposit' | 'remove' | 'object' | 'open passkey' | 'announce' | 'move' | 'rest' | 'lurk';
+/** The relative frequency of each action of a device. */
+export type Habits = Readonly<Partial<Record<Act, number>>>;
+
+export interface Life {
+  readonly devices: Readonly<Record<string, Habits>>;
+  /** If set, it is so short that what a thief announces comes into force during a run. */
+  readonly coolingOffSeconds?: number;
+}
+
+const OWNER = { recover: 6, mistype: 1, deposit: 2, object: 2, 'open passkey': 2 } as const;
+/** Only people whose login nobody else has delete their key: an empty account goes to whoever registers first. */
+const ALONE = { ...OWNER, remove: 0.5 } as const;
+
+export const LIVES: readonly Life[] = [
+  { devices: { phone: OWNER, laptop: OWNER, thief: { mistype: 3, announce: 2, remove: 0.5 } } },
+  { devices: { phone: { ...ALONE, move: 1 }, laptop: ALONE } },
+  // This owner never recovers the key, so only a new deposit gives the thieves new guesses.
+  { devices: { phone: { rest: 40, deposit: 1 }, thief: { mistype: 1 }, 'second thief': { mistype: 1 } } },
+  // This owner often objects too late, and takes the account back with the owner key that the passkey names. A thief
+  // who lurks hears of an objection only after the waiting time, when the nodes would vote without it.
+  {
+    devices: { phone: { rest: 12, object: 1.5, recover: 2, deposit: 0.7 }, thief: { announce: 4, remove: 2, lurk: 1 } },
+    coolingOffSeconds: 10,
+  },
+];
+
+export const isThiefs = (device: string): boolean => device.endsWith('thief');
