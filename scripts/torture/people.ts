@@ -237,11 +237,10 @@ export class Person {
   async #write(device: string, begun: Line, work: () => Promise<Deposited>): Promise<Deposited | undefined> {
     const done = await this.#history.during({ person: this.name, device, ...begun }, work, this.#inForce);
     if (done?.kind !== 'waiting') return done;
-    const feed = await this.#client(device)
-      .events(PASSCODE)
-      .catch(() => undefined);
-    for (const { kind, generation, digest, seen } of feed?.events ?? []) {
-      if (kind !== 'announced' || seen.length < QUORUM || this.#announced.has(digest)) continue;
+    const client = this.#client(device);
+    const feed = await client.events(PASSCODE).catch(() => undefined);
+    for (const { slot, kind, generation, digest, seen } of feed?.events ?? []) {
+      if (slot !== client.slot(PASSCODE) || kind !== 'announced' || seen.length < QUORUM || this.#announced.has(digest)) continue;
       this.#announced.add(digest);
       this.#history.write({ line: 'announced', person: this.name, generation, digest });
     }

@@ -102,7 +102,7 @@ def false_guesses_left(acts):
         generation, attempt = act.guess
         before = [one for one in acts if one.act == "recover" and one.begin <= act.end]
         highest = max(number for one in before for its, number in one.sent if its == generation)
-        opened = [one for one in before if one.outcome == "opened" and one.guess and one.guess[0] == generation]
+        opened = [one for one in before if one.may_refill and one.guess and one.guess[0] == generation]
         cleared = [0] + [one.guess[1] for one in opened]
         possible = {max(0, success + GUESSES - tried) for success in cleared for tried in range(max(attempt, success), highest + 1)}
         if act.told["left"] not in possible:
@@ -242,7 +242,7 @@ def never_told(acts, lines):
             yield f"the account service never heard of the guess: {act}"
         if act.is_success and act.guess:
             # A node does not record a success if it has a later one, which another device may have confirmed first.
-            later = [one.guess for one in acts if one.outcome == "opened" and one.guess and one.begin <= act.end and one.guess >= act.guess]
+            later = [one.guess for one in acts if one.may_refill and one.guess and one.begin <= act.end and one.guess >= act.guess]
             if not any(("success", *guess) in heard for guess in later if guess[0] == act.guess[0]):
                 yield f"the account service never heard of the success: {act}"
         if act.outcome == "locked":
