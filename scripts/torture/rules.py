@@ -242,8 +242,8 @@ def never_told(acts, lines):
             yield f"the account service never heard of the guess: {act}"
         if act.is_success and act.guess:
             # A node does not record a success if it has a later one, which another device may have confirmed first.
-            later = [one.guess for one in acts if one.may_refill and one.guess and one.begin <= act.end and one.guess >= act.guess]
-            if not any(("success", *guess) in heard for guess in later if guess[0] == act.guess[0]):
+            later = [one.guess for one in acts if one.may_refill and one.guess and one.begin <= act.end and one.guess > act.guess]
+            if not any(("success", *guess) in heard for guess in [act.guess, *later] if guess[0] == act.guess[0]):
                 yield f"the account service never heard of the success: {act}"
         if act.outcome == "locked":
             # The device is not told the generation of a lock, but it is none that was replaced before.
