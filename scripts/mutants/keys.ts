@@ -1,7 +1,7 @@
 /** Mutants that let a key or a share out of a token (law 4), or let a client use keys that its entry lacks (law 6). */
 import { mutants } from './mutant.ts';
 
-const SHARE = ['test/host/token/share.test.ts'];
+const SHARE = ['test/host/token/inside.test.ts'];
 const CLIENT = ['test/protocol/quorum/client.test.ts'];
 
 export const ofKeys = [
