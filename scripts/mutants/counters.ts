@@ -4,6 +4,7 @@
  */
 import { mutants } from './mutant.ts';
 
+const RELOAD = ['test/host/token/reload.test.ts'];
 const BANK = ['proof', 'bank', 'whole'].map((name) => `test/host/token/bank/${name}.test.ts`);
 
 export const ofCounters = [
@@ -105,6 +106,9 @@ export const ofCounters = [
     ],
     BANK,
   ),
+  ...mutants('src/host/token/profiles.ts', [['never frees what SoftHSM keeps', 'reloadAfter: 4096,', '']], RELOAD),
+  ...mutants('src/host/token/queue.ts', [['calls the token while it is loaded again', ' && !this.#held', '']], RELOAD),
+  ...mutants('src/host/token/pool.ts', [['spoils running votes with each reload', 'resumes: true', 'resumes: false']], RELOAD),
   ...mutants(
     'src/host/token/tree/tree.ts',
     [['believes whatever the disk has', ' && equalBytes(hashOf(path, node), hash)', '']],

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { findToken } from '../../../src/host/token/find.ts';
 import { createNodeKeys, openToken } from '../../../src/host/token/index.ts';
 import { Module } from '../../../src/host/token/pkcs11.ts';
+import { profiles } from '../../../src/host/token/profiles.ts';
 import { concatBytes } from '../../../src/protocol/base/bytes.ts';
 import { NEW_COUNTERS } from '../../../src/protocol/quorum/counters.ts';
 import { hash } from '../../../src/protocol/statements/signed.ts';
@@ -14,6 +15,10 @@ const hsm = makeSoftHsm(['node']);
 const config = { ...hsm.config('node'), deadlineMs: 120_000 };
 beforeAll(() => void createNodeKeys({ ...config, pages: 4 }));
 afterAll(() => hsm.remove());
+
+it('does so with SoftHSM only', () => {
+  expect(profiles.filter(({ reloadAfter }) => reloadAfter !== undefined).map(({ name }) => name)).toEqual(['softhsm2']);
+});
 
 it.each([
   ['in the token', {}],
