@@ -3,7 +3,7 @@
 #
 #   scripts/setup.sh              what a node, a client and the tests need
 #   scripts/setup.sh --chromium   also the browser that passkey tests drive
-#   scripts/setup.sh --go         also Go with its packages for notes and transparency logs, for comparison tests
+#   scripts/setup.sh --go         also Go with its packages for notes and transparency logs, and litewitness, for comparison tests
 #   scripts/setup.sh --python     also what the Python client needs, for comparison tests
 #   scripts/setup.sh --postgres   also PostgreSQL's programs, for tests of stores in a database; no server is started or left
 #   scripts/setup.sh --modules    also other PKCS#11 modules, for tests of `holdfast token check`
@@ -28,11 +28,12 @@ packages=(ca-certificates curl git softhsm2 opensc age zstd attr acl g++ make py
 package_tools=no
 prometheus=no
 scanner=no
+litewitness=no
 conda=()
 for flag in "$@"; do
   case $flag in
     --chromium) packages+=(chromium) ;;
-    --go) packages+=(golang-go golang-golang-x-mod-dev) ;;
+    --go) packages+=(golang-go golang-golang-x-mod-dev openssh-client); litewitness=yes ;;
     --python) packages+=(python3-cryptography python3-argon2) ;;
     --postgres) packages+=(postgresql-15) ;;
     --modules) packages+=(libnss3 p11-kit p11-kit-modules swtpm libtpm2-pkcs11-1 opencryptoki) ;;
@@ -171,6 +172,28 @@ install_prometheus() {
   rm -r "$folder"
 }
 
+# Takes a witness that others wrote out of Debian 14's package. It runs on Debian 12, which has none. That of Debian 13
+# crashes when it stores a checkpoint. apt verifies Debian's signature, and keeps the package list in a folder of its own.
+install_litewitness() {
+  local tools=node_modules/.bin folder mirror apt
+  [ -x $tools/litewitness ] && [ -x $tools/witnessctl ] && return
+  folder=$(mktemp -d)
+  mkdir -p "$folder/lists/partial"
+  # shellcheck disable=SC2016
+  mirror=$(apt-get indextargets --no-release-info --format '$(RELEASE) $(REPO_URI)' | awk '$1 == "bookworm" && !n++ { print $2 }')
+  echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror forky main" >"$folder/sources.list"
+  apt=(apt-get -q -o "Dir::Etc::SourceList=$folder/sources.list" -o Dir::Etc::SourceParts=/dev/null
+    -o "Dir::State::Lists=$folder/lists" -o "Dir::Cache=$folder" -o Acquire::Languages=none)
+  say 'fetching litewitness from Debian 14 ...'
+  if (cd "$folder" && "${apt[@]}" update && "${apt[@]}" download 'torchwood=0.9.*' && dpkg-deb -x ./*.deb .) \
+    </dev/null >"$log" 2>&1; then
+    install -m 0755 "$folder"/usr/bin/{litewitness,witnessctl} $tools
+  else
+    say 'without litewitness, because apt cannot get torchwood 0.9 of Debian 14: its tests will be skipped'
+  fi
+  rm -r "$folder"
+}
+
 # Installs programs that Debian lacks, apart from everything else. Tests that need a missing one are skipped.
 install_from_conda_forge() {
   local folder=node_modules/.conda there
@@ -211,5 +234,6 @@ scripts/build-provider >"$log" 2>&1 || { cat "$log" >&2; die 'building our addon
 verify
 [ $package_tools = no ] || install_package_tools
 [ $scanner = no ] || install_scanner
+[ $litewitness = no ] || install_litewitness
 [ $prometheus = no ] || install_prometheus
 [ ${#conda[@]} = 0 ] || install_from_conda_forge "${conda[@]}"

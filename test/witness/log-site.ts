@@ -106,6 +106,12 @@ export class LogSite {
     this.site.write('keeper/witness.json', JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), log }));
   }
 
+  /** Has the log ask this third party instead of the one that `make` started. */
+  askOnly(party: { readonly vkey: string; readonly url: string }): void {
+    const { log } = JSON.parse(readFileSync(this.site.path('keeper', 'witness.json'), 'utf8'));
+    this.configure({ ...log, witnesses: [party] });
+  }
+
   /** Makes the next root, signed by both sides, where the log's witness reads it. */
   rotate(plan: Parameters<World['rotate']>[0]): string {
     const { log, witness, third } = this.vkeys;
