@@ -5,6 +5,7 @@ import { backup } from './parsers/backup.ts';
 import { evidence } from './parsers/evidence.ts';
 import { files } from './parsers/files.ts';
 import { log } from './parsers/log.ts';
+import { passkeys } from './parsers/passkeys.ts';
 import { people } from './parsers/people.ts';
 import { stream } from './parsers/stream.ts';
 import { trust } from './parsers/trust.ts';
@@ -18,6 +19,7 @@ export const parsers: Readonly<Record<string, Parser>> = {
   ...trust,
   ...backup,
   ...people,
+  ...passkeys,
   ...files,
   ...evidence,
 };

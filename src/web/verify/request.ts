@@ -33,5 +33,7 @@ function addressOf(text: string): string | undefined {
   const spelled = /^https?:\/\//.test(text) ? text : `https://${text}`;
   if (text === '' || !URL.canParse(spelled)) return undefined;
   const { origin, pathname } = new URL(spelled);
-  return `${origin}${pathname}`.replace(/\/(index\.html|verify\.html)?$/, '');
+  const parts = pathname.split('/');
+  const last = parts.findLastIndex((part) => !['', 'index.html', 'verify.html'].includes(part));
+  return origin + parts.slice(0, last + 1).join('/');
 }

@@ -1,5 +1,6 @@
 /** What people type, bring on paper or write down in a ceremony, and passes. */
 
+import { readErrand, spellErrand } from '../../../src/backup/person/errand.ts';
 import { readKey64, spellKey64 } from '../../../src/backup/person/key64.ts';
 import { parseTranscript, TRANSCRIPT_TYPE } from '../../../src/ceremony/transcript.ts';
 import { generateRecoveryCode, normalisePasscode, PASSCODE, readRecoveryCode } from '../../../src/client/index.ts';
@@ -9,6 +10,7 @@ import { deskState, given, readLine, refusal, spellLine } from '../../../src/hos
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { HoldfastError } from '../../../src/protocol/base/errors.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
+import { formatRequest, parseRequest } from '../../../src/web/verify/request.ts';
 import { claims, newClientKey, newIssuer, passesWith } from '../../host/http/passes.ts';
 import { type Parser, textOf } from '../parser.ts';
 
@@ -119,4 +121,29 @@ const pass: Parser = {
   },
 };
 
-export const people = { 'recovery-code': recoveryCode, passcode, key64, card, code, 'desk-line': deskLine, transcript, pass };
+/** A link to the verification page. */
+const link: Parser = {
+  spelling: 'many',
+  refuses: [],
+  seeds: () => [
+    `https://a.example/verify.html${formatRequest({ address: 'https://b.example/evidence', root: NO_ID })}`,
+    'b.example:8443/x',
+  ],
+  read(bytes) {
+    const request = parseRequest(new TextDecoder().decode(bytes));
+    return request && formatRequest(request);
+  },
+};
+
+/** A link from a terminal to the web client. */
+const errand: Parser = {
+  spelling: 'many',
+  refuses: [],
+  seeds: () => [spellErrand({ does: 'key', port: 4711, recipient: `age1${'q'.repeat(58)}` })],
+  read(bytes) {
+    const read = readErrand(new TextDecoder().decode(bytes));
+    return read && spellErrand(read);
+  },
+};
+
+export const people = { 'recovery-code': recoveryCode, passcode, key64, card, code, 'desk-line': deskLine, transcript, pass, link, errand };
