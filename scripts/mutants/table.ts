@@ -6,6 +6,7 @@ import { ofConversations } from './conversations.ts';
 import { ofCounters } from './counters.ts';
 import { ofKeys } from './keys.ts';
 import { ofLocks } from './locks.ts';
+import { ofLog } from './log.ts';
 import { ofMembers } from './members.ts';
 import type { Mutant } from './mutant.ts';
 import { ofNodes } from './nodes.ts';
@@ -25,4 +26,5 @@ export const table: readonly Mutant[] = [
   ...ofCounters,
   ...ofRegistrations,
   ...ofKeys,
+  ...ofLog,
 ];

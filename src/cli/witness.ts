@@ -15,11 +15,12 @@ export function witnessCommands(): Command {
     .requiredOption('--config <file>', 'its configuration (docs/witness.md)')
     .option('--json', 'print JSON')
     .action(async ({ config, json }: { config: string; json?: true }) => {
-      const { witness, log, tls } = await setUpWitness(readConfig(config), { trace: spoken(), stop: new AbortController().signal });
+      const { witness, log, mlDsa, tls } = await setUpWitness(readConfig(config), { trace: spoken(), stop: new AbortController().signal });
       const tlsKey = toBase64url(tls);
-      if (json) return printJson({ witness: witness.text, ...(log && { log: log.text }), tlsKey });
+      if (json) return printJson({ witness: witness.text, ...(log && { log: log.text }), ...(mlDsa && { mlDsa: mlDsa.text }), tlsKey });
       if (log !== undefined) print(`log      ${log.text}`);
       print(`witness  ${witness.text}`);
+      if (mlDsa !== undefined) print(`ml-dsa   ${mlDsa.text}`);
       print(`tls key  ${tlsKey}`);
     });
   group

@@ -8,43 +8,32 @@
  *                                   an empty line
  *   <checkpoint>
  */
-import { toBase64 } from '../protocol/base/base64.ts';
 import { equalBytes, idToBytes } from '../protocol/base/bytes.ts';
-import { fail, HoldfastError } from '../protocol/base/errors.ts';
+import { fail } from '../protocol/base/errors.ts';
 import { hash } from '../protocol/statements/signed.ts';
-import { type Checkpoint, parseCheckpoint, parseDecimal, parseHash, type TreeHead } from '../protocol/tlog/checkpoint.ts';
+import { parseDecimal, type TreeHead } from '../protocol/tlog/checkpoint.ts';
 import { verifyConsistency } from '../protocol/tlog/merkle.ts';
-import { isSignedBy, type Note, parseNote } from '../protocol/tlog/note.ts';
+import { isSignedBy } from '../protocol/tlog/note.ts';
 import type { Vkey } from '../protocol/tlog/vkey.ts';
+import { formatRequest, type Proven, parseRequest, unverified } from './request.ts';
 
-const PROOF_LINES_MAX = 63;
-
-export interface AddCheckpoint {
+export interface AddCheckpoint extends Proven {
   readonly old: number;
-  readonly proof: readonly Uint8Array[];
-  readonly note: Note;
-  readonly checkpoint: Checkpoint;
 }
 
 /** @throws `malformed`, `too-large` */
 export function parseAddCheckpoint(body: string): AddCheckpoint {
-  const end = body.indexOf('\n\n');
-  if (end < 0) return fail('malformed', 'expected the old size, a proof, an empty line and a checkpoint');
-  const [first = '', ...proof] = body.slice(0, end).split('\n');
+  const {
+    head: [first = ''],
+    ...proven
+  } = parseRequest(body, 1);
   if (!first.startsWith('old ')) return fail('malformed', 'expected the line: old <size>');
-  if (proof.length > PROOF_LINES_MAX) return fail('malformed', `a proof has at most ${PROOF_LINES_MAX} lines`, { got: proof.length });
-  const note = parseNote(body.slice(end + 2));
-  return {
-    old: parseDecimal(first.slice('old '.length), 'old size'),
-    proof: proof.map((line) => parseHash(line, 'a line of the proof')),
-    note,
-    checkpoint: parseCheckpoint(note.text),
-  };
+  return { old: parseDecimal(first.slice('old '.length), 'old size'), ...proven };
 }
 
 /** @param checkpoint the signed note */
 export function formatAddCheckpoint(old: number, proof: readonly Uint8Array[], checkpoint: string): string {
-  return [`old ${old}`, ...proof.map(toBase64), '', checkpoint].join('\n');
+  return formatRequest([`old ${old}`], proof, checkpoint);
 }
 
 /** A log that this witness cosigns. */
@@ -75,7 +64,7 @@ export function refusalOf(
   latest: TreeHead,
 ): Refusal | undefined {
   if (log === undefined || checkpoint.origin !== log.origin) return { status: 404, why: 'this log is not cosigned here' };
-  const unsigned = unsignedBy(note, log.vkeys);
+  const unsigned = unverified(() => log.vkeys.some((vkey) => isSignedBy(note, vkey)), 'the key that is known for this log');
   if (unsigned !== undefined) return { status: 403, why: unsigned };
   const { size, root } = checkpoint;
   if (old > size) return { status: 400, why: 'the old size is larger than that of the checkpoint' };
@@ -85,13 +74,4 @@ export function refusalOf(
   if (!verifyConsistency({ ...from, size, root, proof }))
     return { status: 422, why: 'the tree is not shown to hold the one cosigned last' };
   return undefined;
-}
-
-function unsignedBy(note: Note, vkeys: readonly Vkey[]): string | undefined {
-  try {
-    return vkeys.some((vkey) => isSignedBy(note, vkey)) ? undefined : 'the key that is known for this log did not sign the checkpoint';
-  } catch (error) {
-    if (error instanceof HoldfastError && error.code === 'not-signed') return error.message;
-    throw error;
-  }
 }

@@ -150,6 +150,11 @@ const config = z.strictObject({
         'Label of the key of the log in the token. A new key gets another label.',
         'make this witness refuse to start, because the roots name another key',
       ),
+      mlDsa: told(
+        word.optional(),
+        'Label of a secret in the token. With it the witness also cosigns with ML-DSA-44, and signs subtrees. That key follows from the secret, and is in the memory of the witness: read "ML-DSA-44 and subtrees" first.',
+        'make this witness refuse to start, or stop its cosignatures with ML-DSA-44',
+      ),
     })
     .prefault({}),
   dataDir: told(

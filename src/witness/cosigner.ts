@@ -4,6 +4,8 @@
  * larger one (c2sp.org/tlog-witness, "add-checkpoint"). It reads the stored record again for every request. The
  * token's memory (memory.ts) detects an older record that was put back.
  *
+ * With an ML-DSA-44 key (ml-dsa-key.ts) it cosigns each checkpoint twice, and signs subtrees of such checkpoints.
+ *
  *   cosigned/<SHA-256 of the origin, hex>/latest.json   {"origin", "size", "root"}: written before the key signs
  *   cosigned/<SHA-256 of the origin, hex>/checkpoint    public: the checkpoint, signed by the log and cosigned by us
  */
@@ -11,15 +13,18 @@ import { z } from 'zod';
 import type { Files } from '../host/files/files.ts';
 import { fromBase64, toBase64 } from '../protocol/base/base64.ts';
 import { type Id, utf8 } from '../protocol/base/bytes.ts';
-import { alarm } from '../protocol/base/errors.ts';
+import { alarm, fail } from '../protocol/base/errors.ts';
 import type { Clock } from '../protocol/base/ports.ts';
 import { hash } from '../protocol/statements/signed.ts';
 import type { TreeHead } from '../protocol/tlog/checkpoint.ts';
 import { cosign } from '../protocol/tlog/cosignature.ts';
-import { formatNote, formatSignatureLine, signaturesOf } from '../protocol/tlog/note.ts';
+import { wholeTree } from '../protocol/tlog/cosignature-format.ts';
+import { formatNote, type NoteSignature, signaturesOf } from '../protocol/tlog/note.ts';
 import type { SignBytes, Vkey } from '../protocol/tlog/vkey.ts';
 import { type AddCheckpoint, EMPTY_TREE, parseAddCheckpoint, type Refusal, refusalOf, type WitnessedLog } from './add-checkpoint.ts';
 import { type Memory, requireNotBehind } from './memory.ts';
+import type { MlDsaKey } from './ml-dsa-key.ts';
+import { parseSignSubtree, subtreeRefusalOf } from './sign-subtree.ts';
 import { Turns } from './turns.ts';
 
 export interface CosignerParts {
@@ -27,6 +32,7 @@ export interface CosignerParts {
   readonly vkey: Vkey;
   /** Signs with the witness key in the token. */
   readonly sign: SignBytes;
+  readonly mlDsa?: MlDsaKey | undefined;
   readonly logs: readonly WitnessedLog[];
   readonly files: Files;
   /** The record in the token. */
@@ -39,8 +45,8 @@ export interface CosignerParts {
   readonly onInconsistent: (checkpoint: string, latest: TreeHead, why: string) => void;
 }
 
-/** The signature line without its line feed, or the refusal. */
-export type Cosigned = { readonly line: string } | Refusal;
+/** The cosignatures, or the refusal. For a checkpoint, the first is that of the witness key in the token. */
+export type Cosigned = { readonly lines: readonly [NoteSignature, ...NoteSignature[]] } | Refusal;
 
 const record = z.strictObject({ origin: z.string(), size: z.int().min(0), root: z.string() });
 
@@ -76,16 +82,31 @@ export class Cosigner {
       const refusal = refusalOf(asked, log, latest);
       if (refusal?.status === 422) this.#parts.onInconsistent(formatNote(asked.note), latest, refusal.why);
       if (refusal !== undefined) return refusal;
-      const { clock, sign, files, memory } = this.#parts;
+      const { clock, sign, mlDsa, files, memory } = this.#parts;
       requireNotBehind(log.origin, latest, await memory.latest(log.origin));
       await this.#record(asked);
       await memory.remember(log.origin, asked.checkpoint);
       const { note } = asked;
-      const line = await cosign(note.text, this.vkey, Math.floor(clock() / 1000), sign);
-      const signatures = [...log.vkeys.flatMap((vkey) => signaturesOf(note, vkey).slice(0, 1)), line];
+      const seconds = Math.floor(clock() / 1000);
+      const line = await cosign(note.text, this.vkey, seconds, sign);
+      const lines = mlDsa === undefined ? ([line] as const) : ([line, mlDsa.cosign(wholeTree(asked.checkpoint), seconds)] as const);
+      const signatures = [...log.vkeys.flatMap((vkey) => signaturesOf(note, vkey).slice(0, 1)), ...lines];
       await files.write(`${folderOf(log.origin)}/checkpoint`, formatNote({ text: note.text, signatures }));
-      return { line: formatSignatureLine(line) };
+      return { lines };
     });
+  }
+
+  /**
+   * Handles the body of a request. It records nothing, because the request brings a checkpoint that was recorded.
+   * @throws `malformed`, `too-large`; `not-found` without an ML-DSA-44 key
+   */
+  signSubtree(body: string): Cosigned {
+    const { mlDsa } = this.#parts;
+    if (mlDsa === undefined) return fail('not-found', 'this witness signs no subtrees: its configuration has no keys.mlDsa');
+    const asked = parseSignSubtree(body);
+    const { origin } = asked.checkpoint;
+    // The time is zero, because the checkpoint may be old: its tree need not be the largest any more.
+    return subtreeRefusalOf(asked, this.#logs.has(origin), mlDsa.vkey) ?? { lines: [mlDsa.cosign({ ...asked.subtree, origin }, 0)] };
   }
 
   /** Call this before serving anything. @throws `alarm` if a record is older than what the token remembers */

@@ -1,7 +1,7 @@
 /**
  * The witness's keys, in their own token: one for the log, and one for cosignatures. `holdfast witness setup`
  * (setup.ts) makes them once. The log's key signs only checkpoints of this log, and the witness key signs only what
- * cosigner.ts has recorded.
+ * cosigner.ts has recorded. If the configuration asks for it, the token also has the secret of ml-dsa-key.ts.
  */
 
 import { type Obtaining, obtainPin } from '../host/custody/pin.ts';
@@ -9,15 +9,20 @@ import { type Creation, type KeySpec, openSigners, type Signers, type TokenConfi
 import { fail } from '../protocol/base/errors.ts';
 import { COSIGNATURE_KEY, makeVkey, NOTE_KEY, type SignBytes, type Vkey } from '../protocol/tlog/vkey.ts';
 import type { Config } from './config.ts';
+import { type MlDsaKey, mlDsaKey, SEED_LABEL } from './ml-dsa-key.ts';
 
 export const logKey = ({ keys }: Config): KeySpec => ({ label: keys.log, kind: 'ed25519' });
 export const witnessKey = ({ keys }: Config): KeySpec => ({ label: keys.witness, kind: 'ed25519' });
+export const mlDsaSecret = ({ keys }: Config): KeySpec | undefined =>
+  keys.mlDsa === undefined ? undefined : { label: keys.mlDsa, kind: 'mac' };
 
 export interface WitnessKeys {
   /** Type 0x04. */
   readonly witness: Vkey;
   /** Type 0x01, with the log's origin as name. Only if the witness keeps a log. */
   readonly log?: Vkey;
+  /** Type 0x06. Only if the configuration has `keys.mlDsa`. */
+  readonly mlDsa?: Vkey;
 }
 
 /** @throws `configuration`; the reason if the wait for custodians was aborted */
@@ -30,33 +35,48 @@ export async function tokenOf({ token: place }: Config, obtaining: Obtaining): P
 const specsOf = (config: Config): KeySpec[] => [witnessKey(config), ...(config.log === undefined ? [] : [logKey(config)])];
 
 /** Adds the names from the configuration. @param publicKeys in the order of `specsOf` */
-function named({ name, log: kept }: Config, [witness, log]: readonly (Uint8Array | undefined)[]): WitnessKeys {
+function named({ name, log: kept }: Config, [witness, log]: readonly (Uint8Array | undefined)[], mlDsa: MlDsaKey | undefined): WitnessKeys {
   if (witness === undefined) return fail('token-unsuitable', 'the witness key in the token has no public half');
-  return { witness: makeVkey(name, COSIGNATURE_KEY, witness), ...(kept && log && { log: makeVkey(kept.origin, NOTE_KEY, log) }) };
+  return {
+    witness: makeVkey(name, COSIGNATURE_KEY, witness),
+    ...(kept && log && { log: makeVkey(kept.origin, NOTE_KEY, log) }),
+    ...(mlDsa && { mlDsa: mlDsa.vkey }),
+  };
 }
 
 /** Makes the missing keys, and never replaces one. @throws `token-unsuitable` if a key was not made inside the token */
 export function makeKeys(creation: Creation, config: Config): WitnessKeys {
-  const specs = specsOf(config);
-  for (const spec of specs) if (!creation.has(spec)) creation.createKey(spec);
-  return named(
-    config,
-    specs.map((spec) => creation.readBack(spec).publicKey),
-  );
+  const obtain = (spec: KeySpec) => {
+    if (!creation.has(spec)) creation.createKey(spec);
+    return creation.readBack(spec).publicKey;
+  };
+  const publicKeys = specsOf(config).map(obtain);
+  const secret = mlDsaSecret(config);
+  if (secret !== undefined) obtain(secret);
+  return named(config, publicKeys, secret && mlDsaKey(config.name, creation.sign(secret, SEED_LABEL)));
 }
 
 export interface WitnessToken extends Pick<Signers, 'state' | 'died' | 'keep' | 'kept' | 'close'> {
   readonly keys: WitnessKeys;
   readonly signAsWitness: SignBytes;
   readonly signAsLog: SignBytes;
+  readonly mlDsa: MlDsaKey | undefined;
 }
 
 /** @throws `token-unsuitable` naming a missing key; `token-unavailable`, `configuration` */
 export async function openWitnessToken(config: Config, obtaining: Obtaining): Promise<WitnessToken> {
   const signers = await openSigners(await tokenOf(config, obtaining), specsOf(config));
-  return Object.assign(signers, {
-    keys: named(config, signers.publicKeys),
-    signAsWitness: (bytes: Uint8Array) => signers.sign(witnessKey(config), bytes),
-    signAsLog: (bytes: Uint8Array) => signers.sign(logKey(config), bytes),
-  });
+  try {
+    const secret = mlDsaSecret(config);
+    const mlDsa = secret && mlDsaKey(config.name, await signers.sign(secret, SEED_LABEL));
+    return Object.assign(signers, {
+      keys: named(config, signers.publicKeys, mlDsa),
+      signAsWitness: (bytes: Uint8Array) => signers.sign(witnessKey(config), bytes),
+      signAsLog: (bytes: Uint8Array) => signers.sign(logKey(config), bytes),
+      mlDsa,
+    });
+  } catch (error) {
+    await signers.close();
+    throw error;
+  }
 }

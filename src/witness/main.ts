@@ -59,7 +59,7 @@ async function assemble(config: Config, stop: AbortSignal, clock: Clock, parts: 
   const { logger: trace } = openTrace({ level: config.trace.level, base: { witness: config.name } });
   const token = parts.add(await openWitnessToken(config, { trace, stop }), (it) => it.close());
   const files = new Files(config.dataDir);
-  const { keys, signAsWitness: sign } = token;
+  const { keys, signAsWitness: sign, mlDsa } = token;
   await requireSetUp(files, keys);
   parts.add(await ownFolder(config.dataDir), (it) => it.release());
   const logs = logsOf(config, keys);
@@ -69,7 +69,7 @@ async function assemble(config: Config, stop: AbortSignal, clock: Clock, parts: 
       'a log signed a checkpoint that was not cosigned: keep it, it may be proof of two histories',
     );
   const cosigner = parts.add(
-    new Cosigner({ vkey: keys.witness, sign, logs, files, memory: memoryOf(token), clock, onInconsistent }),
+    new Cosigner({ vkey: keys.witness, sign, mlDsa, logs, files, memory: memoryOf(token), clock, onInconsistent }),
     (it) => it.idle(),
   );
   await cosigner.requireNotBehind();
@@ -88,6 +88,7 @@ async function assemble(config: Config, stop: AbortSignal, clock: Clock, parts: 
   const closeListener = (it: Listener) => it.close(Math.max(0, stopByMs - clock()));
   const witness = {
     addCheckpoint: (body: string) => cosigner.addCheckpoint(body),
+    signSubtree: (body: string) => cosigner.signSubtree(body),
     monitored: (originHash: Id) => cosigner.monitored(originHash),
     tokenState: () => token.state,
   };

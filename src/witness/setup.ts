@@ -21,7 +21,7 @@ import { openCreation } from '../host/token/index.ts';
 import { alarm, fail } from '../protocol/base/errors.ts';
 import { EMPTY_TREE } from './add-checkpoint.ts';
 import type { Config } from './config.ts';
-import { logKey, makeKeys, tokenOf, type WitnessKeys, witnessKey } from './keys.ts';
+import { logKey, makeKeys, mlDsaSecret, tokenOf, type WitnessKeys, witnessKey } from './keys.ts';
 import { decide, lastDecision } from './log/decision.ts';
 import { makeTlsKey } from './tls-key.ts';
 
@@ -35,7 +35,7 @@ const mark = z.union([
     .transform(({ witness, log }) => ({ keys: [witness, ...(log === undefined ? [] : [log])] })),
 ]);
 
-const textsOf = ({ witness, log }: WitnessKeys): string[] => [witness.text, ...(log === undefined ? [] : [log.text])];
+const textsOf = ({ witness, log, mlDsa }: WitnessKeys): string[] => [witness, log, mlDsa].flatMap((vkey) => vkey?.text ?? []);
 
 /** Returns all keys that the folder was set up for. @throws `alarm` if the mark is damaged */
 async function marked(files: Files): Promise<readonly string[]> {
@@ -64,7 +64,7 @@ export async function setUpWitness(config: Config, obtaining: Obtaining): Promis
   const creation = openCreation(await tokenOf(config, obtaining));
   try {
     if ((await files.read(BEGUN)) === undefined) {
-      if (creation.has(witnessKey(config))) lost('witness', files);
+      if ([witnessKey(config), mlDsaSecret(config)].some((spec) => spec && creation.has(spec))) lost('witness', files);
       await files.write(BEGUN, '');
     }
     if (config.log !== undefined && (await lastDecision(files)) === undefined) {

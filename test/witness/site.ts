@@ -60,6 +60,7 @@ export const environmentOf = ({ path }: Site, member: string) => ({
 export interface SetUp {
   readonly witness: string;
   readonly log?: string;
+  readonly mlDsa?: string;
   readonly tlsKey: string;
 }
 

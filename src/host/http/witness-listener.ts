@@ -5,7 +5,7 @@
  *
  *   GET  /checkpoint  /tile/...                    c2sp.org/tlog-tiles; only if the witness keeps a log
  *   GET  /policy  /roots/<version>.root.json       the admission policy; the roots
- *   POST /add-checkpoint                           c2sp.org/tlog-witness
+ *   POST /add-checkpoint  /sign-subtree            c2sp.org/tlog-witness
  *   GET  /<SHA-256 of an origin, hex>/checkpoint   the latest cosigned checkpoint of that log
  *   GET  /health  /ready
  */
@@ -14,12 +14,13 @@ import type { Express, Request, Response } from 'express';
 import helmet from 'helmet';
 import { toId } from '../../protocol/base/bytes.ts';
 import { fail } from '../../protocol/base/errors.ts';
+import { formatSignatureLine } from '../../protocol/tlog/note.ts';
 import { parseTilePath, TILE_WIDTH } from '../../protocol/tlog/tile.ts';
 import { answerError, noSuchRoute } from './answer.ts';
 import { type FrontOptions, frontApp, limitRate, serveFront } from './front.ts';
 import type { Listener } from './listen.ts';
 import { textBody } from './text-body.ts';
-import type { LogPort, WitnessPort } from './witness-ports.ts';
+import type { LogPort, WitnessAnswer, WitnessPort } from './witness-ports.ts';
 
 /** Enough for 63 lines of proof and sixteen post-quantum signatures. */
 const CHECKPOINT_BYTES_MAX = 128 * 1024;
@@ -50,14 +51,20 @@ function addLogRoutes(app: Express, log: LogPort): void {
   });
 }
 
+function answerCosigned(response: Response, cosigned: WitnessAnswer): void {
+  response.setHeader('cache-control', CACHED.never);
+  if ('lines' in cosigned) response.type(TEXT).send(cosigned.lines.map((line) => `${formatSignatureLine(line)}\n`).join(''));
+  // Uses Node's own functions, because Express would add a character set, which this content type does not have.
+  else if (cosigned.status === 409) response.writeHead(409, { 'content-type': 'text/x.tlog.size' }).end(`${cosigned.size}\n`);
+  else response.status(cosigned.status).type(TEXT).send(`${cosigned.why}\n`);
+}
+
 function addWitnessRoutes(app: Express, witness: WitnessPort): void {
   app.post('/add-checkpoint', ...textBody(CHECKPOINT_BYTES_MAX), async ({ body }: Request, response: Response) => {
-    const cosigned = await witness.addCheckpoint(body as string);
-    response.setHeader('cache-control', CACHED.never);
-    if ('line' in cosigned) response.type(TEXT).send(`${cosigned.line}\n`);
-    // Uses Node's own functions, because Express would add a character set, which this content type does not have.
-    else if (cosigned.status === 409) response.writeHead(409, { 'content-type': 'text/x.tlog.size' }).end(`${cosigned.size}\n`);
-    else response.status(cosigned.status).type(TEXT).send(`${cosigned.why}\n`);
+    answerCosigned(response, await witness.addCheckpoint(body as string));
+  });
+  app.post('/sign-subtree', ...textBody(CHECKPOINT_BYTES_MAX), ({ body }: Request, response: Response) => {
+    answerCosigned(response, witness.signSubtree(body as string));
   });
   app.get('/:origin/checkpoint', async ({ params }, response) => {
     answer(response, TEXT, 'shortly', await witness.monitored(toId(params.origin)));

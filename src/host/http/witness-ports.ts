@@ -2,20 +2,20 @@
 
 import type { Id } from '../../protocol/base/bytes.ts';
 import type { Judged } from '../../protocol/codec/log.ts';
+import type { NoteSignature } from '../../protocol/tlog/note.ts';
 import type { Tile } from '../../protocol/tlog/tile.ts';
 
+/** The cosignatures, or the reason and the status of tlog-witness. */
+export type WitnessAnswer =
+  | { readonly lines: readonly NoteSignature[] }
+  | { readonly status: 400 | 403 | 404 | 422; readonly why: string }
+  | { readonly status: 409; readonly why: string; readonly size: number };
+
 export interface WitnessPort {
-  /**
-   * Takes the unparsed body of a request. @returns the signature line, or the reason and the status of tlog-witness
-   * @throws `malformed`, `too-large`, and errors of the token
-   */
-  addCheckpoint(
-    body: string,
-  ): Promise<
-    | { readonly line: string }
-    | { readonly status: 400 | 403 | 404 | 422; readonly why: string }
-    | { readonly status: 409; readonly why: string; readonly size: number }
-  >;
+  /** Takes the unparsed body of a request. @throws `malformed`, `too-large`, and errors of the token */
+  addCheckpoint(body: string): Promise<WitnessAnswer>;
+  /** Takes the unparsed body of a request. @throws `malformed`, `too-large`; `not-found` if it signs no subtrees */
+  signSubtree(body: string): WitnessAnswer;
   /** Returns the latest cosigned checkpoint of the log whose origin has this hash. */
   monitored(originHash: Id): Promise<string | undefined>;
   tokenState(): 'up' | 'away' | 'dead';

@@ -10,13 +10,15 @@
  * They do not name the cosigner. So if two names shared a key, one signature would count for both.
  * src/verify/trust/root.ts refuses a list of cosigners that has a key twice.
  *
- * With a key of type 0x06, the ML-DSA-44 signature is of a tree and its names, without extension lines:
+ * With a key of type 0x06, the ML-DSA-44 signature is of a subtree and its names. A checkpoint is the subtree that
+ * starts at 0, and its extension lines are not signed:
  *
- *   "subtree/v1" 0A 00 | u8 length, name of the cosigner | u64 seconds | u8 length, origin | u64 0 | u64 size | 32 root
+ *   "subtree/v1" 0A 00 | u8 length, cosigner | u64 seconds | u8 length, origin | u64 start | u64 end | 32 hash
  */
 import { concatBytes, utf8 } from '../base/bytes.ts';
 import { fail } from '../base/errors.ts';
-import { parseCheckpoint } from './checkpoint.ts';
+import { type Checkpoint, parseCheckpoint } from './checkpoint.ts';
+import type { Subtree } from './merkle.ts';
 import { type Note, type NoteSignature, signaturesOf } from './note.ts';
 import { ML_DSA_COSIGNATURE_KEY, NOTE_KEY, type Vkey, verifyEd25519 } from './vkey.ts';
 
@@ -40,14 +42,20 @@ export function cosignatureMessage(checkpointText: string, timeSeconds: number):
   return utf8(`cosignature/v1\ntime ${timeSeconds}\n${checkpointText}`);
 }
 
+/** A subtree of the log with this origin. */
+export interface LogSubtree extends Subtree {
+  readonly origin: string;
+}
+
+export const wholeTree = ({ origin, size, root }: Checkpoint): LogSubtree => ({ origin, start: 0, end: size, hash: root });
+
 /** @returns the bytes that the cosigner `name` signs with a key of type 0x06 */
-function subtreeMessage(checkpointText: string, timeSeconds: number, name: string): Uint8Array {
-  const { origin, size, root } = parseCheckpoint(checkpointText);
+export function subtreeMessage({ origin, start, end, hash }: LogSubtree, timeSeconds: number, name: string): Uint8Array {
   const named = (text: string) => {
     const bytes = utf8(text);
     return bytes.length <= 255 ? concatBytes(Uint8Array.of(bytes.length), bytes) : fail('malformed', 'a name has at most 255 bytes');
   };
-  return concatBytes(utf8('subtree/v1\n\0'), named(name), u64(timeSeconds), named(origin), u64(0), u64(size), root);
+  return concatBytes(utf8('subtree/v1\n\0'), named(name), u64(timeSeconds), named(origin), u64(start), u64(end), hash);
 }
 
 /** Big-endian, as all numbers of the C2SP formats. */
@@ -65,7 +73,7 @@ function cosignedAt(checkpointText: string, vkey: Vkey, { signature: line }: Not
   const [seconds, signature] = [Number(time), line.subarray(TIME_BYTES)];
   const isGood =
     vkey.type === ML_DSA_COSIGNATURE_KEY
-      ? mlDsa(vkey.key, subtreeMessage(checkpointText, seconds, vkey.name), signature)
+      ? mlDsa(vkey.key, subtreeMessage(wholeTree(parseCheckpoint(checkpointText)), seconds, vkey.name), signature)
       : verifyEd25519(vkey.key, cosignatureMessage(checkpointText, seconds), signature);
   return isGood ? seconds : undefined;
 }

@@ -1,6 +1,7 @@
 /**
- * The Merkle tree of RFC 6962, section 2.1, and its two proofs. Making proofs follows the recursive definitions
- * there. Verifying them follows the loops of RFC 9162, sections 2.1.3.2 and 2.1.4.2.
+ * The Merkle tree of RFC 6962, section 2.1, and its proofs of inclusion and consistency. Both are special cases of the
+ * proof of a subtree (draft-ietf-plants-merkle-tree-certs-03, section 4.4), so one function makes all proofs, and one
+ * verifies them.
  *
  *   leaf hash = SHA-256( 0x00 | data )       node hash = SHA-256( 0x01 | left | right )
  *
@@ -69,8 +70,7 @@ export async function consistencyProof(old: number, size: number, read: HashRead
 }
 
 /**
- * Proves that the leaves [start, end) are part of the tree (draft-ietf-plants-merkle-tree-certs, section 4.4). Both
- * proofs of RFC 6962 are special cases of it.
+ * Proves that the leaves [start, end) are part of the tree (section 4.4.1 of the draft).
  * @param start a multiple of a power of two that is at least `end - start`
  * @returns SUBTREE_PROOF(start, end, D[size])
  */
@@ -90,6 +90,54 @@ const half = (n: number): number => Math.floor(n / 2);
 const odd = (n: number): boolean => n % 2 === 1;
 const isPlace = (n: number): boolean => Number.isSafeInteger(n) && n >= 0;
 
+/** The leaves [start, end) of a tree, and the root of the tree that has only these. */
+export interface Subtree {
+  readonly start: number;
+  readonly end: number;
+  readonly hash: Uint8Array;
+}
+
+/** Whether the leaves [start, end) are a subtree of a tree of `size` leaves (section 4.1 of the draft). */
+export function isSubtree({ start, end }: Pick<Subtree, 'start' | 'end'>, size: number): boolean {
+  if (![start, end, size].every(isPlace) || start >= end || end > size) return false;
+  return end - start === 1 || start % (2 * splitOf(end - start)) === 0;
+}
+
+export interface SubtreeClaim {
+  readonly subtree: Subtree;
+  readonly size: number;
+  readonly root: Uint8Array;
+  readonly proof: readonly Uint8Array[];
+}
+
+/** Verifies the proof of a subtree (section 4.4.3 of the draft). */
+export function verifySubtree({ subtree, size, root, proof }: SubtreeClaim): boolean {
+  if (!isSubtree(subtree, size)) return false;
+  // Indexes at the current level: of the subtree's first and last node, and of the tree's last node.
+  let [first, at, last] = [subtree.start, subtree.end - 1, size - 1];
+  const climb = () => {
+    [first, at, last] = [half(first), half(at), half(last)];
+  };
+  // The path begins at the highest node of the tree that ends with the subtree and lies within it.
+  while (first !== at && (odd(at) || at === last)) climb();
+  // If that node is the whole subtree, the proof leaves its hash out.
+  const [lowest, ...rest] = first === at ? [subtree.hash, ...proof] : proof;
+  if (lowest === undefined) return false;
+  let [ofSubtree, ofTree] = [lowest, lowest];
+  for (const beside of rest) {
+    if (last === 0) return false;
+    if (odd(at) || at === last) {
+      if (first < at) ofSubtree = nodeHash(beside, ofSubtree);
+      ofTree = nodeHash(beside, ofTree);
+      while (!odd(at)) climb();
+    } else {
+      ofTree = nodeHash(ofTree, beside);
+    }
+    climb();
+  }
+  return last === 0 && equalBytes(ofSubtree, subtree.hash) && equalBytes(ofTree, root);
+}
+
 export interface InclusionClaim {
   /** The hash of the leaf, not its data. */
   readonly leaf: Uint8Array;
@@ -101,21 +149,7 @@ export interface InclusionClaim {
 
 /** Verifies an inclusion proof (RFC 9162, section 2.1.3.2). */
 export function verifyInclusion({ leaf, index, size, root, proof }: InclusionClaim): boolean {
-  if (!isPlace(index) || !isPlace(size) || index >= size) return false;
-  let at = index;
-  let last = size - 1;
-  let hash = leaf;
-  for (const beside of proof) {
-    if (last === 0) return false;
-    if (odd(at) || at === last) {
-      hash = nodeHash(beside, hash);
-      while (!odd(at) && at !== 0) [at, last] = [half(at), half(last)];
-    } else {
-      hash = nodeHash(hash, beside);
-    }
-    [at, last] = [half(at), half(last)];
-  }
-  return last === 0 && equalBytes(hash, root);
+  return verifySubtree({ subtree: { start: index, end: index + 1, hash: leaf }, size, root, proof });
 }
 
 export interface ConsistencyClaim {
@@ -131,29 +165,8 @@ export interface ConsistencyClaim {
  * are equal.
  */
 export function verifyConsistency({ oldSize, oldRoot, size, root, proof }: ConsistencyClaim): boolean {
-  if (!isPlace(oldSize) || !isPlace(size) || oldSize > size) return false;
-  if (oldSize === 0) return proof.length === 0 && equalBytes(oldRoot, sha256(new Uint8Array()));
-  if (oldSize === size) return proof.length === 0 && equalBytes(oldRoot, root);
-  // If the old tree is complete, its root is the first hash, and the proof leaves it out.
-  const [first, ...rest] = levelOf(oldSize) !== undefined ? [oldRoot, ...proof] : proof;
-  if (first === undefined) return false;
-  let at = oldSize - 1;
-  let last = size - 1;
-  while (odd(at)) [at, last] = [half(at), half(last)];
-  let oldHash = first;
-  let hash = first;
-  for (const beside of rest) {
-    if (last === 0) return false;
-    if (odd(at) || at === last) {
-      oldHash = nodeHash(beside, oldHash);
-      hash = nodeHash(beside, hash);
-      while (!odd(at) && at !== 0) [at, last] = [half(at), half(last)];
-    } else {
-      hash = nodeHash(hash, beside);
-    }
-    [at, last] = [half(at), half(last)];
-  }
-  return last === 0 && equalBytes(oldHash, oldRoot) && equalBytes(hash, root);
+  if (oldSize === 0) return isPlace(size) && proof.length === 0 && equalBytes(oldRoot, sha256(new Uint8Array()));
+  return verifySubtree({ subtree: { start: 0, end: oldSize, hash: oldRoot }, size, root, proof });
 }
 
 /**

@@ -13,6 +13,7 @@ import { canonicalize } from '@tufjs/canonical-json';
 import { type Id, isId, toHex, utf8 } from '../../protocol/base/bytes.ts';
 import { fail } from '../../protocol/base/errors.ts';
 import * as z from '../../protocol/base/schema.ts';
+import { visible } from '../../protocol/base/visible.ts';
 import { hash } from '../../protocol/statements/signed.ts';
 import {
   COSIGNATURE_KEY,
@@ -171,6 +172,8 @@ function keyOf({ keys }: Signed, keyId: Id): Uint8Array {
 
 function vkeyOf(text: string, ...types: readonly VkeyType[]): Vkey {
   const read = parseVkey(text);
+  // A third party chooses its own name, and `holdfast log policy` must print it unchanged.
+  if (visible(read.name) !== read.name) fail('malformed', 'root.json: a name has control or format characters', { name: read.name });
   const expected = types.map((type) => `0x0${type}`).join(' or ');
   return types.includes(read.type) ? read : fail('malformed', `root.json: expected a vkey of type ${expected}`, { name: read.name });
 }
@@ -195,6 +198,9 @@ function checkRules(root: Root, signed: Signed): void {
   // A signature line names its key by name and id, so two keys must not share both.
   if (new Set(vkeys.map((one) => `${one.name} ${one.keyId}`)).size !== vkeys.length)
     fail('malformed', 'root.json: two keys have one name and id');
+  // Clients count keys. A witness may have one key of each type under its name, and must not count twice.
+  if (new Set(root.thirdParties.map(({ name }) => name)).size !== root.thirdParties.length)
+    fail('malformed', 'root.json: two third parties have the same name: list one key of each');
   checkRoles(signed, release, keys);
 }
 

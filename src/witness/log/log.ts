@@ -19,7 +19,7 @@ import type { Verify } from '../../protocol/statements/signed.ts';
 import { checkpointText, parseCheckpoint } from '../../protocol/tlog/checkpoint.ts';
 import { cosignatureTime } from '../../protocol/tlog/cosignature.ts';
 import { consistencyProof, type HashReader, leafHash, type MemoryTree, nodeHash, treeRoot } from '../../protocol/tlog/merkle.ts';
-import { formatNote, type Note, type NoteSignature, parseSignatureLine, signaturesOf, signNote } from '../../protocol/tlog/note.ts';
+import { formatNote, type Note, type NoteSignature, signaturesOf, signNote } from '../../protocol/tlog/note.ts';
 import type { Tile } from '../../protocol/tlog/tile.ts';
 import type { SignBytes, Vkey } from '../../protocol/tlog/vkey.ts';
 import type { SignedEntry } from '../../verify/trust/signed-entry.ts';
@@ -225,9 +225,9 @@ export class KeptLog implements LogPort, SubmitPort {
     if (old > checkpoint.size) return alarm('this witness cosigned a larger tree of its own log', { cosigned: old, size: checkpoint.size });
     const proof = await consistencyProof(old, checkpoint.size, this.#tree.read);
     const cosigned = await cosigner.cosign({ old, proof, note, checkpoint });
-    if (!('line' in cosigned)) return alarm(`this witness does not cosign its own log: ${cosigned.why}`, { size: checkpoint.size });
+    if (!('lines' in cosigned)) return alarm(`this witness does not cosign its own log: ${cosigned.why}`, { size: checkpoint.size });
     this.#cosignedMs = clock();
-    return parseSignatureLine(cosigned.line);
+    return cosigned.lines[0];
   }
 
   async #gather(): Promise<void> {

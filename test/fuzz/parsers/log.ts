@@ -4,13 +4,16 @@ import { toBase64 } from '../../../src/protocol/base/base64.ts';
 import { concatBytes } from '../../../src/protocol/base/bytes.ts';
 import { fail } from '../../../src/protocol/base/errors.ts';
 import { checkpointText, parseCheckpoint } from '../../../src/protocol/tlog/checkpoint.ts';
+import { verifySubtree } from '../../../src/protocol/tlog/merkle.ts';
 import { parseMirrorInfo } from '../../../src/protocol/tlog/mirror.ts';
 import { formatNote, parseNote } from '../../../src/protocol/tlog/note.ts';
 import { formatProof, parseProof } from '../../../src/protocol/tlog/proof.ts';
 import { encodeEntries, parseEntries, parseTilePath, tilePath } from '../../../src/protocol/tlog/tile.ts';
 import { parseVkey } from '../../../src/protocol/tlog/vkey.ts';
 import { formatAddCheckpoint, parseAddCheckpoint } from '../../../src/witness/add-checkpoint.ts';
+import { parseSignSubtree } from '../../../src/witness/sign-subtree.ts';
 import { cosignatureKey, noteKey } from '../../protocol/tlog/keys.ts';
+import { formatSignSubtree } from '../../witness/other-log.ts';
 import { asBytes, type Parser, textOf } from '../parser.ts';
 
 const proofText = () => readFileSync(new URL('../../protocol/tlog/golden/leaf.tlog-proof', import.meta.url), 'utf8');
@@ -73,6 +76,24 @@ const addCheckpoint: Parser = {
   },
 };
 
+const signSubtree: Parser = {
+  spelling: 'one',
+  refuses: ['malformed', 'too-large'],
+  seeds() {
+    const hash = new Uint8Array(32).fill(7);
+    return [
+      formatSignSubtree({ start: 2, end: 4, hash }, [hash], noteText()),
+      formatSignSubtree({ start: 0, end: 1, hash }, [], noteText()),
+    ];
+  },
+  read(bytes) {
+    const { subtree, proof: hashes, note: read, checkpoint: head } = parseSignSubtree(textOf(bytes));
+    // Must end, and must not throw, whatever the numbers are.
+    verifySubtree({ ...head, subtree, proof: hashes });
+    return formatSignSubtree(subtree, hashes, formatNote(read));
+  },
+};
+
 const mirrorInfo: Parser = {
   spelling: 'one',
   refuses: ['malformed'],
@@ -91,5 +112,6 @@ export const log = {
   'tile-path': tilePaths,
   leaves,
   'add-checkpoint': addCheckpoint,
+  'sign-subtree': signSubtree,
   'mirror-info': mirrorInfo,
 };

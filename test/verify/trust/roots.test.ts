@@ -14,7 +14,7 @@ import { ML_DSA_COSIGNATURE_KEY, makeVkey, NOTE_KEY } from '../../../src/protoco
 import { assembleRoot, makeRoot, type RootPlan } from '../../../src/verify/trust/make-root.ts';
 import { parseRoot, ROOT_BYTES_MAX, tufKeyId } from '../../../src/verify/trust/root.ts';
 import { openRoot, openRoots } from '../../../src/verify/trust/roots.ts';
-import { noteKey } from '../../protocol/tlog/keys.ts';
+import { cosignatureKey, noteKey } from '../../protocol/tlog/keys.ts';
 import { refusalText } from '../../refusal.ts';
 import { type RootKey, rootKey, World } from './world.ts';
 
@@ -139,6 +139,7 @@ describe('a root is refused', () => {
   };
   const releaseKey = (v: ReturnType<typeof value>) => v.signed.holdfast.release.keys[0];
 
+  const twoKeys = (name: string) => [cosignatureKey(name).vkey.text, makeVkey(name, ML_DSA_COSIGNATURE_KEY, new Uint8Array(1312)).text];
   const lies: readonly (readonly [string, string, (v: ReturnType<typeof value>) => void])[] = [
     ['of another type', '_type', (v) => (v.signed._type = 'targets')],
     ['of another TUF', 'spec_version', (v) => (v.signed.spec_version = '2.0.0')],
@@ -168,6 +169,8 @@ describe('a root is refused', () => {
     ['whose witness is the operator', 'listed twice', (v) => (v.signed.holdfast.witness = v.signed.holdfast.operator)],
     ['whose third party is the witness', 'listed twice', (v) => v.signed.holdfast.thirdParties.push(v.signed.holdfast.witness)],
     ['with a third party twice', 'listed twice', (v) => v.signed.holdfast.thirdParties.push(v.signed.holdfast.thirdParties[0])],
+    ['with two keys of one third party', 'the same name', (v) => v.signed.holdfast.thirdParties.push(...twoKeys('twice.example'))],
+    ['with a name that turns the writing direction', 'format characters', (v) => (v.signed.holdfast.witness = twoKeys('a\u202ez')[0])],
     ['whose log key is a release key', 'listed twice', (v) => (v.signed.holdfast.log = releaseKey(v))],
     ['with a time in another zone', 'expires', (v) => (v.signed.expires = '2028-01-01T00:00:00+01:00')],
     ['with a signature in capitals', 'sig', (v) => (v.signatures[0].sig = v.signatures[0].sig.toUpperCase())],
