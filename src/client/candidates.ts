@@ -5,8 +5,8 @@
 import { idFromBytes } from '../protocol/base/bytes.ts';
 import { HoldfastError } from '../protocol/base/errors.ts';
 import type { FleetEntry } from '../protocol/fleet/entry.ts';
-import { openCheckpoint } from '../protocol/tlog/checkpoint.ts';
-import type { VerifyMlDsa } from '../protocol/tlog/cosignature-format.ts';
+import { openCheckpointWith } from '../protocol/tlog/checkpoint.ts';
+import type { Algorithms } from '../protocol/tlog/cosignature-format.ts';
 import { parseProof } from '../protocol/tlog/proof.ts';
 import { parseBundle } from '../verify/trust/bundle.ts';
 import type { Check } from '../verify/trust/check.ts';
@@ -23,8 +23,8 @@ export interface Candidate {
   /** The address or other source of the bundle, for messages. */
   readonly from: string;
   readonly text: string;
-  /** The result of `mlDsaFor` for this text. */
-  readonly mlDsa: VerifyMlDsa;
+  /** The result of `algorithmsFor` for this text. */
+  readonly algorithms: Algorithms;
 }
 
 export interface Judged extends Candidate {
@@ -39,13 +39,13 @@ export interface Believed extends Judged {
 }
 
 export function judge(candidate: Candidate, options: Omit<VerifyOptions, 'purpose'>, purpose: LearnPurpose): Judged | Believed {
-  const verdict = verdictOf(candidate.text, { ...options, purpose: purposeIn(candidate.text, purpose) }, candidate.mlDsa);
+  const verdict = verdictOf(candidate.text, { ...options, purpose: purposeIn(candidate.text, purpose) }, candidate.algorithms);
   if (!verdict.trusted) return { ...candidate, verdict };
   const trusted = requireTrusted(verdict);
   const { entry, roots, bundle } = trusted;
-  const { origin, size, root } = openCheckpoint(parseProof(bundle.proof).checkpoint, roots.log);
+  const { origin, size, root } = openCheckpointWith(parseProof(bundle.proof).checkpoint, roots.log, candidate.algorithms.ed25519);
   const view = { sequence: entry.sequence, digest: entry.digest, origin, size, root: idFromBytes(root), roots: roots.text };
-  return { ...candidate, verdict, trusted, view, rank: rankOf(trusted, candidate.mlDsa) };
+  return { ...candidate, verdict, trusted, view, rank: rankOf(trusted, candidate.algorithms) };
 }
 
 /**

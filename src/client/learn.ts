@@ -16,6 +16,7 @@ import type { Check } from '../verify/trust/check.ts';
 import type { Purpose } from '../verify/trust/entry-checks.ts';
 import { isNewer } from '../verify/trust/newer.ts';
 import { type Policy, requireTrusted, type Trusted, type Verdict, type VerifyOptions } from '../verify/trust/verdict.ts';
+import { algorithmsFor } from './algorithms.ts';
 import { fetchBundles } from './bundles.ts';
 import {
   type Believed,
@@ -33,7 +34,6 @@ import {
 } from './candidates.ts';
 import type { Fetch } from './fleet-http.ts';
 import type { KnownStore } from './known.ts';
-import { mlDsaFor } from './load-ml-dsa.ts';
 
 /** Options of `learnFleet`. */
 export interface LearnOptions {
@@ -78,8 +78,8 @@ const ANY: LearnPurpose = { kind: 'recover', fleet: 'active' };
 /** In milliseconds. Nodes have the bundle at hand, and if none answers the client uses its last one. */
 const CALL_LIMIT_MS = 5_000;
 /**
- * How many bundles one node may make the client verify in a session. Verifying one takes a tenth of a second in a
- * browser.
+ * How many bundles one node may make the client verify in a session. Verifying one takes up to a tenth of a second in
+ * a browser.
  */
 const HEARD_MAX = 8;
 
@@ -87,7 +87,7 @@ const HEARD_MAX = 8;
  * Learns the keys of a fleet from its nodes. It verifies their bundles and uses the newest good one.
  * @returns the fleet, for `new VaultClient({ learned, ... })`
  * @throws `untrusted-bundle` naming the check that failed, or two nodes whose bundles show a split log; `no-quorum`
- *   if no node answers and this is the first visit
+ *   if no node answers and this is the first visit; `configuration` if WebCrypto has no Ed25519
  * @example
  * const policy = { thirdParties: 1, allowSimulated: false };
  * const learned = await learnFleet({ root, urls, known, policy, purpose: { kind: 'register' } });
@@ -110,8 +110,9 @@ export async function learnFleet(options: LearnOptions): Promise<LearnedFleet> {
     const { code = 'no-quorum' } = agreedAmong(refusals, fetched.length / 2) ?? {};
     return fail(code, `no node gave a fleet bundle (${causes.join('; ')})`, { nodes: urls.length });
   }
-  const loaded = await Promise.all(candidates.map(async (one) => ({ ...one, mlDsa: await mlDsaFor(one.text) })));
-  const judged = loaded.map((candidate) => judge(candidate, verifyOptions(options, before?.seen), purpose));
+  const judging = verifyOptions(options, before?.seen);
+  const loaded = await Promise.all(candidates.map(async (one) => ({ ...one, algorithms: await algorithmsFor(one.text, judging) })));
+  const judged = loaded.map((candidate) => judge(candidate, judging, purpose));
   const believed = judged.filter(isBelieved);
   // A bundle that this client refuses may still prove a split log. For that it only needs the signatures of all
   // parties.
@@ -183,7 +184,7 @@ export class LearnedFleet {
     this.verdict = best.verdict;
     this.split = split;
     this.#options = options;
-    this.#candidate = { from: '', text: best.trusted.bundle.line, mlDsa: best.mlDsa };
+    this.#candidate = { from: '', text: best.trusted.bundle.line, algorithms: best.algorithms };
     this.#newest = best;
   }
 
@@ -234,11 +235,11 @@ export class LearnedFleet {
   async hear(text: string, from: string): Promise<void> {
     if (this.#heard.has(text) || this.#heard.size >= HEARD_MAX) return;
     this.#heard.add(text);
-    const mlDsa = await mlDsaFor(text);
     const { known, report } = this.#options;
     const { seen } = (await known.load()) ?? { seen: this.trusted.seenAfter };
     const fleet = this.trusted.fleet.fleet.id;
-    const judged = judge({ from, text, mlDsa }, verifyOptions(this.#options, seen), { kind: 'recover', fleet });
+    const judging = verifyOptions(this.#options, seen);
+    const judged = judge({ from, text, algorithms: await algorithmsFor(text, judging) }, judging, { kind: 'recover', fleet });
     if (!isBelieved(judged) || splitIn([this.#newest, judged]) !== undefined) {
       report?.(refused(judged));
     } else if (isNewer(judged.rank, this.#newest.rank) && isForward(judged.verdict)) {

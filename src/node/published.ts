@@ -8,7 +8,7 @@ import type { Id } from '../protocol/base/bytes.ts';
 import { fail } from '../protocol/base/errors.ts';
 import { type FleetEntry, requireKnown } from '../protocol/fleet/entry.ts';
 import type { Verify } from '../protocol/statements/signed.ts';
-import { verifyMlDsa44 } from '../protocol/tlog/ml-dsa.ts';
+import { ALGORITHMS } from '../protocol/tlog/cosignature.ts';
 import type { Check, CheckName } from '../verify/trust/check.ts';
 import { type Rank, rankOf } from '../verify/trust/newer.ts';
 import { requireTrusted, verifyBundle } from '../verify/trust/verify.ts';
@@ -61,7 +61,7 @@ export function checkBundle(text: string, policy: PublicationPolicy, how: 'offer
     bundle: { text: bundle.line, digest: bundle.digest, freshUntilMs },
     entry: requireKnown(entry),
     roots: roots.text,
-    rank: rankOf(trusted, verifyMlDsa44),
+    rank: rankOf(trusted, ALGORITHMS),
   };
 }
 

@@ -3,8 +3,8 @@
  * The result is a note (src/release/note.ts), which launchers need beside the manifest.
  */
 import { fromBase64url, toBase64url, toId, utf8 } from '../../protocol/base/bytes.ts';
+import { verifyEd25519 } from '../../protocol/tlog/ed25519.ts';
 import { formatNote } from '../../protocol/tlog/note.ts';
-import { verifyEd25519 } from '../../protocol/tlog/vkey.ts';
 import { noteText } from '../../release/note.ts';
 import type { Known, Step } from '../plan.ts';
 import type { CeremonySite } from '../site.ts';

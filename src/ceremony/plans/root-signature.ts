@@ -2,7 +2,7 @@
 import type { KeySpec } from '../../host/token/index.ts';
 import { fromBase64url, fromUtf8, toBase64url, toId, utf8 } from '../../protocol/base/bytes.ts';
 import { hash } from '../../protocol/statements/signed.ts';
-import { verifyEd25519 } from '../../protocol/tlog/vkey.ts';
+import { verifyEd25519 } from '../../protocol/tlog/ed25519.ts';
 import type { Known, Step } from '../plan.ts';
 import type { CeremonySite } from '../site.ts';
 import { signingKeyOf } from './signing-token.ts';

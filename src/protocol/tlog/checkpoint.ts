@@ -10,7 +10,8 @@
  */
 import { fromBase64, toBase64 } from '../base/base64.ts';
 import { fail } from '../base/errors.ts';
-import { isSignedBy, type Note, parseNote } from './note.ts';
+import { type VerifyBytes, verifyEd25519 } from './ed25519.ts';
+import { isSignedByWith, type Note, parseNote } from './note.ts';
 import type { Vkey } from './vkey.ts';
 
 export interface TreeHead {
@@ -70,10 +71,15 @@ export function checkpointText({
  * @throws `malformed`, `too-large`; `not-signed` if it is another log's checkpoint, or the log did not sign it
  */
 export function openCheckpoint(text: string, log: Vkey): SignedCheckpoint {
+  return openCheckpointWith(text, log, verifyEd25519);
+}
+
+/** As `openCheckpoint`, but the caller brings Ed25519. */
+export function openCheckpointWith(text: string, log: Vkey, ed25519: VerifyBytes): SignedCheckpoint {
   const note = parseNote(text);
   const checkpoint = parseCheckpoint(note.text);
   if (checkpoint.origin !== log.name)
     fail('not-signed', 'the checkpoint is of another log', { got: checkpoint.origin, expected: log.name });
-  if (!isSignedBy(note, log)) fail('not-signed', 'the log did not sign this checkpoint', { log: log.name });
+  if (!isSignedByWith(note, log, ed25519)) fail('not-signed', 'the log did not sign this checkpoint', { log: log.name });
   return { ...checkpoint, note };
 }

@@ -18,9 +18,10 @@
 import { concatBytes, utf8 } from '../base/bytes.ts';
 import { fail } from '../base/errors.ts';
 import { type Checkpoint, parseCheckpoint } from './checkpoint.ts';
+import type { VerifyBytes } from './ed25519.ts';
 import type { Subtree } from './merkle.ts';
 import { type Note, type NoteSignature, signaturesOf } from './note.ts';
-import { ML_DSA_COSIGNATURE_KEY, NOTE_KEY, type Vkey, verifyEd25519 } from './vkey.ts';
+import { ML_DSA_COSIGNATURE_KEY, NOTE_KEY, type Vkey } from './vkey.ts';
 
 /**
  * The specification allows 2^63 - 1, and lets verifiers refuse times in the future. This is the largest time of a
@@ -31,11 +32,11 @@ const TIME_BYTES = 8;
 /** FIPS 204, table 2. */
 const ML_DSA_44_SIGNATURE_BYTES = 2420;
 
-/** Verifies a signature with ML-DSA-44, as ml-dsa.ts does. */
-export type VerifyMlDsa = (key: Uint8Array, message: Uint8Array, signature: Uint8Array) => boolean;
-
-/** For callers without ML-DSA-44: no such signature verifies. */
-export const refuseMlDsa: VerifyMlDsa = () => false;
+/** What verifies signatures under vkeys and root keys. A client brings its own, so that a page loads less. */
+export interface Algorithms {
+  readonly ed25519: VerifyBytes;
+  readonly mlDsa44: VerifyBytes;
+}
 
 /** @returns the bytes that a cosigner signs with a key of type 0x04 */
 export function cosignatureMessage(checkpointText: string, timeSeconds: number): Uint8Array {
@@ -66,24 +67,24 @@ export function u64(value: number): Uint8Array {
 }
 
 /** @returns the time of the signature, in seconds since 1970; undefined if `vkey` did not make it */
-function cosignedAt(checkpointText: string, vkey: Vkey, { signature: line }: NoteSignature, mlDsa: VerifyMlDsa): number | undefined {
+function cosignedAt(checkpointText: string, vkey: Vkey, { signature: line }: NoteSignature, algorithms: Algorithms): number | undefined {
   if (line.length <= TIME_BYTES) return undefined;
   const time = new DataView(line.buffer, line.byteOffset, TIME_BYTES).getBigUint64(0);
   if (time > TIME_MAX) return undefined;
   const [seconds, signature] = [Number(time), line.subarray(TIME_BYTES)];
   const isGood =
     vkey.type === ML_DSA_COSIGNATURE_KEY
-      ? mlDsa(vkey.key, subtreeMessage(wholeTree(parseCheckpoint(checkpointText)), seconds, vkey.name), signature)
-      : verifyEd25519(vkey.key, cosignatureMessage(checkpointText, seconds), signature);
+      ? algorithms.mlDsa44(vkey.key, subtreeMessage(wholeTree(parseCheckpoint(checkpointText)), seconds, vkey.name), signature)
+      : algorithms.ed25519(vkey.key, cosignatureMessage(checkpointText, seconds), signature);
   return isGood ? seconds : undefined;
 }
 
-/** As `cosignatureTime` of cosignature.ts, but the caller brings ML-DSA-44. */
-export function cosignatureTimeWith(note: Note, vkey: Vkey, mlDsa: VerifyMlDsa): number | undefined {
+/** As `cosignatureTime` of cosignature.ts, but the caller brings the algorithms. */
+export function cosignatureTimeWith(note: Note, vkey: Vkey, algorithms: Algorithms): number | undefined {
   if (vkey.type === NOTE_KEY) return fail('malformed', 'a key of type 0x01 does not cosign', { name: vkey.name });
   let latest: number | undefined;
   for (const line of signaturesOf(note, vkey)) {
-    const time = cosignedAt(note.text, vkey, line, mlDsa);
+    const time = cosignedAt(note.text, vkey, line, algorithms);
     if (time === undefined) return fail('not-signed', 'a cosignature of a checkpoint does not verify', { name: vkey.name });
     // A time of zero says that the cosigner does not state that this is the largest tree.
     if (time > 0 && (latest === undefined || time > latest)) latest = time;

@@ -4,12 +4,15 @@
  */
 import { concatBytes } from '../base/bytes.ts';
 import { fail } from '../base/errors.ts';
-import { cosignatureMessage, cosignatureTimeWith, u64 } from './cosignature-format.ts';
+import { type Algorithms, cosignatureMessage, cosignatureTimeWith, u64 } from './cosignature-format.ts';
+import { verifyEd25519 } from './ed25519.ts';
 import { verifyMlDsa44 } from './ml-dsa.ts';
 import type { Note, NoteSignature } from './note.ts';
 import type { SignBytes, Vkey } from './vkey.ts';
 
 export { cosignatureMessage, u64 };
+
+export const ALGORITHMS: Algorithms = { ed25519: verifyEd25519, mlDsa44: verifyMlDsa44 };
 
 /**
  * @returns when `vkey` cosigned the checkpoint, in seconds since 1970; the latest time if it did so more than once;
@@ -17,7 +20,7 @@ export { cosignatureMessage, u64 };
  * @throws `not-signed` if a signature line names the key and does not verify
  */
 export function cosignatureTime(note: Note, vkey: Vkey): number | undefined {
-  return cosignatureTimeWith(note, vkey, verifyMlDsa44);
+  return cosignatureTimeWith(note, vkey, ALGORITHMS);
 }
 
 /**

@@ -13,7 +13,8 @@ import { hexToBytes } from '@noble/hashes/utils.js';
 import { fromBase64, toBase64 } from '../base/base64.ts';
 import { concatBytes, toHex, utf8 } from '../base/bytes.ts';
 import { fail } from '../base/errors.ts';
-import { isKeyName, NOTE_KEY, type SignBytes, type Vkey, verifyEd25519 } from './vkey.ts';
+import { type VerifyBytes, verifyEd25519 } from './ed25519.ts';
+import { isKeyName, NOTE_KEY, type SignBytes, type Vkey } from './vkey.ts';
 
 /** The limit of Go's sumdb/note. */
 export const SIGNATURES_MAX = 100;
@@ -84,11 +85,15 @@ export function signaturesOf(
  * @throws `not-signed` if a line names the key and does not verify, because that refuses the whole note
  */
 export function isSignedBy(note: Note, vkey: Vkey): boolean {
+  return isSignedByWith(note, vkey, verifyEd25519);
+}
+
+/** As `isSignedBy`, but the caller brings Ed25519. */
+export function isSignedByWith(note: Note, vkey: Vkey, ed25519: VerifyBytes): boolean {
   if (vkey.type !== NOTE_KEY) return fail('malformed', 'only keys of type 0x01 sign notes', { name: vkey.name });
   const lines = signaturesOf(note, vkey);
   for (const { signature } of lines) {
-    if (!verifyEd25519(vkey.key, utf8(note.text), signature))
-      fail('not-signed', 'a signature of a note does not verify', { name: vkey.name });
+    if (!ed25519(vkey.key, utf8(note.text), signature)) fail('not-signed', 'a signature of a note does not verify', { name: vkey.name });
   }
   return lines.length > 0;
 }

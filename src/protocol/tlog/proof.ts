@@ -10,7 +10,8 @@
  */
 import { fromBase64, toBase64 } from '../base/base64.ts';
 import { fail } from '../base/errors.ts';
-import { openCheckpoint, parseDecimal, parseHash, type SignedCheckpoint } from './checkpoint.ts';
+import { openCheckpointWith, parseDecimal, parseHash, type SignedCheckpoint } from './checkpoint.ts';
+import type { VerifyBytes } from './ed25519.ts';
 import { leafHash, verifyInclusion } from './merkle.ts';
 import { NOTE_BYTES_MAX } from './note.ts';
 import type { Vkey } from './vkey.ts';
@@ -57,8 +58,8 @@ export function parseProof(text: string): LogProof {
  * @returns the checkpoint that proves it
  * @throws `malformed`; `not-signed` if the checkpoint is another log's, or its tree does not have this leaf there
  */
-export function verifyProof(proof: LogProof, leaf: Uint8Array, log: Vkey): SignedCheckpoint {
-  const checkpoint = openCheckpoint(proof.checkpoint, log);
+export function verifyProof(proof: LogProof, leaf: Uint8Array, log: Vkey, ed25519: VerifyBytes): SignedCheckpoint {
+  const checkpoint = openCheckpointWith(proof.checkpoint, log, ed25519);
   const { size, root } = checkpoint;
   if (!verifyInclusion({ leaf: leafHash(leaf), index: proof.index, size, root, proof: proof.hashes }))
     fail('not-signed', 'the leaf is not at this place of the tree that the log signed', { index: proof.index, size });

@@ -9,11 +9,11 @@
  * A key id has 32 bits, so somebody can make a key with the same id. It only helps to find a key; compare the keys
  * themselves.
  */
-import { ed25519 } from '@noble/curves/ed25519.js';
 import { sha256 } from '@noble/hashes/sha2.js';
 import { fromBase64, toBase64 } from '../base/base64.ts';
 import { concatBytes, toHex, utf8 } from '../base/bytes.ts';
 import { fail } from '../base/errors.ts';
+import { isStrongPoint } from './ed25519.ts';
 
 /** The type byte. 0x01 signs the text of a note. 0x04 and 0x06 sign a checkpoint with a time. */
 export const NOTE_KEY = 0x01;
@@ -61,7 +61,7 @@ export function makeVkey(name: string, type: VkeyType, key: Uint8Array): Vkey {
   if (!isKeyName(name)) fail('malformed', 'a key name is not empty and has neither white space nor a plus', { got: name });
   if (type === ML_DSA_COSIGNATURE_KEY) {
     if (key.length !== ML_DSA_44_KEY_BYTES) fail('malformed', 'expected an ML-DSA-44 public key of 1312 bytes', { name });
-  } else if (!isPublicKey(key)) fail('malformed', 'expected an Ed25519 public key of 32 bytes', { name });
+  } else if (!isStrongPoint(key)) fail('malformed', 'expected an Ed25519 public key of 32 bytes', { name });
   const typeByte = Uint8Array.of(type);
   const keyId = noteKeyId(name, typeByte, key);
   return { name, keyId, type, key, text: `${name}+${keyId}+${toBase64(concatBytes(typeByte, key))}` };
@@ -81,26 +81,4 @@ export function parseVkey(text: string): Vkey {
     return fail('malformed', 'expected a vkey of type 0x01, 0x04 or 0x06', { got: type ?? 'nothing' });
   const vkey = makeVkey(name, type, bytes.subarray(1));
   return vkey.keyId === keyId ? vkey : fail('malformed', 'the id of a vkey is not that of its key', { got: keyId, expected: vkey.keyId });
-}
-
-function isPublicKey(key: Uint8Array): boolean {
-  try {
-    // With a key of small order, one signature verifies for many messages.
-    return !ed25519.Point.fromBytes(key, false).isSmallOrder();
-  } catch {
-    return false;
-  }
-}
-
-/**
- * Verifies as RFC 8032 says, and not as the more lenient ZIP 215, so that nothing passes here that other programs
- * refuse.
- */
-export function verifyEd25519(key: Uint8Array, message: Uint8Array, signature: Uint8Array): boolean {
-  if (signature.length !== 64) return false;
-  try {
-    return ed25519.verify(signature, message, key, { zip215: false });
-  } catch {
-    return false;
-  }
 }

@@ -6,11 +6,13 @@ import type { Id } from '../../protocol/base/bytes.ts';
 import { type Evidence, fail } from '../../protocol/base/errors.ts';
 import { activeFleet, type EntryFleet, type FleetEntry, fleetById } from '../../protocol/fleet/entry.ts';
 import type { Verify } from '../../protocol/statements/signed.ts';
+import type { Algorithms } from '../../protocol/tlog/cosignature-format.ts';
+import { isSignedByWith } from '../../protocol/tlog/note.ts';
 import type { Passed } from './check.ts';
 import { checkPresent, checkSpread, isoTime } from './continuity.ts';
 import type { Root } from './root.ts';
 import type { Seen } from './seen.ts';
-import { isSignedByNode, lastSignedBy, parseSignedEntry, releaseSigners, type SignedEntry, signingFleets } from './signed-entry.ts';
+import { isSignedByNode, lastSignedBy, parseSignedEntry, type SignedEntry, signingFleets } from './signed-entry.ts';
 
 /**
  * What the client is about to do: seal new shares, or open those of the fleet that its backup names. Without a fleet it
@@ -36,8 +38,8 @@ export function namespaceOf({ namespace }: FleetEntry, roots: Root): Passed<true
   return { value: true, words: `The entry is of the namespace ${namespace}, as the roots are.` };
 }
 
-export function releasedBy(signed: SignedEntry, { release }: Root): Passed<true> {
-  const signers = releaseSigners(signed, release.keys).map(({ name }) => name);
+export function releasedBy({ note }: SignedEntry, { release }: Root, { ed25519 }: Algorithms): Passed<true> {
+  const signers = release.keys.filter((one) => isSignedByWith(note, one, ed25519)).map(({ name }) => name);
   const evidence = { got: signers.length, expected: release.threshold, signers: signers.join(', ') };
   if (signers.length < release.threshold) refuse('too few release keys signed the entry', evidence);
   return { value: true, words: `The operator released the entry: ${signers.length} of its release keys signed.`, evidence };

@@ -5,7 +5,7 @@
 import { equalBytes, idToBytes, utf8 } from '../../protocol/base/bytes.ts';
 import { type Evidence, fail } from '../../protocol/base/errors.ts';
 import type { SignedCheckpoint } from '../../protocol/tlog/checkpoint.ts';
-import { cosignatureTimeWith, refuseMlDsa, type VerifyMlDsa } from '../../protocol/tlog/cosignature-format.ts';
+import { type Algorithms, cosignatureTimeWith } from '../../protocol/tlog/cosignature-format.ts';
 import { verifyConsistency } from '../../protocol/tlog/merkle.ts';
 import { parseProof, verifyProof } from '../../protocol/tlog/proof.ts';
 import type { Vkey } from '../../protocol/tlog/vkey.ts';
@@ -30,9 +30,9 @@ export interface Included {
 }
 
 /** The leaf is the exact text of the signed entry, so a changed entry does not fit the proof. */
-export function includedIn({ entry, proof: text }: BundleParts, { log }: Root): Passed<Included> {
+export function includedIn({ entry, proof: text }: BundleParts, { log }: Root, { ed25519 }: Algorithms): Passed<Included> {
   const proof = parseProof(text);
-  const checkpoint = verifyProof(proof, utf8(entry), log);
+  const checkpoint = verifyProof(proof, utf8(entry), log, ed25519);
   const { size, origin } = checkpoint;
   return {
     value: { checkpoint, newer: size - 1 - proof.index },
@@ -42,9 +42,8 @@ export function includedIn({ entry, proof: text }: BundleParts, { log }: Root): 
 }
 
 /** @returns the time of the cosignature, in seconds since 1970 */
-export function cosignedBy(who: 'witness' | 'operator', { checkpoint }: Included, vkey: Vkey): Passed<number> {
-  // root.ts allows ML-DSA-44 only to third parties.
-  const time = cosignatureTimeWith(checkpoint.note, vkey, refuseMlDsa);
+export function cosignedBy(who: 'witness' | 'operator', { checkpoint }: Included, vkey: Vkey, algorithms: Algorithms): Passed<number> {
+  const time = cosignatureTimeWith(checkpoint.note, vkey, algorithms);
   const evidence = { name: vkey.name };
   if (time === undefined) return refuse(`the ${who} did not ${who === 'operator' ? 'countersign' : 'cosign'} the log`, evidence);
   const at = isoTime(time * 1000);
@@ -62,10 +61,12 @@ export function cosignedByOthers(
   { thirdParties }: Root,
   wanted: number,
   nowMs: number,
-  mlDsa: VerifyMlDsa,
+  algorithms: Algorithms,
 ): Passed<readonly number[]> {
   const worth = (time: number) => (time * 1000 > nowMs + AHEAD_MS ? 0 : time);
-  const times = thirdParties.flatMap((vkey) => cosignatureTimeWith(checkpoint.note, vkey, mlDsa) ?? []).sort((a, b) => worth(b) - worth(a));
+  const times = thirdParties
+    .flatMap((vkey) => cosignatureTimeWith(checkpoint.note, vkey, algorithms) ?? [])
+    .sort((a, b) => worth(b) - worth(a));
   const evidence = { got: times.length, expected: wanted };
   if (times.length < wanted) refuse('too few third parties cosigned the log', evidence);
   if (wanted === 0) return { value: times, words: 'No third party is required.', evidence };

@@ -7,8 +7,8 @@
  * clients refuse.)
  */
 import type { Id } from '../../protocol/base/bytes.ts';
-import { openCheckpoint } from '../../protocol/tlog/checkpoint.ts';
-import { cosignatureTimeWith, type VerifyMlDsa } from '../../protocol/tlog/cosignature-format.ts';
+import { openCheckpointWith } from '../../protocol/tlog/checkpoint.ts';
+import { type Algorithms, cosignatureTimeWith } from '../../protocol/tlog/cosignature-format.ts';
 import { parseProof } from '../../protocol/tlog/proof.ts';
 import type { Vkey } from '../../protocol/tlog/vkey.ts';
 import type { Trusted } from './verdict.ts';
@@ -23,9 +23,9 @@ export interface Rank {
   readonly marks: readonly number[];
 }
 
-export function rankOf({ bundle, entry, roots }: Pick<Trusted, 'bundle' | 'entry' | 'roots'>, mlDsa: VerifyMlDsa): Rank {
-  const { note, size } = openCheckpoint(parseProof(bundle.proof).checkpoint, roots.log);
-  const at = (vkey: Vkey): number => cosignatureTimeWith(note, vkey, mlDsa) ?? 0;
+export function rankOf({ bundle, entry, roots }: Pick<Trusted, 'bundle' | 'entry' | 'roots'>, algorithms: Algorithms): Rank {
+  const { note, size } = openCheckpointWith(parseProof(bundle.proof).checkpoint, roots.log, algorithms.ed25519);
+  const at = (vkey: Vkey): number => cosignatureTimeWith(note, vkey, algorithms) ?? 0;
   const thirdParties = roots.thirdParties.filter((vkey) => at(vkey) > 0).length;
   const marks = [size, at(roots.operator), at(roots.witness), thirdParties, bundle.roots.length];
   return { sequence: entry.sequence, entry: entry.digest, marks };

@@ -8,7 +8,7 @@
  */
 import { equalBytes } from '../../protocol/base/bytes.ts';
 import { fail } from '../../protocol/base/errors.ts';
-import { verifyEd25519 } from '../../protocol/tlog/vkey.ts';
+import { type VerifyBytes, verifyEd25519 } from '../../protocol/tlog/ed25519.ts';
 import { parseRoot, type Root } from './root.ts';
 
 export interface RootSources {
@@ -24,8 +24,13 @@ export interface RootSources {
  * Returns the latest root of the chain. The caller checks whether it has expired.
  * @throws `malformed`, `too-large`; `not-signed` for too few signatures, a gap, or another chain
  */
-export function openRoots({ pinned, seen, chain }: RootSources): Root {
-  const start = newer(openRoot(pinned), seen === undefined ? undefined : openRoot(seen));
+export function openRoots(sources: RootSources): Root {
+  return openRootsWith(sources, verifyEd25519);
+}
+
+/** As `openRoots`, but the caller brings Ed25519. */
+export function openRootsWith({ pinned, seen, chain }: RootSources, ed25519: VerifyBytes): Root {
+  const start = newer(openRootWith(pinned, ed25519), seen === undefined ? undefined : openRootWith(seen, ed25519));
   let current = start;
   let previous: Root | undefined;
   for (const next of chain.map(parseRoot)) {
@@ -39,23 +44,31 @@ export function openRoots({ pinned, seen, chain }: RootSources): Root {
         fail('not-signed', 'this is another chain of roots than the one that is pinned or was seen', { version: next.version });
       continue;
     }
-    current = follow(current, next);
+    current = followWith(current, next, ed25519);
   }
   return current;
 }
 
 /** Parses one root, and checks that a threshold of its own keys signed it. @throws as `openRoots` */
 export function openRoot(text: string): Root {
+  return openRootWith(text, verifyEd25519);
+}
+
+function openRootWith(text: string, ed25519: VerifyBytes): Root {
   const root = parseRoot(text);
-  requireSigned(root, root);
+  requireSigned(root, root, ed25519);
   return root;
 }
 
 /** @throws `not-signed` unless `next` follows `current` by TUF's rule */
 export function follow(current: Root, next: Root): Root {
+  return followWith(current, next, verifyEd25519);
+}
+
+function followWith(current: Root, next: Root, ed25519: VerifyBytes): Root {
   if (next.version !== current.version + 1) fail('not-signed', 'the chain of roots has a gap', gap(current, next));
-  requireSigned(next, current);
-  requireSigned(next, next);
+  requireSigned(next, current, ed25519);
+  requireSigned(next, next, ed25519);
   // Fleet ids and account ids depend on the namespace, so nothing would carry over to another one.
   if (next.namespace !== current.namespace)
     fail('not-signed', 'a root changes the namespace', { got: next.namespace, expected: current.namespace });
@@ -71,12 +84,12 @@ function newer(pinned: Root, seen: Root | undefined): Root {
 }
 
 /** @throws `not-signed` unless a threshold of the keys of `by` signed `root`, or if one of their signatures is wrong */
-function requireSigned(root: Root, by: Root): void {
+function requireSigned(root: Root, by: Root, ed25519: VerifyBytes): void {
   const signers = new Set<string>();
   for (const { keyId, signature } of root.signatures) {
     const key = by.keys.get(keyId);
     if (key === undefined) continue;
-    if (!verifyEd25519(key, root.signedBytes, signature))
+    if (!ed25519(key, root.signedBytes, signature))
       fail('not-signed', 'a signature of a root does not verify', { version: root.version, keyId });
     signers.add(keyId);
   }

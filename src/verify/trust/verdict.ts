@@ -11,7 +11,7 @@ import { idFromBytes } from '../../protocol/base/bytes.ts';
 import { fail } from '../../protocol/base/errors.ts';
 import type { EntryFleet, FleetEntry } from '../../protocol/fleet/entry.ts';
 import type { Verify } from '../../protocol/statements/signed.ts';
-import type { VerifyMlDsa } from '../../protocol/tlog/cosignature-format.ts';
+import type { Algorithms } from '../../protocol/tlog/cosignature-format.ts';
 import { type Bundle, parseBundle } from './bundle.ts';
 import { type Check, type Passed, recoverNeeds, Sheet } from './check.ts';
 import { isoTime } from './continuity.ts';
@@ -29,7 +29,7 @@ import {
 } from './entry-checks.ts';
 import { cosignedBy, cosignedByOthers, FRESHNESS_MS, freshEnough, type Included, includedIn, logForward } from './log-checks.ts';
 import type { Root } from './root.ts';
-import { openRoots } from './roots.ts';
+import { openRootsWith } from './roots.ts';
 import type { Seen } from './seen.ts';
 
 /** The requirements of a client that may vary. */
@@ -85,21 +85,21 @@ export interface Verdict extends Partial<Trusted> {
   readonly unverified: { readonly entry?: FleetEntry; readonly roots?: Root };
 }
 
-/** As `verifyBundle` of verify.ts, but the caller brings ML-DSA-44. */
-export function verdictOf(text: string, options: VerifyOptions, mlDsa: VerifyMlDsa): Verdict {
+/** As `verifyBundle` of verify.ts, but the caller brings the algorithms. */
+export function verdictOf(text: string, options: VerifyOptions, algorithms: Algorithms): Verdict {
   const { policy, nowMs, purpose, seen, verify } = options;
   const sheet = new Sheet((name) => purpose.kind === 'register' || recoverNeeds.includes(name));
   const bundle = sheet.check('bundle-form', [], () => formOf(text));
-  const roots = sheet.check('roots', [bundle], (b) => rootsOf(b, options));
+  const roots = sheet.check('roots', [bundle], (b) => rootsOf(b, options, algorithms));
   const signed = sheet.check('entry-form', [bundle], (b) => entryForm(b.entry));
   sheet.check('namespace', [signed, roots], ({ entry }, root) => namespaceOf(entry, root));
-  sheet.check('release', [signed, roots], releasedBy);
+  sheet.check('release', [signed, roots], (one, root) => releasedBy(one, root, algorithms));
   sheet.check('nodes', [signed], (one) => signedByNodes(one, verify));
-  const included = sheet.check('inclusion', [bundle, roots], includedIn);
-  const witness = sheet.check('witness', [included, roots], (log, root) => cosignedBy('witness', log, root.witness));
-  const operator = sheet.check('operator', [included, roots], (log, root) => cosignedBy('operator', log, root.operator));
+  const included = sheet.check('inclusion', [bundle, roots], (b, root) => includedIn(b, root, algorithms));
+  const witness = sheet.check('witness', [included, roots], (log, root) => cosignedBy('witness', log, root.witness, algorithms));
+  const operator = sheet.check('operator', [included, roots], (log, root) => cosignedBy('operator', log, root.operator, algorithms));
   const others = sheet.check('third-parties', [included, roots], (log, root) =>
-    cosignedByOthers(log, root, policy.thirdParties, nowMs, mlDsa),
+    cosignedByOthers(log, root, policy.thirdParties, nowMs, algorithms),
   );
   sheet.check('sequence', [signed], ({ entry }) => notBehind(entry, seen));
   sheet.check('log-forward', [included], (log) => logForward(log, seen, options.consistency));
@@ -146,8 +146,8 @@ function formOf(text: string): Passed<Bundle> {
   return { value: bundle, words: 'The bundle is well formed.', evidence: { digest: bundle.digest } };
 }
 
-function rootsOf(bundle: Bundle, { roots, seen, nowMs, purpose }: VerifyOptions): Passed<Root> {
-  const root = openRoots({ pinned: roots, seen: seen?.roots, chain: bundle.roots });
+function rootsOf(bundle: Bundle, { roots, seen, nowMs, purpose }: VerifyOptions, { ed25519 }: Algorithms): Passed<Root> {
+  const root = openRootsWith({ pinned: roots, seen: seen?.roots, chain: bundle.roots }, ed25519);
   const evidence = { version: root.version, expires: isoTime(root.expires) };
   const words = `Roots version ${root.version} follow from the ones this client knows, by signatures of operator and witness.`;
   if (nowMs < root.expires) return { value: root, words, evidence };

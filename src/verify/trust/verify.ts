@@ -1,8 +1,8 @@
 /**
  * Verifies a bundle with all algorithms at hand, for nodes, operators and audits. verdict.ts makes the checks. The
- * client calls that file itself, because it loads ML-DSA-44 only on demand.
+ * client calls that file itself, because it takes Ed25519 from WebCrypto and loads ML-DSA-44 only on demand.
  */
-import { verifyMlDsa44 } from '../../protocol/tlog/ml-dsa.ts';
+import { ALGORITHMS } from '../../protocol/tlog/cosignature.ts';
 import { type Verdict, type VerifyOptions, verdictOf } from './verdict.ts';
 
 export { type Policy, requireTrusted, type Trusted, type Verdict, type VerifyOptions } from './verdict.ts';
@@ -17,5 +17,5 @@ export { type Policy, requireTrusted, type Trusted, type Verdict, type VerifyOpt
  * const { fleet } = requireTrusted(verdict);
  */
 export function verifyBundle(text: string, options: VerifyOptions): Verdict {
-  return verdictOf(text, options, verifyMlDsa44);
+  return verdictOf(text, options, ALGORITHMS);
 }

@@ -9,6 +9,7 @@ import { describe, expect, test } from 'vitest';
 import { concatBytes, utf8 } from '../../../src/protocol/base/bytes.ts';
 import { checkpointText, openCheckpoint, parseCheckpoint } from '../../../src/protocol/tlog/checkpoint.ts';
 import { cosign, cosignatureMessage, cosignatureTime } from '../../../src/protocol/tlog/cosignature.ts';
+import { verifyEd25519 } from '../../../src/protocol/tlog/ed25519.ts';
 import { inclusionProof, leafHash, MemoryTree, treeRoot } from '../../../src/protocol/tlog/merkle.ts';
 import { formatNote, type NoteSignature, parseNote, signNote } from '../../../src/protocol/tlog/note.ts';
 import { formatProof, parseProof, verifyProof } from '../../../src/protocol/tlog/proof.ts';
@@ -46,7 +47,7 @@ test('a proof is the golden file, to the byte', async () => {
   expect(formatProof(await proof())).toBe(golden);
   const read = parseProof(golden);
   expect(formatProof(read)).toBe(golden);
-  expect(verifyProof(read, leaves[4]!, log.vkey)).toMatchObject({ origin: log.vkey.name, size: 11, extensions: [] });
+  expect(verifyProof(read, leaves[4]!, log.vkey, verifyEd25519)).toMatchObject({ origin: log.vkey.name, size: 11, extensions: [] });
 });
 
 describe('checkpoints', () => {
@@ -163,10 +164,10 @@ describe('proofs', () => {
 
   test('are valid for no other leaf, index or tree', async () => {
     const good = await proof();
-    expect(refusalOf(() => verifyProof(good, leaves[3]!, log.vkey))).toBe('not-signed');
-    expect(refusalOf(() => verifyProof({ ...good, index: 5 }, leaves[4]!, log.vkey))).toBe('not-signed');
-    expect(refusalOf(() => verifyProof({ ...good, hashes: good.hashes.slice(1) }, leaves[4]!, log.vkey))).toBe('not-signed');
-    expect(refusalOf(() => verifyProof(good, leaves[4]!, noteKey('another.example').vkey))).toBe('not-signed');
+    expect(refusalOf(() => verifyProof(good, leaves[3]!, log.vkey, verifyEd25519))).toBe('not-signed');
+    expect(refusalOf(() => verifyProof({ ...good, index: 5 }, leaves[4]!, log.vkey, verifyEd25519))).toBe('not-signed');
+    expect(refusalOf(() => verifyProof({ ...good, hashes: good.hashes.slice(1) }, leaves[4]!, log.vkey, verifyEd25519))).toBe('not-signed');
+    expect(refusalOf(() => verifyProof(good, leaves[4]!, noteKey('another.example').vkey, verifyEd25519))).toBe('not-signed');
   });
 
   test.each([
