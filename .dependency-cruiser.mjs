@@ -103,6 +103,8 @@ const rooms = {
   jose: ['host/http', 'development/accounts', 'exchange'],
   'http-message-signatures': ['host/http'],
   commander: ['cli'],
+  valibot: ['protocol/base'],
+  '@valibot': ['protocol/codec'],
   '@tufjs': ['verify/trust'],
   'age-encryption': ['backup/archive', 'backup/person', 'host/custody', 'web/vault'],
   aws4fetch: ['backup/archive'],
@@ -115,7 +117,7 @@ const rooms = {
 
 /** Runs in browsers too, so nothing of Node; the files under src/client/node are the client's edge to it. */
 const browser = { path: '^src/(protocol|verify|client|web)/', pathNot: '^src/client/node/' };
-const nodeOnlyPackages = ['undici', 'pino', 'prom-client', 'tar-stream'];
+const nodeOnlyPackages = ['undici', 'pino', 'prom-client', 'tar-stream', 'zod'];
 
 /** Rooms that have others inside: `node` beside its store, and the face of `verify`. */
 const AROUND = { node: 'node/(?!store/)', verify: 'verify/index[.]ts$' };

@@ -1,5 +1,6 @@
 /** Codes of errors and refusals, with one from a later release. */
 import { codes } from '../../src/protocol/base/errors.ts';
+import { parse } from '../../src/protocol/base/schema.ts';
 import { errorBody } from '../../src/protocol/codec/bodies.ts';
 import { run, type Vectors } from './cases.ts';
 
@@ -11,7 +12,7 @@ export async function errors(): Promise<Vectors> {
     cases: [
       ...(await Promise.all(cases)),
       await run('a code of a later release is an error all the same', { answer: later }, () => ({
-        code: errorBody.parse(later).error.code,
+        code: parse(errorBody, later).error.code,
       })),
     ],
   };

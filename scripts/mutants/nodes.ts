@@ -131,8 +131,25 @@ export const ofNodes = [
   ),
   ...mutants(
     'src/protocol/fleet/unknown-members.ts',
-    [['ignores members that the fleet entry does not name', '(name) => !ignorable.includes(name)', '() => false']],
+    [['ignores members that the fleet entry does not name', '!ignorable.includes(member)', 'false']],
     ['test/protocol/fleet/unknown-members.test.ts'],
+  ),
+  ...mutants(
+    'src/protocol/tlog/ed25519.ts',
+    [
+      ['takes an Ed25519 signature whose R has small order', ' && isStrongPoint(r)', ''],
+      ['takes an Ed25519 key of order 8', ' && mod(u + v * y * y, P) !== 0n', ''],
+    ],
+    ['test/protocol/tlog/ed25519.test.ts'],
+  ),
+  ...mutants(
+    'src/client/algorithms.ts',
+    [
+      ['believes every Ed25519 signature of a bundle', 'await verifyByWebCrypto(...question)', 'true'],
+      ['verifies ahead only with what the client has seen', '[options.seen, undefined]', '[options.seen]'],
+      ['verifies nothing ahead once the roots have expired', 'nowMs: 0, ', ''],
+    ],
+    ['test/client/algorithms.test.ts'],
   ),
   ...mutants(
     'src/node/publication.ts',

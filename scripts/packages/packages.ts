@@ -17,12 +17,10 @@ export interface PackagePlan {
    * uses exactly the tested ones.
    */
   readonly versions: 'compatible' | 'exact';
-  /** For bundlers: files with side effects, which must be kept even if nothing is imported from them. */
-  readonly sideEffects: true | readonly string[];
+  /** For bundlers: whether files have side effects, so that they must be kept even if nothing is imported from them. */
+  readonly sideEffects: boolean;
   readonly readme: string;
 }
-
-const WORDS = ['./src/protocol/base/schema.js'];
 
 export const packages: readonly PackagePlan[] = [
   {
@@ -33,7 +31,7 @@ export const packages: readonly PackagePlan[] = [
     files: [],
     engines: '>=22',
     versions: 'compatible',
-    sideEffects: WORDS,
+    sideEffects: false,
     readme: `The client SDK of Holdfast: the passcode never leaves the device, and no server learns the key.
 
     import { VaultClient } from '@holdfast/client';          browsers and Node
@@ -50,7 +48,7 @@ docs/sdk.md in the repository tells how to use it, task by task.`,
     files: [],
     engines: '>=22',
     versions: 'compatible',
-    sideEffects: WORDS,
+    sideEffects: false,
     readme: `Trust and audit of Holdfast as a library, for browsers and Node: what \`holdfast verify\` is made of.
 
     import { auditBundle, auditLog, verifyP256 } from '@holdfast/verify';

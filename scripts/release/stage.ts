@@ -43,7 +43,9 @@ export async function stage(commit: string, work: string, say: (what: string) =>
 
   say('production packages of package-lock.json');
   // Not `npm ci`: see scripts/setup.sh. requireLocked compares the result with the lock file.
-  run(root, 'npm', 'install', '--no-save', '--ignore-scripts', '--omit=dev', '--no-audit', '--no-fund', '--no-bin-links');
+  // valibot names TypeScript as an optional peer. Without --legacy-peer-deps, npm would install ours for it.
+  const production = ['--omit=dev', '--legacy-peer-deps'];
+  run(root, 'npm', 'install', '--no-save', '--ignore-scripts', ...production, '--no-audit', '--no-fund', '--no-bin-links');
   requireLocked(root);
   writeFileSync(join(root, 'sbom.json'), billOfMaterials(root));
 
@@ -106,6 +108,8 @@ function run(cwd: string, command: string, ...args: readonly string[]): string {
 interface Locked {
   readonly integrity?: string;
   readonly dev?: boolean;
+  /** A tool for development that is also an optional peer of a production package. */
+  readonly devOptional?: boolean;
   readonly optional?: boolean;
 }
 
@@ -113,15 +117,18 @@ const packagesIn = (root: string, lock: string) =>
   JSON.parse(readFileSync(join(root, lock), 'utf8')).packages as Readonly<Record<string, Locked>>;
 
 /**
- * Checks that each installed package is the one in the lock file, by its integrity, and that none is missing unless it
- * is optional.
+ * Checks that each installed package is the one in the lock file, by its integrity, that none is a tool for
+ * development, and that none is missing unless it is optional.
  */
 function requireLocked(root: string): void {
   const [locked, came] = [packagesIn(root, 'package-lock.json'), packagesIn(root, 'node_modules/.package-lock.json')];
   const strange = Object.entries(came).find(([path, { integrity }]) => integrity === undefined || locked[path]?.integrity !== integrity);
   if (strange !== undefined) throw new Error(`npm installed another ${strange[0]} than package-lock.json names`);
-  const missing = Object.entries(locked).find(([path, { dev, optional }]) => path !== '' && !dev && !optional && came[path] === undefined);
-  if (missing !== undefined) throw new Error(`npm did not install ${missing[0]}`);
+  for (const [path, { dev, devOptional, optional }] of Object.entries(locked)) {
+    const isTool = dev || devOptional;
+    if (isTool && path in came) throw new Error(`npm installed ${path}, which is only for development`);
+    if (!isTool && !optional && path !== '' && !(path in came)) throw new Error(`npm did not install ${path}`);
+  }
 }
 
 interface Bill {

@@ -6,10 +6,11 @@
 import { fromUtf8, type Id } from '../protocol/base/bytes.ts';
 import { fail, HoldfastError } from '../protocol/base/errors.ts';
 import { readAtMost } from '../protocol/base/read-at-most.ts';
-import * as z from '../protocol/base/schema.ts';
+import * as v from '../protocol/base/schema.ts';
 import type { Secret } from '../protocol/base/secret.ts';
 import { whyFetchFailed } from '../protocol/base/why-fetch-failed.ts';
 import { type Envelope, envelope, errorBody, type PublicOperation, requests } from '../protocol/codec/bodies.ts';
+import { encodeJson } from '../protocol/codec/json.ts';
 import { newRequestId, REQUEST_ID_HEADER, traceparentOf } from '../protocol/codec/request-id.ts';
 import { agreedAmong } from '../protocol/quorum/client/agreed.ts';
 import type { WayIn } from '../protocol/registration/slot.ts';
@@ -89,8 +90,8 @@ export class FleetHttp {
    * @throws the refusal that most nodes give; else `no-quorum`, if no node answers in time
    */
   async call(operation: PublicOperation, { pass, ...caller }: Credentials, own: object, limitMs: number): Promise<Envelope> {
-    const schema: z.ZodMiniType = requests[operation];
-    const body = JSON.stringify(z.encode(schema, { ...caller, ...own }));
+    const schema: v.Schema = requests[operation];
+    const body = JSON.stringify(encodeJson(schema, { ...caller, ...own }));
     const { urls } = this.#reach;
     const requestId = newRequestId();
     const ended = new AbortController();
@@ -141,11 +142,11 @@ export class FleetHttp {
     });
     const answer: unknown = JSON.parse(fromUtf8(await readAtMost(response, ANSWER_BYTES_MAX)));
     if (response.ok) {
-      const read = envelope.parse(answer);
+      const read = v.parse(envelope, answer);
       if (read.bundle !== undefined) await bundle?.hear(read.bundle, url);
       return read;
     }
-    const { code, message, evidence } = errorBody.parse(answer).error;
+    const { code, message, evidence } = v.parse(errorBody, answer).error;
     return fail(code, message, evidence);
   }
 }

@@ -5,7 +5,7 @@
  * verifies the bundle again whenever it uses it.
  */
 
-import * as z from '../protocol/base/schema.ts';
+import * as v from '../protocol/base/schema.ts';
 import { formatSeen, parseSeen, type Seen } from '../verify/trust/seen.ts';
 import { parseRecord, spellRecord } from './record.ts';
 
@@ -33,7 +33,7 @@ export interface KnownStore {
   save(known: Known): Promise<void>;
 }
 
-const schema = z.strictObject({ seen: z.string(), bundle: z.string() });
+const schema = v.strictObject({ seen: v.string(), bundle: v.string() });
 
 /**
  * Serialises what is known of the fleets, for a store that keeps text.

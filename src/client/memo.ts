@@ -4,7 +4,7 @@
  */
 
 import type { Id } from '../protocol/base/bytes.ts';
-import * as z from '../protocol/base/schema.ts';
+import * as v from '../protocol/base/schema.ts';
 import { binary, type CodecOf, checked, confirmed, id, REGISTRATION_BYTES_MAX, signedStatement, votes } from '../protocol/codec/values.ts';
 import type { Memo } from '../protocol/quorum/client/effects.ts';
 import { parseRecord, spellRecord } from './record.ts';
@@ -25,21 +25,21 @@ export interface MemoStore {
   save(slot: Id, memo: Memo): Promise<void>;
 }
 
-const memo: CodecOf<Memo> = z.strictObject({
-  deposit: z.exactOptional(
-    z.strictObject({
+const memo: CodecOf<Memo> = v.strictObject({
+  deposit: v.exactOptional(
+    v.strictObject({
       registration: binary(REGISTRATION_BYTES_MAX),
       activation: signedStatement,
-      approval: z.exactOptional(signedStatement),
-      freed: z.exactOptional(votes),
-      votes: z.exactOptional(votes),
-      told: z.exactOptional(z.literal(true)),
-      note: z.exactOptional(z.string()),
-      announced: z.exactOptional(z.literal(true)),
+      approval: v.exactOptional(signedStatement),
+      freed: v.exactOptional(votes),
+      votes: v.exactOptional(votes),
+      told: v.exactOptional(v.literal(true)),
+      note: v.exactOptional(v.string()),
+      announced: v.exactOptional(v.literal(true)),
     }),
   ),
-  attempt: z.exactOptional(z.strictObject({ generation: z.int(), digest: id, attempt: z.int(), element: checked, blind: binary(32) })),
-  confirmation: z.exactOptional(confirmed),
+  attempt: v.exactOptional(v.strictObject({ generation: v.int(), digest: id, attempt: v.int(), element: checked, blind: binary(32) })),
+  confirmation: v.exactOptional(confirmed),
 });
 
 /**

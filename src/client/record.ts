@@ -4,18 +4,18 @@
  * unfinished guess or deposit.
  */
 import { fail } from '../protocol/base/errors.ts';
-import * as z from '../protocol/base/schema.ts';
+import * as v from '../protocol/base/schema.ts';
 import { decodeJson, decodeText, encodeJson } from '../protocol/codec/json.ts';
 
 const VERSION = 1;
-const versioned = z.looseObject({ version: z.int().check(z.minimum(1)) });
+const versioned = v.looseObject({ version: v.int(1) });
 
-export function spellRecord<T>(schema: z.ZodMiniType<T, unknown>, value: T): string {
+export function spellRecord<T>(schema: v.Schema<T>, value: T): string {
   return JSON.stringify({ version: VERSION, ...(encodeJson(schema, value) as object) });
 }
 
 /** @param what names the record in messages @throws `malformed`; `unrecognised` if a later release wrote it */
-export function parseRecord<T>(schema: z.ZodMiniType<T, unknown>, text: string, what: string): T {
+export function parseRecord<T>(schema: v.Schema<T>, text: string, what: string): T {
   const { version, ...record } = decodeText(versioned, text, what);
   if (version > VERSION) fail('unrecognised', `${what}: a later release wrote it: update this program`, { version, known: VERSION });
   return decodeJson(schema, record, what);

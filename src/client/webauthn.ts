@@ -7,7 +7,7 @@
  */
 import { toBase64url, utf8 } from '../protocol/base/bytes.ts';
 import { fail } from '../protocol/base/errors.ts';
-import * as z from '../protocol/base/schema.ts';
+import * as v from '../protocol/base/schema.ts';
 import { Secret } from '../protocol/base/secret.ts';
 import { decodeText } from '../protocol/codec/json.ts';
 import type { Assertion } from '../protocol/quorum/assertion.ts';
@@ -139,7 +139,7 @@ export function isSameValue(one: Asserted, other: Asserted): boolean {
   return hash(one.value.reveal()) === hash(other.value.reveal());
 }
 
-const originated: z.ZodMiniType<{ readonly origin: string }> = z.looseObject({ origin: z.string() });
+const originated: v.Schema<{ readonly origin: string }> = v.looseObject({ origin: v.string() });
 
 const describe = (id: Uint8Array): PublicKeyCredentialDescriptor => ({ type: 'public-key', id: Uint8Array.from(id) });
 

@@ -6,9 +6,10 @@
 import { z } from 'zod';
 import { placeAt, tokenPlace } from '../host/custody/place.ts';
 import { readConfiguration, told } from '../host/files/configuration.ts';
-import { id } from '../protocol/codec/values.ts';
+import { type Id, isId } from '../protocol/base/bytes.ts';
 import { VALID_DAYS_MAX } from './draft.ts';
 
+const id = z.string().refine(isId, 'expected 64 lower-case hex digits') as unknown as z.ZodType<Id, string>;
 const word = z.string().min(1).max(255);
 const https = z.url({ protocol: /^https$/ }).max(255);
 

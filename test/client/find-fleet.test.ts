@@ -8,6 +8,7 @@ import type { Fetch } from '../../src/client/fleet-http.ts';
 import { generateClientKey } from '../../src/client/key.ts';
 import { memoryMemos } from '../../src/client/memo.ts';
 import { type Id, NO_ID, toBase64url, utf8 } from '../../src/protocol/base/bytes.ts';
+import { parse } from '../../src/protocol/base/schema.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
 import { envelope, requests } from '../../src/protocol/codec/bodies.ts';
 import { encodeJson } from '../../src/protocol/codec/json.ts';
@@ -39,7 +40,7 @@ const fetchHere: Fetch = async (url, { body }) => {
   const fleet = ids[at] ?? expect.fail(url);
   asked.push(fleet);
   if (down.includes(fleet)) throw new Error('it is down');
-  const { request } = requests.owners.parse(JSON.parse(String(body)));
+  const { request } = parse(requests.owners, JSON.parse(String(body)));
   const { slot } = decodeMessage('client/request', request.bytes);
   const owners = fleet === keeps ? [publicKey(7)] : [];
   const time = BigInt(Math.floor(Date.now() / 1000));

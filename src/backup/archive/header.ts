@@ -7,7 +7,7 @@
  */
 import { type Id, isId } from '../../protocol/base/bytes.ts';
 import { fail } from '../../protocol/base/errors.ts';
-import * as z from '../../protocol/base/schema.ts';
+import * as v from '../../protocol/base/schema.ts';
 
 /** The backup itself. */
 export const ARCHIVE_FILE = 'backup.tar.age';
@@ -17,17 +17,17 @@ export const isCompressed = (start: Uint8Array): boolean => [0x28, 0xb5, 0x2f, 0
 
 const HEADER_TYPE = 'holdfast/backup/v1';
 
-const id = z.custom<Id>((value) => typeof value === 'string' && isId(value), 'expected 64 lower-case hex digits');
+const id = v.custom<Id>((value) => typeof value === 'string' && isId(value), 'expected 64 lower-case hex digits');
 /** For ML-KEM-768 with X25519, or for X25519 alone (key.ts). */
-export const recipient = z.string().check(z.regex(/^age1(pq1[a-z0-9]{1952}|[a-z0-9]{58})$/));
-export const headerFields = z.strictObject({ fleet: id, entry: id, slot: id, recipient });
+export const recipient = v.pipe(v.string(), v.regex(/^age1(pq1[a-z0-9]{1952}|[a-z0-9]{58})$/));
+export const headerFields = v.strictObject({ fleet: id, entry: id, slot: id, recipient });
 /** The header as a device stores it, with the additional recipient for `age` before 1.3. */
-export const keptFields = z.extend(headerFields, { x25519: z.exactOptional(recipient) });
-const type = { type: z.literal(HEADER_TYPE) };
-const header = z.union([z.extend(headerFields, type), z.strictObject({ ...type, recipient })]);
+export const keptFields = v.strictObject({ ...headerFields.entries, x25519: v.exactOptional(recipient) });
+const type = { type: v.literal(HEADER_TYPE) };
+const header = v.union([v.strictObject({ ...headerFields.entries, ...type }), v.strictObject({ ...type, recipient })]);
 
 /** Where the key is deposited, and for whom backups are encrypted. */
-export type Deposit = z.output<typeof headerFields>;
+export type Deposit = v.Output<typeof headerFields>;
 export type BackupHeader = Deposit | Pick<Deposit, 'recipient'>;
 
 /** Returns the header of a new backup. @throws `configuration` if this device does not know the recipient */
@@ -46,9 +46,7 @@ export function spellHeader(value: BackupHeader): string {
 
 /** @throws `malformed` */
 export function parseHeader(text: string): BackupHeader {
-  const read = header.safeParse(parseJson(text));
-  if (!read.success) return fail('malformed', `${HEADER_FILE}: ${z.prettifyError(read.error)}`);
-  const { type: _, ...rest } = read.data;
+  const { type: _, ...rest } = v.decodeJson(header, parseJson(text), HEADER_FILE);
   return rest;
 }
 

@@ -16,7 +16,7 @@
 import { createCipheriv, createDecipheriv, hkdfSync } from 'node:crypto';
 import { concatBytes, fromUtf8, utf8 } from '../../protocol/base/bytes.ts';
 import { type Random, systemRandom } from '../../protocol/base/ports.ts';
-import * as z from '../../protocol/base/schema.ts';
+import * as v from '../../protocol/base/schema.ts';
 import { Secret } from '../../protocol/base/secret.ts';
 import { ownerScalar } from '../../protocol/registration/owner-key.ts';
 import type { BackupKey } from './key.ts';
@@ -31,26 +31,26 @@ const CIPHER = 'chacha20-poly1305';
 /** The maximum number of remarks of each kind that a record lists. Its counts include the rest. */
 const REMARKS_MAX = 1000;
 
-const digest = z.string().check(z.regex(/^[0-9a-f]{64}$/));
-const count = z.int().check(z.nonnegative());
-const remarks = z.object({ count, first: z.array(z.object({ path: z.string(), why: z.string() })) });
-const schema = z.object({
+const digest = v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/));
+const count = v.int(0);
+const remarks = v.object({ count, first: v.array(v.object({ path: v.string(), why: v.string() })) });
+const schema = v.object({
   /** The device's host name. */
-  device: z.string(),
+  device: v.string(),
   /** The absolute path. */
-  folder: z.string(),
+  folder: v.string(),
   files: count,
   /** The content of all files together. */
   bytes: count,
   /** `header` is the SHA-256 of the age header alone. Earlier releases did not write it. */
-  archive: z.object({ bytes: count, sha256: digest, header: z.exactOptional(digest) }),
+  archive: v.object({ bytes: count, sha256: digest, header: v.exactOptional(digest) }),
   leftOut: remarks,
   changed: remarks,
   /** The number of entries left out on purpose, by kind, such as sockets. */
-  notKept: z.record(z.string(), count),
+  notKept: v.record(v.string(), count),
 });
 
-export type BackupRecord = z.output<typeof schema>;
+export type BackupRecord = v.Output<typeof schema>;
 export type RecordKey = Secret<Uint8Array>;
 
 export function remarked(all: readonly { readonly path: string; readonly why: string }[]): BackupRecord['leftOut'] {
@@ -88,7 +88,7 @@ export function openRecord(key: RecordKey, version: string, sealed: Uint8Array):
   decipher.setAuthTag(sealed.subarray(-TAG_BYTES));
   try {
     const text = concatBytes(decipher.update(sealed.subarray(body, -TAG_BYTES)), decipher.final());
-    return schema.safeParse(JSON.parse(fromUtf8(text))).data;
+    return v.parse(schema, JSON.parse(fromUtf8(text)));
   } catch {
     return undefined;
   }

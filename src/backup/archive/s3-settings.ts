@@ -20,7 +20,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { fail } from '../../protocol/base/errors.ts';
 import { type Clock, systemClock } from '../../protocol/base/ports.ts';
-import * as z from '../../protocol/base/schema.ts';
+import * as v from '../../protocol/base/schema.ts';
 import { Secret } from '../../protocol/base/secret.ts';
 
 export interface S3Settings {
@@ -91,8 +91,8 @@ interface Credentials {
   readonly expiresMs?: number;
 }
 
-const text = z.optional(z.string());
-const exportedFields = z.object({ AccessKeyId: z.string(), SecretAccessKey: z.string(), SessionToken: text, Expiration: text });
+const text = v.optional(v.string());
+const exportedFields = v.object({ AccessKeyId: v.string(), SecretAccessKey: v.string(), SessionToken: text, Expiration: text });
 
 /** Asks the AWS command line, if it is installed. */
 function exported(env: NodeJS.ProcessEnv, profile: string): Credentials {
@@ -106,7 +106,7 @@ function exported(env: NodeJS.ProcessEnv, profile: string): Credentials {
       `S3 needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or both in ~/.aws/credentials under [${profile}]: ${why}`,
     );
   }
-  const found = exportedFields.parse(JSON.parse(stdout));
+  const found = v.parse(exportedFields, JSON.parse(stdout));
   const expiresMs = found.Expiration === undefined ? Number.POSITIVE_INFINITY : Date.parse(found.Expiration);
   return { accessKeyId: found.AccessKeyId, secret: found.SecretAccessKey, sessionToken: found.SessionToken, expiresMs };
 }

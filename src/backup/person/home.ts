@@ -19,9 +19,17 @@ import { z } from 'zod';
 import { type KnownStore, parseKnown, spellKnown } from '../../client/known.ts';
 import { type Id, utf8 } from '../../protocol/base/bytes.ts';
 import { fail } from '../../protocol/base/errors.ts';
+import type { Schema } from '../../protocol/base/schema.ts';
+import { describeIssue, examine } from '../../protocol/base/schema-parse.ts';
 import { hash } from '../../protocol/statements/signed.ts';
 import { keptFields, recipient } from '../archive/header.ts';
 import { type Made, made } from './made.ts';
+
+/** Lets zod check a member by a schema of the header, which browsers read too. */
+const asInHeader = <T>(schema: Schema<T>) =>
+  z.custom<T>().check(({ value, issues }) => {
+    for (const issue of examine(schema, value).issues ?? []) issues.push({ code: 'custom', message: describeIssue(issue), input: value });
+  });
 
 /** 32 bytes in base64url. */
 const bytes32 = z.string().regex(/^[A-Za-z0-9_-]{43}$/);
@@ -55,7 +63,7 @@ const shared = {
 /** The fields of the profile that belong to the person. */
 const personal = {
   /** Set by the first backup or restore: where the key is deposited, and the recipient for new backups. All public. */
-  backup: z.exactOptional(keptFields),
+  backup: z.exactOptional(asInHeader(keptFields)),
   /** The scalar of the owner key. It controls the account, but opens no backup. */
   owner: bytes32.exactOptional(),
   /**
@@ -63,7 +71,7 @@ const personal = {
    * because the command may be killed, and nobody else can derive the owner key. A repeated command may begin another
    * deposit, or continue the first.
    */
-  begun: z.exactOptional(z.array(z.strictObject({ backup: keptFields, owner: bytes32 }))),
+  begun: z.exactOptional(z.array(z.strictObject({ backup: asInHeader(keptFields), owner: bytes32 }))),
   /** The backup key, if the person wants it kept here (`holdfast key --keep`). It opens all backups. */
   key: bytes32.exactOptional(),
   /** Backup keys that were kept here until another one took their place. Perhaps nothing else opens their backups. */
@@ -96,9 +104,9 @@ const published = z.union([pinned, overTheAir]);
 const ofPerson = { user: z.string().min(1).max(255), ...personal };
 const profile = z.union([pinned.extend(ofPerson), overTheAir.extend(ofPerson)]);
 const keyOnly = z.strictObject({
-  recipient,
+  recipient: asInHeader(recipient),
   /** The recipient for backups that `age` before 1.3 opens. Missing on devices of earlier releases. */
-  x25519: z.exactOptional(recipient),
+  x25519: z.exactOptional(asInHeader(recipient)),
   /**
    * The key for records of versions (archive/record.ts), which opens no backup. Missing on devices of earlier releases.
    */

@@ -4,8 +4,8 @@
  */
 import type { IncomingMessage } from 'node:http';
 import express, { type ErrorRequestHandler, type RequestHandler } from 'express';
-import type { z } from 'zod';
 import { codes, fail, HoldfastError } from '../../protocol/base/errors.ts';
+import type { Input } from '../../protocol/base/schema.ts';
 import type { errorBody } from '../../protocol/codec/bodies.ts';
 
 const TOO_LARGE = 'the body is larger than this path allows';
@@ -61,7 +61,7 @@ export function errorAnswer(
   trace: Diagnostics,
   method: string,
   path: string,
-): { readonly http: number; readonly body: z.input<typeof errorBody> } {
+): { readonly http: number; readonly body: Input<typeof errorBody> } {
   const error = coded(thrown);
   const what = { code: error.code, operation: `${method} ${path.slice(0, 64)}`, evidence: error.evidence };
   if (error.code !== 'alarm') trace.info(what, error.message);

@@ -9,8 +9,8 @@
  * nothing else.
  */
 import express, { type Express, type Request, type Response } from 'express';
-import type { z } from 'zod';
 import { codes } from '../../protocol/base/errors.ts';
+import type { Input } from '../../protocol/base/schema.ts';
 import type { admitted, notAdmitted } from '../../protocol/codec/log.ts';
 import { NOTE_BYTES_MAX } from '../../protocol/tlog/note.ts';
 import { LEAF_BYTES_MAX } from '../../protocol/tlog/tile.ts';
@@ -34,7 +34,7 @@ function routes(log: SubmitPort, { clients, trace }: OperatorListenerOptions): E
     if ('index' in submitted) {
       const { index, checkpoint, items } = submitted;
       trace.info({ index }, 'an entry was admitted');
-      return void response.json({ index, checkpoint, items: [...items] } satisfies z.input<typeof admitted>);
+      return void response.json({ index, checkpoint, items: [...items] } satisfies Input<typeof admitted>);
     }
     const { failed, items } = submitted;
     trace.info({ item: failed.item, why: failed.words, ...failed.evidence }, 'an entry was refused');
@@ -44,7 +44,7 @@ function routes(log: SubmitPort, { clients, trace }: OperatorListenerOptions): E
       evidence: failed.evidence,
       next: codes['not-admitted'].next,
     };
-    return void response.status(codes['not-admitted'].http).json({ error, items: [...items] } satisfies z.input<typeof notAdmitted>);
+    return void response.status(codes['not-admitted'].http).json({ error, items: [...items] } satisfies Input<typeof notAdmitted>);
   });
   app.post('/cosignatures', ...textBody(NOTE_BYTES_MAX), async ({ body }: Request, response: Response) => {
     response.type('text/plain; charset=utf-8').send(await log.countersign(body as string));

@@ -10,6 +10,7 @@
 import { Pool } from 'undici';
 import type { Id } from '../../protocol/base/bytes.ts';
 import { fail, HoldfastError } from '../../protocol/base/errors.ts';
+import type { Output } from '../../protocol/base/schema.ts';
 import { errorBody } from '../../protocol/codec/bodies.ts';
 import { decodeJson, encodeText } from '../../protocol/codec/json.ts';
 import { PEER_REPLY_BYTES_MAX, type PeerOperation, peerOperations } from '../../protocol/codec/peers.ts';
@@ -98,8 +99,8 @@ function memberOver(link: Link, signal: AbortSignal): MemberPort {
   };
 }
 
-type RequestTo<Op extends PeerOperation> = ReturnType<(typeof peerOperations)[Op]['request']['parse']>;
-type ReplyOf<Op extends PeerOperation> = ReturnType<(typeof peerOperations)[Op]['reply']['parse']>;
+type RequestTo<Op extends PeerOperation> = Output<(typeof peerOperations)[Op]['request']>;
+type ReplyOf<Op extends PeerOperation> = Output<(typeof peerOperations)[Op]['reply']>;
 
 /** Longer than a connection in use ever stays idle. */
 const IDLE_MS = 120_000;

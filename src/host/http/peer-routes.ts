@@ -1,5 +1,6 @@
 /** What a node answers to the other nodes of its fleet, whether they ask by a request or in a stream. */
 import type { Id } from '../../protocol/base/bytes.ts';
+import type { Output } from '../../protocol/base/schema.ts';
 import { decodeText, encodeText } from '../../protocol/codec/json.ts';
 import { type PeerOperation, peerOperations } from '../../protocol/codec/peers.ts';
 import { type Diagnostics, errorAnswer } from './answer.ts';
@@ -21,8 +22,8 @@ export type PeerRoutes = (peer: Id, operation: PeerOperation, json: string | Pro
 
 type Handlers = {
   readonly [Op in PeerOperation]: (
-    request: ReturnType<(typeof peerOperations)[Op]['request']['parse']>,
-  ) => Promise<ReturnType<(typeof peerOperations)[Op]['reply']['parse']>>;
+    request: Output<(typeof peerOperations)[Op]['request']>,
+  ) => Promise<Output<(typeof peerOperations)[Op]['reply']>>;
 };
 
 function handlers({ fleet, member }: ServicePort, { passes, publication }: PeerParts): Handlers {

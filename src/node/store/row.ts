@@ -5,8 +5,9 @@
  */
 
 import { fail } from '../../protocol/base/errors.ts';
-import * as z from '../../protocol/base/schema.ts';
+import * as v from '../../protocol/base/schema.ts';
 import { history } from '../../protocol/codec/events.ts';
+import { encodeJson } from '../../protocol/codec/json.ts';
 import { id, place, point, proof, proofParts, signedStatement } from '../../protocol/codec/values.ts';
 import type { Announcement, Proof, SlotRecord } from '../../protocol/quorum/record.ts';
 import type { Place } from '../../protocol/registration/slot.ts';
@@ -16,37 +17,37 @@ export interface Row {
   readonly own: string;
 }
 
-const u32 = z.int().check(z.minimum(0), z.maximum(0xffff_ffff));
-const timeMs = z.int().check(z.minimum(0));
+const u32 = v.int(0, 0xffff_ffff);
+const timeMs = v.int(0);
 
-const waited = z.strictObject({
+const waited = v.strictObject({
   passedMs: timeMs,
-  noted: z.strictObject({ wallMs: z.int(), run: z.string().check(z.maxLength(64)), steadyMs: timeMs }),
+  noted: v.strictObject({ wallMs: v.int(), run: v.text(64), steadyMs: timeMs }),
 });
-const announcement: z.ZodMiniType<Announcement, unknown> = z.strictObject({
+const announcement: v.Schema<Announcement> = v.strictObject({
   digest: id,
   generation: u32,
   waited,
-  objectors: z.exactOptional(id),
+  objectors: v.exactOptional(id),
 });
 
 type Own = Omit<SlotRecord, keyof Proof>;
 
-const own = z.strictObject({
+const own = v.strictObject({
   place,
-  registerVote: z.exactOptional(signedStatement),
-  votedOwner: z.exactOptional(point),
-  heirs: z.exactOptional(z.strictObject({ owners: z.array(point), waited })),
-  attemptVote: z.exactOptional(signedStatement),
-  activationAck: z.exactOptional(signedStatement),
-  lockStatement: z.exactOptional(signedStatement),
-  grace: z.exactOptional(waited),
-  erased: z.exactOptional(z.boolean()),
-  announcements: z.exactOptional(z.array(announcement)),
-  freeing: z.exactOptional(z.strictObject({ digest: id, waited, for: z.exactOptional(id) })),
-  raised: z.exactOptional(z.strictObject({ entry: u32, generation: u32, tried: u32, skipped: u32 })),
-  passkey: z.exactOptional(z.strictObject({ element: id, signCount: u32, used: u32, copied: u32 })),
-  history: z.exactOptional(history),
+  registerVote: v.exactOptional(signedStatement),
+  votedOwner: v.exactOptional(point),
+  heirs: v.exactOptional(v.strictObject({ owners: v.array(point), waited })),
+  attemptVote: v.exactOptional(signedStatement),
+  activationAck: v.exactOptional(signedStatement),
+  lockStatement: v.exactOptional(signedStatement),
+  grace: v.exactOptional(waited),
+  erased: v.exactOptional(v.boolean()),
+  announcements: v.exactOptional(v.array(announcement)),
+  freeing: v.exactOptional(v.strictObject({ digest: id, waited, for: v.exactOptional(id) })),
+  raised: v.exactOptional(v.strictObject({ entry: u32, generation: u32, tried: u32, skipped: u32 })),
+  passkey: v.exactOptional(v.strictObject({ element: id, signCount: u32, used: u32, copied: u32 })),
+  history: v.exactOptional(history),
 });
 
 const PROOF_PARTS: ReadonlySet<string> = new Set<keyof Proof>(['standing', 'attempt', 'confirmation', 'lock', 'cancels']);
@@ -55,11 +56,11 @@ const PROOF_PARTS: ReadonlySet<string> = new Set<keyof Proof>(['standing', 'atte
 const spelled = new WeakMap<object, string>();
 
 export function encodeRow(record: SlotRecord): Row {
-  return { proof: spell(proofParts, record), own: spell(own.shape, record) };
+  return { proof: spell(proofParts, record), own: spell(own.entries, record) };
 }
 
 /** Writes the parts in the order of the schema, so that equal parts give equal texts. */
-function spell(shape: Readonly<Record<string, z.ZodMiniType>>, record: SlotRecord): string {
+function spell(shape: Readonly<Record<string, v.Schema>>, record: SlotRecord): string {
   const parts = Object.entries(shape).flatMap(([name, type]) => {
     const value = record[name as keyof SlotRecord];
     return value === undefined ? [] : `"${name}":${typeof value === 'object' ? spellPart(type, value) : JSON.stringify(value)}`;
@@ -67,10 +68,10 @@ function spell(shape: Readonly<Record<string, z.ZodMiniType>>, record: SlotRecor
   return `{${parts.join()}}`;
 }
 
-function spellPart(type: z.ZodMiniType, part: object): string {
+function spellPart(type: v.Schema, part: object): string {
   const known = spelled.get(part);
   if (known !== undefined) return known;
-  const text = JSON.stringify(z.encode(type, part));
+  const text = JSON.stringify(encodeJson(type, part));
   spelled.set(part, text);
   return text;
 }
@@ -82,10 +83,10 @@ export function proofOf(record: SlotRecord): Proof {
 
 /** @throws `malformed` */
 export function decodeRow(row: Row): SlotRecord {
-  return { ...decodeProof(row.proof), ...read(own as unknown as z.ZodMiniType<Own, unknown>, row.own) };
+  return { ...decodeProof(row.proof), ...read(own as unknown as v.Schema<Own>, row.own) };
 }
 
-const placed = z.object({ place });
+const placed = v.object({ place });
 
 /** Returns only the place of the slot, and is much faster than `decodeRow`. @throws `malformed` */
 export function placeIn(text: string): Place {
@@ -97,12 +98,11 @@ export function decodeProof(text: string): Proof {
   return read(proof, text);
 }
 
-function read<T>(codec: z.ZodMiniType<T, unknown>, text: string): T {
+function read<T>(codec: v.Schema<T>, text: string): T {
   try {
-    return z.decode(codec, JSON.parse(text));
+    return v.parse(codec, JSON.parse(text));
   } catch (error) {
-    if (error instanceof SyntaxError || error instanceof z.core.$ZodError)
-      return fail('malformed', 'the stored text does not parse', {}, error);
+    if (error instanceof SyntaxError) return fail('malformed', 'the stored text does not parse', {}, error);
     throw error;
   }
 }

@@ -5,6 +5,7 @@
  * Nodes do not serve this page themselves, because people need it most when a node is down.
  */
 import type { Clock } from '../../protocol/base/ports.ts';
+import { parse } from '../../protocol/base/schema.ts';
 import { readiness } from '../../protocol/codec/bodies.ts';
 import type { Ending, NodeOverview, Overview } from '../../protocol/codec/overview.ts';
 import type { EntryFleet, EntryNode } from '../../protocol/fleet/entry.ts';
@@ -80,7 +81,7 @@ export class Watch {
     try {
       // A node that is not ready answers 503 with the reason.
       const text = await this.#read(new URL('/ready', url).href, 503);
-      const { ready, token, store, standing, inReach, ...rest } = readiness.parse(JSON.parse(text));
+      const { ready, token, store, standing, inReach, ...rest } = parse(readiness, JSON.parse(text));
       const troubles = rest.troubles && ((await this.#troublesOf(name)) ?? rest.troubles);
       const { about, ...measured } = await this.#measure(name);
       const state = { ready, token, standing, inReach, ...(store === false && { store }), ...(troubles && { troubles }) };
@@ -96,7 +97,7 @@ export class Watch {
     const place = this.#looking.metrics.get(name);
     if (place === undefined) return undefined;
     const text = await this.#read(new URL('/ready', place).href, 503).catch(() => undefined);
-    return text === undefined ? undefined : readiness.parse(JSON.parse(text)).troubles;
+    return text === undefined ? undefined : parse(readiness, JSON.parse(text)).troubles;
   }
 
   async #measure(name: string): Promise<Measured> {

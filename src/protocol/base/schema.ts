@@ -1,13 +1,94 @@
 /**
- * zod/mini with English messages. Without them every message is "Invalid input", which does not say what was
- * expected. In a browser bundle it has a sixth of the size of full zod. Code that runs only in nodes may use full
- * zod.
+ * Schemas of JSON for the code that also runs in browsers, made of valibot. A page loads 3 KB of it, and 11 KB of
+ * zod/mini. This file adds what valibot lacks, and replaces what it accepts too easily. Code that runs only in Node
+ * may use zod.
  */
-import { en } from 'zod/locales';
-import { config } from 'zod/mini';
+import * as v from 'valibot';
 
-// `jitless` keeps zod from generating code at run time. A page's content security policy forbids generated code, and
-// a release's measurement does not cover it.
-config({ ...en(), jitless: true });
+export type { InferInput as Input, InferOutput as Output } from 'valibot';
+export {
+  array,
+  boolean,
+  check,
+  custom,
+  exactOptional,
+  length,
+  literal,
+  maxLength,
+  minLength,
+  optional,
+  picklist,
+  pipe,
+  rawTransform,
+  regex,
+  string,
+  transform,
+  union,
+  variant,
+} from 'valibot';
+export { codec, encode, oneOf } from './schema-encode.ts';
+export { decodeJson, parse } from './schema-parse.ts';
 
-export * from 'zod/mini';
+/** Reads a value of the type T from JSON. */
+export type Schema<T = unknown, Json = unknown> = v.GenericSchema<Json, T>;
+
+/** Returns `schema` with one more refusal before it. A pipe would hide its members from `encode`, and be slower. */
+function refusing<S extends v.GenericSchema>(schema: S, isRefused: (value: unknown) => boolean, message: string): S {
+  const refusal = v.custom(() => false, message);
+  return { ...schema, '~run': (dataset, config) => (isRefused(dataset.value) ? refusal : schema)['~run'](dataset, config) };
+}
+
+/** valibot takes an array for an object. So `[]` would be a second spelling of `{}`. */
+function withoutArrays<S extends v.GenericSchema>(schema: S): S {
+  return refusing(schema, Array.isArray, 'Invalid input: expected object, received array');
+}
+
+/** Refuses unknown members. */
+export function strictObject<const E extends v.ObjectEntries>(entries: E): v.StrictObjectSchema<E, undefined> {
+  return withoutArrays(v.strictObject(entries));
+}
+
+/** Drops unknown members. */
+export function object<const E extends v.ObjectEntries>(entries: E): v.ObjectSchema<E, undefined> {
+  return withoutArrays(v.object(entries));
+}
+
+/** Keeps unknown members. */
+export function looseObject<const E extends v.ObjectEntries>(entries: E): v.LooseObjectSchema<E, undefined> {
+  return withoutArrays(v.looseObject(entries));
+}
+
+/** Refuses the names of members that valibot would drop unchecked. */
+export function record<K extends v.GenericSchema<string, string>, V extends Schema>(key: K, value: V): v.RecordSchema<K, V, undefined> {
+  const reserved = ['__proto__', 'prototype', 'constructor'];
+  const hasReserved = (members: unknown) => reserved.some((name) => Object.hasOwn(members ?? {}, name));
+  return withoutArrays(refusing(v.record(key, value), hasReserved, `Invalid key: expected none of ${reserved.join(', ')}`));
+}
+
+/** A finite number. `JSON.parse` reads 1e999 as Infinity. */
+export function number(): v.GenericSchema<number> {
+  return v.pipe(v.number(), v.finite());
+}
+
+/** An integer from `min` to `max`. */
+export function int(min = Number.MIN_SAFE_INTEGER, max = Number.MAX_SAFE_INTEGER): v.GenericSchema<number> {
+  return v.pipe(v.number(), v.integer(), v.minValue(min), v.maxValue(max));
+}
+
+/** A string of at most `max` characters. They are code points, as in JSON Schema. */
+export function text(max: number): v.GenericSchema<string> {
+  return v.pipe(v.string(), v.maxCodePoints(max));
+}
+
+/** A URL. The result lacks the white space that a URL parser skips. */
+export function url(max = Number.POSITIVE_INFINITY): v.GenericSchema<string> {
+  const plain = v.transform((spelled: string) => spelled.trim().replace(/[\t\n\r]/g, ''));
+  return v.pipe(v.string(), plain, v.url('Invalid URL'), v.maxCodePoints(max));
+}
+
+/** UTC with seconds, which is one canonical spelling. */
+export function isoTime(): v.GenericSchema<string> {
+  // `toJSON` gives null if there is no such time, and the next month for February 30.
+  const isCanonical = (time: string) => time.length === 20 && new Date(time).toJSON() === time.replace(/Z$/, '.000Z');
+  return v.pipe(v.string(), v.check(isCanonical, 'Invalid ISO datetime: expected a time such as 2030-01-31T12:00:00Z'));
+}

@@ -8,7 +8,7 @@
  */
 
 import { type Code, HoldfastError } from '../base/errors.ts';
-import * as z from '../base/schema.ts';
+import * as v from '../base/schema.ts';
 import type { Refusal } from '../quorum/ask.ts';
 import type { Gathered } from '../quorum/coordinator/conversation.ts';
 import { isKnown } from './known-codes.ts';
@@ -50,133 +50,137 @@ export const registration = binary(REGISTRATION_BYTES_MAX);
  * signed request.
  */
 export const requests = {
-  status: z.strictObject(authorised),
+  status: v.strictObject(authorised),
   /**
    * `owners`: what nodes of other fleets say about an account that begins here
    * (docs/design.md, "Who controls an account").
    */
-  register: z.strictObject({
+  register: v.strictObject({
     ...authorised,
     registration,
-    approval: z.exactOptional(signedStatement),
-    owners: z.exactOptional(owners),
-    freed: z.exactOptional(votes),
+    approval: v.exactOptional(signedStatement),
+    owners: v.exactOptional(owners),
+    freed: v.exactOptional(votes),
   }),
-  activate: z.strictObject({ ...caller, standing }),
+  activate: v.strictObject({ ...caller, standing }),
   /**
    * `shown`: statuses that let members follow a number that they have not counted (docs/design.md, "Choosing
    * numbers").
    */
-  attempt: z.strictObject({ ...authorised, element: checked, shown: z.exactOptional(votes) }),
-  confirm: z.strictObject({ ...caller, confirmed }),
-  cancel: z.strictObject({ ...caller, cancelled }),
-  events: z.strictObject(authorised),
-  wait: z.strictObject(authorised),
-  owners: z.strictObject(authorised),
-  nonce: z.strictObject(authorised),
+  attempt: v.strictObject({ ...authorised, element: checked, shown: v.exactOptional(votes) }),
+  confirm: v.strictObject({ ...caller, confirmed }),
+  cancel: v.strictObject({ ...caller, cancelled }),
+  events: v.strictObject(authorised),
+  wait: v.strictObject(authorised),
+  owners: v.strictObject(authorised),
+  nonce: v.strictObject(authorised),
   /** As `navigator.credentials.get` gives it (docs/design.md, "Passkeys"). */
-  assert: z.strictObject({ ...authorised, element: checked, assertion }),
+  assert: v.strictObject({ ...authorised, element: checked, assertion }),
 } as const;
 
 export type PublicOperation = keyof typeof requests;
 export const publicOperations = Object.keys(requests) as readonly PublicOperation[];
-export type RequestOf<Op extends PublicOperation> = z.output<(typeof requests)[Op]>;
+export type RequestOf<Op extends PublicOperation> = v.Output<(typeof requests)[Op]>;
 
-const codeName = z.string().check(z.regex(/^[a-z][a-z0-9-]{0,63}$/));
+const codeName = v.pipe(v.string(), v.regex(/^[a-z][a-z0-9-]{0,63}$/));
 /**
  * Reads an unknown code of a later release as `unrecognised`. Otherwise one new code from one node would make the
  * client refuse the whole envelope, with what the other nodes said.
  */
-const code = z.codec(codeName, z.custom<Code>(), { decode: (name) => (isKnown(name) ? name : 'unrecognised'), encode: (known) => known });
-const evidence = z.record(z.string().check(z.maxLength(64)), z.union([z.string().check(z.maxLength(512)), z.number(), z.boolean()]));
-const spelledRefusal = z.strictObject({
+const code = v.codec(
+  codeName,
+  v.transform((name): Code => (isKnown(name) ? name : 'unrecognised')),
+  (known) => known,
+);
+const evidence = v.record(v.text(64), v.union([v.text(512), v.number(), v.boolean()]));
+const spelledRefusal = v.strictObject({
   refused: codeName,
-  message: z.string().check(z.maxLength(1024)),
-  evidence: z.exactOptional(evidence),
+  message: v.text(1024),
+  evidence: v.exactOptional(evidence),
   /** For an attempt: the node's signed refusal. Without it a client gives up no attempt number. */
-  statement: z.exactOptional(signedStatement),
+  statement: v.exactOptional(signedStatement),
 });
 
 /** Puts an unknown code into the evidence. The protocol then only knows that the node refused. */
-function readRefusal({ refused, ...rest }: z.output<typeof spelledRefusal>): Refusal {
+function readRefusal({ refused, ...rest }: v.Output<typeof spelledRefusal>): Refusal {
   return isKnown(refused) ? { refused, ...rest } : { refused: 'unrecognised', ...rest, evidence: { ...rest.evidence, code: refused } };
 }
 
-export const refusal: CodecOf<Refusal> = z.codec(spelledRefusal, z.custom<Refusal>(), { decode: readRefusal, encode: (known) => known });
+export const refusal: CodecOf<Refusal> = v.codec(spelledRefusal, v.transform(readRefusal), (known) => known);
 
 /** {node, signed, signature}: one node's statement, as the node signed it. */
-export const said = z.codec(z.strictObject({ node: id, ...signed.shape }), z.custom<Gathered['said'][number]>(), {
-  decode: ({ node, signed: bytes, signature }) => ({ node, signed: { bytes, signature } }),
-  encode: ({ node, signed: { bytes, signature } }) => ({ node, signed: bytes, signature }),
-});
+export const said = v.codec(
+  v.strictObject({ node: id, ...signed.entries }),
+  v.transform(({ node, signed: bytes, signature }): Gathered['said'][number] => ({ node, signed: { bytes, signature } })),
+  ({ node, signed: { bytes, signature } }) => ({ node, signed: bytes, signature }),
+);
 
 /** {node, refused, message, evidence}: one node's refusal. */
-const refused = z.codec(z.object({ node: id, ...spelledRefusal.shape }), z.custom<Gathered['refused'][number]>(), {
-  decode: ({ node, ...rest }) => ({ node, refusal: readRefusal(rest) }),
-  encode: ({ node, refusal: rest }) => ({ node, ...rest }),
-});
+const refused = v.codec(
+  v.object({ node: id, ...spelledRefusal.entries }),
+  v.transform(({ node, ...rest }): Gathered['refused'][number] => ({ node, refusal: readRefusal(rest) })),
+  ({ node, refusal: rest }) => ({ node, ...rest }),
+);
 
 /**
  * The response to an operation: what each node said. The client believes nothing that the coordinator adds. Clients
  * ignore unknown members, because nobody signs the envelope, and the coordinator could leave them out anyway.
  */
-export const envelope = z.object({
+export const envelope = v.object({
   /** The fleet bundle (docs/formats.md), if the client asked for it. */
-  bundle: z.exactOptional(z.string().check(z.maxLength(256 * 1024))),
-  said: z.array(said).check(z.maxLength(NODES_MAX)),
-  refused: z.array(refused).check(z.maxLength(NODES_MAX)),
+  bundle: v.exactOptional(v.text(256 * 1024)),
+  said: v.pipe(v.array(said), v.maxLength(NODES_MAX)),
+  refused: v.pipe(v.array(refused), v.maxLength(NODES_MAX)),
   /** For `attempt`: the quorum certificate. */
-  votes: z.exactOptional(votes),
+  votes: v.exactOptional(votes),
   /** For `status`: the registration in force at the coordinator, with its proof. */
-  standing: z.exactOptional(standing),
+  standing: v.exactOptional(standing),
   /** For `status`: the lock's certificate of that registration, if there is one. */
-  lock: z.exactOptional(votes),
+  lock: v.exactOptional(votes),
   /** For `cancel`: the nodes at which the objection stands. */
-  stands: z.exactOptional(z.array(id).check(z.maxLength(NODES_MAX))),
+  stands: v.exactOptional(v.pipe(v.array(id), v.maxLength(NODES_MAX))),
   /** For `events`: each node's feed. Its statement names the SHA-256 of this JSON text. */
-  events: z.exactOptional(
-    z.array(z.strictObject({ node: id, events: z.string().check(z.maxLength(EVENTS_LENGTH_MAX)) })).check(z.maxLength(NODES_MAX)),
-  ),
+  events: v.exactOptional(v.pipe(v.array(v.strictObject({ node: id, events: v.text(EVENTS_LENGTH_MAX) })), v.maxLength(NODES_MAX))),
 });
-export type Envelope = z.output<typeof envelope>;
+export type Envelope = v.Output<typeof envelope>;
 
 /** The body of every response whose status is not 2xx. */
-export const errorBody = z.object({
-  error: z.object({ code, message: z.string().check(z.maxLength(1024)), evidence, next: z.string().check(z.maxLength(512)) }),
+export const errorBody = v.object({
+  error: v.object({ code, message: v.text(1024), evidence, next: v.text(512) }),
 });
 
 /** GET /health */
-export const health = z.strictObject({ alive: z.boolean() });
+export const health = v.strictObject({ alive: v.boolean() });
 
 /** GET /ready: 200 while `ready`, else 503. */
-export const readiness = z.strictObject({
-  ready: z.boolean(),
+export const readiness = v.strictObject({
+  ready: v.boolean(),
   /** Whether the security module answers. */
-  token: z.boolean(),
+  token: v.boolean(),
   /** The function of the security module that answers every call with an error, and that error (CKR_*). */
-  failing: z.optional(z.strictObject({ call: z.string().check(z.maxLength(64)), returned: z.string().check(z.maxLength(64)) })),
+  failing: v.optional(v.strictObject({ call: v.text(64), returned: v.text(64) })),
   /** Only there while the node's store does not answer, or its disk is full. */
-  store: z.optional(z.literal(false)),
+  store: v.optional(v.literal(false)),
   /** The node was asked to stop, and serves for a little longer. */
-  stopping: z.optional(z.literal(true)),
+  stopping: v.optional(v.literal(true)),
   /**
    * What needs the operator: words that have a section in docs/operations.md, as `clock-differs`. The listener of the
    * metrics also says whom or what it concerns.
    */
-  troubles: z.optional(z.array(z.string().check(z.maxLength(512))).check(z.maxLength(1024))),
-  standing: z.enum(['voting', 'starting', 'quarantined']),
+  troubles: v.optional(v.pipe(v.array(v.text(512)), v.maxLength(1024))),
+  standing: v.picklist(['voting', 'starting', 'quarantined']),
   /** Number of nodes heard of lately, with this one. The node needs a quorum. */
-  inReach: z.int(),
-  quorum: z.int(),
+  inReach: v.int(),
+  quorum: v.int(),
   /** The measurement of the running code; zeros in development. It helps to compare nodes, and proves nothing. */
   measurement: id,
 });
-export type Readiness = z.output<typeof readiness>;
+export type Readiness = v.Output<typeof readiness>;
 
 /** Reads the body of an error response. @returns undefined if it is something else, such as the page of a proxy */
 export function refusalIn(text: string): HoldfastError | undefined {
   try {
-    const { code, message, evidence } = errorBody.parse(JSON.parse(text)).error;
+    const { code, message, evidence } = v.parse(errorBody, JSON.parse(text)).error;
     return new HoldfastError(code, message, evidence);
   } catch {
     return undefined;

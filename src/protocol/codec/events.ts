@@ -2,12 +2,12 @@
  * A slot's history as a node keeps it, and an account's event feed as JSON text. A node signs the SHA-256 of the
  * feed. quorum/member/events.ts makes it, and clients read it.
  */
-import * as z from '../base/schema.ts';
+import * as v from '../base/schema.ts';
 import type { AccountEvent, SlotEvent } from '../quorum/record.ts';
 import { decodeText } from './json.ts';
 import { id } from './values.ts';
 
-const kind: z.ZodMiniType<SlotEvent['kind']> = z.enum([
+const kind: v.Schema<SlotEvent['kind']> = v.picklist([
   'registered',
   'replaced',
   'deleted',
@@ -22,17 +22,15 @@ const kind: z.ZodMiniType<SlotEvent['kind']> = z.enum([
   'copied',
 ]);
 
-const u32 = z.int().check(z.minimum(0), z.maximum(0xffff_ffff));
+const u32 = v.int(0, 0xffff_ffff);
 
 /** Milliseconds since 1970, up to the largest time of a Date. */
-const time = z.int().check(z.minimum(0), z.maximum(8_640_000_000_000_000));
+const time = v.int(0, 8_640_000_000_000_000);
 
 const slotEvent = { kind, generation: u32, digest: id, attempt: u32, count: u32, firstTime: time, time };
-export const history: z.ZodMiniType<readonly SlotEvent[], unknown> = z.array(z.strictObject(slotEvent));
+export const history: v.Schema<readonly SlotEvent[]> = v.array(v.strictObject(slotEvent));
 
-const accountEvents: z.ZodMiniType<readonly AccountEvent[], unknown> = z
-  .array(z.strictObject({ slot: id, ...slotEvent }))
-  .check(z.maxLength(512));
+const accountEvents: v.Schema<readonly AccountEvent[]> = v.pipe(v.array(v.strictObject({ slot: id, ...slotEvent })), v.maxLength(512));
 
 /** @throws `malformed` */
 export function parseEvents(text: string): readonly AccountEvent[] {

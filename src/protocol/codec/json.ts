@@ -4,18 +4,13 @@
  */
 
 import { assert, fail } from '../base/errors.ts';
-import * as z from '../base/schema.ts';
+import { decodeJson, encode, type Schema } from '../base/schema.ts';
+import { describeIssue, examine } from '../base/schema-parse.ts';
 
-/** @throws `malformed` naming the first wrong member, but not its value, which may be secret */
-export function decodeJson<T>(schema: z.ZodMiniType<T, unknown>, value: unknown, what: string): T {
-  const read = schema.safeParse(value);
-  if (read.success) return read.data;
-  const { path, message } = read.error.issues[0] ?? { path: [], message: 'not as documented' };
-  return fail('malformed', `${what}: ${path.join('.') || 'the whole'}: ${message}`);
-}
+export { decodeJson };
 
 /** Parses text and then does the same as `decodeJson`. @throws `malformed` */
-export function decodeText<T>(schema: z.ZodMiniType<T, unknown>, text: string, what: string): T {
+export function decodeText<T>(schema: Schema<T>, text: string, what: string): T {
   let value: unknown;
   try {
     value = JSON.parse(text);
@@ -26,25 +21,17 @@ export function decodeText<T>(schema: z.ZodMiniType<T, unknown>, text: string, w
 }
 
 /** @returns a value for `JSON.stringify`. If `value` does not fit its schema, that is a bug of this program. */
-export function encodeJson<T>(schema: z.ZodMiniType<T, unknown>, value: T): unknown {
-  return fitting(z.safeEncode(schema, value));
+export function encodeJson<T>(schema: Schema<T>, value: T): unknown {
+  const json = encode(schema, value);
+  const [issue] = examine(schema, json).issues ?? [];
+  assert(issue === undefined, `a value does not fit its own schema: ${issue && describeIssue(issue)}`);
+  return json;
 }
-
-/** To check a list, zod encodes it twice, and a list in a list three times. */
-const UNCHECKED: z.core.ParseContextInternal<z.core.$ZodIssue> = { skipChecks: true };
 
 /**
- * Encodes what a node sends, in less than half the time of `encodeJson`. It leaves lengths and ranges to the receiver,
- * who must check them anyway. Do not use it for what is stored.
+ * Encodes what a node sends, in about half the time of `encodeJson`. It leaves types, lengths and ranges to the
+ * receiver, who must check them anyway. Do not use it for what is stored.
  */
-export function encodeText<T>(schema: z.ZodMiniType<T, unknown>, value: T): string {
-  return JSON.stringify(fitting(z.safeEncode(schema, value, UNCHECKED)));
-}
-
-function fitting(spelled: z.core.util.SafeParseResult<unknown>): unknown {
-  assert(
-    spelled.success,
-    `a value does not fit its own schema: ${spelled.error?.issues[0]?.path.join('.')}: ${spelled.error?.issues[0]?.message}`,
-  );
-  return spelled.data;
+export function encodeText<T>(schema: Schema<T>, value: T): string {
+  return JSON.stringify(encode(schema, value));
 }

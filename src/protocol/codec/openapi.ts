@@ -3,8 +3,9 @@
  * /openapi.json. A test compares docs/openapi.json with it.
  */
 
+import { type JsonSchema, type OverrideActionContext, toJsonSchema } from '@valibot/to-json-schema';
 import { codes } from '../base/errors.ts';
-import * as z from '../base/schema.ts';
+import * as v from '../base/schema.ts';
 import { envelope, errorBody, health, publicOperations, readiness, requests } from './bodies.ts';
 import { BUNDLE_HEADER, bundleReceipt, candidate, nodeStatement } from './publication.ts';
 import { id } from './values.ts';
@@ -26,13 +27,19 @@ const SUMMARIES: Readonly<Record<(typeof publicOperations)[number], string>> = {
 
 const BUNDLE_HEADER_SAYS = 'SHA-256 of the bundle that the client has, zeros for none: if the node serves another, it is in the envelope.';
 
-function schema(type: z.ZodMiniType): object {
-  const { $schema: _, ...rest } = z.toJSONSchema(type, { io: 'input', unrepresentable: 'any' });
+/** Translates the two checks that the converter does not know. JSON Schema counts code points, and has no Infinity. */
+function overrideAction({ valibotAction: action, jsonSchema }: OverrideActionContext): JsonSchema | undefined {
+  if (action.type === 'max_code_points' && 'requirement' in action) return { ...jsonSchema, maxLength: Number(action.requirement) };
+  return action.type === 'finite' ? jsonSchema : undefined;
+}
+
+function schema(type: v.Schema): object {
+  const { $schema: _, ...rest } = toJsonSchema(type, { target: 'draft-2020-12', typeMode: 'input', overrideAction });
   return rest;
 }
 
-const content = (type: z.ZodMiniType) => ({ 'application/json': { schema: schema(type) } });
-const answers = (description: string, type: z.ZodMiniType) => ({
+const content = (type: v.Schema) => ({ 'application/json': { schema: schema(type) } });
+const answers = (description: string, type: v.Schema) => ({
   200: { description, content: content(type) },
   default: { $ref: '#/components/responses/error' },
 });
@@ -55,7 +62,7 @@ function operationPaths(): object {
 }
 
 /** The schema accepts any bundle. verify/trust parses the contents. */
-const bundle = z.looseObject({ type: z.literal('holdfast/bundle/v1') });
+const bundle = v.looseObject({ type: v.literal('holdfast/bundle/v1') });
 
 function publicationPaths(): object {
   return {
@@ -102,7 +109,7 @@ export function openApi(): object {
         get: {
           operationId: 'fleet',
           summary: 'The fleet entry that this node runs by: one line of JSON. Believe only what verifies.',
-          responses: answers('The line as signed.', z.looseObject({ type: z.literal('holdfast/fleet-bundle/v1') })),
+          responses: answers('The line as signed.', v.looseObject({ type: v.literal('holdfast/fleet-bundle/v1') })),
         },
       },
       ...publicationPaths(),
@@ -121,7 +128,7 @@ export function openApi(): object {
         },
       },
       '/openapi.json': {
-        get: { operationId: 'openapi', summary: 'This document.', responses: answers('This document.', z.looseObject({})) },
+        get: { operationId: 'openapi', summary: 'This document.', responses: answers('This document.', v.looseObject({})) },
       },
     },
     components: {

@@ -2,7 +2,7 @@
  * The bodies that nodes exchange through the peer listener (POST /peer/v1/<operation>). An ask carries the client's
  * pass and signed request, so that every node checks both itself and need not trust the coordinator.
  */
-import * as z from '../base/schema.ts';
+import * as v from '../base/schema.ts';
 import { EVENTS_LENGTH_MAX, PASS_LENGTH_MAX, refusal, registration } from './bodies.ts';
 import {
   assertion,
@@ -31,57 +31,60 @@ const CHANGES_MAX = 200;
 const BUNDLE_LENGTH_MAX = 256 * 1024;
 
 const authorised = {
-  pass: z.string().check(z.maxLength(PASS_LENGTH_MAX)),
+  pass: v.text(PASS_LENGTH_MAX),
   way: wayIn,
   clientKey: point,
   request: signedStatement,
 };
 
 /** The asks of `quorum/ask.ts` in JSON. The caller is given by pass, way in and client key. */
-export const peerAsk = z.discriminatedUnion('op', [
-  z.strictObject({ op: z.literal('status'), ...authorised }),
-  z.strictObject({ op: z.literal('wait'), ...authorised }),
-  z.strictObject({ op: z.literal('owners'), ...authorised }),
-  z.strictObject({ op: z.literal('nonce'), ...authorised }),
-  z.strictObject({ op: z.literal('assert'), ...authorised, element: checked, assertion }),
-  z.strictObject({
-    op: z.literal('register-vote'),
+export const peerAsk = v.variant('op', [
+  v.strictObject({ op: v.literal('status'), ...authorised }),
+  v.strictObject({ op: v.literal('wait'), ...authorised }),
+  v.strictObject({ op: v.literal('owners'), ...authorised }),
+  v.strictObject({ op: v.literal('nonce'), ...authorised }),
+  v.strictObject({ op: v.literal('assert'), ...authorised, element: checked, assertion }),
+  v.strictObject({
+    op: v.literal('register-vote'),
     ...authorised,
     registration,
-    approval: z.exactOptional(signedStatement),
-    owners: z.exactOptional(owners),
-    freed: z.exactOptional(votes),
+    approval: v.exactOptional(signedStatement),
+    owners: v.exactOptional(owners),
+    freed: v.exactOptional(votes),
   }),
-  z.strictObject({ op: z.literal('attempt-vote'), ...authorised, element: checked, shown: votes }),
-  z.strictObject({ op: z.literal('answer'), ...authorised, element: checked, votes }),
-  z.strictObject({ op: z.literal('activate'), standing }),
-  z.strictObject({ op: z.literal('confirm'), confirmed }),
-  z.strictObject({ op: z.literal('lock'), place }),
-  z.strictObject({ op: z.literal('hello'), hello: signedStatement, memory }),
+  v.strictObject({ op: v.literal('attempt-vote'), ...authorised, element: checked, shown: votes }),
+  v.strictObject({ op: v.literal('answer'), ...authorised, element: checked, votes }),
+  v.strictObject({ op: v.literal('activate'), standing }),
+  v.strictObject({ op: v.literal('confirm'), confirmed }),
+  v.strictObject({ op: v.literal('lock'), place }),
+  v.strictObject({ op: v.literal('hello'), hello: signedStatement, memory }),
 ]);
-export type PeerAsk = z.output<typeof peerAsk>;
+export type PeerAsk = v.Output<typeof peerAsk>;
 
-const reply = z.union([signedStatement, greeting, refusal]);
-const cursor = z.int().check(z.minimum(0));
+const reply = v.oneOf([signedStatement, greeting, refusal], (one) =>
+  'refused' in one ? refusal : 'memory' in one ? greeting : signedStatement,
+);
+const stands = v.literal(true);
+const cursor = v.int(0);
 
 /** Maximum number of holdings in one page of an inventory. */
 const HOLDINGS_MAX = 1000;
-const holding = z.strictObject({
+const holding = v.strictObject({
   slot: id,
-  generation: z.int().check(z.minimum(1), z.maximum(0xffff_ffff)),
-  share: z.enum(['held', 'missing', 'erased', 'deleted', 'moved']),
+  generation: v.int(1, 0xffff_ffff),
+  share: v.picklist(['held', 'missing', 'erased', 'deleted', 'moved']),
 });
 
 export const peerOperations = {
   ask: { request: peerAsk, reply },
-  cancel: { request: z.strictObject({ place, cancelled }), reply: z.union([z.literal(true), refusal]) },
+  cancel: { request: v.strictObject({ place, cancelled }), reply: v.oneOf([stands, refusal], (one) => (one === true ? stands : refusal)) },
   /** Brings a proof to a node that is behind. */
-  teach: { request: z.strictObject({ proof }), reply: z.strictObject({}) },
-  proof: { request: z.strictObject({ slot: id }), reply: z.strictObject({ proof: z.exactOptional(proof) }) },
+  teach: { request: v.strictObject({ proof }), reply: v.strictObject({}) },
+  proof: { request: v.strictObject({ slot: id }), reply: v.strictObject({ proof: v.exactOptional(proof) }) },
   changes: {
-    request: z.strictObject({ after: cursor, limit: z.int().check(z.minimum(1), z.maximum(CHANGES_MAX)) }),
-    reply: z.strictObject({
-      changes: z.array(z.strictObject({ cursor, slot: id, proof })).check(z.maxLength(CHANGES_MAX)),
+    request: v.strictObject({ after: cursor, limit: v.int(1, CHANGES_MAX) }),
+    reply: v.strictObject({
+      changes: v.pipe(v.array(v.strictObject({ cursor, slot: id, proof })), v.maxLength(CHANGES_MAX)),
       next: cursor,
       head: cursor,
     }),
@@ -91,17 +94,17 @@ export const peerOperations = {
    * (node/shares.ts).
    */
   inventory: {
-    request: z.strictObject({ after: z.exactOptional(id), limit: z.int().check(z.minimum(1), z.maximum(HOLDINGS_MAX)) }),
-    reply: z.strictObject({ holdings: z.array(holding).check(z.maxLength(HOLDINGS_MAX)), next: z.exactOptional(id) }),
+    request: v.strictObject({ after: v.exactOptional(id), limit: v.int(1, HOLDINGS_MAX) }),
+    reply: v.strictObject({ holdings: v.pipe(v.array(holding), v.maxLength(HOLDINGS_MAX)), next: v.exactOptional(id) }),
   },
   /** Returns the bundle that the peer serves, unless it is the named one. The bundle proves itself. */
   bundle: {
-    request: z.strictObject({ have: id }),
-    reply: z.strictObject({ bundle: z.exactOptional(z.string().check(z.maxLength(BUNDLE_LENGTH_MAX))) }),
+    request: v.strictObject({ have: id }),
+    reply: v.strictObject({ bundle: v.exactOptional(v.text(BUNDLE_LENGTH_MAX)) }),
   },
   events: {
-    request: z.strictObject(authorised),
-    reply: z.strictObject({ events: z.string().check(z.maxLength(EVENTS_LENGTH_MAX)), signed: signedStatement }),
+    request: v.strictObject(authorised),
+    reply: v.strictObject({ events: v.text(EVENTS_LENGTH_MAX), signed: signedStatement }),
   },
 } as const;
 

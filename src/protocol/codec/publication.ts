@@ -7,7 +7,7 @@
  *   POST /v1/entry            a candidate, for this node's signature
  *   GET  /v1/live?nonce=      what this node runs and serves, now
  */
-import * as z from '../base/schema.ts';
+import * as v from '../base/schema.ts';
 import { said } from './bodies.ts';
 import { id } from './values.ts';
 
@@ -22,14 +22,14 @@ const ROOT_LENGTH_MAX = 64 * 1024;
 export const CANDIDATE_BYTES_MAX = 512 * 1024;
 
 /** An entry that the release keys signed, and all roots after the first one, as texts. */
-export const candidate = z.strictObject({
-  entry: z.string().check(z.maxLength(ENTRY_LENGTH_MAX)),
-  roots: z.array(z.string().check(z.maxLength(ROOT_LENGTH_MAX))).check(z.maxLength(64)),
+export const candidate = v.strictObject({
+  entry: v.text(ENTRY_LENGTH_MAX),
+  roots: v.pipe(v.array(v.text(ROOT_LENGTH_MAX)), v.maxLength(64)),
 });
-export type Candidate = z.output<typeof candidate>;
+export type Candidate = v.Output<typeof candidate>;
 
 /** {node, signed, signature}: the node's `node/fleet-entry` or `node/live`. */
 export const nodeStatement = said;
 
 /** `taken` means that the bundle was newer than the served one, and that the node serves it now. */
-export const bundleReceipt = z.strictObject({ taken: z.boolean(), digest: id });
+export const bundleReceipt = v.strictObject({ taken: v.boolean(), digest: id });

@@ -6,7 +6,7 @@
 
 import { fromBase64url, type Id, toBase64url } from '../base/bytes.ts';
 import { HoldfastError } from '../base/errors.ts';
-import * as z from '../base/schema.ts';
+import * as v from '../base/schema.ts';
 import { CHECKED_BYTES } from '../oprf/checked.ts';
 import type { Greeting } from '../quorum/ask.ts';
 import type { Assertion } from '../quorum/assertion.ts';
@@ -14,37 +14,40 @@ import type { Cancelled, Certified, Confirmed, Proof, ProvenRegistration } from 
 import { PASSKEYS_MAX, type Place } from '../registration/slot.ts';
 import type { Signed } from '../statements/signed.ts';
 
+const base64url = v.rawTransform<string, Uint8Array>(({ dataset, addIssue, NEVER }) => {
+  try {
+    return fromBase64url(dataset.value);
+  } catch (error) {
+    if (!(error instanceof HoldfastError)) throw error;
+    addIssue({ message: error.message });
+    return NEVER;
+  }
+});
+
 /** @param maxBytes checked before decoding */
 export function binary(maxBytes: number) {
-  return z.codec(z.string().check(z.maxLength(Math.ceil((maxBytes * 4) / 3))), z.instanceof(Uint8Array<ArrayBufferLike>), {
-    decode(text, context) {
-      try {
-        return fromBase64url(text);
-      } catch (error) {
-        if (!(error instanceof HoldfastError)) throw error;
-        context.issues.push({ code: 'custom', message: error.message, input: text });
-        return z.NEVER;
-      }
-    },
-    encode: toBase64url,
-  });
+  return v.codec(v.pipe(v.string(), v.maxLength(Math.ceil((maxBytes * 4) / 3))), base64url, toBase64url);
 }
 
-export const id = z.string().check(z.regex(/^[0-9a-f]{64}$/, 'expected 64 lower-case hex digits')) as unknown as z.ZodMiniType<Id, string>;
+export const id = v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/, 'expected 64 lower-case hex digits')) as unknown as v.Schema<Id, string>;
 
 /**
  * A compressed point in SEC 1, which has one spelling and excludes the identity. Callers check that the point is on
  * the curve.
  */
-export const point = binary(33).check(
-  z.refine((bytes) => bytes.length === 33 && (bytes[0] === 2 || bytes[0] === 3), 'expected a compressed point'),
+export const point = v.pipe(
+  binary(33),
+  v.check((bytes) => bytes.length === 33 && (bytes[0] === 2 || bytes[0] === 3), 'expected a compressed point'),
 );
 
 /**
  * A blinded element with its check and proof (oprf/checked.ts). Members verify the points and the proof before they
  * count a guess.
  */
-export const checked = binary(CHECKED_BYTES).check(z.refine((bytes) => bytes.length === CHECKED_BYTES, `expected ${CHECKED_BYTES} bytes`));
+export const checked = v.pipe(
+  binary(CHECKED_BYTES),
+  v.check((bytes) => bytes.length === CHECKED_BYTES, `expected ${CHECKED_BYTES} bytes`),
+);
 
 /** Maximum length of a signed statement (statements/message.ts). The longest is an answer with 512 bytes of payload. */
 const SIGNED_BYTES_MAX = 1024;
@@ -52,71 +55,64 @@ export const REGISTRATION_BYTES_MAX = 8192;
 /** Maximum number of nodes of a fleet, and so of votes in a certificate. */
 export const NODES_MAX = 7;
 
-export const signed = z.strictObject({ signed: binary(SIGNED_BYTES_MAX), signature: binary(64) });
+export const signed = v.strictObject({ signed: binary(SIGNED_BYTES_MAX), signature: binary(64) });
 
 /** A codec from JSON to the domain type T. */
-export type CodecOf<T> = z.ZodMiniType<T, unknown>;
+export type CodecOf<T> = v.Schema<T>;
 
-/** An object type instead of a predicate, because zod skips predicates when it encodes. */
-const statementValue = z.strictObject({ bytes: z.custom<Uint8Array>(), signature: z.custom<Uint8Array>() });
-
-const statement: CodecOf<Signed> = z.codec(signed, statementValue, {
-  decode: ({ signed: bytes, signature }) => ({ bytes, signature }),
-  encode: ({ bytes, signature }) => ({ signed: bytes, signature }),
-});
+const statement: CodecOf<Signed> = v.codec(
+  signed,
+  v.transform(({ signed: bytes, signature }): Signed => ({ bytes, signature })),
+  ({ bytes, signature }) => ({ signed: bytes, signature }),
+);
 
 export { statement as signedStatement };
 
-export const votes: CodecOf<readonly Signed[]> = z.array(statement).check(z.maxLength(NODES_MAX));
+export const votes: CodecOf<readonly Signed[]> = v.pipe(v.array(statement), v.maxLength(NODES_MAX));
 
 /** node/owners statements: as many as needed from each other fleet, at most four each. */
-export const owners: CodecOf<readonly Signed[]> = z.array(statement).check(z.maxLength(4 * NODES_MAX));
+export const owners: CodecOf<readonly Signed[]> = v.pipe(v.array(statement), v.maxLength(4 * NODES_MAX));
 
 /** The latest start and the latest used vote of each member of a fleet. */
-export const memory: CodecOf<readonly Signed[]> = z.array(statement).check(z.maxLength(2 * NODES_MAX));
-
-const greetingValue = z.strictObject({
-  bytes: z.custom<Uint8Array>(),
-  signature: z.custom<Uint8Array>(),
-  memory: z.custom<readonly Signed[]>(),
-});
+export const memory: CodecOf<readonly Signed[]> = v.pipe(v.array(statement), v.maxLength(2 * NODES_MAX));
 
 /** The answer to a hello, with what the answering member remembers. */
-export const greeting: CodecOf<Greeting> = z.codec(z.strictObject({ ...signed.shape, memory }), greetingValue, {
-  decode: ({ signed: bytes, ...rest }) => ({ bytes, ...rest }),
-  encode: ({ bytes, ...rest }) => ({ signed: bytes, ...rest }),
-});
+export const greeting: CodecOf<Greeting> = v.codec(
+  v.strictObject({ ...signed.entries, memory }),
+  v.transform(({ signed: bytes, ...rest }): Greeting => ({ bytes, ...rest })),
+  ({ bytes, ...rest }) => ({ signed: bytes, ...rest }),
+);
 
-export const wayIn = z.strictObject({ kind: z.enum(['passcode', 'recovery-code', 'passkey']), name: binary(32) });
+export const wayIn = v.strictObject({ kind: v.picklist(['passcode', 'recovery-code', 'passkey']), name: binary(32) });
 
-export const assertion: CodecOf<Assertion> = z.strictObject({
-  offered: z.array(id).check(z.maxLength(PASSKEYS_MAX)),
-  nonces: z.array(z.strictObject({ node: id, nonce: binary(32) })).check(z.maxLength(NODES_MAX)),
+export const assertion: CodecOf<Assertion> = v.strictObject({
+  offered: v.pipe(v.array(id), v.maxLength(PASSKEYS_MAX)),
+  nonces: v.pipe(v.array(v.strictObject({ node: id, nonce: binary(32) })), v.maxLength(NODES_MAX)),
   authenticatorData: binary(2048),
   clientData: binary(4096),
   signature: binary(1024),
 });
 
-export const place: CodecOf<Place> = z.strictObject({ tenant: z.string().check(z.minLength(1), z.maxLength(64)), account: id, way: wayIn });
+export const place: CodecOf<Place> = v.strictObject({ tenant: v.pipe(v.text(64), v.minLength(1)), account: id, way: wayIn });
 
-export const standing: CodecOf<ProvenRegistration> = z.strictObject({
+export const standing: CodecOf<ProvenRegistration> = v.strictObject({
   registration: binary(REGISTRATION_BYTES_MAX),
   votes,
   activation: statement,
 });
 
-const certified: CodecOf<Certified> = z.strictObject({ votes });
+const certified: CodecOf<Certified> = v.strictObject({ votes });
 
-export const confirmed: CodecOf<Confirmed> = z.strictObject({ confirm: statement, votes, acks: z.exactOptional(votes) });
+export const confirmed: CodecOf<Confirmed> = v.strictObject({ confirm: statement, votes, acks: v.exactOptional(votes) });
 
-export const cancelled: CodecOf<Cancelled> = z.strictObject({ by: place, cancel: statement });
+export const cancelled: CodecOf<Cancelled> = v.strictObject({ by: place, cancel: statement });
 
 export const proofParts = {
-  standing: z.exactOptional(standing),
-  attempt: z.exactOptional(certified),
-  confirmation: z.exactOptional(confirmed),
-  lock: z.exactOptional(votes),
-  cancels: z.exactOptional(z.array(cancelled).check(z.maxLength(32))),
+  standing: v.exactOptional(standing),
+  attempt: v.exactOptional(certified),
+  confirmation: v.exactOptional(confirmed),
+  lock: v.exactOptional(votes),
+  cancels: v.exactOptional(v.pipe(v.array(cancelled), v.maxLength(32))),
 };
 
-export const proof: CodecOf<Proof> = z.strictObject(proofParts);
+export const proof: CodecOf<Proof> = v.strictObject(proofParts);

@@ -12,10 +12,10 @@
 import { p256 } from '@noble/curves/nist.js';
 import { fromBase64url, type Id, isId, NO_ID, utf8 } from '../base/bytes.ts';
 import { fail } from '../base/errors.ts';
-import * as z from '../base/schema.ts';
+import * as v from '../base/schema.ts';
 import { hash } from '../statements/signed.ts';
 import { type Fleet, makeFleet, SEALING_SUITES, type SealingSuite } from './fleet.ts';
-import { takeOutUnknown } from './unknown-members.ts';
+import { readIgnoring } from './unknown-members.ts';
 
 const ENTRY_TYPE = 'holdfast/fleet-bundle/v1';
 
@@ -30,126 +30,131 @@ const ENTRY_BYTES_MAX = 48 * 1024;
  * A text that people read in terminals and pages. Characters that nobody sees are refused. (Attack: an operator whose
  * name turns the writing direction, so that a verdict after it reads otherwise.)
  */
-const word = z.string().check(z.minLength(1), z.maxLength(255), z.regex(/^[^\p{C}\p{Zl}\p{Zp}]*$/u));
-const id = z.custom<Id>((value) => typeof value === 'string' && isId(value), 'expected 64 lower-case hex digits');
+const word = v.pipe(v.text(255), v.minLength(1), v.regex(/^[^\p{C}\p{Zl}\p{Zp}]*$/u));
+const id = v.custom<Id>((value) => typeof value === 'string' && isId(value), 'expected 64 lower-case hex digits');
 
 /** 33 bytes in compressed SEC 1 are 44 characters of unpadded base64url, without stray bits. */
-const point = z.pipe(
-  z.string().check(z.length(44)),
-  z.transform((text: string, context) => {
+const point = v.pipe(
+  v.string(),
+  v.length(44),
+  v.rawTransform(({ dataset, addIssue, NEVER }) => {
     try {
-      const bytes = fromBase64url(text);
+      const bytes = fromBase64url(dataset.value);
       p256.Point.fromBytes(bytes);
       return bytes;
     } catch {
-      context.issues.push({ code: 'custom', message: 'expected a point of P-256, 33 bytes compressed', input: text });
-      return z.NEVER;
+      addIssue({ message: 'expected a point of P-256, 33 bytes compressed' });
+      return NEVER;
     }
   }),
 );
 
-/** UTC with seconds, which is one canonical spelling. Parsed to milliseconds since 1970. */
-const time = z.pipe(
-  z.iso.datetime({ precision: 0 }),
-  z.transform((text) => Date.parse(text)),
+/** Parsed to milliseconds since 1970. */
+const time = v.pipe(
+  v.isoTime(),
+  v.transform((text) => Date.parse(text)),
 );
 
-const tokenKind = z.strictObject({
+const tokenKind = v.strictObject({
   model: word,
   /**
    * Where token objects are kept: in the HSM, or in files on its host. A rollback of the host's disk then rolls
    * back the counters.
    */
-  class: z.enum(['device', 'host']),
+  class: v.picklist(['device', 'host']),
   /** A simulated token protects nothing. */
-  simulated: z.boolean(),
+  simulated: v.boolean(),
 });
 
 /** A statement that the token's maker signed about the sealing key. `digest` is the SHA-256 of the file at `url`. */
-const attestation = z.strictObject({ format: word, digest: id, url: z.url().check(z.maxLength(255)) });
+const attestation = v.strictObject({ format: word, digest: id, url: v.url(255) });
 
-const node = z.strictObject({
+const node = v.strictObject({
   id,
-  name: z.string().check(z.regex(/^[a-z0-9][a-z0-9-]{0,62}$/)),
-  role: z.optional(word),
+  name: v.pipe(v.string(), v.regex(/^[a-z0-9][a-z0-9-]{0,62}$/)),
+  role: v.optional(word),
   region: word,
   operator: word,
   identityKey: point,
   sealingKey: point,
   token: tokenKind,
-  attestation: z.optional(attestation),
+  attestation: v.optional(attestation),
   /** How clients seal shares to this node: a sealing suite. By default `aes-cbc`. */
-  sealing: z.optional(word),
+  sealing: v.optional(word),
   /** The address for clients. */
-  url: z.url({ protocol: /^https$/ }).check(z.maxLength(255)),
+  url: v.pipe(
+    v.url(255),
+    v.check((url) => new URL(url).protocol === 'https:', 'Invalid URL: expected https'),
+  ),
 });
 
-const fleet = z.strictObject({
+const fleet = v.strictObject({
   /**
    * `active`: takes registrations. `retiring`: still recovers, and clients move away. `retired`: its sealing keys are
    * destroyed.
    */
-  state: z.enum(['active', 'retiring', 'retired']),
+  state: v.picklist(['active', 'retiring', 'retired']),
   /** When the state began. */
   since: time,
   id,
-  quorum: z.int(),
-  threshold: z.int(),
-  nodes: z.array(node).check(z.maxLength(7)),
+  quorum: v.int(),
+  threshold: v.int(),
+  nodes: v.pipe(v.array(node), v.maxLength(7)),
   /**
    * How many other nodes must vouch for a restarted node before it votes. The default n-q+1 is the smallest safe
    * number. A larger one detects more tokens that were rolled back together, and needs more live nodes.
    */
-  rejoinAnswers: z.optional(z.int()),
+  rejoinAnswers: v.optional(v.int()),
   /** The code that these nodes may run, and how to rebuild it. */
-  measurements: z.array(z.strictObject({ digest: id, rebuild: word })).check(z.maxLength(16)),
+  measurements: v.pipe(v.array(v.strictObject({ digest: id, rebuild: word })), v.maxLength(16)),
   /** What was published about how the fleet was made. `digest` is the SHA-256 of the file at `url`. */
-  evidence: z.array(z.strictObject({ about: word, digest: id, url: z.url().check(z.maxLength(255)) })).check(z.maxLength(64)),
+  evidence: v.pipe(v.array(v.strictObject({ about: word, digest: id, url: v.url(255) })), v.maxLength(64)),
   /** Nodes that do not sign this entry, each with the digest of the last entry that it signed. */
-  absent: z.optional(z.array(z.strictObject({ node: id, signed: id })).check(z.minLength(1), z.maxLength(7))),
+  absent: v.optional(v.pipe(v.array(v.strictObject({ node: id, signed: id })), v.minLength(1), v.maxLength(7))),
   /**
    * Nodes that vote again with what their tokens hold, although too few others vouch for them, or although they were
    * found to be rolled back. `entry` is the number of the entry that began this. It costs each passcode up to three
    * guesses (docs/design.md, "Readmission").
    */
-  readmitted: z.optional(z.strictObject({ entry: z.int().check(z.minimum(1)), nodes: z.array(id).check(z.minLength(1), z.maxLength(7)) })),
+  readmitted: v.optional(v.strictObject({ entry: v.int(1), nodes: v.pipe(v.array(id), v.minLength(1), v.maxLength(7)) })),
   /**
    * How many new accounts an active fleet takes, in proportion to the others (home.ts). By default 1. A fleet with 0 is
    * full: it serves the accounts that it has, and takes no new ones.
    */
-  weight: z.optional(z.int().check(z.minimum(0), z.maximum(100))),
+  weight: v.optional(v.int(0, 100)),
 });
 
-const entry = z.strictObject({
-  type: z.literal(ENTRY_TYPE),
+const entry = v.strictObject({
+  type: v.literal(ENTRY_TYPE),
   /** As in roots. Letters of other scripts can look like the ones that people know. */
-  namespace: z.string().check(z.regex(/^[\x20-\x7e]{1,255}$/)),
-  sequence: z.int().check(z.minimum(1)),
-  /** Digest of the previous entry; zeros in the first. */
+  namespace: v.pipe(v.string(), v.regex(/^[\x20-\x7e]{1,255}$/)),
+  sequence: v.int(1),
   previous: id,
   validFrom: time,
   validUntil: time,
-  fleets: z.array(fleet).check(z.minLength(1), z.maxLength(32)),
+  fleets: v.pipe(v.array(fleet), v.minLength(1), v.maxLength(32)),
   /**
    * Paths of members that a program may ignore if it does not know them, such as `fleets.nodes.colour`. It must know
    * all others.
    */
-  ignorable: z.optional(
-    z.array(z.string().check(z.regex(/^[a-zA-Z]+(\.[a-zA-Z]+)*$/), z.maxLength(255))).check(z.minLength(1), z.maxLength(32)),
+  ignorable: v.optional(
+    v.pipe(v.array(v.pipe(v.string(), v.regex(/^[a-zA-Z]+(\.[a-zA-Z]+)*$/), v.maxLength(255))), v.minLength(1), v.maxLength(32)),
   ),
 });
 
 /** A fleet as the JSON spells it. */
-export type FleetInput = z.input<typeof fleet>;
-export type EntryNode = z.output<typeof node>;
+export type FleetInput = v.Input<typeof fleet>;
+export type EntryNode = v.Output<typeof node>;
 
-export interface EntryFleet extends Omit<z.output<typeof fleet>, 'id' | 'quorum' | 'threshold'> {
+export interface EntryFleet extends Omit<v.Output<typeof fleet>, 'id' | 'quorum' | 'threshold'> {
   /** Id, quorum, threshold and keys for the protocol. Its `nodes` have the same order as `nodes` beside it. */
   readonly fleet: Fleet;
 }
 
 /** A parsed fleet entry: a deployment's fleets with their nodes, keys and states. */
-export interface FleetEntry extends Omit<z.output<typeof entry>, 'type' | 'fleets'> {
+export interface FleetEntry extends Omit<v.Output<typeof entry>, 'type' | 'previous' | 'fleets'> {
+  /** Digest of the previous entry; zeros in the first. */
+  readonly previous: Id;
   /** The line as shipped, without a line feed. */
   readonly line: string;
   /** SHA-256 of the line, in hex. */
@@ -182,21 +187,13 @@ export function parseEntry(text: string): FleetEntry {
   return { ...read, fleets, line, digest: hash(bytes) };
 }
 
-function readLine(line: string): z.output<typeof entry> & Pick<FleetEntry, 'ignored'> {
-  const value = parseJson(line);
-  const whole = entry.safeParse(value);
-  const ignored = whole.success ? [] : takeOutUnknown(value, whole.error.issues);
-  const read = ignored.length === 0 ? whole : entry.safeParse(value);
-  if (!read.success) {
-    // Unknown members are no error here, because `takeOutUnknown` has judged them.
-    const issue = read.error.issues.find(({ code }) => code !== 'unrecognized_keys');
-    return fail('malformed', `the fleet entry: ${issue?.path.join('.') || 'the line'}: ${issue?.message}`);
-  }
+function readLine(line: string): v.Output<typeof entry> & Pick<FleetEntry, 'ignored'> {
+  const read = readIgnoring(entry, parseJson(line));
   // JSON does not define which of two equal members counts (RFC 8259, section 4), but a signed text must have one
   // meaning. Compare only after the schema, because JSON.stringify overflows the stack on deeply nested values.
   if (JSON.stringify(parseJson(line)) !== line)
     fail('malformed', 'the fleet entry is not in canonical form: no white space, no member twice');
-  return { ...read.data, ignored };
+  return read;
 }
 
 function parseJson(line: string): unknown {
@@ -207,7 +204,7 @@ function parseJson(line: string): unknown {
   }
 }
 
-function checkFleet(namespace: string, { id: claimed, quorum, threshold, ...rest }: z.output<typeof fleet>): EntryFleet {
+function checkFleet(namespace: string, { id: claimed, quorum, threshold, ...rest }: v.Output<typeof fleet>): EntryFleet {
   const keys = rest.nodes.map(({ identityKey, sealingKey, sealing }) => {
     return { identityKey, sealingKey, ...(sealing !== undefined && { sealing: knownSuite(sealing) }) };
   });
@@ -307,6 +304,6 @@ export function requireKnown(entry: FleetEntry): FleetEntry {
  * Serialises a new entry. Afterwards only the line counts; nothing serialises it again. @throws `malformed` as
  * `parseEntry` does
  */
-export function makeEntry(value: Omit<z.input<typeof entry>, 'type'>): FleetEntry {
+export function makeEntry(value: Omit<v.Input<typeof entry>, 'type'>): FleetEntry {
   return parseEntry(JSON.stringify({ type: ENTRY_TYPE, ...value }));
 }

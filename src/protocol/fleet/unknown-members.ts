@@ -6,48 +6,45 @@
  * it.)
  */
 import { fail } from '../base/errors.ts';
-import type * as z from '../base/schema.ts';
+import type { Schema } from '../base/schema.ts';
+import { describeIssue, examine, type Issue, isUnknownMember } from '../base/schema-parse.ts';
 
 /** Maximum depth of an ignored member. JSON.stringify compares the spelling later, and must not overflow the stack. */
 const LEVELS_MAX = 8;
 
-type Issue = NonNullable<ReturnType<z.ZodMiniType['safeParse']>['error']>['issues'][number];
-type Unknown = Extract<Issue, { code: 'unrecognized_keys' }>;
-
-const isUnknown = (issue: Issue): issue is Unknown => issue.code === 'unrecognized_keys';
-
-/** Paths of the unknown members without list indices, such as `fleets.nodes.colour`. */
-const namesOf = ({ path, keys }: Unknown): readonly string[] =>
-  keys.map((key) => [...path.filter((part) => typeof part === 'string'), key].join('.'));
-
 /**
- * Deletes the members from `value` that the schema does not know and that may be ignored.
- * @param issues what the schema reported about `value`
- * @returns the paths of the deleted members; none if the schema reported anything else
- * @throws `unrecognised` naming a member that may not be ignored; `malformed` if one is nested too deeply
+ * Reads `value`, and deletes the members from it that the schema does not know and that may be ignored.
+ * @returns also the paths of the deleted members without list indices, such as `fleets.nodes.colour`
+ * @throws `malformed` if anything else is wrong, or if such a member is nested too deeply; `unrecognised` naming a
+ *   member that may not be ignored
  */
-export function takeOutUnknown(value: unknown, issues: readonly Issue[]): readonly string[] {
-  if (!issues.every(isUnknown)) return [];
-  const names = [...new Set(issues.flatMap(namesOf))];
-  // All issues are about unknown members, so `ignorable` itself has passed the schema.
-  const { ignorable = [] } = value as { readonly ignorable?: readonly string[] };
-  const member = names.find((name) => !ignorable.includes(name));
-  if (member !== undefined)
+export function readIgnoring<T>(schema: Schema<T>, value: unknown): T & { readonly ignored: readonly string[] } {
+  const names = new Set<string>();
+  // Each round deletes one member of every object, and `ignorable` bounds the number of rounds.
+  for (;;) {
+    const read = examine(schema, value);
+    if (read.success) return { ...read.output, ignored: [...names] };
+    const { issues } = read;
+    const other = issues.find((issue) => !isUnknownMember(issue));
+    if (other !== undefined) fail('malformed', `the fleet entry: ${describeIssue(other, 'the line')}`);
+    // All issues are about unknown members, so `ignorable` itself has passed the schema.
+    const { ignorable = [] } = value as { readonly ignorable?: readonly string[] };
+    for (const issue of issues) names.add(takeOut(issue, ignorable));
+  }
+}
+
+function takeOut({ path, input }: Issue, ignorable: readonly string[]): string {
+  const member = (path ?? []).flatMap(({ key }) => (typeof key === 'string' ? key : [])).join('.');
+  if (!ignorable.includes(member))
     fail(
       'unrecognised',
       `this release does not know a member of the fleet entry, and must not ignore it: update this program (${member})`,
-      {
-        member,
-      },
+      { member },
     );
-  for (const { path, keys } of issues) {
-    const holder = path.reduce<unknown>((inner, part) => (inner as Record<PropertyKey, unknown>)[part], value) as Record<string, unknown>;
-    for (const key of keys) {
-      if (!isShallow(holder[key], LEVELS_MAX)) fail('malformed', `the fleet entry: ${key}: expected at most ${LEVELS_MAX} levels`);
-      delete holder[key];
-    }
-  }
-  return names;
+  const [holder, key] = [path?.at(-1)?.input as Record<string, unknown>, String(input)];
+  if (!isShallow(holder[key], LEVELS_MAX)) fail('malformed', `the fleet entry: ${key}: expected at most ${LEVELS_MAX} levels`);
+  delete holder[key];
+  return member;
 }
 
 function isShallow(value: unknown, levels: number): boolean {

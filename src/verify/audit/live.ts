@@ -7,7 +7,7 @@
 import { equalBytes, type Id, NO_ID, toHex } from '../../protocol/base/bytes.ts';
 import { HoldfastError } from '../../protocol/base/errors.ts';
 import type { Random } from '../../protocol/base/ports.ts';
-import * as z from '../../protocol/base/schema.ts';
+import * as v from '../../protocol/base/schema.ts';
 import { nodeStatement } from '../../protocol/codec/publication.ts';
 import type { EntryFleet, EntryNode, FleetEntry } from '../../protocol/fleet/entry.ts';
 import { readOfNode } from '../../protocol/quorum/quorum-certificate.ts';
@@ -54,7 +54,7 @@ async function auditNode(entry: FleetEntry, fleet: EntryFleet, node: EntryNode, 
   try {
     return [judge(name, readLive(text, fleet, node, nonce, options.verify), entry, fleet, options.allowSimulated)];
   } catch (error) {
-    if (!(error instanceof HoldfastError) && !(error instanceof z.core.$ZodError) && !(error instanceof SyntaxError)) throw error;
+    if (!(error instanceof HoldfastError) && !(error instanceof SyntaxError)) throw error;
     const why = error instanceof HoldfastError ? error.message : 'it is not as documented';
     return [
       finding(name, 'bad', `The node's answer does not verify under the identity key that the entry gives it: ${why}.`, { url: node.url }),
@@ -64,7 +64,7 @@ async function auditNode(entry: FleetEntry, fleet: EntryFleet, node: EntryNode, 
 
 /** @throws `malformed`, `wrong-fleet`, `not-signed` */
 function readLive(text: string, { fleet }: EntryFleet, node: EntryNode, nonce: Uint8Array, verify: Verify): Live {
-  const { signed } = z.decode(nodeStatement, JSON.parse(text));
+  const { signed } = v.parse(nodeStatement, JSON.parse(text));
   const live = readOfNode('node/live', signed, fleet, verify);
   if (live.signer !== node.id) throw new HoldfastError('not-signed', 'another node of the fleet signed it');
   if (!equalBytes(live.nonce, nonce)) throw new HoldfastError('not-signed', 'it is over another nonce: an old answer, replayed');

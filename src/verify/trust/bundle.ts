@@ -8,13 +8,13 @@
 
 import { type Id, utf8 } from '../../protocol/base/bytes.ts';
 import { fail } from '../../protocol/base/errors.ts';
-import * as z from '../../protocol/base/schema.ts';
+import * as v from '../../protocol/base/schema.ts';
 import { hash } from '../../protocol/statements/signed.ts';
 
 const BUNDLE_TYPE = 'holdfast/bundle/v1';
 export const BUNDLE_BYTES_MAX = 256 * 1024;
 
-const schema = z.strictObject({ type: z.literal(BUNDLE_TYPE), entry: z.string(), proof: z.string(), roots: z.array(z.string()) });
+const schema = v.strictObject({ type: v.literal(BUNDLE_TYPE), entry: v.string(), proof: v.string(), roots: v.array(v.string()) });
 
 export interface BundleParts {
   /** The signed entry, which is a leaf of the log. */
@@ -48,12 +48,7 @@ export function parseBundle(text: string): Bundle {
   if (line.length > BUNDLE_BYTES_MAX) fail('too-large', `a bundle has at most ${BUNDLE_BYTES_MAX} bytes`, { got: line.length });
   const bytes = utf8(line);
   if (bytes.length > BUNDLE_BYTES_MAX) fail('too-large', `a bundle has at most ${BUNDLE_BYTES_MAX} bytes`, { got: bytes.length });
-  const read = schema.safeParse(readJson(line));
-  if (!read.success) {
-    const [issue] = read.error.issues;
-    return fail('malformed', `the bundle: ${issue?.path.join('.') || 'the line'}: ${issue?.message}`);
-  }
-  const { entry, proof, roots } = read.data;
+  const { entry, proof, roots } = v.decodeJson(schema, readJson(line), 'the bundle', 'the line');
   // Accepts only one encoding. A bundle is identified by its digest, and two parsers must not read it differently.
   if (spell({ entry, proof, roots }) !== line) return fail('malformed', 'the bundle is not in canonical form');
   return { entry, proof, roots, line, digest: hash(bytes) };

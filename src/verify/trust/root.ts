@@ -12,7 +12,7 @@ import { hexToBytes } from '@noble/hashes/utils.js';
 import { canonicalize } from '@tufjs/canonical-json';
 import { type Id, isId, toHex, utf8 } from '../../protocol/base/bytes.ts';
 import { fail } from '../../protocol/base/errors.ts';
-import * as z from '../../protocol/base/schema.ts';
+import * as v from '../../protocol/base/schema.ts';
 import { visible } from '../../protocol/base/visible.ts';
 import { hash } from '../../protocol/statements/signed.ts';
 import {
@@ -28,44 +28,44 @@ import {
 /** Enough for 32 third parties with ML-DSA-44. */
 export const ROOT_BYTES_MAX = 96 * 1024;
 
-const id = z.custom<Id>((value) => typeof value === 'string' && isId(value), 'expected 64 lower-case hex digits');
-const ids = z.array(id).check(z.minLength(1), z.maxLength(32));
-const time = z.pipe(
-  z.iso.datetime({ precision: 0 }),
-  z.transform((text) => Date.parse(text)),
+const id = v.custom<Id>((value) => typeof value === 'string' && isId(value), 'expected 64 lower-case hex digits');
+const ids = v.pipe(v.array(id), v.minLength(1), v.maxLength(32));
+const time = v.pipe(
+  v.isoTime(),
+  v.transform((text) => Date.parse(text)),
 );
-const vkey = z.string().check(z.maxLength(400));
-const role = z.looseObject({ keyids: ids, threshold: z.int().check(z.minimum(1), z.maximum(32)) });
-const key = z.looseObject({ keytype: z.literal('ed25519'), scheme: z.literal('ed25519'), keyval: z.looseObject({ public: id }) });
+const vkey = v.text(400);
+const role = v.looseObject({ keyids: ids, threshold: v.int(1, 32) });
+const key = v.looseObject({ keytype: v.literal('ed25519'), scheme: v.literal('ed25519'), keyval: v.looseObject({ public: id }) });
 
-const holdfast = z.strictObject({
-  namespace: z.string().check(z.regex(/^[\x20-\x7e]{1,255}$/)),
-  sides: z.strictObject({ operator: ids, witness: ids }),
-  release: z.strictObject({
-    threshold: z.int().check(z.minimum(1), z.maximum(32)),
-    keys: z.array(vkey).check(z.minLength(1), z.maxLength(32)),
+const holdfast = v.strictObject({
+  namespace: v.pipe(v.string(), v.regex(/^[\x20-\x7e]{1,255}$/)),
+  sides: v.strictObject({ operator: ids, witness: ids }),
+  release: v.strictObject({
+    threshold: v.int(1, 32),
+    keys: v.pipe(v.array(vkey), v.minLength(1), v.maxLength(32)),
   }),
   log: vkey,
   witness: vkey,
   operator: vkey,
-  thirdParties: z.array(z.string().check(z.maxLength(VKEY_LENGTH_MAX))).check(z.maxLength(32)),
+  thirdParties: v.pipe(v.array(v.text(VKEY_LENGTH_MAX)), v.maxLength(32)),
 });
 
-const metadata = z.strictObject({
-  signatures: z.array(z.looseObject({ keyid: id, sig: z.string().check(z.regex(/^[0-9a-f]{128}$/)) })).check(z.maxLength(128)),
-  signed: z.looseObject({
-    _type: z.literal('root'),
-    spec_version: z.string().check(z.regex(/^1\.0(\.[0-9]{1,4})?$/)),
-    version: z.int().check(z.minimum(1), z.maximum(1_000_000)),
+const metadata = v.strictObject({
+  signatures: v.pipe(v.array(v.looseObject({ keyid: id, sig: v.pipe(v.string(), v.regex(/^[0-9a-f]{128}$/)) })), v.maxLength(128)),
+  signed: v.looseObject({
+    _type: v.literal('root'),
+    spec_version: v.pipe(v.string(), v.regex(/^1\.0(\.[0-9]{1,4})?$/)),
+    version: v.int(1, 1_000_000),
     expires: time,
-    consistent_snapshot: z.boolean(),
-    keys: z.record(id, key),
-    roles: z.looseObject({ root: role, timestamp: role, snapshot: role, targets: role }),
+    consistent_snapshot: v.boolean(),
+    keys: v.record(id, key),
+    roles: v.looseObject({ root: role, timestamp: role, snapshot: role, targets: role }),
     holdfast,
   }),
 });
 
-type Signed = z.output<typeof metadata>['signed'];
+type Signed = v.Output<typeof metadata>['signed'];
 
 /** The keys of operator, witness, log and third parties, as a `root.json` names them. */
 export interface Root {
@@ -111,12 +111,7 @@ export function parseRoot(text: string): Root {
   const spelled = text.endsWith('\n') ? text.slice(0, -1) : text;
   if (spelled.length > ROOT_BYTES_MAX) fail('too-large', `a root has at most ${ROOT_BYTES_MAX} bytes`, { got: spelled.length });
   const value = readCanonical(spelled);
-  const read = metadata.safeParse(value);
-  if (!read.success) {
-    const [issue] = read.error.issues;
-    return fail('malformed', `root.json: ${issue?.path.join('.') || 'the text'}: ${issue?.message}`);
-  }
-  const { signed, signatures } = read.data;
+  const { signed, signatures } = v.decodeJson(metadata, value, 'root.json', 'the text');
   const { sides, release, log, witness, operator, thirdParties, namespace } = signed.holdfast;
   const root: Root = {
     version: signed.version,

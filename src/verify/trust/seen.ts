@@ -8,25 +8,25 @@
 
 import { equalBytes, type Id, idToBytes, isId } from '../../protocol/base/bytes.ts';
 import { fail } from '../../protocol/base/errors.ts';
-import * as z from '../../protocol/base/schema.ts';
+import * as v from '../../protocol/base/schema.ts';
 import { verifyConsistency } from '../../protocol/tlog/merkle.ts';
 
-const id = z.custom<Id>((value) => typeof value === 'string' && isId(value), 'expected 64 lower-case hex digits');
+const id = v.custom<Id>((value) => typeof value === 'string' && isId(value), 'expected 64 lower-case hex digits');
 
-const schema = z.strictObject({
+const schema = v.strictObject({
   /** Sequence and digest of the entry. */
-  sequence: z.int().check(z.minimum(1)),
+  sequence: v.int(1),
   digest: id,
   /** Origin, number of leaves and root hash of the log. */
-  origin: z.string().check(z.minLength(1)),
-  size: z.int().check(z.minimum(1)),
+  origin: v.pipe(v.string(), v.minLength(1)),
+  size: v.int(1),
   root: id,
   /** The text of the latest root.json. */
-  roots: z.string(),
+  roots: v.string(),
 });
 
 /** What somebody has seen of a log. */
-export type Seen = Readonly<z.output<typeof schema>>;
+export type Seen = Readonly<v.Output<typeof schema>>;
 
 /**
  * Serialises what was seen, for a file.
@@ -52,8 +52,7 @@ export function parseSeen(text: string): Seen {
   } catch {
     return fail('malformed', 'what was seen of the log is not JSON');
   }
-  const read = schema.safeParse(value);
-  return read.success ? read.data : fail('malformed', 'what was seen of the log does not have its form');
+  return v.decodeJson(schema, value, 'what was seen of the log does not have its form');
 }
 
 /**

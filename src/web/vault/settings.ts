@@ -2,37 +2,37 @@
  * `vault.json`, beside the page: which fleet its people's keys are in, and where they sign in. Whoever serves the page
  * writes it, and decides with it which fleet the page trusts, as with the page itself.
  */
-import * as z from '../../protocol/base/schema.ts';
+import * as v from '../../protocol/base/schema.ts';
 
 const shared = {
   /** The organisation whose accounts these are, as the nodes know it. */
-  tenant: z.string(),
+  tenant: v.string(),
   /**
    * OpenID Connect: the provider's issuer, and what it calls this page. The provider must send people back to the
    * page's address after signing in, and after signing out.
    */
-  issuer: z.url(),
-  clientId: z.string(),
-  scope: z._default(z.string(), 'openid'),
+  issuer: v.url(),
+  clientId: v.string(),
+  scope: v.optional(v.string(), 'openid'),
   /** Where passes come from if the provider cannot make them: an exchange (docs/account-services.md). */
-  exchange: z.exactOptional(z.url()),
+  exchange: v.exactOptional(v.url()),
   /** Accept tokens that protect nothing: for development. */
-  allowSimulated: z._default(z.boolean(), false),
+  allowSimulated: v.optional(v.boolean(), false),
   /** Reach the nodes through the page's own server, below this path: for development. */
-  relay: z.exactOptional(z.string()),
+  relay: v.exactOptional(v.string()),
 };
-const settings = z.union([
+const settings = v.union([
   /** The fleet entry's line. */
-  z.strictObject({ ...shared, entry: z.string() }),
+  v.strictObject({ ...shared, entry: v.string() }),
   /** The text of root.json, and addresses of nodes. */
-  z.strictObject({ ...shared, root: z.string(), urls: z.array(z.url()), thirdParties: z._default(z.int(), 1) }),
+  v.strictObject({ ...shared, root: v.string(), urls: v.array(v.url()), thirdParties: v.optional(v.int(), 1) }),
 ]);
 
-export type Settings = z.output<typeof settings>;
+export type Settings = v.Output<typeof settings>;
 
 /** @throws when the page's server has none, or another */
 export async function loadSettings(): Promise<Settings> {
   const response = await fetch('vault.json', { cache: 'no-cache' });
   if (!response.ok) throw new Error(`vault.json: the server answers with status ${response.status}`);
-  return settings.parse(await response.json());
+  return v.parse(settings, await response.json());
 }

@@ -100,7 +100,7 @@ function callOf(what: Exclude<Step['what'], 'time passes' | 'false lock'>, step:
 
 function asClient(operation: PublicOperation, body: object) {
   const request = requests[operation];
-  const value = Object.fromEntries(Object.entries(body).filter(([name]) => name in request.shape));
+  const value = Object.fromEntries(Object.entries(body).filter(([name]) => name in request.entries));
   return { path: `/v1/${operation}`, request, reply: envelope, value };
 }
 

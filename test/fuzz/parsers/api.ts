@@ -1,10 +1,10 @@
 /** JSON that travels between clients, nodes and operators, or is stored. */
 import { readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
-import type { z } from 'zod/mini';
 import { parseMemo, spellMemo } from '../../../src/client/memo.ts';
 import { decodeRow, encodeRow } from '../../../src/node/store/row.ts';
 import { HoldfastError } from '../../../src/protocol/base/errors.ts';
+import type { Schema } from '../../../src/protocol/base/schema.ts';
 import { envelope, errorBody, readiness, requests } from '../../../src/protocol/codec/bodies.ts';
 import { parseEvents } from '../../../src/protocol/codec/events.ts';
 import { decodeJson, encodeJson } from '../../../src/protocol/codec/json.ts';
@@ -34,7 +34,7 @@ const by = { tenant: 'example', account: id, way };
  * Reads as the listeners do: first JSON, then the schema of a path. Any of the schemas may accept it.
  * @param ignores unknown members are ignored, as clients do in answers
  */
-function bodies(schemas: readonly z.ZodMiniType[], seeds: readonly object[], ignores = false): Parser {
+function bodies(schemas: readonly Schema[], seeds: readonly object[], ignores = false): Parser {
   return {
     spelling: 'many',
     refuses: ['malformed'],

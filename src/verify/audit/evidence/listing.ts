@@ -6,7 +6,7 @@
 
 import { type Id, utf8 } from '../../../protocol/base/bytes.ts';
 import { fail } from '../../../protocol/base/errors.ts';
-import * as z from '../../../protocol/base/schema.ts';
+import * as v from '../../../protocol/base/schema.ts';
 import { id } from '../../../protocol/codec/values.ts';
 import { hash } from '../../../protocol/statements/signed.ts';
 import { htmlPage, lines, markup } from './html.ts';
@@ -16,27 +16,27 @@ import { DEVELOPMENT } from './words.ts';
 
 export const INDEX_FILE = 'index.json';
 
-const publication = z.strictObject({
-  folder: z.string().check(z.regex(/^[0-9]{4}-[0-9]{2}-[0-9]{2}-entry-[1-9][0-9]*$/)),
-  published: z.iso.datetime({ precision: 0 }),
-  namespace: z.string().check(z.minLength(1), z.maxLength(255)),
-  sequence: z.int().check(z.minimum(1)),
+const publication = v.strictObject({
+  folder: v.pipe(v.string(), v.regex(/^[0-9]{4}-[0-9]{2}-[0-9]{2}-entry-[1-9][0-9]*$/)),
+  published: v.isoTime(),
+  namespace: v.pipe(v.text(255), v.minLength(1)),
+  sequence: v.int(1),
   entry: id,
   /** SHA-256 of the publication's list of files. */
   list: id,
-  development: z.boolean(),
+  development: v.boolean(),
 });
 
-const index = z.strictObject({
-  type: z.literal('holdfast/evidence-index/v1'),
+const index = v.strictObject({
+  type: v.literal('holdfast/evidence-index/v1'),
   /** The oldest first. */
-  publications: z.array(publication).check(z.minLength(1), z.maxLength(10_000)),
+  publications: v.pipe(v.array(publication), v.minLength(1), v.maxLength(10_000)),
   /** SHA-256 of the files beside the index. */
-  files: z.strictObject({ 'index.html': id, 'feed.xml': id }),
+  files: v.strictObject({ 'index.html': id, 'feed.xml': id }),
 });
 
-export type Listed = z.output<typeof publication>;
-export type Index = Omit<z.output<typeof index>, 'type'>;
+export type Listed = v.Output<typeof publication>;
+export type Index = Omit<v.Output<typeof index>, 'type'>;
 
 /** A publication with the changes since the previous one (changes.ts). */
 export interface Told extends Listed {
@@ -67,9 +67,7 @@ export function parseIndex(text: string): Index {
   } catch {
     return fail('malformed', `${INDEX_FILE} is not JSON`);
   }
-  const read = index.safeParse(value);
-  if (!read.success) return fail('malformed', `${INDEX_FILE}: ${read.error.issues[0]?.path.join('.')}: ${read.error.issues[0]?.message}`);
-  const { publications, files } = read.data;
+  const { publications, files } = v.decodeJson(index, value, INDEX_FILE);
   return { publications, files };
 }
 

@@ -5,7 +5,7 @@
 
 import { fromUtf8, type Id } from '../../../protocol/base/bytes.ts';
 import { fail } from '../../../protocol/base/errors.ts';
-import * as z from '../../../protocol/base/schema.ts';
+import * as v from '../../../protocol/base/schema.ts';
 import { id } from '../../../protocol/codec/values.ts';
 import type { FleetEntry } from '../../../protocol/fleet/entry.ts';
 import type { Bundle } from '../../trust/bundle.ts';
@@ -21,34 +21,34 @@ export const ABOUT_FILE = 'publication.json';
 export const BUNDLE_FILE = 'bundle.json';
 export const PAGE_FILE = 'verify.html';
 
-const word = z.string().check(z.minLength(1), z.maxLength(255));
-const path = z.string().check(z.regex(/^[a-z0-9][a-zA-Z0-9._-]{0,200}(\/[a-zA-Z0-9._-]{1,200}){0,4}$/));
+const word = v.pipe(v.text(255), v.minLength(1));
+const path = v.pipe(v.string(), v.regex(/^[a-z0-9][a-zA-Z0-9._-]{0,200}(\/[a-zA-Z0-9._-]{1,200}){0,4}$/));
 
-const about = z.strictObject({
-  type: z.literal('holdfast/evidence/v1'),
+const about = v.strictObject({
+  type: v.literal('holdfast/evidence/v1'),
   /** UTC, with seconds. */
-  published: z.iso.datetime({ precision: 0 }),
+  published: v.isoTime(),
   namespace: word,
-  sequence: z.int().check(z.minimum(1)),
+  sequence: v.int(1),
   entry: id,
   bundle: id,
   /** Whether tokens are simulated, and so protect nothing. */
-  development: z.boolean(),
+  development: v.boolean(),
   /** The address of the log. */
-  log: z.url().check(z.maxLength(255)),
+  log: v.url(255),
   /** The transcripts of ceremonies, with the fleet that each made. */
-  transcripts: z.array(z.strictObject({ fleet: id, file: path })).check(z.maxLength(32)),
+  transcripts: v.pipe(v.array(v.strictObject({ fleet: id, file: path })), v.maxLength(32)),
   /** The TLS certificates that the nodes showed at that time. */
-  certificates: z.array(path).check(z.maxLength(256)),
+  certificates: v.pipe(v.array(path), v.maxLength(256)),
   /** The operator's vkey, if its key signed the list of files. */
-  signer: z.exactOptional(word),
+  signer: v.exactOptional(word),
   /** TLS authorities for the nodes and the log that the system does not know. Only for development fleets. */
-  authorities: z.exactOptional(path),
+  authorities: v.exactOptional(path),
   /** The previous publication, and the digest of its list. */
-  previous: z.exactOptional(z.strictObject({ folder: path, list: id })),
+  previous: v.exactOptional(v.strictObject({ folder: path, list: id })),
 });
 
-export type About = Omit<z.output<typeof about>, 'type'>;
+export type About = Omit<v.Output<typeof about>, 'type'>;
 
 export function formatAbout(value: About): string {
   return `${JSON.stringify({ type: 'holdfast/evidence/v1', ...value }, undefined, 2)}\n`;
@@ -62,9 +62,7 @@ export function parseAbout(bytes: Uint8Array): About {
   } catch {
     return fail('malformed', `${ABOUT_FILE} is not JSON`);
   }
-  const read = about.safeParse(value);
-  if (!read.success) return fail('malformed', `${ABOUT_FILE}: ${read.error.issues[0]?.path.join('.')}: ${read.error.issues[0]?.message}`);
-  const { type: _, ...rest } = read.data;
+  const { type: _, ...rest } = v.decodeJson(about, value, ABOUT_FILE);
   return rest;
 }
 

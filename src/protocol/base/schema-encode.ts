@@ -1,0 +1,64 @@
+/**
+ * Turns values back into JSON by their schemas (schema.ts). valibot only reads, so a schema that changes what it reads
+ * is a `codec`, which knows the way back.
+ */
+import * as v from 'valibot';
+import { assert } from './errors.ts';
+
+/** The parts of a schema that `encode` follows. A pipe has those of its first schema. */
+interface Parts extends v.GenericSchema {
+  readonly encode?: (value: never) => unknown;
+  readonly entries?: Readonly<Record<string, Parts>>;
+  readonly item?: Parts;
+  readonly wrapped?: Parts;
+  /** Of a variant: the member that tells its options apart, and the literal that each option has there. */
+  readonly key?: unknown;
+  readonly options?: readonly Parts[];
+  readonly literal?: unknown;
+}
+
+/**
+ * Reads `json` and then applies `decode`.
+ * @param back the reverse of `decode`
+ */
+export function codec<I, J, T>(
+  json: v.GenericSchema<I, J>,
+  decode: v.BaseTransformation<J, T, v.GenericIssue>,
+  back: (value: T) => NoInfer<J>,
+): v.GenericSchema<I, T> {
+  return Object.assign(v.pipe(json, decode), { encode: (value: T) => encode(json, back(value)) });
+}
+
+/**
+ * A union whose options are codecs, or contain some.
+ * @param choose returns the option that encodes a value
+ */
+export function oneOf<const O extends v.UnionOptions>(
+  options: O,
+  choose: (value: v.InferOutput<O[number]>) => O[number],
+): v.UnionSchema<O, undefined> {
+  return Object.assign(v.union(options), { encode: (value: v.InferOutput<O[number]>) => encode(choose(value), value) });
+}
+
+/**
+ * @returns a value for `JSON.stringify`, with members in the order of the schema. Its types and bounds are unchecked.
+ *   A member that a strict object does not know would get lost, and that is a bug of the caller.
+ */
+export function encode<T>(schema: v.GenericSchema<unknown, T>, value: T): unknown {
+  const { encode: own, entries, item, wrapped, key, options } = schema as Parts;
+  if (own !== undefined) return own(value as never);
+  if (wrapped !== undefined) return encode(wrapped, value);
+  if (item !== undefined) return (value as readonly unknown[]).map((one) => encode(item, one));
+  const members = value as Readonly<Record<string, unknown>>;
+  if (typeof key === 'string') {
+    const option = options?.find((one) => one.entries?.[key]?.literal === members[key]);
+    assert(option !== undefined, `a value does not fit its own schema: ${key}`);
+    return encode(option, value);
+  }
+  if (entries === undefined) return value;
+  const json: Record<string, unknown> = {};
+  for (const name in entries) if (members[name] !== undefined) json[name] = encode(entries[name] as Parts, members[name]);
+  if (schema.type === 'strict_object')
+    for (const name in members) if (!Object.hasOwn(entries, name)) assert(false, `a value does not fit its own schema: ${name}`);
+  return json;
+}

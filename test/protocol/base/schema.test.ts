@@ -1,0 +1,60 @@
+/** What the schemas add to valibot: stricter forms, messages without values, and the way back to JSON. */
+import { expect, test } from 'vitest';
+import * as v from '../../../src/protocol/base/schema.ts';
+import { encodeJson, encodeText } from '../../../src/protocol/codec/json.ts';
+import { peerOperations } from '../../../src/protocol/codec/peers.ts';
+import { binary } from '../../../src/protocol/codec/values.ts';
+
+const SECRET = 'hunter2';
+const names = v.record(v.string(), v.int());
+
+test.each<readonly [string, v.Schema, unknown]>([
+  ['expected object, received array', v.strictObject({}), []],
+  ['expected object, received array', v.object({}), []],
+  ['expected object, received array', v.looseObject({}), []],
+  ['expected object, received array', names, [1]],
+  ['expected object, received null', names, null],
+  ['Invalid key: expected none of', names, { constructor: SECRET }],
+  ['Invalid key: expected none of', names, JSON.parse('{"__proto__":1}')],
+  ['it.0.a: Invalid input: expected number, received string', v.array(v.object({ a: v.int() })), [{ a: SECRET }]],
+  ['it.a: Invalid input: expected this member', v.strictObject({ a: v.int() }), {}],
+  ['it: Unrecognized key: "b"', v.strictObject({}), { b: SECRET }],
+  ['expected a finite one', v.number(), JSON.parse('1e999')],
+  ['expected an integer', v.int(), 1.5],
+  ['Too big: expected number to be <=9007199254740991', v.int(), 2 ** 53],
+  ['Too small: expected number to be >=1', v.int(1), 0],
+  ['Too big: expected string to have <=3 characters', v.text(3), SECRET],
+  ['Too small: expected string to have 9 characters', v.pipe(v.string(), v.length(9)), SECRET],
+  ['Too small: expected array to have >=1 items', v.pipe(v.array(v.int()), v.minLength(1)), []],
+  ['expected ("a" | "b")', v.picklist(['a', 'b']), SECRET],
+  ['must match pattern /^a$/', v.pipe(v.string(), v.regex(/^a$/)), SECRET],
+  ['none of the allowed forms', v.union([v.int(), v.boolean()]), SECRET],
+  ['Invalid URL', v.url(), SECRET],
+  ['Invalid ISO datetime', v.isoTime(), '2030-02-30T12:00:00Z'],
+  ['Invalid ISO datetime', v.isoTime(), '2030-01-31T12:00:00.000Z'],
+  ['Invalid ISO datetime', v.isoTime(), '+012030-01-31T12:00:00Z'],
+])('a refusal says what was expected, and does not quote the value: %s', (words, schema, it) => {
+  const decode = () => v.decodeJson(v.strictObject({ it: schema }), { it }, 'the body');
+  expect(decode).toThrow(expect.objectContaining({ code: 'malformed', message: expect.stringContaining(words) }));
+  expect(decode).not.toThrow(SECRET);
+});
+
+test('a text counts code points, and a URL loses the white space that parsers skip', () => {
+  expect(v.parse(v.text(2), '🔑🔑')).toBe('🔑🔑');
+  expect(v.parse(v.url(), ' https://a.exam\nple ')).toBe('https://a.example');
+});
+
+test('a value that does not fit its own schema is not stored, and an unknown member is not sent', () => {
+  const schema = v.strictObject({ key: binary(2) });
+  expect(() => encodeJson(schema, { key: new Uint8Array(3) })).toThrow(/does not fit its own schema: key: Too big/);
+  const more = { key: new Uint8Array(2), secret: SECRET };
+  expect(() => encodeText(schema, more)).toThrow(/does not fit its own schema: secret/);
+});
+
+test('each kind of reply of a peer is encoded as that kind', () => {
+  const signed = { bytes: Uint8Array.of(1), signature: Uint8Array.of(2) };
+  const refusal = { refused: 'locked', message: 'no', statement: signed } as const;
+  const around = <T>(schema: v.Schema<T>, value: T) => v.parse(schema, JSON.parse(encodeText(schema, value)));
+  for (const reply of [signed, { ...signed, memory: [signed] }, refusal]) expect(around(peerOperations.ask.reply, reply)).toEqual(reply);
+  for (const reply of [true, refusal] as const) expect(around(peerOperations.cancel.reply, reply)).toEqual(reply);
+});
