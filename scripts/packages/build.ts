@@ -9,6 +9,7 @@ import { isBuiltin } from 'node:module';
 import { dirname, join } from 'node:path';
 import { buildFleetPage, buildVerifyPage } from '../pages/build.ts';
 import { buildVaultPage } from '../pages/vault.ts';
+import { bundleCommands } from './bundle.ts';
 import type { PackagePlan } from './packages.ts';
 
 const PROJECT = join(import.meta.dirname, '../..');
@@ -27,7 +28,7 @@ const ON_ITS_OWN = /new URL\('(\.{1,2}\/[^']+)\.ts', import\.meta\.url\)/g;
  * @param plan the package to build
  * @param folder an empty folder
  * @param sources this checkout, or another one with its packages installed
- * @param pageSources the same sources, with the packages that go into the pages
+ * @param pageSources the same sources, with the packages that go into the pages and the bundle of commands
  * @returns `folder`, ready for `npm pack`
  */
 export function buildPackage(plan: PackagePlan, folder: string, sources = PROJECT, pageSources = sources): string {
@@ -39,6 +40,7 @@ export function buildPackage(plan: PackagePlan, folder: string, sources = PROJEC
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(describe(plan, manifest, files), undefined, 2)}\n`);
   writeFileSync(join(folder, 'README.md'), `# ${plan.name}\n\n${plan.readme}\n`);
   for (const name of ['LICENSE', ...plan.files]) cpSync(join(sources, name), join(folder, name), { recursive: true });
+  if (Object.keys(plan.commands).length > 0) bundleCommands(pageSources, folder);
   if (plan.hasPages) buildPages(pageSources, join(folder, 'share'));
   setModes(folder);
   return folder;

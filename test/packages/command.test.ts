@@ -2,8 +2,9 @@
  * The package `holdfast`, installed without install scripts. What a person does needs neither a compiler nor a security
  * module. With its addons compiled, it also does everything that an operator does.
  */
-import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, globSync, mkdtempSync, rmSync } from 'node:fs';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { cpSync, existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -15,6 +16,22 @@ const project = join(folder, 'project');
 const installed = join(project, 'node_modules/holdfast');
 const run = (...words: readonly string[]) =>
   execFileSync(join(project, 'node_modules/.bin/holdfast'), words, { cwd: project, encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] });
+
+const NAME_LOADED = `import { registerHooks } from 'node:module';
+  registerHooks({ load: (url, context, next) => (console.error(url), next(url, context)) });`;
+
+/** Runs a person's command on one device, and notes which files Node loads. @param typed the passcode */
+function onDevice(words: readonly string[], typed = '') {
+  writeFileSync(join(project, 'typed'), typed);
+  const command = [process.execPath, `--import=data:text/javascript,${NAME_LOADED}`, join(installed, 'src/cli/main.js'), ...words];
+  const { status, stdout, stderr } = spawnSync('sh', ['-c', '"$@" --home device 3<typed', 'sh', ...command], {
+    cwd: project,
+    encoding: 'utf8',
+  });
+  const loaded = stderr.split('\n').flatMap((line) => (line.startsWith('file:') ? [new URL(line)] : []));
+  const packages = new Set(loaded.map(({ pathname }) => /.*\/node_modules\/([^/]+)/.exec(pathname)?.[1]));
+  return { status, stdout, stderr, loaded, packages: [...packages].sort() };
+}
 
 beforeAll(() => install([pack('holdfast', folder)], project));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -32,6 +49,17 @@ it('a command that needs a missing addon says how to compile it', () => {
   expect(() => run('dev', 'up')).toThrow(/error: configuration: the addon pkcs11.node is not compiled.*holdfast\/scripts\/build-provider/);
 });
 
+it('a command loads little before it begins its work', () => {
+  const { stderr, loaded } = onDevice(['status']);
+  expect(stderr).toContain('error: configuration: this device is not set up');
+  expect(loaded.length).toBeLessThan(30);
+  expect(loaded.reduce((sum, file) => sum + statSync(file).size, 0)).toBeLessThan(400_000);
+});
+
+it('a command that makes no request does not load undici', () => {
+  expect(onDevice(['backups', 'nowhere']).packages).toEqual(['commander', 'holdfast']);
+});
+
 describe('with its addons compiled, the package', () => {
   beforeAll(() => {
     // `npm rebuild` would download the headers of Node, and compile the same file.
@@ -44,6 +72,21 @@ describe('with its addons compiled, the package', () => {
 
   it('keeps a fleet in the current folder, where an upgrade leaves it alone', () => {
     expect(existsSync(join(project, '.holdfast/root.json'))).toBe(true);
+  });
+
+  it('backs up and restores with the bundled commands, and tells the status without single modules of packages', () => {
+    // With this size the cipher has a thread of its own.
+    const content = randomBytes(6 << 20);
+    mkdirSync(join(project, 'source'));
+    writeFileSync(join(project, 'source/file'), content);
+    expect(onDevice(['setup', '--profile', '.holdfast/profile.json', '--user', 'alice'])).toMatchObject({ status: 0 });
+    expect(onDevice(['backup', 'source', '--to', 'store', '--passcode-fd', '3'], 'a kettle of grey owls')).toMatchObject({ status: 0 });
+    expect(onDevice(['restore', 'store', '--to', 'back', '--passcode-fd', '3'], 'a kettle of grey owls')).toMatchObject({ status: 0 });
+    expect(readFileSync(join(project, 'back/file')).equals(content)).toBe(true);
+    expect(onDevice(['status'])).toMatchObject({
+      stdout: expect.stringContaining('10 guesses left'),
+      packages: ['commander', 'holdfast', 'undici'],
+    });
   });
 
   it('serves the web client', async () => {

@@ -4,7 +4,6 @@
  * limit, because a part may be large and the line slow. It uses the proxy in HTTPS_PROXY or HTTP_PROXY.
  */
 import { Readable } from 'node:stream';
-import { EnvHttpProxyAgent, request } from 'undici';
 import type { Body, Exchange } from './s3-request.ts';
 
 /** Gives up after this time without a byte sent or received. It is enough for a slow line to empty its buffers. */
@@ -14,10 +13,10 @@ const SLICE_BYTES = 16_384;
 
 /** @param stallMs for tests */
 export function overHttp(stallMs = STALL_MS): Exchange {
-  // The exchange limits the wait for headers, because undici's limit would count from the start of a long upload. Idle
-  // connections do not keep the process alive.
-  const dispatcher = new EnvHttpProxyAgent({ connect: { timeout: stallMs }, headersTimeout: 0, bodyTimeout: stallMs });
+  let opened: ReturnType<typeof open> | undefined;
   return async (url, { method, headers, body }) => {
+    opened ??= open(stallMs);
+    const { request, dispatcher } = await opened;
     const stalled = new AbortController();
     const watch = setTimeout(() => stalled.abort(new Error('the transfer stalled')), stallMs);
     try {
@@ -33,6 +32,14 @@ export function overHttp(stallMs = STALL_MS): Exchange {
       clearTimeout(watch);
     }
   };
+}
+
+/** Loads undici with the first request. A backup to a folder does not need it. */
+async function open(stallMs: number) {
+  const { EnvHttpProxyAgent, request } = await import('undici');
+  // The exchange limits the wait for headers, because undici's limit would count from the start of a long upload. Idle
+  // connections do not keep the process alive.
+  return { request, dispatcher: new EnvHttpProxyAgent({ connect: { timeout: stallMs }, headersTimeout: 0, bodyTimeout: stallMs }) };
 }
 
 /** @param moved called when the connection has taken the previous slice */

@@ -15,108 +15,102 @@ import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { z } from 'zod';
 import { type KnownStore, parseKnown, spellKnown } from '../../client/known.ts';
 import { type Id, utf8 } from '../../protocol/base/bytes.ts';
 import { fail } from '../../protocol/base/errors.ts';
-import type { Schema } from '../../protocol/base/schema.ts';
+import * as v from '../../protocol/base/schema.ts';
 import { describeIssue, examine } from '../../protocol/base/schema-parse.ts';
 import { hash } from '../../protocol/statements/signed.ts';
 import { keptFields, recipient } from '../archive/header.ts';
 import { type Made, made } from './made.ts';
 
-/** Lets zod check a member by a schema of the header, which browsers read too. */
-const asInHeader = <T>(schema: Schema<T>) =>
-  z.custom<T>().check(({ value, issues }) => {
-    for (const issue of examine(schema, value).issues ?? []) issues.push({ code: 'custom', message: describeIssue(issue), input: value });
-  });
-
 /** 32 bytes in base64url. */
-const bytes32 = z.string().regex(/^[A-Za-z0-9_-]{43}$/);
+const bytes32 = v.pipe(v.string(), v.regex(/^[A-Za-z0-9_-]{43}$/));
 
 /** An OpenID provider (docs/account-services.md). */
-const openId = z.strictObject({
-  issuer: z.url(),
-  clientId: z.string().min(1),
-  scope: z.string().default('openid offline_access'),
-  exchange: z.url().exactOptional(),
+const openId = v.strictObject({
+  issuer: v.url(),
+  clientId: v.pipe(v.string(), v.minLength(1)),
+  scope: v.optional(v.string(), 'openid offline_access'),
+  exchange: v.exactOptional(v.url()),
 });
 
-const login = z.strictObject({
+const login = v.strictObject({
   /** The client key of this device. */
-  key: z.strictObject({ kty: z.literal('EC'), crv: z.literal('P-256'), d: z.string(), x: z.string(), y: z.string() }),
-  login: z.strictObject({ pass: z.string(), untilMs: z.number(), refresh: z.string().exactOptional(), name: z.string() }),
+  key: v.strictObject({ kty: v.literal('EC'), crv: v.literal('P-256'), d: v.string(), x: v.string(), y: v.string() }),
+  login: v.strictObject({ pass: v.string(), untilMs: v.number(), refresh: v.exactOptional(v.string()), name: v.string() }),
 });
-export type KeptLogin = z.output<typeof login>;
+export type KeptLogin = v.Output<typeof login>;
 
 const shared = {
   /** A certification authority for the nodes' web addresses that the system does not know. For development. */
-  caFile: z.string().exactOptional(),
+  caFile: v.exactOptional(v.string()),
   /** What issues passes: an account service that answers at `/login`, or an OpenID provider. */
-  accounts: z.union([z.url(), openId]),
+  accounts: v.union([v.url(), openId]),
   /** The address of the web client, which adds and uses passkeys. */
-  webClient: z.url({ protocol: /^https?$/ }).exactOptional(),
-  tenant: z.string().min(1).max(64),
+  webClient: v.exactOptional(v.pipe(v.url(), v.regex(/^https?:/i))),
+  tenant: v.pipe(v.string(), v.minLength(1), v.maxLength(64)),
   /** Accepts tokens that protect nothing. */
-  allowSimulated: z.boolean(),
+  allowSimulated: v.boolean(),
 };
 /** The fields of the profile that belong to the person. */
 const personal = {
   /** Set by the first backup or restore: where the key is deposited, and the recipient for new backups. All public. */
-  backup: z.exactOptional(asInHeader(keptFields)),
+  backup: v.exactOptional(keptFields),
   /** The scalar of the owner key. It controls the account, but opens no backup. */
-  owner: bytes32.exactOptional(),
+  owner: v.exactOptional(bytes32),
   /**
    * Deposits that this device began. When one is in force, its values become `backup` and `owner`. They are stored
    * because the command may be killed, and nobody else can derive the owner key. A repeated command may begin another
    * deposit, or continue the first.
    */
-  begun: z.exactOptional(z.array(z.strictObject({ backup: asInHeader(keptFields), owner: bytes32 }))),
+  begun: v.exactOptional(v.array(v.strictObject({ backup: keptFields, owner: bytes32 }))),
   /** The backup key, if the person wants it kept here (`holdfast key --keep`). It opens all backups. */
-  key: bytes32.exactOptional(),
+  key: v.exactOptional(bytes32),
   /** Backup keys that were kept here until another one took their place. Perhaps nothing else opens their backups. */
-  earlierKeys: z.exactOptional(z.array(bytes32)),
+  earlierKeys: v.exactOptional(v.array(bytes32)),
   /** The key for other backup programs (tools.ts), if `holdfast exec --keep` was asked for. */
-  tools: bytes32.exactOptional(),
-  earlierTools: z.exactOptional(z.array(bytes32)),
+  tools: v.exactOptional(bytes32),
+  earlierTools: v.exactOptional(v.array(bytes32)),
   /** The key was recovered with fleet keys that may be outdated. No new backups until current ones are seen. */
-  overStale: z.literal(true).exactOptional(),
+  overStale: v.exactOptional(v.literal(true)),
 };
 /** With a pinned entry, whoever provides it decides which fleet this device trusts. */
-const pinned = z.strictObject({ entryFile: z.string(), ...shared });
+const pinned = v.strictObject({ entryFile: v.string(), ...shared });
 /** Fleet keys over the air (docs/transparency.md). The device trusts what verifies under this root. */
-const overTheAir = z.strictObject({
+const overTheAir = v.strictObject({
   /** root.json, of any version. */
-  rootFile: z.string(),
+  rootFile: v.string(),
   /** Nodes to ask first. Later the nodes of the last verified entry are asked too. */
-  urls: z
-    .array(z.url({ protocol: /^https$/ }))
-    .min(1)
-    .max(64),
+  urls: v.pipe(v.array(v.pipe(v.url(), v.regex(/^https:/i))), v.minLength(1), v.maxLength(64)),
   /**
    * How many third parties must have cosigned the log. Default one. With none, operator and witness together could
    * publish keys that nobody else sees.
    */
-  thirdParties: z.int().min(0).max(32).exactOptional(),
+  thirdParties: v.exactOptional(v.int(0, 32)),
   ...shared,
 });
-const published = z.union([pinned, overTheAir]);
-const ofPerson = { user: z.string().min(1).max(255), ...personal };
-const profile = z.union([pinned.extend(ofPerson), overTheAir.extend(ofPerson)]);
-const keyOnly = z.strictObject({
-  recipient: asInHeader(recipient),
+/** Chooses the form by a member, so that an error can name what is wrong with that form. */
+const isPinned = (value: unknown): boolean => Object.hasOwn(value ?? {}, 'entryFile');
+const published = v.lazy((value) => (isPinned(value) ? pinned : overTheAir));
+const ofPerson = { user: v.pipe(v.string(), v.minLength(1), v.maxLength(255)), ...personal };
+const profile = v.lazy((value) =>
+  isPinned(value) ? v.strictObject({ ...pinned.entries, ...ofPerson }) : v.strictObject({ ...overTheAir.entries, ...ofPerson }),
+);
+const keyOnly = v.strictObject({
+  recipient,
   /** The recipient for backups that `age` before 1.3 opens. Missing on devices of earlier releases. */
-  x25519: z.exactOptional(asInHeader(recipient)),
+  x25519: v.exactOptional(recipient),
   /**
    * The key for records of versions (archive/record.ts), which opens no backup. Missing on devices of earlier releases.
    */
-  records: bytes32.exactOptional(),
+  records: v.exactOptional(bytes32),
 });
 
-export type Profile = z.output<typeof profile>;
-type Personal = z.output<z.ZodObject<typeof personal>>;
-type KeyOnly = z.output<typeof keyOnly>;
-export type Published = z.output<typeof published>;
+export type Profile = v.Output<typeof profile>;
+type Personal = Pick<Profile, keyof typeof personal>;
+type KeyOnly = v.Output<typeof keyOnly>;
+export type Published = v.Output<typeof published>;
 
 /** A lock of this age is stale. Renewing a login takes less time. */
 const STALE_MS = 60_000;
@@ -164,7 +158,7 @@ export class DeviceHome {
   async setUp(from: Published, user: string): Promise<void> {
     const before = await this.#read('device.json', profile);
     if (before === undefined) return this.save({ ...from, user });
-    const had = z.object(personal).parse(before);
+    const had = v.parse(v.object(personal), before);
     if (before.user === user && before.tenant === from.tenant) {
       const isSame = isDeepStrictEqual(before.accounts, from.accounts);
       return this.save({ ...from, user, ...(isSame ? had : withOtherAccounts(had)) });
@@ -175,7 +169,7 @@ export class DeviceHome {
   }
 
   save(value: Profile): Promise<void> {
-    return this.#write('device.json', profile.parse(value));
+    return this.#write('device.json', v.parse(profile, value));
   }
 
   login(): Promise<KeptLogin | undefined> {
@@ -228,7 +222,7 @@ export class DeviceHome {
     return this.#write('backups.json', value);
   }
 
-  async #read<T>(name: string, schema: z.ZodType<T>): Promise<T | undefined> {
+  async #read<T>(name: string, schema: v.Schema<T>): Promise<T | undefined> {
     const text = await this.#text(name);
     return text === undefined ? undefined : parseAs(schema, text, join(this.path, name));
   }
@@ -273,15 +267,15 @@ function stateFolder(): string {
   }
 }
 
-function parseAs<T>(schema: z.ZodType<T>, text: string, file: string): T {
+function parseAs<T>(schema: v.Schema<T>, text: string, file: string): T {
   let value: unknown;
   try {
     value = JSON.parse(text);
   } catch {
     return fail('configuration', `${file} is not JSON`);
   }
-  const read = schema.safeParse(value);
-  return read.success ? read.data : fail('configuration', `${file}: ${z.prettifyError(read.error)}`);
+  const read = examine(schema, value);
+  return read.success ? read.output : fail('configuration', `${file}: ${describeIssue(read.issues[0], 'the file')}`);
 }
 
 /**

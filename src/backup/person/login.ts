@@ -4,10 +4,11 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import * as oauth from 'oauth4webapi';
-import { z } from 'zod';
 import type { Fetch } from '../../client/fleet-http.ts';
 import { type ClientKey, clientKeyOf, generateClientKey } from '../../client/key.ts';
 import { fail, HoldfastError } from '../../protocol/base/errors.ts';
+import * as v from '../../protocol/base/schema.ts';
+import { examine } from '../../protocol/base/schema-parse.ts';
 import { Secret } from '../../protocol/base/secret.ts';
 import { whyFetchFailed } from '../../protocol/base/why-fetch-failed.ts';
 import { describeClock } from '../../protocol/quorum/client/agreed.ts';
@@ -27,7 +28,7 @@ const SPARE_MS = 120_000;
 /** A smaller difference is unlikely to be the cause of a refusal. */
 const CLOCK_OFF_SECONDS = 30;
 const ECDSA = { name: 'ECDSA', namedCurve: 'P-256' } as const;
-const loginReply = z.object({ pass: z.string() });
+const loginReply = v.object({ pass: v.string() });
 
 /** @throws `pass-refused`, `account-service-away`, `request-expired` */
 export async function logIn(home: DeviceHome, { accounts, user }: Profile, fetch: Fetch): Promise<Entrance> {
@@ -42,9 +43,9 @@ export async function logIn(home: DeviceHome, { accounts, user }: Profile, fetch
   if (response.status >= 500) return fail('account-service-away', `${accounts} does not work`, { status: response.status });
   if (!response.ok) return fail('pass-refused', `the account service refused the login of ${user}`, { status: response.status });
   // The answer may be something else, such as the login page of a hotel's network.
-  const reply = loginReply.safeParse(await response.json().catch(() => undefined));
+  const reply = examine(loginReply, await response.json().catch(() => undefined));
   if (!reply.success) return fail('pass-refused', `what answers at ${accounts} is not an account service`);
-  return { clientKey, pass: new Secret(reply.data.pass) };
+  return { clientKey, pass: new Secret(reply.output.pass) };
 }
 
 /**

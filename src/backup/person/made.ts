@@ -1,28 +1,28 @@
 /** What this device remembers of its own backups: its random device id, and when it last backed up what. */
-import { z } from 'zod';
+import * as v from '../../protocol/base/schema.ts';
 import { EVERY } from './schedule.ts';
 
-const scheduled = z.strictObject({
-  every: z.enum(EVERY),
-  sinceMs: z.int(),
+const scheduled = v.strictObject({
+  every: v.picklist(EVERY),
+  sinceMs: v.int(),
   /** The command that shows the output of the scheduled backups. */
-  messages: z.string(),
+  messages: v.string(),
 });
-const last = z.strictObject({
-  folder: z.string(),
-  target: z.string(),
-  atMs: z.int(),
+const last = v.strictObject({
+  folder: v.string(),
+  target: v.string(),
+  atMs: v.int(),
   /** When the person last checked that the backups there can be opened (`holdfast check`). */
-  checkedMs: z.int().exactOptional(),
+  checkedMs: v.exactOptional(v.int()),
   /** Set while `holdfast schedule` repeats the backup. */
-  scheduled: scheduled.exactOptional(),
+  scheduled: v.exactOptional(scheduled),
 });
-export const made = z.strictObject({
+export const made = v.strictObject({
   /** Random. It is part of the name of each version (archive/version.ts). */
-  device: z.string().regex(/^[0-9a-f]{8}$/),
+  device: v.pipe(v.string(), v.regex(/^[0-9a-f]{8}$/)),
   /** The last good backup of each folder to each target. */
-  last: z.array(last),
+  last: v.array(last),
 });
 
-export type Made = z.output<typeof made>;
-export type Scheduled = z.output<typeof scheduled>;
+export type Made = v.Output<typeof made>;
+export type Scheduled = v.Output<typeof scheduled>;

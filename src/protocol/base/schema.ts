@@ -12,6 +12,7 @@ export {
   check,
   custom,
   exactOptional,
+  lazy,
   length,
   literal,
   maxLength,
