@@ -82,7 +82,7 @@ export async function openTls({ tls: { certificateFile, keyFile, token } }: Oper
   const opened = await openSigner(place, NODE_KEYS.tls);
   const { key, close } = tokenKey(opened.publicKey, opened.sign);
   return {
-    credentials: { cert, key },
+    credentials: { cert, key, isInToken: true },
     close: async () => {
       close();
       await opened.close();

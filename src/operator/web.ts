@@ -1,8 +1,10 @@
 /**
  * The operator's HTTPS client for the witness and the nodes. It throws a server's coded refusal as such, and
  * `unreachable` with the address if there is no valid answer. Callers verify the contents of answers.
+ *
+ * It goes through the proxy that `HTTPS_PROXY` names, except to the hosts in `NO_PROXY`.
  */
-import { Agent, request } from 'undici';
+import { Agent, type Dispatcher, EnvHttpProxyAgent, request } from 'undici';
 import { connectorOver } from '../host/http/tls/connector.ts';
 import { fail } from '../protocol/base/errors.ts';
 import { refusalIn } from '../protocol/codec/bodies.ts';
@@ -11,7 +13,7 @@ export interface WebOptions {
   /** PEM. By default the system's authorities. */
   readonly authority?: string | undefined;
   /** The TLS certificate and key for servers that require them. */
-  readonly credentials?: { readonly cert: string; readonly key: string };
+  readonly credentials?: { readonly cert: string; readonly key: string; readonly isInToken?: true };
   readonly limitMs?: number;
   /** The server's name, for the error message if it does not answer. */
   readonly who?: string;
@@ -22,7 +24,7 @@ const LIMIT_MS = 30_000;
 const ANSWER_BYTES_MAX = 32 * 1024 * 1024;
 
 export class Web {
-  readonly #agent: Agent;
+  readonly #agent: Dispatcher;
   readonly #limitMs: number;
   readonly #who: string | undefined;
 
@@ -30,12 +32,17 @@ export class Web {
     this.#who = who;
     this.#limitMs = limitMs;
     const known = authority === undefined ? {} : { ca: authority };
-    this.#agent = new Agent({
+    const options = {
       connect: credentials === undefined ? known : connectorOver(() => ({ ...known, ...credentials }), { limitMs }),
       maxResponseSize: ANSWER_BYTES_MAX,
       headersTimeout: limitMs,
       bodyTimeout: limitMs,
-    });
+    };
+    // undici shakes hands through a proxy on this thread. A key in a token signs only for the TLS thread, and here it
+    // would block the process.
+    this.#agent = credentials?.isInToken
+      ? new Agent(options)
+      : new EnvHttpProxyAgent({ ...options, requestTls: { ...known, ...credentials } });
   }
 
   /** @returns undefined if there is nothing (404) @throws `unreachable`, and the server's refusal */
