@@ -45,13 +45,18 @@ async function bareCipher(from: string, to: string): Promise<void> {
   );
 }
 
-async function fastest(work: () => Promise<unknown>, undo: () => void): Promise<number> {
-  let bestMs = Number.POSITIVE_INFINITY;
+type Work = (output: string) => Promise<unknown>;
+
+/** @returns the shortest time of each. They take turns, because the speed of a disk changes from minute to minute. */
+async function fastest<Name extends string>(output: string, works: Readonly<Record<Name, Work>>): Promise<Record<Name, number>> {
+  const bestMs: Record<string, number> = {};
   for (let turn = 0; turn < TURNS; turn += 1) {
-    undo();
-    const beganMs = performance.now();
-    await work();
-    bestMs = Math.min(bestMs, performance.now() - beganMs);
+    for (const [name, work] of Object.entries<Work>(works)) {
+      const beganMs = performance.now();
+      await work(output);
+      bestMs[name] = Math.min(bestMs[name] ?? Number.POSITIVE_INFINITY, performance.now() - beganMs);
+      rmSync(output, { recursive: true });
+    }
   }
   return bestMs;
 }
@@ -67,19 +72,21 @@ export async function backup(sizeMiB: number): Promise<void> {
     const key = new Secret(new Uint8Array(randomBytes(32)));
     const recipient = await x25519RecipientOf(key);
     writeFileSync(at('key'), `${x25519IdentityOf(key).reveal()}\n`, { mode: 0o600 });
-    const gone = (name: string) => () => rmSync(at(name), { recursive: true, force: true });
     const nothing = () => undefined;
-    const ms = {
-      holdfast: await fastest(() => archive(at('source'), recipient, at('store'), nothing), gone('store')),
-      age: await fastest(() => run('age', ['-r', recipient, '-o', at('age'), at('source', 'file')]), gone('age')),
-      ageSynced: await fastest(
-        () => run('age', ['-r', recipient, '-o', at('age'), at('source', 'file')]).then(() => run('sync', [at('age')])),
-        gone('age'),
-      ),
-      bareCipher: await fastest(() => bareCipher(at('source', 'file'), at('bare')), gone('bare')),
-      holdfastRestore: await fastest(() => restore({ from: at('store'), key }, at('back'), nothing), gone('back')),
-      ageRestore: await fastest(() => run('age', ['-d', '-i', at('key'), '-o', at('plain'), at('store', ARCHIVE_FILE)]), gone('plain')),
-    };
+    const [from, file] = [at('store'), at('source', 'file')];
+    const { bytes, sha256, headerSha256: header, files } = await archive(at('source'), recipient, from, nothing);
+    const none = { count: 0, first: [] };
+    const record = { device: '', folder, files, bytes, archive: { bytes, sha256, header }, leftOut: none, changed: none, notKept: {} };
+    const age = (to: string) => run('age', ['-r', recipient, '-o', to, file]);
+    const ms = await fastest(at('output'), {
+      holdfast: (to) => archive(at('source'), recipient, to, nothing),
+      age,
+      ageSynced: (to) => age(to).then(() => run('sync', [to])),
+      bareCipher: (to) => bareCipher(file, to),
+      holdfastRestore: (to) => restore({ from, key }, to, nothing),
+      recordedRestore: (to) => restore({ from, key, record }, to, nothing),
+      ageRestore: (to) => run('age', ['-d', '-i', at('key'), '-o', to, join(from, ARCHIVE_FILE)]),
+    });
     const mibPerSecond = Object.fromEntries(Object.entries(ms).map(([name, spent]) => [name, round((1000 * sizeMiB) / spent)]));
     report('backup', {
       sizeMiB,
@@ -90,6 +97,7 @@ export async function backup(sizeMiB: number): Promise<void> {
       ofAgeSynced: round(ms.ageSynced / ms.holdfast),
       ofBareCipher: round(ms.bareCipher / ms.holdfast),
       restoreOfAge: round(ms.ageRestore / ms.holdfastRestore),
+      recordedRestoreOfAge: round(ms.ageRestore / ms.recordedRestore),
     });
   } finally {
     await remove();

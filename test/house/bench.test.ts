@@ -126,11 +126,15 @@ const line = z.discriminatedUnion('bench', [
     bench: z.literal('backup'),
     sizeMiB: z.int(),
     turns: z.int(),
-    mibPerSecond: z.record(z.enum(['holdfast', 'age', 'ageSynced', 'bareCipher', 'holdfastRestore', 'ageRestore']), rate),
+    mibPerSecond: z.record(
+      z.enum(['holdfast', 'age', 'ageSynced', 'bareCipher', 'holdfastRestore', 'recordedRestore', 'ageRestore']),
+      rate,
+    ),
     ofAge: rate,
     ofAgeSynced: rate,
     ofBareCipher: rate,
     restoreOfAge: rate,
+    recordedRestoreOfAge: rate,
     ...every,
   }),
 ]);

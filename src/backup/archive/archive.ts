@@ -6,6 +6,7 @@ import { createHash } from 'node:crypto';
 import { realpath, stat } from 'node:fs/promises';
 import { fail } from '../../protocol/base/errors.ts';
 import { sealTo } from './age.ts';
+import { hashing } from './digest.ts';
 import { ARCHIVE_FILE } from './header.ts';
 import { openTarget } from './open.ts';
 import { type Counted, type NotKept, type Packing, pack } from './pack.ts';
@@ -70,10 +71,9 @@ export async function archive(
     // The header is the first chunk (age.ts).
     headerSha256 ||= createHash('sha256').update(chunk).digest('hex');
     bytes = sum;
-    digest.update(chunk);
     progress(stored, bytes);
   });
-  await opened.write(ARCHIVE_FILE, made(sealTo(recipient, tar)), (sum) => {
+  await opened.write(ARCHIVE_FILE, made(hashing(digest, sealTo(recipient, tar))), (sum) => {
     stored = sum;
     progress(stored, bytes);
   });

@@ -23,7 +23,7 @@ export interface Block {
 }
 
 /**
- * Reuses the memory of blocks. A dozen blocks are enough for any file. New memory for each block would take three
+ * Reuses the memory of blocks. A few blocks are enough for any file. New memory for each block would take three
  * times as long as everything else.
  */
 export class BlockMemory {
@@ -52,6 +52,19 @@ function chunkNonce(counter: number, last: boolean): Uint8Array {
   return nonce;
 }
 
+/**
+ * Copies the cipher's output into a block, and frees its memory at once. The next chunk then gets the same memory.
+ * Left to the garbage collector, each chunk gets fresh pages, and the cipher takes half as long again.
+ * @returns the number of bytes
+ */
+function moveTo(block: Uint8Array, at: number, output: Uint8Array<ArrayBuffer>): number {
+  const { length, buffer } = output;
+  block.set(output, at);
+  // A larger buffer would belong to others too.
+  if (buffer.byteLength === length) buffer.transfer(0);
+  return length;
+}
+
 /** Encrypts the chunks in the block's memory. An empty payload is one empty chunk. */
 export function sealChunks(key: Uint8Array, { memory, length, counter, last }: Block): Uint8Array {
   const chunks = Math.max(1, Math.ceil(length / CHUNK_BYTES));
@@ -62,8 +75,7 @@ export function sealChunks(key: Uint8Array, { memory, length, counter, last }: B
     const sealed = cipher.update(bytes.subarray(i * CHUNK_BYTES, Math.min(length, (i + 1) * CHUNK_BYTES)));
     cipher.final();
     const at = i * SEALED_BYTES;
-    bytes.set(sealed, at);
-    bytes.set(cipher.getAuthTag(), at + sealed.length);
+    bytes.set(cipher.getAuthTag(), at + moveTo(bytes, at, sealed));
   }
   return bytes.subarray(0, length + chunks * TAG_BYTES);
 }
@@ -90,8 +102,7 @@ export function openChunks(key: Uint8Array, { memory, length, counter, last }: B
     } catch {
       return undefined;
     }
-    bytes.set(plain, opened);
-    opened += plain.length;
+    opened += moveTo(bytes, opened, plain);
   }
   return bytes.subarray(0, opened);
 }

@@ -12,9 +12,9 @@ export interface Cipher {
   readonly key: Uint8Array;
 }
 
-const INLINE_BLOCKS = 4;
+const INLINE_BLOCKS = 2;
 /** Maximum number of blocks in flight. With this many, a disk that pauses for a moment stops neither thread. */
-const IN_FLIGHT_MAX = 8;
+const IN_FLIGHT_MAX = 4;
 
 type Done = Uint8Array | undefined;
 type Settle = { readonly resolve: (done: Done) => void; readonly reject: (error: unknown) => void };

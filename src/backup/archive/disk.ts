@@ -10,7 +10,8 @@ import type { FileHandle } from 'node:fs/promises';
 /** Files of at most this size use synchronous calls. */
 export const SMALL_BYTES = 65_536;
 
-const READ_BYTES = 1 << 20;
+/** Large files are read in pieces of this size. It is about that of the cipher's blocks (payload.ts). */
+export const READ_BYTES = 1 << 21;
 /** Smaller chunks are gathered and written together. */
 const WRITE_BYTES = 1 << 18;
 const ZEROS = Buffer.alloc(WRITE_BYTES);

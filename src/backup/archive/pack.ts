@@ -12,7 +12,7 @@ import { promisify } from 'node:util';
 import { type Attributed, attributed } from './attributes.ts';
 import { only } from './blocks.ts';
 import { compressing } from './compress.ts';
-import { SMALL_BYTES } from './disk.ts';
+import { READ_BYTES, SMALL_BYTES } from './disk.ts';
 import { piecesOf } from './holes.ts';
 import { isUtf8, nameOf, onDisk } from './names.ts';
 import type { Skipping } from './skip.ts';
@@ -20,7 +20,6 @@ import type { Piece } from './sparse.ts';
 import { type Kind, type Stored, spellEntries } from './tar.ts';
 import { type Found, passOver, type Remark, type Skipped, walk } from './walk.ts';
 
-const READ_BYTES = 1 << 20;
 /** Files of at most this size are read whole before they are stored. */
 const WHOLE_BYTES = 8 << 20;
 const READS_MAX = 3;

@@ -15,8 +15,11 @@ import { blocks } from './blocks.ts';
 import { type Block, BlockMemory, CHUNK_BYTES, TAG_BYTES } from './chunks.ts';
 import { throughCipher } from './cipher-thread.ts';
 
-/** Number of chunks that are encrypted and written, or read and decrypted, at once. */
-const CHUNKS_PER_BLOCK = 16;
+/**
+ * Number of chunks that are encrypted and written, or read and decrypted, at once. Each block wakes three threads. With
+ * half as many chunks a backup takes a sixth more CPU time outside of the kernel, and twice as many gain nothing.
+ */
+const CHUNKS_PER_BLOCK = 32;
 export const PAYLOAD_NONCE_BYTES = 16;
 
 export const blockMemory = (): BlockMemory => new BlockMemory(CHUNKS_PER_BLOCK);

@@ -1,5 +1,5 @@
 /**
- * A restore uses the memory of a dozen blocks again and again (src/backup/archive/chunks.ts). The content of one file
+ * A restore uses the memory of a few blocks again and again (src/backup/archive/chunks.ts). The content of one file
  * must never appear in another.
  */
 import { createHash, randomBytes, randomInt } from 'node:crypto';
@@ -22,7 +22,7 @@ const at = (...path: string[]): string => join(root, ...path);
 const MIB = 2 ** 20;
 /** Sizes around the limits of tar's blocks, of age's chunks and of what is sealed in one piece, and any others. */
 const sizes = [
-  ...[0, 1, 511, 512, 513, 65_535, 65_536, 65_537, MIB - 1536, MIB - 1024, MIB - 512, MIB, MIB + 1, 5 * MIB + 7],
+  ...[0, 1, 511, 512, 513, 65_535, 65_536, 65_537, ...[-1536, -1024, -512, 0, 1].map((more) => 2 * MIB + more), 5 * MIB + 7],
   ...Array.from({ length: 60 }, () => randomInt(4 * MIB) >>> randomInt(20)),
 ];
 
