@@ -33,8 +33,10 @@ function peak(program: string): number {
     import { Secret } from '${room}/protocol/base/secret.ts';
     const key = new Secret(Buffer.from('${toHex(bytes)}', 'hex'));
     const ignore = () => undefined;`;
-  const measured = `${imports}\n${program}\n${PRINT_PEAK}`;
-  return Number(execFileSync(process.execPath, ['--max-old-space-size=32', '--input-type=module-typescript', '-e', measured]));
+  // In a file, because the cipher's thread would inherit --input-type and refuse to start.
+  const measured = join(root, 'measured.mjs');
+  writeFileSync(measured, `${imports}\n${program}\n${PRINT_PEAK}`);
+  return Number(execFileSync(process.execPath, ['--max-old-space-size=32', measured]));
 }
 
 function peaks(folder: string): { archived: number; restored: number } {
