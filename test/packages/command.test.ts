@@ -52,6 +52,7 @@ it('a command that needs a missing addon says how to compile it', () => {
 it('a command loads little before it begins its work', () => {
   const { stderr, loaded } = onDevice(['status']);
   expect(stderr).toContain('error: configuration: this device is not set up');
+  expect(stderr).not.toContain('node:crypto');
   expect(loaded.length).toBeLessThan(30);
   expect(loaded.reduce((sum, file) => sum + statSync(file).size, 0)).toBeLessThan(400_000);
 });

@@ -4,13 +4,12 @@
  */
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
-
-export const EVERY = ['hourly', 'daily', 'weekly'] as const;
+import type { Scheduled } from './made.ts';
 
 export interface Plan {
   readonly folder: string;
   readonly target: string;
-  readonly every: (typeof EVERY)[number];
+  readonly every: Scheduled['every'];
   /** The whole command line of the backup. */
   readonly command: readonly string[];
 }
