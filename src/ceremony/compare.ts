@@ -9,10 +9,10 @@ import type { Outcome } from './kind.ts';
 export function compareOutcome({ files }: Outcome, published: Readonly<Record<string, string>>): void {
   for (const [file, text] of Object.entries(published)) {
     const derived = files[file];
-    if (derived === undefined) fail('alarm', `nothing called ${file} follows from the transcript`);
+    if (derived === undefined) fail('alarm', `the transcript produces no file called ${file}`);
     if (derived.trimEnd() === text.trimEnd()) continue;
     const [where, follows, stands] = firstDifference(parse(derived), parse(text));
-    fail('alarm', `${file} is not what follows from the transcript: ${where}`, { follows, published: stands });
+    fail('alarm', `${file} does not match the transcript: ${where}`, { follows, published: stands });
   }
 }
 

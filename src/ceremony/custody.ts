@@ -109,7 +109,7 @@ export class Custody {
   /** Returns a PIN from memory. Asks the custodians if an earlier process made it. */
   async pin(token: string, pin: PinKind): Promise<Secret<string>> {
     if (!this.#pins.has(nameOf({ token, pin }))) await this.gather();
-    return this.#pins.get(nameOf({ token, pin })) ?? fail('alarm', 'the custodians gave another PIN than was asked for', { token });
+    return this.#pins.get(nameOf({ token, pin })) ?? fail('alarm', 'the custodians gave a different PIN from the one requested', { token });
   }
 
   #wanted(): Entrusted[] {

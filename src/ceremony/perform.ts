@@ -109,7 +109,7 @@ async function performStep<Site>(
     const there = step.do && (await step.readBack(site, known));
     if (there === undefined) await step.do?.(site, known);
     const facts = there ?? (await step.readBack(site, known));
-    if (facts === undefined) return fail('alarm', 'nothing was there after the step');
+    if (facts === undefined) return fail('alarm', 'the step produced no result');
     await excuseOrStop(step, facts, known, proceedings);
     for (const one of step.confirm ?? []) {
       if (one.shows === undefined) continue;
@@ -133,7 +133,7 @@ async function performStep<Site>(
 async function excuseOrStop<Site>(step: Step<Site>, facts: Facts, known: Known, proceedings: Proceedings | undefined): Promise<void> {
   const excused = new Set<string>();
   for (const { must } of brokenOf(step, facts, known).filter(({ excusable }) => excusable)) {
-    if (await proceedings?.excuse(`${step.id}: this must be true and is not: ${must}`, step.id, must)) excused.add(must);
+    if (await proceedings?.excuse(`${step.id}: this condition does not hold: ${must}`, step.id, must)) excused.add(must);
   }
   checkStep(step, facts, known, excused);
 }
@@ -146,5 +146,5 @@ const brokenOf = <Site>({ after }: Step<Site>, facts: Facts, known: Known) => af
  */
 export function checkStep<Site>(step: Step<Site>, facts: Facts, known: Known, excused: ReadonlySet<string> = new Set()): void {
   const [broken] = brokenOf(step, facts, known).filter(({ must, excusable }) => !(excusable && excused.has(must)));
-  if (broken !== undefined) fail('alarm', `this must be true after the step, and is not: ${broken.must}`, { step: step.id });
+  if (broken !== undefined) fail('alarm', `this condition does not hold after the step: ${broken.must}`, { step: step.id });
 }

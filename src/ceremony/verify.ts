@@ -146,7 +146,7 @@ class Walk {
         step: id,
       });
     const missing = step.before.find((earlier) => !this.#known.has(earlier));
-    if (missing !== undefined) fail('malformed', 'a step was done before one that it waits for', { line: sequence, missing });
+    if (missing !== undefined) fail('malformed', 'a step was done before a step that it depends on', { line: sequence, missing });
     this.#confirmed(step, line);
     const excused = this.exceptions.filter(({ about, must }) => about === id && must !== undefined).map(({ must }) => String(must));
     checkStep(step, facts, this.#known, new Set(excused));
@@ -174,7 +174,7 @@ class Walk {
     const { people } = this.#plan;
     const known = people !== undefined && peopleOf(people, role).some((person) => person.name === name);
     if (!known || typeof about !== 'string' || typeof text !== 'string' || text.trim() === '')
-      return fail('malformed', 'an exception without someone in the room who answers for it, or without its reason', { line: sequence });
+      return fail('malformed', 'an exception lacks its reason, or names no responsible person in the room', { line: sequence });
     this.exceptions.push({ line: sequence, by: { role, name }, about, text, ...(typeof must === 'string' && { must }) });
   }
 
@@ -182,7 +182,10 @@ class Walk {
     const [name = ''] = who;
     const signer = this.#signers.find((one) => one.role === role && one.name === name && one.key === facts['key']);
     if (signer === undefined || found || who.length !== 1)
-      return fail('not-signed', 'a signature of someone who does not sign this ceremony, or by another key', { line: sequence, name });
+      return fail('not-signed', 'a signature is from someone who is not a signer of this ceremony, or was made with the wrong key', {
+        line: sequence,
+        name,
+      });
     const bytes = bytesToSign({ sequence, previous, time, role, name });
     if (!isSignedBy(signer.key, bytes, fromBase64url(String(facts['signature']))))
       fail('not-signed', `the signature of ${name} does not verify`, { line: sequence });

@@ -78,7 +78,7 @@ export function ceremonyCommands(): Command {
     .option('--key <name=file>', 'the signing key of a person; may be repeated (default: ask for it)', collect)
     .action((name: string, options: Running, command: Command) => {
       if (options.dir === undefined && name !== DEVELOPMENT_FLEET)
-        command.error('error: expected --dir: a folder of its own for each ceremony');
+        command.error('error: expected --dir: a separate folder for each ceremony');
       return run(name, options);
     });
   group
@@ -179,7 +179,7 @@ async function run(name: string, { dir = DEFAULT_FOLDER, nodes, parameters, key 
 function begunIn(transcript: string, name: string): unknown {
   const [first] = new Transcript(transcript, systemClock).lines;
   if (first !== undefined && first.facts['plan'] !== name)
-    fail('configuration', 'this folder holds another ceremony: take a folder of its own for each', { plan: String(first.facts['plan']) });
+    fail('configuration', 'this folder holds another ceremony: use a separate folder for each', { plan: String(first.facts['plan']) });
   return first?.facts['parameters'];
 }
 

@@ -40,7 +40,7 @@ export function custodianCommands(): Command {
         cardFd === undefined ? typedCode(asker) : cardAmong(await cardsFrom(readFrom(cardFd), asker), { ceremony, token, pin: 'user' }),
       );
       const given = await giveShare(socket, share);
-      if (given.needed === 0 && !json) print(`${token}: enough have come, the program has its PIN`);
+      if (given.needed === 0 && !json) print(`${token}: enough custodians gave their shares, and the program has its PIN`);
       else show(given, json);
     });
   command('status', 'show how many custodians have given their shares, and how many are needed').action(

@@ -48,11 +48,11 @@ export async function foreground<T extends Running>(
   setTimeout(() => process.stderr.writableLength > 0 && process.exit(), UNREAD_MS).unref();
   if (spent === undefined) return;
   if (spent.anew) {
-    say(`begins anew, with the PIN that it has: ${spent.why.message}`);
+    say(`restarts with the PIN that it has: ${spent.why.message}`);
     try {
       beginAnew();
     } catch (error) {
-      say(`cannot begin anew by itself (${(error as NodeJS.ErrnoException).code ?? 'unknown'}), and ends`);
+      say(`cannot restart by itself (${(error as NodeJS.ErrnoException).code ?? 'unknown'}), and ends`);
     }
   }
   throw spent.why;

@@ -61,7 +61,7 @@ function firstLine(fd: number): string {
     return fail('configuration', `file descriptor ${fd} cannot be read`, {}, error);
   }
   const [line = ''] = text.split(/\r?\n/);
-  return line === '' ? fail('malformed', `file descriptor ${fd} holds nothing`) : line;
+  return line === '' ? fail('malformed', `file descriptor ${fd} is empty`) : line;
 }
 
 /** Opens the terminal itself, so that the standard input can be something else (`holdfast key | age -d -i -`). */

@@ -59,7 +59,7 @@ async function run(what: string | undefined, options: Options, command: Command)
     const policy = { thirdParties: options.thirdParties, allowSimulated: options.allowSimulated ?? false };
     const { report, newest } = await examine({ places, root, seen, policy, live: options.live ?? false, web });
     const looked = identify(newest);
-    if (!options.json) print(folded(looked.entry === undefined ? 'No bundle whose keys are certain.' : lookedAt(looked)));
+    if (!options.json) print(folded(looked.entry === undefined ? 'No bundle has keys that could be verified.' : lookedAt(looked)));
     if (!options.json && looked.words !== undefined) print(`Keys of its fleet in words, to compare with others: ${looked.words}`);
     showReport(report, options, looked);
     if (report.outcome === 'good') await keepSeen(options.seen, newest?.trusted?.seenAfter);

@@ -71,7 +71,7 @@ export interface RefusedBundle {
 
 function refused({ from, verdict }: Judged | Believed): RefusedBundle {
   const failed = verdict.checks.find(({ result }) => result === 'failed');
-  return { from, why: failed?.words ?? 'It shows another past of the log than another bundle that verifies: keep both.', verdict };
+  return { from, why: failed?.words ?? 'Its history of the log conflicts with that of another valid bundle: keep both.', verdict };
 }
 
 const ANY: LearnPurpose = { kind: 'recover', fleet: 'active' };
@@ -157,7 +157,7 @@ function requireAny(judged: readonly Judged[]): never {
 }
 
 function refuseSplit([one, other]: Split): never {
-  return fail('untrusted-bundle', 'two different pasts of one log are shown, both signed by all: keep both bundles, they are the proof', {
+  return fail('untrusted-bundle', 'two fully signed bundles show conflicting histories of the log: keep both as proof', {
     one: one.from,
     other: other.from,
     sequence: one.view.sequence,

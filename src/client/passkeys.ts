@@ -177,7 +177,7 @@ async function lastingValue(authenticators: Authenticators, relyingParty: string
     const first = await askPasskey(authenticators, relyingParty, [id]);
     const second = await askPasskey(authenticators, relyingParty, [id]);
     if (isSameValue(first, second)) return second.value;
-    return fail('passkey-unsuitable', 'this passkey gave another value the second time, and would not open what it protects');
+    return fail('passkey-unsuitable', 'this passkey returned two different secrets for the same input, so it cannot protect a key');
   } catch (error) {
     await forgetPasskey(relyingParty, id);
     throw error;

@@ -83,7 +83,7 @@ function readMade(credential: PublicKeyCredential, relyingParty: string): Omit<P
   const spki = response.getPublicKey();
   const algorithm = ALGORITHMS.get(response.getPublicKeyAlgorithm());
   if (spki === null || algorithm === undefined)
-    return fail('passkey-unsuitable', 'this passkey signs in a way that the fleet does not know');
+    return fail('passkey-unsuitable', 'the fleet does not support the signature algorithm of this passkey');
   if (!isVerified(bytesOf(response.getAuthenticatorData())))
     fail('passkey-unsuitable', 'this passkey does not check who uses it: set a PIN, a fingerprint or a screen lock for it');
   // Some browsers do not say whether they support it, and later give a value. So only an explicit "no" counts.

@@ -117,7 +117,7 @@ const transparency = z.strictObject({
   rootFile: told(
     word,
     'The root.json that this node pins, of any version: it names the keys of release, log, witness, operator and third parties.',
-    'with other keys in it: make this node serve a bundle that no client accepts, and sign entries of other release keys, if they are true',
+    'make this node serve a bundle that no client accepts, and sign accurate entries that other release keys signed',
   ),
   thirdParties: told(
     z.int().min(0).max(16).default(1),

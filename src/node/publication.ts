@@ -109,7 +109,7 @@ export class Publication implements PublicationPort {
     const entry = requireKnown(candidate.entry);
     const roots = openRoots({ pinned: policy.root, chain });
     if (entry.namespace !== roots.namespace)
-      fail('untrue-entry', 'the entry is of another namespace', { entry: entry.namespace, roots: roots.namespace });
+      fail('untrue-entry', 'the entry belongs to another namespace', { entry: entry.namespace, roots: roots.namespace });
     const { threshold, keys } = roots.release;
     const signers = releaseSigners(candidate, keys).length;
     // Only the operator may have entries signed. Otherwise anybody could get this node's signature under an entry of
@@ -121,7 +121,7 @@ export class Publication implements PublicationPort {
       fail('superseded', 'this node serves an entry that is newer', { sequence: served.sequence, offered: entry.sequence });
     const ownPart = ownPartIn(entry, own.self);
     if (ownPart === undefined || ownPart.entryFleet.fleet.id !== fleet)
-      return fail('untrue-entry', 'the entry does not list the fleet of this node as it is', { fleet });
+      return fail('untrue-entry', 'the entry does not list the fleet of this node correctly', { fleet });
     requireTruth(ownPart, own);
     requireTrueAbsence(entry, ownPart.entryFleet, served ?? pinned, own.self);
     const bytes = nodeStatement(entry, ownPart.entryFleet, ownPart.node);

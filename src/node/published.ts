@@ -68,7 +68,7 @@ export function checkBundle(text: string, policy: PublicationPolicy, how: 'offer
 function requirePassed(checks: readonly Check[]): void {
   const missed = checks.find(({ name, result }) => OFFER_CHECKS.includes(name) && result !== 'passed');
   if (missed !== undefined)
-    fail('untrusted-bundle', `the bundle is not to be handed out (${missed.name}): ${missed.words}`, {
+    fail('untrusted-bundle', `the bundle must not be served (${missed.name}): ${missed.words}`, {
       ...missed.evidence,
       check: missed.name,
     });

@@ -42,7 +42,7 @@ export function ownPartIn({ fleets }: FleetEntry, self: Id): OwnPart | undefined
  */
 export function requireTrueAbsence(entry: FleetEntry, { absent = [] }: EntryFleet, before: FleetEntry, self: Id): void {
   for (const { node } of absent) {
-    if (node === self) fail('untrue-entry', 'the entry states that this node is absent, and it is here', { node });
+    if (node === self) fail('untrue-entry', 'the entry states that this node is absent, but it is running', { node });
     if (nodeText(entry, node) !== nodeText(before, node))
       fail('untrue-entry', 'the entry describes an absent node differently from the entry that this node serves', { node });
   }
@@ -67,7 +67,7 @@ export function requireTruth({ entryFleet: { measurements }, node }: OwnPart, ow
     fail('untrue-entry', 'the entry names another model of token for this node', { entry: token.model, token: description.model });
   const { sealing = 'aes-cbc' } = node;
   if (!description.sealings.some((suite) => suite === sealing))
-    fail('untrue-entry', 'the entry names a sealing suite for this node that its token cannot do', {
+    fail('untrue-entry', 'the entry names a sealing suite for this node that its token does not support', {
       entry: sealing,
       token: description.sealings.join(' '),
     });

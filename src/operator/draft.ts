@@ -117,7 +117,7 @@ const ORDER = { active: 0, retiring: 1, retired: 2 } as const;
 
 function changed({ fleet, to }: Change, state: FleetInput['state'], since: string, now: string): Pick<FleetInput, 'state' | 'since'> {
   // Neither step can be undone: the sealing keys are destroyed, or devices were told to move.
-  if (ORDER[to] < ORDER[state]) fail('configuration', `this fleet is ${state}: it does not become ${to} again`, { fleet });
+  if (ORDER[to] < ORDER[state]) fail('configuration', `this fleet is ${state}: it cannot become ${to} again`, { fleet });
   return to === state ? { state, since } : { state: to, since: now };
 }
 

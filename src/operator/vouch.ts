@@ -50,7 +50,7 @@ async function gathered(
     const shown = await witness.checkpoint();
     const note = shown === undefined ? undefined : openCheckpoint(shown, log).note;
     if (shown === undefined || note?.text !== text)
-      return fail('checkpoint-moved', 'the log went on while its checkpoint was being countersigned');
+      return fail('checkpoint-moved', 'the log grew while its checkpoint was being countersigned');
     const isYoung = (vkey: Vkey): boolean => (cosignatureTime(note, vkey) ?? 0) * 1000 >= clock() - YOUNG_MS;
     const others = root.thirdParties.filter(isYoung).length;
     if (isYoung(root.witness) && isYoung(root.operator) && others >= thirdParties) return shown;

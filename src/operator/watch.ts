@@ -61,7 +61,7 @@ export async function watch(log: LogReader, keys: readonly Vkey[], state: Operat
   const look: Look = { log, state, clock, shown: text ?? '', seen };
   const checkpoint = text === undefined ? undefined : openCheckpoint(text, key);
   if ((checkpoint?.size ?? 0) < (seen?.size ?? 0))
-    return refuse(look, 'rolled-back', 'the log went back: it has fewer entries than were seen');
+    return refuse(look, 'rolled-back', 'the log was rolled back: it has fewer entries than before');
   if (checkpoint === undefined || checkpoint.size === 0) return undefined;
   const read = tileReader(checkpoint.size, (tile) => log.tile(tile));
   await requireForward(look, checkpoint, read);
@@ -85,7 +85,7 @@ async function requireForward(look: Look, { size, root }: SignedCheckpoint, read
   if (seen === undefined) return;
   const proof = await consistencyProof(seen.size, size, read);
   if (!verifyConsistency({ oldSize: seen.size, oldRoot: seen.root, size, root, proof }))
-    refuse(look, 'another-past', 'the log does not hold the tree that it signed before: it shows two pasts');
+    refuse(look, 'another-past', 'the log does not contain the tree that it signed before: it shows two histories');
 }
 
 async function requireOwn(look: Look, checkpoint: SignedCheckpoint, read: HashReader): Promise<void> {
@@ -108,7 +108,7 @@ async function lastOf(look: Look, { size, root }: SignedCheckpoint, read: HashRe
   const proof = await inclusionProof(index, size, read);
   const note = look.state.submitted(leaf);
   if (note === undefined || !verifyInclusion({ leaf, index, size, root, proof }))
-    return refuse(look, 'another-entry', 'the last entry of the log is not the one that was seen there');
+    return refuse(look, 'another-entry', 'the last entry of the log has changed since it was last seen');
   return { note, index, proof };
 }
 

@@ -36,7 +36,7 @@ export function connectWitness(
     },
     tile: async (tile: Tile) => {
       const path = tilePath(tile);
-      return (await anonymous.get(`${url}/${path}`)) ?? fail('not-found', 'the log does not have a tile that its tree has', { path });
+      return (await anonymous.get(`${url}/${path}`)) ?? fail('not-found', 'a tile of the tree is missing from the log', { path });
     },
     submit: async (note) => {
       await known.post(`${operatorUrl}/entries`, NOTE_TYPE, note);

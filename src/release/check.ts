@@ -38,7 +38,7 @@ export function checkManifest(bytes: Uint8Array, note: Uint8Array, keys: readonl
 function read(folder: string, name: string, bytesMax: number): Buffer {
   try {
     const bytes = readFileSync(join(folder, name));
-    return bytes.length <= bytesMax ? bytes : fail('release-refused', `${name} is larger than any of a release`);
+    return bytes.length <= bytesMax ? bytes : fail('release-refused', `${name} is too large to belong to a release`);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === undefined) throw error;
     return fail('release-refused', `${name} cannot be read: this folder holds no signed release`, { folder });

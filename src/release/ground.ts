@@ -48,7 +48,7 @@ export function requireAlone(release: string): void {
   for (let above = dirname(release); ; above = dirname(above)) {
     const packages = join(above, 'node_modules');
     if (lstatSync(packages, { throwIfNoEntry: false }) !== undefined)
-      fail('release-refused', `${packages}: a package that the release lacks would be taken from there, and nobody verified it`);
+      fail('release-refused', `${packages}: Node would load unverified packages from there if the release lacks them`);
     requireOwn(above, false);
     if (above === dirname(above)) return;
   }

@@ -69,9 +69,9 @@ export function refusalOf(
   const { size, root } = checkpoint;
   if (old > size) return { status: 400, why: 'the old size is larger than that of the checkpoint' };
   if (old !== latest.size) return { status: 409, why: 'another tree was cosigned last', size: latest.size };
-  if (size === 0 && !equalBytes(root, EMPTY_ROOT)) return { status: 422, why: 'the empty tree has another root' };
+  if (size === 0 && !equalBytes(root, EMPTY_ROOT)) return { status: 422, why: 'the root hash of the empty tree is wrong' };
   const from = { oldSize: latest.size, oldRoot: latest.root };
   if (!verifyConsistency({ ...from, size, root, proof }))
-    return { status: 422, why: 'the tree is not shown to hold the one cosigned last' };
+    return { status: 422, why: 'the proof does not show that this tree extends the last cosigned tree' };
   return undefined;
 }

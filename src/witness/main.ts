@@ -130,7 +130,7 @@ function logsOf({ witnessed }: Config, { log }: WitnessKeys): readonly Witnessed
     const vkey = parseVkey(text);
     if (vkey.type !== NOTE_KEY) fail('configuration', 'witnessed: expected vkeys of type 0x01', { got: vkey.name });
     const origin = named ?? vkey.name;
-    if (origin === log?.name) fail('configuration', 'witnessed: the log of this witness is its own', { origin });
+    if (origin === log?.name) fail('configuration', 'witnessed: do not list the log of this witness itself', { origin });
     logs.set(origin, { origin, vkeys: [...(logs.get(origin)?.vkeys ?? []), vkey] });
   }
   return [...logs.values()];

@@ -49,7 +49,7 @@ function spell({ size, root }: TreeHead): Uint8Array {
 export function requireNotBehind(origin: string, recorded: TreeHead, remembered: TreeHead | undefined): void {
   if (remembered === undefined || recorded.size > remembered.size) return;
   if (recorded.size === remembered.size && equalBytes(recorded.root, remembered.root)) return;
-  alarm('the record of what was cosigned is behind what the token remembers: the folder was put back. Put back the newest copy', {
+  alarm('the record of cosignatures is older than the token expects: the folder was rolled back. Restore the newest copy', {
     origin,
     recorded: recorded.size,
     remembered: remembered.size,

@@ -160,6 +160,6 @@ function cosignatureOf(answer: string, text: string, vkey: Vkey): NoteSignature 
   const signatures = answer.split('\n').slice(0, -1).map(parseSignatureLine);
   const [line] = signaturesOf({ signatures }, vkey);
   if (line === undefined || cosignatureTime({ text, signatures: [line] }, vkey) === undefined)
-    throw new HoldfastError('not-signed', 'the answer holds no cosignature of the key that is configured');
+    throw new HoldfastError('not-signed', 'the answer has no cosignature by the configured key');
   return line;
 }

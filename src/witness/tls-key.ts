@@ -46,7 +46,8 @@ export function makeKeyFile(file: string): Uint8Array {
     writeWhole(file, privateKey.export({ format: 'pem', type: 'pkcs8' }));
   }
   const { x, y, crv } = createPublicKey(read(file)).export({ format: 'jwk' });
-  if (crv !== 'P-256' || x === undefined || y === undefined) return fail('configuration', `public.tlsKeyFile: ${file} holds no P-256 key`);
+  if (crv !== 'P-256' || x === undefined || y === undefined)
+    return fail('configuration', `public.tlsKeyFile: ${file} does not contain a P-256 key`);
   const [abscissa, ordinate] = [Buffer.from(x, 'base64url'), Buffer.from(y, 'base64url')];
   return Uint8Array.from([2 + ((ordinate.at(-1) as number) & 1), ...abscissa]);
 }
@@ -55,7 +56,7 @@ function read(file: string): KeyObject {
   try {
     return createPrivateKey(readNamed(file, 'public.tlsKeyFile'));
   } catch (error) {
-    return fail('configuration', `public.tlsKeyFile: ${file} is no PEM key`, {}, error);
+    return fail('configuration', `public.tlsKeyFile: ${file} is not a PEM key`, {}, error);
   }
 }
 

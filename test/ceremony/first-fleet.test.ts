@@ -321,7 +321,7 @@ describe('a transcript that somebody changed', () => {
     entry.fleets[0].nodes[2].sealingKey = entry.fleets[0].nodes[0].identityKey;
     expect(() => verifyTranscript(text, { 'fleet-entry.json': JSON.stringify(entry) })).toThrow(/fleets\.0\.nodes\.2\.sealingKey/);
     const csr = read('node-1', 'tls.csr');
-    expect(() => verifyTranscript(text, { 'node-2/tls.csr': csr })).toThrow(/node-2\/tls\.csr is not what follows/);
+    expect(() => verifyTranscript(text, { 'node-2/tls.csr': csr })).toThrow(/node-2\/tls\.csr does not match/);
     expect(() => verifyTranscript(text, { 'root.json': '{}' })).toThrow(/nothing called root\.json follows/);
   });
 });

@@ -132,7 +132,7 @@ describe('a client that has never heard of the fleet', () => {
     const there = (await elsewhere.bundle()).line;
     await expect(learn(await serve(here, there))).rejects.toMatchObject({
       code: 'untrusted-bundle',
-      message: expect.stringContaining('two different pasts of one log'),
+      message: expect.stringContaining('two fully signed bundles show conflicting histories'),
     });
     expect(await known.load()).toBeUndefined();
   });
@@ -156,12 +156,14 @@ describe('a client that comes back', () => {
     await forked.publish();
     await forked.publish({ fleets: [goodFleet(3), goodFleet(3, 101)] });
     const urls = await serve((await forked.bundle()).line);
-    await expect(learn(urls)).rejects.toMatchObject({ message: expect.stringContaining('two different pasts of one log') });
+    await expect(learn(urls)).rejects.toMatchObject({
+      message: expect.stringContaining('two fully signed bundles show conflicting histories'),
+    });
     // The client recovers with the same keys that its backup names.
     const fleet = world.leaves[0]!.entry.fleets[0]!.fleet.id;
     const learned = await learn(urls, { purpose: { kind: 'recover', fleet } });
     expect(learned.split).toMatchObject([{ from: `${urls[0]}/v1/bundle` }, { from: 'what this client kept' }]);
-    expect(() => learned.requireRegistering()).toThrow(/two different pasts/);
+    expect(() => learned.requireRegistering()).toThrow(/two fully signed bundles/);
   });
 
   test('recovers with the bundle that it kept when no node gives one, and warns if it is old', async () => {
@@ -229,7 +231,7 @@ describe('a bundle that comes with an answer', () => {
     const forked = new World();
     await forked.publish({ fleets: [goodFleet(3), goodFleet(3, 101)] });
     await learned.hear((await forked.bundle()).line, 'node 2');
-    expect(reported).toMatchObject([{ from: 'node 2', why: expect.stringContaining('another past of the log') }]);
+    expect(reported).toMatchObject([{ from: 'node 2', why: expect.stringContaining('history of the log conflicts') }]);
   });
 
   test('is reported if it drops the fleet in use', async () => {

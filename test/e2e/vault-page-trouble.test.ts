@@ -135,7 +135,7 @@ describe('a passkey', () => {
       await giveOtherValues(page);
       await press(page, texts.passkey.add);
       await checkPasskey(page);
-      await told(page, /another value the second time/);
+      await told(page, /two different secrets/);
       expect(await lying.count()).toBe(0);
       expect((await device.events(PASSCODE)).events.map(({ kind }) => kind)).not.toContain('announced');
       await page.reload();

@@ -87,7 +87,7 @@ test('a node keeps running as the same process after its HSM dropped its session
   expect(performance.now() - began).toBeLessThan(20_000);
   kept.destroy();
   shim.heal();
-  expect(node.output).not.toContain('begins anew');
+  expect(node.output).not.toContain('restarts with the PIN');
 
   // A module that aborts takes the process with it. Its service manager starts the next one.
   shim.set({ function: 'C_Sign', action: 'abort', times: 1 });

@@ -264,7 +264,7 @@ describe('a node that is asked to sign an entry', () => {
       async () => (await world.sign(world.entry({ fleets: [goodFleet(3, 101)] }), { nodes: () => undefined })).text,
     ],
     [
-      'of another namespace',
+      'to another namespace',
       'untrue-entry',
       /namespace/,
       async () =>
@@ -302,7 +302,7 @@ describe('a node that is asked to sign an entry', () => {
     expect((await sign(await lost(2))).status).toBe(200);
     for (const change of [{ operator: 'Another' }, { region: 'elsewhere' }, { url: 'https://elsewhere.example.org' }])
       expect(await refusal(await lost(2, change))).toMatchObject({ code: 'untrue-entry', message: expect.stringMatching(/absent node/) });
-    expect(await refusal(await lost(0))).toMatchObject({ code: 'untrue-entry', message: expect.stringMatching(/it is here/) });
+    expect(await refusal(await lost(0))).toMatchObject({ code: 'untrue-entry', message: expect.stringMatching(/it is running/) });
     // The node compares an entry with the one that it serves, if there is one.
     const fleet = goodFleet();
     const moved = fleet.nodes.map((one, i) => (i === 2 ? { ...one, url: 'https://moved.example.org' } : one));

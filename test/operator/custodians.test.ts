@@ -74,7 +74,10 @@ async function attended(child: ChildProcess, until: RegExp): Promise<{ said: str
       waited.push(token);
       given = given.then(async () => {
         expect(await give('Eve')).toMatchObject({ code: 0, out: expect.stringContaining(`${token}: 1 of 2 needed have come: Eve`) });
-        expect(await give('Gil')).toMatchObject({ code: 0, out: `${token}: enough have come, the program has its PIN\n` });
+        expect(await give('Gil')).toMatchObject({
+          code: 0,
+          out: `${token}: enough custodians gave their shares, and the program has its PIN\n`,
+        });
       });
     });
   let ended = false;

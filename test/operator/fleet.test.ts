@@ -287,7 +287,7 @@ describe('the operator does not countersign', () => {
       await holdfast('dev', 'start', 'witness', '--dir', fleet.folder);
       const { code, err } = await run(['refresh']);
       expect(code).toBe(1);
-      expect(err).toMatch(/error: alarm: the log went back: it has fewer entries than were seen. Nothing was countersigned/);
+      expect(err).toMatch(/error: alarm: the log was rolled back: it has fewer entries than before. Nothing was countersigned/);
     },
     BUSY_MS,
   );

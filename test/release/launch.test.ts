@@ -177,7 +177,7 @@ describe.runIf(isRoot)('the launcher refuses, before it runs anything,', () => {
     mkdirSync(join(above, 'node_modules'), { recursive: true });
     cpSync(root, join(above, 'release'), { recursive: true });
     root = join(above, 'release');
-    expect(launch()).toMatchObject(refused(/beside\/node_modules: a package that the release lacks/));
+    expect(launch()).toMatchObject(refused(/beside\/node_modules: Node would load unverified packages/));
     rmSync(join(above, 'node_modules'), { recursive: true });
     expect(launch()).toMatchObject({ status: 0 });
     chmodSync(above, 0o1777);

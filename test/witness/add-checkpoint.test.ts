@@ -161,10 +161,10 @@ it(
     const newest = site.path('newest');
     renameSync(data, newest);
     cpSync(older, data, { recursive: true });
-    await expect(start(site, 'third')).rejects.toThrow(/the folder was put back.*recorded: 6, remembered: 7/s);
+    await expect(start(site, 'third')).rejects.toThrow(/the folder was rolled back.*recorded: 6, remembered: 7/s);
     // It does not start either if only the record is missing from the folder.
     rmSync(site.path('third', 'data', 'cosigned'), { recursive: true });
-    await expect(start(site, 'third')).rejects.toThrow(/the folder was put back/);
+    await expect(start(site, 'third')).rejects.toThrow(/the folder was rolled back/);
     rmSync(data, { recursive: true });
     renameSync(newest, data);
     running = await start(site, 'third');

@@ -149,7 +149,7 @@ describe('a log refuses', () => {
       message: expect.stringMatching(/^evidence: /),
       evidence: { problem: 'the host answered 404' },
     });
-    expect((await withFile('/other')).error?.message).toMatch(/another digest/);
+    expect((await withFile('/other')).error?.message).toMatch(/wrong digest/);
     expect((await withFile('/away')).error?.evidence['problem']).toMatch(/redirects to another host/);
     expect((await withFile('/round')).error?.evidence['problem']).toMatch(/too often/);
     const moved = await withFile('/moved', hash(utf8('wrong')));

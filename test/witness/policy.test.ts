@@ -133,14 +133,14 @@ describe('after an earlier entry,', () => {
 
   it('the sequence item refuses a number that is skipped or repeated, and the previous item another chain', async () => {
     await chain.publish({ fleets: [attestedFleet()] });
-    expectRefused(await following({ sequence: 3 }), 'sequence', /not one more/, withAdmitted());
-    expectRefused(chain.leaves[0]!, 'sequence', /not one more/, withAdmitted());
+    expectRefused(await following({ sequence: 3 }), 'sequence', /does not follow/, withAdmitted());
+    expectRefused(chain.leaves[0]!, 'sequence', /does not follow/, withAdmitted());
     expectRefused(await following({ previous: hash(utf8('other')) }), 'previous', /digest of the entry before/, withAdmitted());
     expect(isAdmitted(judge((await following({})).text, withAdmitted()))).toBe(true);
   });
 
   it('the sequence item refuses a first entry with another number', async () => {
-    expectRefused(await world.sign(entry({ sequence: 2, previous: hash(utf8('x')) })), 'sequence', /not one more/);
+    expectRefused(await world.sign(entry({ sequence: 2, previous: hash(utf8('x')) })), 'sequence', /does not follow/);
   });
 
   it('the keys item refuses a key that comes back in another fleet', async () => {
@@ -217,7 +217,7 @@ describe('the evidence item refuses', () => {
   it('a file that is different, missing, or not fetched', async () => {
     const signed = await world.sign(entry());
     const other = served().set(transcript.url, { digest: hash(utf8('other')) });
-    expect(expectRefused(signed, 'evidence', /another digest/, facts({ fetched: other })).evidence).toMatchObject({ url: transcript.url });
+    expect(expectRefused(signed, 'evidence', /wrong digest/, facts({ fetched: other })).evidence).toMatchObject({ url: transcript.url });
     const gone = served().set(transcript.url, { problem: 'the host answered 404' });
     expect(expectRefused(signed, 'evidence', /could not be fetched/, facts({ fetched: gone })).evidence['problem']).toMatch(/404/);
     expectRefused(signed, 'evidence', /could not be fetched/, facts({ fetched: new Map() }));

@@ -73,7 +73,7 @@ describe('a log refuses to start with', () => {
     const folder = copy(3);
     rmSync(join(folder, 'log'), { recursive: true });
     cpSync(join(states[2]!, 'log'), join(folder, 'log'), { recursive: true });
-    await expectRefused(folder, /went back behind what this witness cosigned/);
+    await expectRefused(folder, /is shorter than the one that this witness cosigned/);
   });
 
   it('a different tree from the one that the witness cosigned', async () => {

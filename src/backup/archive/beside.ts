@@ -28,7 +28,7 @@ export async function readSmall(from: Target, name: string, bytesMax: number): P
   for await (const chunk of from.read(name)) {
     chunks.push(Uint8Array.from(chunk));
     bytes += chunk.length;
-    if (bytes > bytesMax) fail('malformed', `${name} is longer than any that Holdfast writes`);
+    if (bytes > bytesMax) fail('malformed', `${name} is too long to be a file that Holdfast wrote`);
   }
   return Buffer.concat(chunks);
 }

@@ -21,7 +21,7 @@ export interface Source {
   readonly record?: BackupRecord | undefined;
 }
 
-const REPLACED = 'this archive is not the one that your device wrote: somebody replaced it';
+const REPLACED = 'this archive differs from what your device wrote: somebody replaced it';
 const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
 
 /**

@@ -33,7 +33,7 @@ export function folderTarget(folder: string, random: Random = systemRandom, cloc
           await file.close();
         }
         await makeFolder(folder);
-        if (once && (await lookAt(folder, name))) fail('path', `${join(folder, name)} exists, and is never replaced`);
+        if (once && (await lookAt(folder, name))) fail('path', `${join(folder, name)} already exists, and Holdfast never overwrites it`);
         await rename(partial, join(folder, name));
       } catch (error) {
         await rm(partial, { force: true });

@@ -33,7 +33,7 @@ export function chosen(paths: readonly string[]): Choice {
       const found = wanted.find((one) => begins(names, one));
       if (found === undefined) return kind === 'directory' && wanted.some((one) => begins(one, names));
       if (kind === 'link' && !taken.has(split(linkPath).join('/')))
-        return fail('path', `${names.join('/')} is another name of ${linkPath}: name that one too`);
+        return fail('path', `${names.join('/')} is a hard link to ${linkPath}: give that path too`);
       missing.delete(found);
       if (kind === 'file') taken.add(names.join('/'));
       return true;

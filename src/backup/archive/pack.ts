@@ -108,7 +108,7 @@ async function* packFile({ names, absolute, attributes }: Attributed, remarks: R
   try {
     const stat = fstatSync(fd, { bigint: true });
     if (!stat.isFile()) {
-      remarks.leftOut({ path, why: 'it became something else while the backup was made' });
+      remarks.leftOut({ path, why: 'its file type changed during the backup' });
       return false;
     }
     return stat.size <= WHOLE_BYTES

@@ -24,7 +24,7 @@ const UNSAFE = [/[^\p{L}\p{N} ._-]/gu, /[^\w .-]/g];
 
 const REASONS: Readonly<Record<string, string>> = {
   ENAMETOOLONG: 'its name or path is too long here',
-  EEXIST: 'this file system cannot tell its name from another one',
+  EEXIST: 'its name collides with another name on this file system',
   EINVAL: 'this file system does not allow its name',
   EILSEQ: 'this file system does not allow its name',
   // exFAT returns this for a name such as "a:b", although the folder exists.
@@ -33,7 +33,7 @@ const REASONS: Readonly<Record<string, string>> = {
   ENOTSUP: 'this file system cannot hold it',
   EOPNOTSUPP: 'this file system cannot hold it',
   ENOSYS: 'this file system cannot hold it',
-  EMLINK: 'this file system allows no more names for it',
+  EMLINK: 'this file system allows no more hard links to it',
   EFBIG: 'it is too large for this file system',
 };
 
@@ -93,7 +93,7 @@ export class Placement {
   async folder(names: readonly string[]): Promise<string> {
     if (names.length === 0) return this.#root;
     const made = await this.put(names, async (path) => void (await mkdir(onDisk(path), { mode: 0o700 })));
-    if (made === undefined) return fail('system', 'the file system takes no more folders', { path: names.join('/') });
+    if (made === undefined) return fail('system', 'the file system cannot create more folders', { path: names.join('/') });
     this.#folders.set(names.join('/'), made);
     return made;
   }

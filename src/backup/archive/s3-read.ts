@@ -20,7 +20,8 @@ export async function* readObject(
   let at = from;
   for (let tries = 1; ; tries += 1) {
     const answer = await send(place, 'GET', name, query, undefined, at);
-    if (at > 0 && answer.statusCode !== PARTIAL) fail('unreachable', `${place.endpoint.host} stopped, and cannot go on from there`);
+    if (at > 0 && answer.statusCode !== PARTIAL)
+      fail('unreachable', `${place.endpoint.host} interrupted the download, and cannot resume it`);
     try {
       for await (const chunk of bytesOf(place, answer)) {
         at += chunk.length;

@@ -100,7 +100,9 @@ function exported(env: NodeJS.ProcessEnv, profile: string): Credentials {
   const { status, stdout, stderr } = spawnSync('aws', args, { env, encoding: 'utf8' });
   if (status !== 0) {
     const missing = !stderr || stderr.includes('Invalid choice');
-    const why = missing ? 'the AWS command line, which could find others, is missing or old' : stderr.trim().split('\n').at(-1);
+    const why = missing
+      ? 'the AWS command line could find other credentials, but it is missing or too old'
+      : stderr.trim().split('\n').at(-1);
     return fail(
       'configuration',
       `S3 needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or both in ~/.aws/credentials under [${profile}]: ${why}`,

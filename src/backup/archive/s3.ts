@@ -89,7 +89,7 @@ async function upload(
   once: boolean,
 ): Promise<void> {
   const uploadId = tag(await textOf(place, await send(place, 'POST', name, { uploads: '' })), 'UploadId');
-  if (uploadId === undefined) return fail('untrusted-answer', `${place.endpoint.host} began an upload without a name`);
+  if (uploadId === undefined) return fail('untrusted-answer', `${place.endpoint.host} started an upload, but returned no UploadId`);
   const abort = () => ask(place, 'DELETE', name, { uploadId }).then(drain, () => undefined);
   try {
     const parts: string[] = [];
@@ -140,7 +140,7 @@ async function sendPart(place: S3Location, name: string, query: Parameters<typeo
   const checksum = place.lockedUntilMs !== undefined && digest ? `<ChecksumSHA256>${digest}</ChecksumSHA256>` : '';
   return typeof etag === 'string'
     ? `<ETag>${etag}</ETag>${checksum}`
-    : fail('untrusted-answer', `${place.endpoint.host} took a part without an ETag`);
+    : fail('untrusted-answer', `${place.endpoint.host} accepted a part, but returned no ETag`);
 }
 
 /** What a store answers if it does not know conditional writes. */

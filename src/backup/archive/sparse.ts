@@ -20,7 +20,7 @@ export const PIECES_MAX = 1 << 17;
 const BLOCK_BYTES = 512;
 /** An upper bound for the size of a map with PIECES_MAX + 1 pieces. */
 const MAP_BYTES_MAX = PIECES_MAX * 40;
-const DAMAGED = 'the map of a file with holes is damaged';
+const DAMAGED = 'the map of a sparse file is damaged';
 const ZEROS = new Uint8Array(1 << 18);
 
 const SIZE = 'GNU.sparse.realsize';
@@ -40,7 +40,7 @@ export function readSparse(pax: Readonly<Record<string, string>>): { readonly pa
   const { [NAME]: path, [SIZE]: digits = '', 'GNU.sparse.major': major } = pax;
   const size = /^\d{1,15}$/.test(digits) ? Number(digits) : undefined;
   if (path === undefined || size === undefined || major !== '1')
-    return fail('malformed', 'the backup holds a file with holes of an unknown kind');
+    return fail('malformed', 'the backup has a sparse file in an unknown format');
   return { path, size };
 }
 
@@ -79,13 +79,13 @@ export async function* expand(condensed: AsyncIterable<Uint8Array>, size: number
   const chunks = condensed[Symbol.asyncIterator]();
   const next = async (): Promise<Uint8Array> => {
     const { done, value } = await chunks.next();
-    return done ? fail('malformed', 'a file with holes is cut short') : value;
+    return done ? fail('malformed', 'a sparse file is cut short') : value;
   };
   try {
     let head: Uint8Array = new Uint8Array(0);
     let map = readMap(head);
     for (; map === undefined || map.end > head.length; map = readMap(head)) {
-      if (head.length > MAP_BYTES_MAX) fail('malformed', 'a file has more holes than any that Holdfast writes');
+      if (head.length > MAP_BYTES_MAX) fail('malformed', 'a sparse file has too many holes');
       head = concatBytes(head, await next());
     }
     let chunk = head.subarray(map.end);

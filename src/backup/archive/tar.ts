@@ -147,7 +147,7 @@ export async function* readEntries(
         inUse.push({ end: bytes, chunk });
         // Attack: an extended header of gigabytes, or data after the end, would stay in memory.
         if (bytes - (inUse[0]?.end ?? 0) > HELD_BYTES_MAX)
-          fail('malformed', 'the backup holds more between two entries than any header has');
+          fail('malformed', 'the backup has an oversized tar header, or extra data after an entry');
         yield chunk;
       }
     } catch (error) {
@@ -158,7 +158,7 @@ export async function* readEntries(
   const told = (error: unknown): unknown =>
     error === broken || error instanceof HoldfastError
       ? error
-      : new HoldfastError('malformed', 'the backup holds no whole tar stream', {}, error);
+      : new HoldfastError('malformed', 'the backup is not a complete tar archive', {}, error);
   async function* contentOf(source: AsyncIterable<unknown>, start: number): AsyncGenerator<Uint8Array> {
     let at = start;
     try {
@@ -198,7 +198,7 @@ export async function* readEntries(
 function entryOf({ type, name, linkname, mode, mtime, size = 0, uid = 0, gid = 0, pax }: Header): Entry & { readonly sparse: boolean } {
   if (type !== 'file' && type !== 'directory' && type !== 'symlink' && type !== 'link')
     return fail('malformed', 'the backup holds an entry that is neither file, folder nor link', { type: String(type) });
-  if (name.includes('\0') || linkname?.includes('\0')) fail('malformed', 'a name in the backup holds a NUL');
+  if (name.includes('\0') || linkname?.includes('\0')) fail('malformed', 'a name in the backup contains a NUL byte');
   const records = (pax ?? {}) as Readonly<Record<string, string>>;
   const { path, linkpath, mtime: exact } = records;
   const sparse = type === 'file' ? readSparse(records) : undefined;

@@ -76,7 +76,7 @@ async function readBack(at: Target, { bytes, sha256 }: Archived, progress: () =>
     progress();
   }
   if (digest.digest('hex') !== sha256)
-    fail('storage-unfaithful', 'the new backup was read back, and is not what was written. The earlier ones are as they were', {
+    fail('storage-unfaithful', 'the new backup was read back, and differs from what was written. The earlier backups are unchanged', {
       wrote: bytes,
       got,
     });

@@ -47,7 +47,7 @@ export function cancelAnnounced(
     const left = `${waiting.length - done.length} of ${waiting.length}`;
     return failAsAgreed(
       unfinished,
-      `too few nodes took your objection, so ${left} announced changes are not cancelled yet: run this again`,
+      `too few nodes accepted your objection, so ${left} announced changes are not cancelled yet: run this again`,
     );
   });
 }

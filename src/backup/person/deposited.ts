@@ -19,7 +19,7 @@ export function recipientOfNote(note: string | undefined): string | undefined {
 }
 
 const HELD_ELSEWHERE =
-  'another fleet holds a backup key of this account, or did not say that it holds none. Move the key here with holdfast move. If the key is lost, free the account with holdfast delete --announce, or with --freed if a stranger registered it';
+  'another fleet holds a backup key of this account, or has not ruled that out. Move the key here with holdfast move. If the key is lost, free the account with holdfast delete --announce, or with --freed if a stranger registered it';
 
 /**
  * @param note the note of the deposit; undefined for a deletion

@@ -26,7 +26,7 @@ export async function requireKept(home: DeviceHome, say: Say): Promise<void> {
     case 'other':
       return fail(
         'superseded',
-        'this account has another backup key now, so your passcode would not open this backup. Take that key over: holdfast passcode change',
+        'this account has another backup key now, so your passcode would not open this backup. To use that key on this device, run: holdfast passcode change',
       );
     case 'nothing':
       return fail(
@@ -55,7 +55,7 @@ export async function keptBy(home: DeviceHome, say: Say): Promise<Keeps> {
     );
   } catch (error) {
     if (!(error instanceof HoldfastError) || error.code === 'alarm') throw error;
-    say(`the fleet was not asked whether it still keeps your backup key: ${error.message}`);
+    say(`could not ask the fleet whether it still keeps your backup key: ${error.message}`);
     return 'own';
   }
 }

@@ -44,7 +44,7 @@ export async function logIn(home: DeviceHome, { accounts, user }: Profile, fetch
   if (!response.ok) return fail('pass-refused', `the account service refused the login of ${user}`, { status: response.status });
   // The answer may be something else, such as the login page of a hotel's network.
   const reply = examine(loginReply, await response.json().catch(() => undefined));
-  if (!reply.success) return fail('pass-refused', `what answers at ${accounts} is not an account service`);
+  if (!reply.success) return fail('pass-refused', `the server at ${accounts} is not an account service`);
   return { clientKey, pass: new Secret(reply.output.pass) };
 }
 

@@ -68,7 +68,7 @@ export async function recoverKey(client: VaultClient, { way, ask, kept }: Bring,
   say('asking the fleet for the backup key');
   const authority = expectOpened(await recoverSettled(client, way, input, say), way, systemClock());
   if (authority.liars.length > 0) say(`warning: ${authority.liars.length} node(s) gave false answers: tell the operator`);
-  if (!authority.confirmed) say('warning: too few nodes know yet that this succeeded: the next command tells them');
+  if (!authority.confirmed) say('warning: too few nodes have recorded this success: the next command tells them again');
   const key = new Secret(authority.opened.secret);
   return { key, recipient: await recipientOf(key), authority };
 }

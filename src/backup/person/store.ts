@@ -41,7 +41,7 @@ export interface Manner {
 }
 
 const TOO_LARGE =
-  'takes no file as large as this backup, as FAT32 takes none over 4 GiB. No backup was made. Format the disk as exFAT or ext4, or use another';
+  'cannot store a file as large as this backup (FAT32 has a limit of 4 GiB). No backup was made. Format the disk as exFAT or ext4, or use another';
 const DAY_MS = 86_400_000;
 
 /** Refuses any backup that looks like an accident. */
@@ -66,7 +66,7 @@ const day = (ms: number): string => new Date(ms).toISOString().slice(0, 10);
 
 export function describeDoubt(doubt: Doubt, folder: string): string {
   if (doubt.kind === 'new-place')
-    return `${doubt.place} holds no backup of this device any more, and did on ${day(doubt.lastMs)}. Perhaps its disk is not connected`;
+    return `${doubt.place} had a backup of this device on ${day(doubt.lastMs)}, but has none now. Perhaps its disk is not connected`;
   const { version, record } = doubt.last;
   const when = day(version.begunMs ?? 0);
   if (doubt.kind === 'other-folder') return `this device backed up ${record.folder} here (${when}), and never ${folder}`;
@@ -130,9 +130,7 @@ export async function store(
   const isThis = (one: Made['last'][number]) => one.folder === root && one.target === place;
   const last = { ...made.last.find(isThis), folder: root, target: place, atMs: systemClock() };
   const noted = home.saveMade({ ...made, last: [last, ...made.last.filter((one) => !isThis(one))] });
-  await noted.catch(({ message }: Error) =>
-    progress.say(`warning: the backup is made, but this device could not take note of it: ${message}`),
-  );
+  await noted.catch(({ message }: Error) => progress.say(`warning: the backup is made, but this device could not record it: ${message}`));
   return { ...written, header, ...removal };
 }
 
@@ -145,7 +143,7 @@ async function isEmptied(target: Target, device: string): Promise<boolean> {
 function explainFullStorage(error: unknown, target: string): never {
   if ((error as NodeJS.ErrnoException).code === 'EFBIG') fail('path', `${target} ${TOO_LARGE}`, {}, error);
   if (!isFull(error)) throw error;
-  const room = `No backup was made. The earlier ones are whole, and you can delete the folders of old ones: holdfast backups ${target}`;
+  const room = `No backup was made. The earlier ones are intact, and you can delete the folders of old ones: holdfast backups ${target}`;
   throw new HoldfastError('disk-full', `${target}: no space left. ${room}`, {}, error);
 }
 

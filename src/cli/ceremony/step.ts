@@ -5,7 +5,7 @@
 import type { Progress } from '../../ceremony/perform.ts';
 import { say } from '../report.ts';
 
-const END = { kept: 'on record already', found: 'found done, and on record now', done: 'done, and on record' } as const;
+const END = { kept: 'on record already', found: 'already done, and now on record', done: 'done, and on record' } as const;
 
 export function showStep({ number, steps, title, how, instructions, checked }: Progress): void {
   if (how === 'begun') {

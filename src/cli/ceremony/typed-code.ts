@@ -25,7 +25,7 @@ export async function typedCode(asker: Pick<Asker, 'ask'>): Promise<Secret<strin
       if (isCode(code)) return new Secret(code);
       row += 1;
       if (row <= ROWS_MAX) continue;
-      say('  These rows are no code together. Begin again with the first row.');
+      say('  These rows do not form a valid code. Begin again with the first row.');
       [row, code] = [1, ''];
     }
   }

@@ -20,7 +20,7 @@ export function deletion(): Command {
       'delete your backup key from the fleet: backups then open only with a key that you have elsewhere',
       'holdfast delete                     # asks for the passcode, and deletes every way in',
       'holdfast delete --recovery-code     # asks for the recovery code too',
-      'holdfast delete --announce          # asks for nothing: at once on a device that has used the key, else after the waiting time',
+      'holdfast delete --announce          # no passcode; waits, unless this device has used the key',
     ),
   )
     .option('--announce', 'announce the deletion instead of typing the passcode, and wait')

@@ -27,7 +27,7 @@ function set(): Command {
     .addOption(secretOption('passcode', 'the new passcode'))
     .option(
       '--new-key',
-      'replace the backup key of this account with a new one: at once on a device that has used the old key, else after a waiting time; the old recovery code and passkeys stay until you replace them; if you cannot open your backups, try "holdfast passcode change --passkey" first',
+      'replace the backup key of this account with a new one. There is a waiting time, unless this device has used the old key. The old recovery code and passkeys stay until you replace them. If you cannot open your backups, try "holdfast passcode change --passkey" first',
     )
     .option(
       '--with-key',

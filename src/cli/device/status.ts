@@ -70,7 +70,7 @@ function show(told: AccountStatus, profile: Profile): void {
     print(
       `ANNOUNCED by your organisation on ${day}: it gives this account up, for whoever proves to be its owner. If that is you, ask them.`,
     );
-    print('Your backup key stays good (holdfast key). Deposit it anew when the account is free.');
+    print('Your backup key stays valid (holdfast key). Deposit it again when the account is free.');
   }
   print('');
   printTable(

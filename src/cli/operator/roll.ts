@@ -74,5 +74,5 @@ async function run(command: readonly string[], name: string): Promise<void> {
     child.once('close', (code, signal) => resolve(code === 0 ? undefined : `the command ended with ${signal ?? code}`));
   });
   if (trouble !== undefined)
-    fail('configuration', `${name}: ${trouble}. The other nodes are left alone: see to this one, then run this again`);
+    fail('configuration', `${name}: ${trouble}. The other nodes are left alone: repair this one, then run this again`);
 }

@@ -83,5 +83,5 @@ function show({ nodes, threshold, slots, erased, deleted, moved, silent }: Count
 function meaning(held: number, nodes: number, threshold: number): string {
   if (held === nodes) return 'whole';
   if (held > threshold) return `can lose ${held - threshold} more`;
-  return held === threshold ? 'one more loss, and these are gone' : 'cannot be recovered, unless nodes that are away come back';
+  return held === threshold ? 'one more loss, and these are gone' : 'cannot be recovered, unless the missing nodes come back';
 }

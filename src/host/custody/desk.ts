@@ -101,7 +101,7 @@ function requireOwnFolder(folder: string): void {
 async function removeStale(path: string): Promise<void> {
   const found = lstatSync(path, { throwIfNoEntry: false });
   if (found === undefined) return;
-  if (!found.isSocket()) fail('configuration', `${path} is in the way: it is not a socket`);
+  if (!found.isSocket()) fail('configuration', `${path} exists, and is not a socket`);
   const answers = await new Promise<boolean>((resolve) => {
     const visitor = connect(path);
     visitor.once('connect', () => visitor.destroy() && resolve(true));

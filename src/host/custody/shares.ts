@@ -105,7 +105,7 @@ export async function combineShares(shares: readonly Share[]): Promise<Secret<st
     if (set !== first.set || threshold !== first.threshold || count !== first.count)
       fail('malformed', `share ${index} belongs to another splitting of this PIN`, { expected: first.set, got: set });
   }
-  if (new Set(shares.map(({ index }) => index)).size !== shares.length) fail('malformed', 'one share is there twice');
+  if (new Set(shares.map(({ index }) => index)).size !== shares.length) fail('malformed', 'the same share was given twice');
   if (shares.length < first.threshold) fail('malformed', 'more shares are needed', { have: shares.length, needed: first.threshold });
   const whole = await combineValues(shares.slice(0, first.threshold));
   const [check, pin] = [whole.subarray(0, CHECK_BYTES), whole.subarray(CHECK_BYTES)];

@@ -21,7 +21,7 @@ export function readRoots(folder: string, key: string): RootChain {
     .flatMap((name) => FILE.exec(name)?.[1] ?? [])
     .map(Number)
     .sort((a, b) => a - b);
-  if (first === undefined) return fail('configuration', `${key}: ${folder} holds no <version>.root.json`);
+  if (first === undefined) return fail('configuration', `${key}: ${folder} contains no <version>.root.json`);
   const chain: [Root, ...Root[]] = [read(folder, key, first)];
   for (const version of later) chain.push(read(folder, key, version, newestOf(chain)));
   return chain;

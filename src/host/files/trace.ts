@@ -31,7 +31,7 @@ export function openTrace(options: LoggerOptions, out: Out = process.stderr): Tr
       write(line);
       if (dropped === reported || out.writableLength > 0) return;
       reported = dropped;
-      logger.warn({ lines: dropped }, 'lines of this trace were dropped, because nobody took them');
+      logger.warn({ lines: dropped }, 'lines of this trace were dropped, because nothing read them');
     },
   });
   return {

@@ -113,7 +113,7 @@ export function issuerKeys(
       const why = whyFetchFailed(error);
       if (trouble === undefined) told(why);
       trouble = why;
-      fail('account-service-away', 'this node has no keys of it that are still good', { why }, error);
+      fail('account-service-away', 'this node has no valid keys for it', { why }, error);
     });
   }
 

@@ -72,7 +72,7 @@ export function makeMeter(token: TokenHealth): Meter {
   });
   new Counter({
     name: 'holdfast_token_seconds_total',
-    help: 'Total time of all calls to the token, including waiting. Divide it by their number',
+    help: 'Total time of all calls to the token, including waiting',
     registers: [registry],
     collect() {
       this.reset();
@@ -81,7 +81,7 @@ export function makeMeter(token: TokenHealth): Meter {
   });
   new Gauge({
     name: 'holdfast_hsm_failing',
-    help: '1 for the function of the HSM that answers every call with an error',
+    help: '1 for an HSM function that fails on every call',
     labelNames: ['call', 'returned'],
     registers: [registry],
     collect() {
@@ -112,11 +112,11 @@ function meterHealth(registry: Registry, node: NodeHealth): () => Promise<void> 
   const trouble = gauge('trouble', '1 for what needs the operator, in the words of `/ready`', ['what']);
   const certificate = gauge('certificate_ends_timestamp_seconds', 'When the TLS certificate for people expires');
   const reach = gauge('nodes_in_reach', 'Nodes that answered this one recently, including itself');
-  const quorum = gauge('quorum', 'Nodes that must be there for anybody to be served');
-  const bundle = gauge('bundle_fresh_until_timestamp_seconds', 'Until when people register new keys with the bundle that this node serves');
+  const quorum = gauge('quorum', 'Nodes needed to serve any request');
+  const bundle = gauge('bundle_fresh_until_timestamp_seconds', 'When the served bundle becomes too old for new registrations');
   const disk = gauge('disk_free_bytes', 'Free space on the disk of the store');
   const standing = gauge('standing', '1 for the current standing of this node', ['standing']);
-  const commits = gauge('commit_sequence', 'Number of the last commit of the token. Each commit adds one, and a start begins elsewhere');
+  const commits = gauge('commit_sequence', 'Number of the last commit of the token (+1 per commit, jumps at each start)');
   const room = gauge('token_has_room', '1 while the token takes new slots');
   const store = gauge('store_answers', '0 while the store does not answer, or its disk is full');
   const waiting = gauge('waiting_calls', 'Calls that wait for their slot');
@@ -124,7 +124,7 @@ function meterHealth(registry: Registry, node: NodeHealth): () => Promise<void> 
   const accounts = gauge('accounts', 'Accounts of each tenant, if one of them has a limit', ['tenant']);
   const events = new Counter({
     name: 'holdfast_events_total',
-    help: 'What happened to accounts at this node since it started, by kind: each node counts the same guess',
+    help: 'Account events since this node started (each node counts the same guess)',
     labelNames: ['kind'],
     registers: [registry],
   });
@@ -134,7 +134,7 @@ function meterHealth(registry: Registry, node: NodeHealth): () => Promise<void> 
   const ahead = gauge('peer_clock_ahead_seconds', "How far each other node's clock is ahead of this one at least", ['node']);
   const dropped = new Counter({
     name: 'holdfast_trace_dropped_total',
-    help: 'Lines of the trace that nobody took, since this node started',
+    help: 'Trace lines dropped because nothing read them, since this node started',
     registers: [registry],
   });
   const nameOf = (id: Id) => names.get(id) ?? id;
@@ -194,7 +194,7 @@ function meterTenants(registry: Registry, { accountServices, notices }: TenantsH
   });
   const lost = new Counter({
     name: 'holdfast_notices_lost_total',
-    help: "Notices that a tenant's service never took, since this node started",
+    help: "Notices that a tenant's service never accepted, since this node started",
     labelNames: ['tenant'],
     registers,
   });

@@ -62,7 +62,7 @@ export async function connectPeers(options: PeerClientOptions): Promise<Peers> {
     const address = addresses.get(node.id) ?? fail('configuration', 'peers: the address of a node is missing', { node: node.id });
     links.set(node.id, new Link(node.id, await anchorOf(node), address, options));
   }
-  const linkTo = (node: Id) => links.get(node) ?? fail('alarm', 'a node asks for a peer that is not of its fleet');
+  const linkTo = (node: Id) => links.get(node) ?? fail('alarm', 'a node tried to call a peer outside its fleet');
   return {
     at: (node, signal) => memberOver(linkTo(node), signal),
     bundle: async (node, have, signal) => (await linkTo(node).call('bundle', { have }, signal)).bundle,
@@ -143,7 +143,7 @@ class Link {
   async send<Op extends PeerOperation>(operation: Op, request: string, stop: AbortSignal): Promise<ReplyOf<Op>> {
     const { inFlightMax, callLimitMs } = this.#options;
     if (stop.aborted) throw new Unreachable(ABANDONED);
-    if (this.#inFlight >= inFlightMax) throw new Unreachable(`${this.#inFlight} calls wait for it already`);
+    if (this.#inFlight >= inFlightMax) throw new Unreachable(`${this.#inFlight} calls to it are already waiting`);
     this.#inFlight += 1;
     const id = requestId();
     const traceparent = id === undefined ? '' : traceparentOf(id);

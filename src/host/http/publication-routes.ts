@@ -32,7 +32,7 @@ export function addPublicationRoutes(app: Express, self: Id, publication: Public
   app.post('/v1/bundle', costly, bundleText, async ({ body }, response) => {
     if (typeof body !== 'string') return fail('malformed', 'expected a bundle as application/json');
     const taken = await publication.offer(body);
-    const digest = publication.served?.digest ?? fail('alarm', 'a bundle was taken and is not served');
+    const digest = publication.served?.digest ?? fail('alarm', 'a bundle was accepted, but is not served');
     response.json(encodeJson(bundleReceipt, { taken, digest }));
   });
   app.post('/v1/entry', costly, ...jsonBody(CANDIDATE_BYTES_MAX), async ({ body }, response) => {

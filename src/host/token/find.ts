@@ -36,7 +36,7 @@ export function findOrEmpty(module: Module, { slot, ...name }: TokenName): Found
   const [found, second] = tokens.filter(({ info }) => (info.flags & P11.CKF_TOKEN_INITIALIZED) === 0);
   const label = name.label ?? '';
   if (second !== undefined) return fail('configuration', 'several slots hold a token that is not initialised: name the slot', { label });
-  return found ?? fail('token-unavailable', 'no slot holds a token that could get this label', { label, tokens: tokens.length });
+  return found ?? fail('token-unavailable', 'no slot has a token that can be given this label', { label, tokens: tokens.length });
 }
 
 function only(tokens: readonly FoundToken[], { label, serial, slot }: TokenName): FoundToken {
@@ -45,7 +45,7 @@ function only(tokens: readonly FoundToken[], { label, serial, slot }: TokenName)
   // Callers pass whole configurations, and the PIN in them must not end up in an error's evidence.
   const wanted = { ...(label !== undefined && { label }), ...(serial !== undefined && { serial }), ...(slot !== undefined && { slot }) };
   if (second !== undefined)
-    return fail('configuration', 'several tokens fit: name one by its serial number, or else its slot', {
+    return fail('configuration', 'several tokens match: name one by its serial number, or else its slot', {
       ...wanted,
       tokens: listed(fitting),
     });

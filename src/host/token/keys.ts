@@ -53,7 +53,7 @@ export function readBack(session: Session, spec: KeySpec): KeyFacts {
   for (const [flag, expected] of Object.entries(FLAGS)) {
     const value = session.read(key, P11[`CKA_${flag as Flag}`])[0] === 1;
     if (value !== expected)
-      fail('token-unsuitable', `CKA_${flag} of a key is not what it must be`, { label: spec.label, found: value, expected });
+      fail('token-unsuitable', `CKA_${flag} of a key has the wrong value`, { label: spec.label, found: value, expected });
     attributes[flag] = value;
   }
   for (const name of REPORTED) attributes[name] = optionalFlag(session, key, P11[`CKA_${name}`]);

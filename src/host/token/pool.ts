@@ -261,7 +261,7 @@ export class Pool {
     const again = await this.#connect(how);
     for (const [label, publicKey] of Object.entries(this.#first.publicKeys ?? {})) {
       const found = again.publicKeys?.[label];
-      if (found === undefined || !equalBytes(found, publicKey)) alarm('the token came back with other keys', { label });
+      if (found === undefined || !equalBytes(found, publicKey)) alarm('the token reconnected with different keys', { label });
     }
   }
 

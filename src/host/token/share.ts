@@ -138,7 +138,10 @@ function withShare<T>(session: Session, sealing: Handle, suite: ShareSuite, call
   if (call.context.length !== CONTEXT_BYTES || wrapped.length !== WRAPPED_BYTES)
     fail('share-refused', 'a sealed share has the wrong length');
   if (!suite.sealings.includes(sealedBy))
-    fail('share-refused', 'the share is sealed by a suite that this token cannot do', { suite: sealedBy, can: suite.sealings.join(' ') });
+    fail('share-refused', 'the share is sealed with a suite that this token does not support', {
+      suite: sealedBy,
+      can: suite.sealings.join(' '),
+    });
   return using(session, wrappingKey(session, sealing, suite, sealedBy, uncompress(ephemeralKey), call.context), (wrapping) => {
     const unwrap = () => session.unwrap({ mechanism: suite.wrapping }, wrapping, wrapped, { ...SHARE, ...suite.shareExtra });
     const share = chosenByClient(session, sealing, unwrap);
@@ -194,7 +197,7 @@ function isP256(session: Session, share: Handle): boolean {
 function multiply(session: Session, suite: ShareSuite, share: Handle, point: Uint8Array): Uint8Array {
   return using(session, session.derive(agreement(suite, point), share, READABLE), (product) => {
     const value = session.read(product, P11.CKA_VALUE);
-    if (value.length > 32) return fail('token-unsuitable', 'ECDH1_DERIVE answers more than an x coordinate', { bytes: value.length });
+    if (value.length > 32) return fail('token-unsuitable', 'ECDH1_DERIVE returns more than an x coordinate', { bytes: value.length });
     const x = new Uint8Array(32);
     x.set(value, 32 - value.length);
     return x;

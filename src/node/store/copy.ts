@@ -20,7 +20,7 @@ const NOTICES_AT_ONCE = 5_000;
 export async function copyStore(from: Tables, to: Tables): Promise<number> {
   const [mark, there] = [await from.mark(), await to.mark()];
   if (mark === undefined)
-    return fail('configuration', there ? 'nothing is left to move: the store is there already' : 'there is no store to move');
+    return fail('configuration', there ? 'nothing is left to move: the store was already moved' : 'there is no store to move');
   if (there !== undefined) {
     const isCopy = equalBytes(there, mark) && (await to.latest()) === (await from.latest()) && (await to.count()) === (await from.count());
     return isCopy ? to.count() : fail('configuration', 'another store is there already: remove it first, if it is not the newer one');

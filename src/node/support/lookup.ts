@@ -49,7 +49,7 @@ export function supportLookup({ tenants, namespace, look, outbox, clock, trace }
     const by = await signerOf(received, tenant?.supportKeys.map(fromBase64url) ?? []);
     if (tenant === undefined || !tenant.accountServices.some((one) => one.issuer === issuer))
       return fail('not-found', 'the tenant has no such account service', { issuer });
-    if (Math.abs(clock() - time) > FRESH_MS) fail('request-expired', 'the question is old, or a clock is wrong');
+    if (Math.abs(clock() - time) > FRESH_MS) fail('request-expired', 'the request is too old, or a clock is wrong');
     const account = accountId(namespace, issuer, subject);
     trace('account-shown', { tenant: name, by, reason });
     if (tenant.eventsUrl !== undefined) {
@@ -61,7 +61,7 @@ export function supportLookup({ tenants, namespace, look, outbox, clock, trace }
 
   return (received) =>
     answer(received).catch((error: unknown) => {
-      const { code, message } = error instanceof HoldfastError ? error : new HoldfastError('malformed', 'expected a question of support');
+      const { code, message } = error instanceof HoldfastError ? error : new HoldfastError('malformed', 'expected a support request');
       return { status: codes[code].http, text: JSON.stringify({ error: { code, message, evidence: {}, next: codes[code].next } }) };
     });
 }

@@ -84,7 +84,7 @@ function keysOf({ issuer, jwksFile, jwksUrl, keysKeptMs }: AccountService, dataD
   try {
     return keysIn(text);
   } catch {
-    return fail('configuration', `jwksFile: ${jwksFile} holds no JWK set`);
+    return fail('configuration', `jwksFile: ${jwksFile} does not contain a JWK set`);
   }
 }
 

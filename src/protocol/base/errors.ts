@@ -52,7 +52,7 @@ export const codes = {
   'store-unavailable': entry(503, 'Do what the message says, and ask another node meanwhile: this one cannot use its store.'),
   'store-damaged': entry(
     500,
-    'Put back a whole copy of the store, or start the node with --heal: it then reads its records from the others. One node at a time.',
+    'Restore a complete copy of the store, or start the node with --heal: it then reads its records from the others. One node at a time.',
   ),
   'pin-refused': entry(500, 'Do not try this PIN again: a few wrong PINs lock the token. Find the right PIN first.'),
   'rate-limited': entry(429, 'Wait as long as the message, or the Retry-After header, says. Nothing was counted.'),
@@ -91,7 +91,7 @@ export const codes = {
   ),
   'storage-unfaithful': entry(
     502,
-    'This disk or store returns other bytes than it was given. Restore an earlier backup from it ("holdfast backups" lists them), and make new ones elsewhere.',
+    'This disk or store returns different data from what was written. Restore an earlier backup from it ("holdfast backups" lists them), and make new ones elsewhere.',
   ),
   system: entry(500, 'The operating system refused: correct what the message names, then run the command again.'),
   alarm: entry(500, 'This must never happen. Stop, keep the evidence, and find the cause.'),

@@ -52,13 +52,13 @@ export function encode<T>(schema: v.GenericSchema<unknown, T>, value: T): unknow
   const members = value as Readonly<Record<string, unknown>>;
   if (typeof key === 'string') {
     const option = options?.find((one) => one.entries?.[key]?.literal === members[key]);
-    assert(option !== undefined, `a value does not fit its own schema: ${key}`);
+    assert(option !== undefined, `a value does not match its own schema: ${key}`);
     return encode(option, value);
   }
   if (entries === undefined) return value;
   const json: Record<string, unknown> = {};
   for (const name in entries) if (members[name] !== undefined) json[name] = encode(entries[name] as Parts, members[name]);
   if (schema.type === 'strict_object')
-    for (const name in members) if (!Object.hasOwn(entries, name)) assert(false, `a value does not fit its own schema: ${name}`);
+    for (const name in members) if (!Object.hasOwn(entries, name)) assert(false, `a value does not match its own schema: ${name}`);
   return json;
 }

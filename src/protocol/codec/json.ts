@@ -24,7 +24,7 @@ export function decodeText<T>(schema: Schema<T>, text: string, what: string): T 
 export function encodeJson<T>(schema: Schema<T>, value: T): unknown {
   const json = encode(schema, value);
   const [issue] = examine(schema, json).issues ?? [];
-  assert(issue === undefined, `a value does not fit its own schema: ${issue && describeIssue(issue)}`);
+  assert(issue === undefined, `a value does not match its own schema: ${issue && describeIssue(issue)}`);
   return json;
 }
 

@@ -22,7 +22,7 @@ const SUMMARIES: Readonly<Record<(typeof publicOperations)[number], string>> = {
   owners:
     'The owner keys of the account at each node, signed with the time: for the nodes of another fleet, where the account is to begin.',
   nonce: "A nonce of each node for the challenge of a passkey's next assertion.",
-  assert: 'Answers for who has the passkey: each node verifies the assertion itself.',
+  assert: 'Answers for the holder of the passkey: each node verifies the assertion itself.',
 };
 
 const BUNDLE_HEADER_SAYS = 'SHA-256 of the bundle that the client has, zeros for none: if the node serves another, it is in the envelope.';

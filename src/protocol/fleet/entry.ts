@@ -212,9 +212,9 @@ function checkFleet(namespace: string, { id: claimed, quorum, threshold, ...rest
   for (const [i, one] of rest.nodes.entries()) {
     const { id: actual } = computed.nodes[i] ?? fail('alarm', 'a fleet lost a node');
     if (one.id !== actual)
-      fail('malformed', 'the id of a node is not that of its identity key', { node: one.name, claimed: one.id, actual });
+      fail('malformed', 'the id of a node does not match its identity key', { node: one.name, claimed: one.id, actual });
   }
-  if (claimed !== computed.id) fail('malformed', 'the id of a fleet is not that of its members', { claimed, actual: computed.id });
+  if (claimed !== computed.id) fail('malformed', 'the id of a fleet does not match its members', { claimed, actual: computed.id });
   const names = new Set(rest.nodes.map((one) => one.name));
   if (names.size !== rest.nodes.length) fail('malformed', 'two nodes of a fleet have the same name', { fleet: claimed });
   const { rejoinAnswers } = rest;
@@ -295,7 +295,7 @@ function tolerable(found: EntryFleet, { allowSimulated }: Tolerance): EntryFleet
 export function requireKnown(entry: FleetEntry): FleetEntry {
   const [member] = entry.ignored;
   if (member === undefined) return entry;
-  return fail('unrecognised', `whoever answers for a fleet entry must know all its members: update this program first (${member})`, {
+  return fail('unrecognised', `this release cannot vouch for a fleet entry with unknown members: update this program first (${member})`, {
     member,
   });
 }

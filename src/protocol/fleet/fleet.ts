@@ -73,7 +73,7 @@ export function nodeOf(fleet: Fleet, node: Id): FleetNode | undefined {
 /** Shares are numbered from 1, in the order of the nodes. */
 export function shareIndex(fleet: Fleet, node: Id): number {
   const at = fleet.nodes.findIndex((candidate) => candidate.id === node);
-  return at < 0 ? fail('malformed', 'this node is not of this fleet') : at + 1;
+  return at < 0 ? fail('malformed', 'this node does not belong to this fleet') : at + 1;
 }
 
 export function identityKeyOf(fleet: Fleet): (signer: Id) => Uint8Array | undefined {

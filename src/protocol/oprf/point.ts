@@ -101,5 +101,5 @@ export function multiplyPublic(point: Point, scalar: bigint): Point {
 }
 
 function present(point: Point): Point {
-  return isIdentity(point) ? fail('malformed', 'the identity is not a point that is sent') : point;
+  return isIdentity(point) ? fail('malformed', 'the point at infinity is not allowed') : point;
 }

@@ -82,7 +82,7 @@ function decodePieces(pieces: readonly Piece[]): Sample[] {
   for (const { index } of pieces) {
     // f(0) is the key, so an answer with index 0 would let one node decide the whole Z.
     if (!Number.isInteger(index) || index < 1 || index > SHARES_MAX) fail('malformed', 'a share number is not in 1..7', { index });
-    if (pieces.filter((other) => other.index === index).length > 1) fail('malformed', 'a share number comes twice', { index });
+    if (pieces.filter((other) => other.index === index).length > 1) fail('malformed', 'a share number appears twice', { index });
   }
   return pieces.toSorted((a, b) => a.index - b.index).map(({ index, element }) => ({ x: BigInt(index), point: decodePoint(element) }));
 }

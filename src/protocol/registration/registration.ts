@@ -161,10 +161,10 @@ export function parseRegistration(encoded: Uint8Array, fleet: Fleet): Registrati
 
 function checkContents({ tombstone, place: at, kdf, secret, ownerKey, kept, credential }: Core): void {
   if (!isOwnerKey(ownerKey, tombstone)) fail('malformed', 'expected an owner key of 33 bytes, and none in a tombstone');
-  if (kept.length !== (tombstone ? 0 : KEPT_BYTES)) fail('malformed', 'what is kept has another length', { got: kept.length });
+  if (kept.length !== (tombstone ? 0 : KEPT_BYTES)) fail('malformed', 'the field "kept" has the wrong length', { got: kept.length });
   if (tombstone && credential.length !== 0 && credential.length !== 32)
     fail('malformed', 'expected a fleet id, or nothing', { got: credential.length });
-  if (secret.length !== (tombstone ? 0 : BOX_BYTES)) fail('malformed', 'the encrypted secret has another length', { got: secret.length });
+  if (secret.length !== (tombstone ? 0 : BOX_BYTES)) fail('malformed', 'the encrypted secret has the wrong length', { got: secret.length });
   if (tombstone) return;
   checkKdfParameters(kdf);
   if (kdf.salt.length !== SALT_BYTES) fail('malformed', `expected a salt of ${SALT_BYTES} bytes`, { got: kdf.salt.length });

@@ -46,6 +46,6 @@ export function openSecret({ encryptionKey, commitment }: BoxKeys, box: Uint8Arr
   try {
     return new Secret(chacha20poly1305(encryptionKey.reveal(), ZERO_NONCE).decrypt(box.subarray(COMMITMENT_BYTES)));
   } catch {
-    return alarm('the commitment fits and the ciphertext does not');
+    return alarm('the key commitment matches, but the ciphertext does not decrypt');
   }
 }

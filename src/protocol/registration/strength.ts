@@ -43,7 +43,7 @@ export async function refuseWeak(text: string, about: readonly string[]): Promis
   const weak = guesses < (pin ? PIN_GUESSES_MIN : PASSWORD_GUESSES_MIN);
   if (!weak && !(pin && DATE.test(text))) return;
   const pattern = weak ? sequence.length === 1 && (sequence[0]?.pattern as Pattern | undefined) : 'date';
-  const reason = (pattern && REASONS[pattern]) ?? 'it is put together from what is tried first';
+  const reason = (pattern && REASONS[pattern]) ?? 'it is made of parts that attackers try first';
   fail('weak-passcode', `this ${pin ? 'PIN' : 'password'} is too easy to guess: ${reason}. Choose another one`, { pin });
 }
 

@@ -48,7 +48,7 @@ export function readSigned<T extends MessageType>(
   // Attack: replay a statement of another fleet. Two fleets may share an operator, or even nodes.
   if (message.fleet !== fleet) fail('wrong-fleet', `expected a ${type} of this fleet`);
   const key = keyOf(message.signer);
-  if (key === undefined) fail('not-signed', `the signer of this ${type} has no standing here`);
+  if (key === undefined) fail('not-signed', `the signer of this ${type} is not authorised here`);
   if (signature.length !== 64 || !verify(key, bytes, signature)) fail('not-signed', `the signature of this ${type} does not verify`);
   return message;
 }

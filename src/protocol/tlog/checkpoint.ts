@@ -79,7 +79,7 @@ export function openCheckpointWith(text: string, log: Vkey, ed25519: VerifyBytes
   const note = parseNote(text);
   const checkpoint = parseCheckpoint(note.text);
   if (checkpoint.origin !== log.name)
-    fail('not-signed', 'the checkpoint is of another log', { got: checkpoint.origin, expected: log.name });
+    fail('not-signed', 'the checkpoint belongs to another log', { got: checkpoint.origin, expected: log.name });
   if (!isSignedByWith(note, log, ed25519)) fail('not-signed', 'the log did not sign this checkpoint', { log: log.name });
   return { ...checkpoint, note };
 }

@@ -32,6 +32,6 @@ export async function cosign(checkpointText: string, vkey: Vkey, timeSeconds: nu
   const signature = concatBytes(u64(timeSeconds), await sign(cosignatureMessage(checkpointText, timeSeconds)));
   const line = { name: vkey.name, keyId: vkey.keyId, signature };
   if (cosignatureTime({ text: checkpointText, signatures: [line] }, vkey) !== timeSeconds)
-    fail('not-signed', 'the key that signed is not the one that is named', { name: vkey.name });
+    fail('not-signed', 'the signing key does not match the named key', { name: vkey.name });
   return line;
 }

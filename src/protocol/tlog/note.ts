@@ -56,7 +56,7 @@ export function parseSignatureLine(line: string): NoteSignature {
   if (name === undefined || spelled === undefined || more.length > 0 || !isKeyName(name))
     return fail('malformed', 'expected a signature line: — <key name> <base64>');
   const bytes = fromBase64(spelled);
-  if (bytes.length < 5) fail('malformed', 'a signature has a key id of 4 bytes and then at least one', { name });
+  if (bytes.length < 5) fail('malformed', 'a signature has a key id of 4 bytes and at least one more byte', { name });
   return { name, keyId: toHex(bytes.subarray(0, 4)), signature: bytes.subarray(4) };
 }
 

@@ -62,6 +62,6 @@ export function verifyProof(proof: LogProof, leaf: Uint8Array, log: Vkey, ed2551
   const checkpoint = openCheckpointWith(proof.checkpoint, log, ed25519);
   const { size, root } = checkpoint;
   if (!verifyInclusion({ leaf: leafHash(leaf), index: proof.index, size, root, proof: proof.hashes }))
-    fail('not-signed', 'the leaf is not at this place of the tree that the log signed', { index: proof.index, size });
+    fail('not-signed', 'the leaf is not at this index in the tree that the log signed', { index: proof.index, size });
   return checkpoint;
 }

@@ -97,7 +97,7 @@ export function tileReader(size: number, fetchTile: (tile: Tile) => Promise<Uint
     fetched.set(path, known);
     const bytes = await known;
     const fits = bytes.length === tile.width * HASH_BYTES || bytes.length === TILE_WIDTH * HASH_BYTES;
-    return fits ? bytes : fail('malformed', 'a tile has another width than its path says', { path, got: bytes.length });
+    return fits ? bytes : fail('malformed', 'the width of a tile does not match its path', { path, got: bytes.length });
   };
   return async (level, index) => {
     const inTile = level % TILE_HEIGHT;
@@ -144,5 +144,5 @@ export function parseEntries(bytes: Uint8Array, width: number): Uint8Array[] {
   }
   return leaves.length === width
     ? leaves
-    : fail('malformed', 'a bundle of entries has another width than its path says', { got: leaves.length, expected: width });
+    : fail('malformed', 'the width of a bundle of entries does not match its path', { got: leaves.length, expected: width });
 }

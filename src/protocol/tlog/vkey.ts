@@ -80,5 +80,5 @@ export function parseVkey(text: string): Vkey {
   if (type !== NOTE_KEY && type !== COSIGNATURE_KEY && type !== ML_DSA_COSIGNATURE_KEY)
     return fail('malformed', 'expected a vkey of type 0x01, 0x04 or 0x06', { got: type ?? 'nothing' });
   const vkey = makeVkey(name, type, bytes.subarray(1));
-  return vkey.keyId === keyId ? vkey : fail('malformed', 'the id of a vkey is not that of its key', { got: keyId, expected: vkey.keyId });
+  return vkey.keyId === keyId ? vkey : fail('malformed', 'the id of a vkey does not match its key', { got: keyId, expected: vkey.keyId });
 }

@@ -67,14 +67,15 @@ function readLive(text: string, { fleet }: EntryFleet, node: EntryNode, nonce: U
   const { signed } = v.parse(nodeStatement, JSON.parse(text));
   const live = readOfNode('node/live', signed, fleet, verify);
   if (live.signer !== node.id) throw new HoldfastError('not-signed', 'another node of the fleet signed it');
-  if (!equalBytes(live.nonce, nonce)) throw new HoldfastError('not-signed', 'it is over another nonce: an old answer, replayed');
+  if (!equalBytes(live.nonce, nonce))
+    throw new HoldfastError('not-signed', 'it signs a different nonce, so it is a replay of an old answer');
   return live;
 }
 
 function judge(name: string, live: Live, entry: FleetEntry, { measurements }: EntryFleet, allowSimulated: boolean): Finding {
   const evidence = { measurement: live.measurement, entry: live.entry };
   if (live.entry !== entry.digest)
-    return finding(name, 'bad', 'The node serves another entry than this one.', { ...evidence, expected: entry.digest });
+    return finding(name, 'bad', 'The node serves a different entry.', { ...evidence, expected: entry.digest });
   const permitted: readonly Id[] = measurements.map(({ digest }) => digest);
   if (permitted.includes(live.measurement)) {
     const words = 'Just now its token signed that it serves this entry, and it says that it runs code which the entry permits.';

@@ -111,7 +111,7 @@ const OTHERS = {
   },
   publications: {
     means: 'Earlier publications are unchanged: each publication names the list of the one before.',
-    provesNot: 'That nobody made all publications anew: compare the digests that you kept.',
+    provesNot: 'That nobody replaced all publications: compare the digests that you kept.',
   },
   publication: {
     means: 'An earlier publication does not match the index, or the publication after it.',

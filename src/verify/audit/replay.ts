@@ -73,7 +73,7 @@ export class Replay {
     return [
       entry.namespace === this.#newest.namespace
         ? undefined
-        : { words: 'the entry is of another namespace', evidence: { got: entry.namespace, expected: this.#newest.namespace } },
+        : { words: 'the entry belongs to another namespace', evidence: { got: entry.namespace, expected: this.#newest.namespace } },
       checkSequence(entry, this.latest),
       checkPrevious(entry, this.latest),
       // Checks only the length of the validity, because the entry may have ended long ago.

@@ -26,7 +26,7 @@ const VALIDITY_DAYS_MAX = 400;
 export function checkSequence(entry: FleetEntry, previous: FleetEntry | undefined): Ruling {
   const expected = (previous?.sequence ?? 0) + 1;
   if (entry.sequence === expected) return undefined;
-  return found('the sequence is not one more than that of the entry before', { got: entry.sequence, expected });
+  return found('the sequence number does not follow that of the previous entry', { got: entry.sequence, expected });
 }
 
 /**
@@ -133,7 +133,7 @@ export function checkReadmitted(entry: FleetEntry, previous: FleetEntry | undefi
     if (readmitted === undefined || readmitted.entry === entry.sequence) continue;
     const before = previous?.fleets.find((one) => one.fleet.id === fleet.id)?.readmitted;
     if (before === undefined || JSON.stringify(before) !== JSON.stringify(readmitted))
-      return found('the entry goes on with a readmission that the entry before does not state', {
+      return found('the entry continues a readmission that the previous entry does not state', {
         fleet: fleet.id,
         began: readmitted.entry,
       });

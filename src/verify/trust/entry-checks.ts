@@ -34,7 +34,7 @@ export function entryForm(text: string): Passed<SignedEntry> {
 
 /** The entry must have the namespace of the roots. Keys of one deployment must not count in another. */
 export function namespaceOf({ namespace }: FleetEntry, roots: Root): Passed<true> {
-  if (namespace !== roots.namespace) refuse('the entry is of another namespace', { got: namespace, expected: roots.namespace });
+  if (namespace !== roots.namespace) refuse('the entry belongs to another namespace', { got: namespace, expected: roots.namespace });
   return { value: true, words: `The entry is of the namespace ${namespace}, as the roots are.` };
 }
 

@@ -82,12 +82,11 @@ export function logForward({ checkpoint }: Included, seen: Seen | undefined, con
   if (seen === undefined) return { value: true, words: 'The log is shown here for the first time, so there is no tree to compare with.' };
   const { origin, size, root } = checkpoint;
   if (origin !== seen.origin)
-    return { value: true, words: 'The roots name another log than before; its tree starts anew.', evidence: { origin } };
+    return { value: true, words: 'The roots name another log than before; it starts with a new tree.', evidence: { origin } };
   const evidence = { got: size, seen: seen.size };
   if (size < seen.size) refuse('the log is smaller than it was: it was rolled back', evidence);
   const oldRoot = idToBytes(seen.root);
-  if (size === seen.size && !equalBytes(root, oldRoot))
-    refuse('the log shows another tree of the same size than it showed here before', evidence);
+  if (size === seen.size && !equalBytes(root, oldRoot)) refuse('the log showed a different tree of the same size here before', evidence);
   if (consistency === undefined) return { value: true, words: 'The log is not smaller than it was when it was last shown here.', evidence };
   if (!verifyConsistency({ oldSize: seen.size, oldRoot, size, root, proof: consistency }))
     refuse('the log does not contain the tree that it showed here before', evidence);

@@ -162,7 +162,7 @@ function keyOf({ keys }: Signed, keyId: Id): Uint8Array {
   const listed = keys[keyId];
   if (listed === undefined) return fail('malformed', 'root.json: a role names a key that is not listed', { keyId });
   const bytes = hexToBytes(listed.keyval.public);
-  return tufKeyId(bytes) === keyId ? bytes : fail('malformed', 'root.json: the id of a key is not that of the key', { keyId });
+  return tufKeyId(bytes) === keyId ? bytes : fail('malformed', 'root.json: a key id does not match its key', { keyId });
 }
 
 function vkeyOf(text: string, ...types: readonly VkeyType[]): Vkey {
@@ -209,5 +209,5 @@ function checkRoles({ roles, keys: listed }: Signed, release: Root['release'], r
   }
   const named = new Set([...expected, ...rootKeys.keys()]);
   if (Object.keys(listed).length !== named.size || !Object.keys(listed).every((one) => named.has(one as Id)))
-    fail('malformed', 'root.json: keys: exactly those of the roles are listed');
+    fail('malformed', 'root.json: keys: expected exactly the keys that the roles name');
 }

@@ -41,7 +41,7 @@ export function openRootsWith({ pinned, seen, chain }: RootSources, ed25519: Ver
     if (next.version === start.version) {
       // Attack: a chain that branched off earlier, signed with keys that were replaced since.
       if (!equalBytes(next.signedBytes, start.signedBytes))
-        fail('not-signed', 'this is another chain of roots than the one that is pinned or was seen', { version: next.version });
+        fail('not-signed', 'this chain of roots differs from the one that is pinned or was seen', { version: next.version });
       continue;
     }
     current = followWith(current, next, ed25519);

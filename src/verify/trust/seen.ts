@@ -50,9 +50,9 @@ export function parseSeen(text: string): Seen {
   try {
     value = JSON.parse(text);
   } catch {
-    return fail('malformed', 'what was seen of the log is not JSON');
+    return fail('malformed', 'the saved state of the log is not JSON');
   }
-  return v.decodeJson(schema, value, 'what was seen of the log does not have its form');
+  return v.decodeJson(schema, value, 'the saved state of the log is malformed');
 }
 
 /**

@@ -70,8 +70,8 @@ const TROUBLES: Readonly<Record<string, readonly [tone: Matter['tone'], next: st
   'peer-unreachable': ['warn', 'Look at the network between the two, and at "peers" in the configuration.'],
   'start-lost': ['warn', 'If its power did not fail, or another node says so too, find out who put old copies of tokens back.'],
   'clock-differs': ['warn', 'Set its clock, and see why its time service failed.'],
-  'account-service-away': ['warn', 'Repair the account service, or the way to it. People who are logged in can continue for a day.'],
-  'notices-wait': ['warn', "Repair the tenant's service. The nodes keep what they have to tell."],
+  'account-service-away': ['warn', 'Repair the account service, or the network to it. People who are logged in can continue for a day.'],
+  'notices-wait': ['warn', "Repair the tenant's service. The nodes keep the notices until then."],
   'notice-lost': ['warn', 'Ask the tenant why its service refused it.'],
 };
 /** These say themselves why a node is not ready. */
@@ -92,8 +92,7 @@ function troublesOf(nodes: readonly NodeOverview[]): readonly Matter[] {
 function matterOf(node: NodeOverview): readonly Matter[] {
   const { name, silent, standing, token, store, ready, metricsFault, hasRoom, behind = 0, troubles = [] } = node;
   const say = (tone: Matter['tone'], words: string, next: string): readonly Matter[] => [{ tone, words: `${name} ${words}`, next }];
-  if (silent !== undefined)
-    return say('bad', 'does not answer.', `Look whether it runs, and whether its address can be reached (${silent}).`);
+  if (silent !== undefined) return say('bad', 'does not answer.', `Check that it runs, and that its address can be reached (${silent}).`);
   if (token === false)
     return say('bad', 'cannot reach its security module.', 'Repair the HSM or its network. The node recovers by itself.');
   if (!ready && troubles.some((one) => UNREADY.has(wordOf(one)))) return [];
@@ -116,7 +115,7 @@ function matterOf(node: NodeOverview): readonly Matter[] {
     );
   if (hasRoom === false)
     return say('warn', 'takes no new accounts: its token is full.', 'Add a fleet. It still serves the accounts that it has.');
-  if (behind > 0) return say('info', `catches up: ${behind} changes to go.`, 'Nothing to do, unless it stays so.');
+  if (behind > 0) return say('info', `catches up: ${behind} changes to go.`, 'Do nothing, unless this continues.');
   return [];
 }
 

@@ -27,7 +27,7 @@ async function ask(): Promise<void> {
   } catch {
     // The page keeps the last overview, and says how old it is.
     if (overview === undefined) {
-      const words = 'Nothing answers. Look whether "holdfast operator page" still runs.';
+      const words = 'Nothing answers. Check that "holdfast operator page" still runs.';
       byId('now').replaceChildren(verdict('warn', 'No current data', element('p', {}, words)));
     }
   }

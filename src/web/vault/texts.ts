@@ -136,7 +136,7 @@ export const texts = {
       title: 'Check what you wrote down',
       lead: (group: number) => `Type group ${group} of your recovery code.`,
       label: (group: number) => `Group ${group}`,
-      wrong: 'This is not what the code says there. Compare it with your paper.',
+      wrong: 'This does not match that group of the code. Compare it with your paper.',
       again: 'Show the code again',
       finish: 'Protect my backups',
     },

@@ -34,7 +34,7 @@ export function drawCode(text: string): SVGElement {
 
 /** @throws `malformed` for a picture without a code that can be read */
 export async function readCode(picture: Blob): Promise<string> {
-  const image = await createImageBitmap(picture).catch(() => fail('malformed', 'this file is no picture'));
+  const image = await createImageBitmap(picture).catch(() => fail('malformed', 'this file is not a picture'));
   const scale = Math.min(1, SIDE_MAX / Math.max(image.width, image.height));
   const [width, height] = [Math.round(image.width * scale), Math.round(image.height * scale)];
   const context = new OffscreenCanvas(width, height).getContext('2d') ?? fail('malformed', 'this browser cannot read pictures');

@@ -59,7 +59,7 @@ function ask(): void {
 
 function reason(error: unknown): string {
   const why = error instanceof Error ? error.message : 'unknown';
-  return `Look at the address again. Perhaps it is another one, does not answer now, or does not let web pages read it (${visible(why)}).`;
+  return `Check the address. It may be wrong, or the server may be down or may not let web pages read it (${visible(why)}).`;
 }
 
 function complain(words: string): void {

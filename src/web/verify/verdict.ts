@@ -36,7 +36,7 @@ const VERDICTS: Readonly<Record<Verdict['outcome'], Omit<Verdict, 'outcome'>>> =
   unknown: {
     tone: 'warn',
     title: 'The check could not finish',
-    words: 'So it says neither yes nor no. Try again in an hour. If nothing changes, ask whoever runs the vault.',
+    words: 'The keys may be good or bad. Try again in an hour. If nothing changes, ask whoever runs the vault.',
   },
   bad: {
     tone: 'bad',

@@ -126,7 +126,7 @@ const items: readonly Item[] = [
         if ('problem' in got) return found('a file of evidence could not be fetched', { about, url, problem: got.problem });
         return got.digest === digest
           ? undefined
-          : found('a file of evidence has another digest', { about, url, got: got.digest, expected: digest });
+          : found('a file of evidence has the wrong digest', { about, url, got: got.digest, expected: digest });
       }),
   },
   {

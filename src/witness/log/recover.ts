@@ -47,7 +47,8 @@ export async function recoverLog(files: Files, keys: readonly Vkey[], cosigned: 
     tree.append(leafHash(leaf));
   }
   await requireRoot(tree, decided, 'the entries do not hash to what was decided');
-  if (cosigned.size > tree.size) refuse('the log went back behind what this witness cosigned', { log: tree.size, cosigned: cosigned.size });
+  if (cosigned.size > tree.size)
+    refuse('the log is shorter than the one that this witness cosigned', { log: tree.size, cosigned: cosigned.size });
   await requireRoot(tree, cosigned, 'this witness cosigned another tree');
   return { tree, leaves, entries: leaves.map(parseLeaf), published };
 }
@@ -104,5 +105,5 @@ function read<T>(what: string, parse: () => T): T {
 }
 
 function refuse(words: string, evidence: Evidence = {}): never {
-  return alarm(`the log on disk is not the one that was signed: ${words}. Put back the newest copy of dataDir, whole`, evidence);
+  return alarm(`the log on disk differs from the signed log: ${words}. Restore all of dataDir from its newest copy`, evidence);
 }

@@ -104,7 +104,7 @@ describe('a restore restores the other files, and says which ones it moved and w
     ]);
     const found = await bring();
     expect(found).toMatchObject([
-      { path: 'f', why: expect.stringContaining('cannot tell'), at: 'restored under other names/1 f' },
+      { path: 'f', why: expect.stringContaining('collides with'), at: 'restored under other names/1 f' },
       { path: long, why: expect.stringContaining('too long') },
     ]);
     const read = (...names: string[]) => readFileSync(join(back, ...names), 'utf8');

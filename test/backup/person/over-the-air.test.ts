@@ -91,7 +91,7 @@ it("a device says why the fleet's keys may be out of date, and encrypts nothing 
   await expect(back()).rejects.toMatchObject({ code: 'untrusted-bundle', evidence: { check: 'freshness' } });
   served = (await world.bundle()).line;
   expect(await back()).toMatchObject({ header: { recipient } });
-  expect(said, 'there is no account service').toContainEqual(expect.stringContaining('not asked whether it still keeps'));
+  expect(said, 'there is no account service').toContainEqual(expect.stringContaining('could not ask the fleet whether it still keeps'));
   expect(await home.load()).not.toHaveProperty('overStale');
 });
 

@@ -160,7 +160,7 @@ test('the desk replaces the socket of a killed program, but neither a file nor a
   await expect(openDesk(socket, new Gathering(entrusted), () => undefined)).rejects.toThrow(/another program waits/);
   const file = join(folder, 'file');
   writeFileSync(file, '');
-  await expect(openDesk(file, new Gathering(entrusted), () => undefined)).rejects.toThrow(/it is not a socket/);
+  await expect(openDesk(file, new Gathering(entrusted), () => undefined)).rejects.toThrow(/is not a socket/);
 });
 
 test("a custodian's command gives no share to a desk of a later version", async () => {
@@ -174,7 +174,7 @@ test("a custodian's command gives no share to a desk of a later version", async 
     visitor.write('{"type":"holdfast/custody/v2","ceremony":"","token":"","given":[],"needed":0}\n');
   });
   await new Promise<void>((resolve) => server.listen(later, resolve));
-  await expect(giveShare(later, cardOf(shares[0]!))).rejects.toThrow(refused('malformed', /does the other end run another version/));
+  await expect(giveShare(later, cardOf(shares[0]!))).rejects.toThrow(refused('malformed', /the other end may run a different version/));
   expect(received).toBe('');
   await new Promise((resolve) => server.close(resolve));
 });

@@ -236,7 +236,7 @@ describe('a node that asks another one refuses', () => {
     const { port } = await serve(await credentialsOf(one), { proofOf: () => new Promise(() => undefined) });
     const link = await reach(port, await credentialsOf(two), { inFlightMax: 1, callLimitMs: 300 });
     const first = link.proofOf(slot);
-    await expect(link.proofOf(slot)).rejects.toMatchObject({ message: expect.stringMatching(/1 calls wait/) });
+    await expect(link.proofOf(slot)).rejects.toMatchObject({ message: expect.stringMatching(/1 calls to it are already waiting/) });
     await expect(first).rejects.toMatchObject({ message: expect.stringMatching(/in time/) });
   });
 });

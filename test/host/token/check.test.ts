@@ -38,7 +38,7 @@ describe('a check of a device', () => {
 
   it('tells tokens of the same label apart by their serial number', async () => {
     const refusal = await checkHsm(hsm.config('twin')).catch((error) => error);
-    expect(refusal).toMatchObject({ code: 'configuration', message: expect.stringContaining('several tokens fit') });
+    expect(refusal).toMatchObject({ code: 'configuration', message: expect.stringContaining('several tokens match') });
     const [, serial = ''] = /serial (\w+)/.exec(refusal.evidence.tokens) ?? [];
     expect(await checkHsm({ ...hsm.config('twin'), serial })).toMatchObject({ label: 'twin', serial });
   });

@@ -54,5 +54,5 @@ it('a key that was imported is refused, although nobody can read it now', () => 
     [P11.CKA_SENSITIVE]: true,
     [P11.CKA_EXTRACTABLE]: false,
   });
-  expect(() => readBack(session, NODE_KEYS.tags)).toThrow('CKA_ALWAYS_SENSITIVE of a key is not what it must be');
+  expect(() => readBack(session, NODE_KEYS.tags)).toThrow('CKA_ALWAYS_SENSITIVE of a key has the wrong value');
 });

@@ -44,11 +44,11 @@ test('a text counts code points, and a URL loses the white space that parsers sk
   expect(v.parse(v.url(), ' https://a.exam\nple ')).toBe('https://a.example');
 });
 
-test('a value that does not fit its own schema is not stored, and an unknown member is not sent', () => {
+test('a value that does not match its own schema is not stored, and an unknown member is not sent', () => {
   const schema = v.strictObject({ key: binary(2) });
-  expect(() => encodeJson(schema, { key: new Uint8Array(3) })).toThrow(/does not fit its own schema: key: Too big/);
+  expect(() => encodeJson(schema, { key: new Uint8Array(3) })).toThrow(/does not match its own schema: key: Too big/);
   const more = { key: new Uint8Array(2), secret: SECRET };
-  expect(() => encodeText(schema, more)).toThrow(/does not fit its own schema: secret/);
+  expect(() => encodeText(schema, more)).toThrow(/does not match its own schema: secret/);
 });
 
 test('each kind of reply of a peer is encoded as that kind', () => {

@@ -54,10 +54,10 @@ describe('an entry is refused', () => {
   const absent = (node: string) => ({ node, signed: 'cd'.repeat(32) });
   const lies: readonly (readonly [string, string, (value: ReturnType<typeof good>) => void])[] = [
     ['for another type', 'type: Invalid input', (v) => (v.type = 'holdfast/fleet-bundle/v2')],
-    ['that lies about a node id', 'id of a node is not', (v) => (v.fleets[0].nodes[1].id = 'ab'.repeat(32))],
-    ['that lies about the fleet id', 'id of a fleet is not', (v) => (v.fleets[0].id = 'ab'.repeat(32))],
-    ['whose fleet belongs to another namespace', 'id of a fleet is not', (v) => (v.namespace = 'example.com/vault')],
-    ['whose nodes stand in another order', 'id of a fleet is not', (v) => v.fleets[0].nodes.reverse()],
+    ['that lies about a node id', 'id of a node does not match', (v) => (v.fleets[0].nodes[1].id = 'ab'.repeat(32))],
+    ['that lies about the fleet id', 'id of a fleet does not match', (v) => (v.fleets[0].id = 'ab'.repeat(32))],
+    ['whose fleet belongs to another namespace', 'id of a fleet does not match', (v) => (v.namespace = 'example.com/vault')],
+    ['whose nodes stand in another order', 'id of a fleet does not match', (v) => v.fleets[0].nodes.reverse()],
     ['with another quorum', 'threshold must equal', (v) => (v.fleets[0].quorum = 3)],
     ['with a threshold below the quorum', 'threshold must equal', (v) => (v.fleets[0].threshold = 1)],
     ['with a sealing key of another node', 'must be different', (v) => (v.fleets[0].nodes[0].sealingKey = v.fleets[0].nodes[1].sealingKey)],

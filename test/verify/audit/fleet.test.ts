@@ -256,7 +256,7 @@ describe('verify --live', () => {
         () => live(first),
       );
       expect({ code: stale.code, results: results(stale) }).toEqual({ code: 1, results: ['noted', 'bad', 'noted'] });
-      expect(stale.nodes[1]!.words).toContain('an old answer, replayed');
+      expect(stale.nodes[1]!.words).toContain('a replay of an old answer');
       const nothing = await inPlaceOfTheSecond(
         async () => '{"node":1}',
         () => live(first),
@@ -281,7 +281,7 @@ describe('verify --live', () => {
       const earlier = await live(first);
       expect({ code: earlier.code, words: earlier.nodes.map(({ words }) => words) }).toEqual({
         code: 1,
-        words: Array.from({ length: 3 }, () => 'The node serves another entry than this one.'),
+        words: Array.from({ length: 3 }, () => 'The node serves a different entry.'),
       });
       // The evidence of the earlier entry stays true.
       const asking = readClaims(readFileSync(join(place, 'VERIFY.txt'), 'utf8')).filter(({ command }) =>

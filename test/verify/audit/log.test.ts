@@ -151,7 +151,10 @@ describe(
       expect(report).toMatchObject({ code: 1, outcome: 'bad' });
       const wordsFor = (name: string) => report.findings.filter((one) => one.name === name).map(({ words }) => words);
       expect(wordsFor('entry 3')).toEqual(
-        expect.arrayContaining(['The sequence is not one more than that of the entry before.', 'A fleet that is not retired is missing.']),
+        expect.arrayContaining([
+          'The sequence number does not follow that of the previous entry.',
+          'A fleet that is not retired is missing.',
+        ]),
       );
       expect(wordsFor('entry 4')).toEqual(
         expect.arrayContaining(['A fleet that is not retired is missing.', 'A node did not sign the entry that names it.']),

@@ -116,8 +116,8 @@ describe('a chain of roots', () => {
 
   test('that branched off before what the client knows is refused', () => {
     const branch = signedBy({ version: 2, expires: '2029-01-01T00:00:00Z' }, all);
-    expect(refusalText(() => openRoots({ pinned: second, chain: [branch] }))).toContain('another chain');
-    expect(refusalText(() => openRoots({ pinned, seen: second, chain: [branch] }))).toContain('another chain');
+    expect(refusalText(() => openRoots({ pinned: second, chain: [branch] }))).toContain('chain of roots differs');
+    expect(refusalText(() => openRoots({ pinned, seen: second, chain: [branch] }))).toContain('chain of roots differs');
   });
 
   test('into another namespace is refused', () => {
@@ -154,11 +154,11 @@ describe('a root is refused', () => {
     ['with a key on no side', 'not exactly the keys', (v) => v.signed.holdfast.sides.operator.pop()],
     [
       'with a key under an id that is not its own',
-      'not that of the key',
+      'does not match its key',
       (v) => (v.signed.keys[v.signed.roles.root.keyids[0]].keyval.public = '00'.repeat(32)),
     ],
     ['with a key that is not listed', 'not listed', (v) => delete v.signed.keys[v.signed.roles.root.keyids[0]]],
-    ['with a key that no role names', 'exactly those', (v) => (v.signed.keys['ab'.repeat(32)] = Object.values(v.signed.keys)[0])],
+    ['with a key that no role names', 'exactly the keys that', (v) => (v.signed.keys['ab'.repeat(32)] = Object.values(v.signed.keys)[0])],
     ['with a key of another kind', 'keytype', (v) => (v.signed.keys[v.signed.roles.root.keyids[0]].keytype = 'rsa')],
     ['whose roles release by another threshold', 'role targets', (v) => (v.signed.roles.targets.threshold = 1)],
     ['whose roles release by other keys', 'role snapshot', (v) => v.signed.roles.snapshot.keyids.pop()],

@@ -90,7 +90,7 @@ function evidenceOf(entry: FleetEntry, { fleets }: OperatorConfig, more: readonl
   for (const named of filesNamedBy(entry)) {
     const file =
       byDigest.get(named.digest) ??
-      fail('configuration', 'the entry names a file that is not at hand: give it with --files', {
+      fail('configuration', 'the entry names a file that is missing: give it with --files', {
         about: named.about,
         url: named.url,
         digest: named.digest,

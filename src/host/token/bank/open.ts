@@ -25,7 +25,7 @@ export function inspectBank(shelf: Shelf): Proven {
 export function openBank(shelf: Shelf, options: Claim & InsideOptions = {}): Bank {
   const { knownSequence = 0n } = options;
   const named = shelf.findAll('root').find(({ whole }) => whole !== undefined)?.whole?.bank;
-  if (named === undefined) fail('token-unsuitable', 'the counters in the token are not proven: there is no whole root object');
+  if (named === undefined) fail('token-unsuitable', 'the counters in the token are not proven: there is no complete root object');
   const owner = takeOwnership(shelf, named, options);
   const found = shelf.findAll();
   const proven = prove(found.flatMap(({ whole }) => whole ?? []));

@@ -27,7 +27,7 @@ export function needsStart({ knownSequence, resumes }: Claim, foundSequence: big
   return resumes !== true || foundSequence !== knownSequence;
 }
 
-const TAKEN = 'another process took this token: nothing more is counted here';
+const TAKEN = 'another process took this token: this process counts no more guesses';
 
 /**
  * Replaces any other owner.

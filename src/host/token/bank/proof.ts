@@ -83,7 +83,7 @@ function standingOf(root: Root, chain: readonly Link[]): Pick<Proven, 'quarantin
 function newestRoot(objects: readonly Whole[]): { body: Root; seal: Uint8Array } {
   const roots = objects.filter((object) => object.kind === 'root').toSorted((a, b) => (a.body.version < b.body.version ? 1 : -1));
   const [newest, second] = roots;
-  if (newest === undefined) return refuse('there is no whole root object');
+  if (newest === undefined) return refuse('there is no complete root object');
   if (second !== undefined && second.body.version === newest.body.version)
     refuse('there are two roots', { version: `${newest.body.version}` });
   if (newest.body.pages.length === 0) refuse('the root names no page');
@@ -97,7 +97,7 @@ function newestRoot(objects: readonly Whole[]): { body: Root; seal: Uint8Array }
 function namedPage(objects: readonly Whole[], seal: Uint8Array, index: number, pages: number): Page {
   const page = objects.find((object) => object.kind === 'page' && equalBytes(object.seal, seal));
   if (page?.kind !== 'page') return refuse('a page is missing', { index, pages });
-  if (page.body.index !== index || page.body.pages !== pages) refuse('a page stands in the wrong place', { index, found: page.body.index });
+  if (page.body.index !== index || page.body.pages !== pages) refuse('a page is in the wrong position', { index, found: page.body.index });
   return page.body;
 }
 

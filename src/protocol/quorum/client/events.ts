@@ -49,7 +49,7 @@ export function* askEvents(client: Client): ClientMachine<AccountEvents> {
     if (told.size >= client.fleet.quorum) return { nodes: [...told.keys()], events: merge(client, [...told.values()]) };
     yield* act('turn', {});
   }
-  return failAsAgreed(weighRefusals(client, refusals), `fewer than ${client.fleet.quorum} nodes tell the events of this account`);
+  return failAsAgreed(weighRefusals(client, refusals), `fewer than ${client.fleet.quorum} nodes report the events of this account`);
 }
 
 function merge({ fleet }: Client, feeds: readonly Feed[]): SeenEvent[] {

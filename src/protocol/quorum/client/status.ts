@@ -95,7 +95,7 @@ export function* askStatus(client: Client): ClientMachine<SlotStatus> {
     }
     yield* act('turn', {});
   }
-  return best ?? failAsAgreed(weighRefusals(client, refusals), `fewer than ${client.fleet.quorum} nodes say how this account stands`);
+  return best ?? failAsAgreed(weighRefusals(client, refusals), `fewer than ${client.fleet.quorum} nodes report the status of this account`);
 }
 
 function generationSaid({ fleet }: Pick<Client, 'fleet'>, reports: readonly Status[]): number {
@@ -114,7 +114,7 @@ export function* askPresence(client: Client): ClientMachine<SlotStatus> {
   if (isHidden(client, status)) {
     return fail(
       'no-quorum',
-      'the nodes say that something is registered here, and none shows it: ask again when all are up. If they have lost it, deposit anew',
+      'the nodes report a registration, but none returns it: ask again when all are up. If they have lost it, deposit again',
     );
   }
   return status;

@@ -26,7 +26,7 @@ export function* activate(member: Member, standing: ProvenRegistration, sharesGo
   // The digest does not cover the sealed shares, only their hashes. (Attack: a coordinator cuts the shares off an
   // activation. If members accepted it, neither the old nor the new passcode would work.)
   if (generation > counters.active && lacksShare(member, registration) && !sharesGone) {
-    return refuse('share-refused', 'the registration came without the share of this member: send it whole');
+    return refuse('share-refused', 'the registration came without the share of this member: send it with its shares');
   }
   const stored = record?.standing && registrationOf(record.standing, member.fleet);
   // If the stored record lacks this member's share, because its sender had erased it or left it out, a whole

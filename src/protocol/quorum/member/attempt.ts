@@ -88,7 +88,7 @@ export function* answer(member: Member, ask: Ask & { op: 'answer' }): Machine<Re
   // Refuse before counting anything: a refusal must not cost a guess.
   if (lacksShare(member, current)) {
     if (exhausted(counters, guesses)) return yield* outOfRange(member, view, guesses, asked);
-    return refuse('share-refused', 'this member has no share of that registration: send it whole');
+    return refuse('share-refused', 'this member has no share of that registration: send it with its shares');
   }
   let { sequence } = view;
   if (counters.tried < attempt || !isKnown(view, says)) {
@@ -115,7 +115,7 @@ function guessable(member: Member, view: View, asked: { generation: number; dige
   if ('refused' in current) return current;
   if (current.core.tombstone) return refuse('not-found', 'what was registered here is deleted');
   // (Attack: somebody who obtained the value that a passkey returns asks for an answer without the passkey.)
-  return current.core.place.way.kind === 'passkey' ? refuse('not-allowed', 'a passkey is not guessed: show its assertion') : current;
+  return current.core.place.way.kind === 'passkey' ? refuse('not-allowed', 'a passkey needs an assertion, not a guess') : current;
 }
 
 type Attempt = Message<'client/request'> & { readonly element: Id };
@@ -124,7 +124,7 @@ type Attempt = Message<'client/request'> & { readonly element: Id };
 function readAttempt(member: Member, ask: Ask & { op: 'attempt-vote' | 'answer' }): Attempt {
   const asked = readRequest(member, ask, 'attempt');
   const element = hash(ask.element);
-  if (asked.body !== element) fail('malformed', 'the element is not the one that the client signed for');
+  if (asked.body !== element) fail('malformed', 'the element differs from the one that the client signed');
   return { ...asked, element };
 }
 

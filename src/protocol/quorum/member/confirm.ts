@@ -36,7 +36,7 @@ export function* confirm(member: Member, { confirm, votes, acks: given }: Confir
     // acknowledged this success never states a lock with these counters, and every lock's certificate needs at least
     // one of those members. So the promise has become pointless.
     if (counters.locked && acks === undefined) {
-      return refuse('locked', 'a lock statement was given: a confirmation needs the acknowledgements of a quorum here');
+      return refuse('locked', 'this member signed a lock statement, so a confirmation needs the acknowledgements of a quorum');
     }
     const next = counters.locked ? afterUnlock(counters, attempt) : afterConfirmation(counters, attempt);
     sequence = yield* perform('commit', { slot, counters: next });

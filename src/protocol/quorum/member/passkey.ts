@@ -30,7 +30,7 @@ export function* tellNonce(member: Member, ask: Ask & { op: 'nonce' }): Machine<
 export function* answerAssertion(member: Member, ask: Ask & { op: 'assert' }): Machine<Reply> {
   const { slot, generation, digest, nonce, body } = readRequest(member, ask, 'assert');
   const element = hash(ask.element);
-  if (body !== element) fail('malformed', 'the element is not the one that the client signed for');
+  if (body !== element) fail('malformed', 'the element differs from the one that the client signed');
   const view = yield* perform('load', { slot });
   const current = inForceAs(member, view, { generation, digest });
   if ('refused' in current) return current;
@@ -48,7 +48,7 @@ export function* answerAssertion(member: Member, ask: Ask & { op: 'assert' }): M
   // Record the use before answering, so that the owner sees it. If it could not be recorded, a repeated request gets
   // no answer either.
   if (spent === 'first') yield* note(view, current, signCount, element);
-  else if (view.record?.passkey?.element !== element) return refuse('passkey-refused', 'this passkey was used again since');
+  else if (view.record?.passkey?.element !== element) return refuse('passkey-refused', 'this passkey has been used for a later request');
   const evaluated = yield* perform('evaluate', { registration: current, element: ask.element });
   return yield* say(member, 'node/answer', { slot, generation, digest, attempt: 0, element, nonce, evaluated, sequence: view.sequence });
 }
@@ -59,7 +59,9 @@ function barrierTo(member: Member, view: View, current: Registration): Refusal |
   if (place.way.kind !== 'passkey') return refuse('not-allowed', 'an assertion opens what was registered for a passkey, and nothing else');
   // A token that was rolled back may have forgotten that the owner removed this passkey.
   if (!votesOn(member, view, current)) return refuse('quarantined', 'this member does not answer for this generation');
-  return lacksShare(member, current) ? refuse('share-refused', 'this member has no share of that registration: send it whole') : undefined;
+  return lacksShare(member, current)
+    ? refuse('share-refused', 'this member has no share of that registration: send it with its shares')
+    : undefined;
 }
 
 /** @returns the authenticator's signature counter, or a refusal */

@@ -61,14 +61,14 @@ export function* voteForRegistration(member: Member, ask: Ask & { op: 'register-
   // Without this limit, one compromised node could make a client use up all numbers at once (docs/design.md,
   // "Choosing numbers").
   if (generation > voted + GENERATION_STEP) {
-    return refuse('stale-generation', `expected at most ${GENERATION_STEP} beyond the last vote`, { voted });
+    return refuse('stale-generation', `expected a generation at most ${GENERATION_STEP} beyond the last vote`, { voted });
   }
-  if (voted === 0 && !view.hasRoom) return refuse('token-full', 'the token takes no new slot');
+  if (voted === 0 && !view.hasRoom) return refuse('token-full', 'the token has no room for a new slot');
   if (voted === 0 && (yield* isFull(member, registration))) {
     return refuse('tenant-full', 'this tenant has as many accounts as it may have', { accountsMax: member.accountsMax ?? 0 });
   }
   if (!withinTenant(member, registration))
-    return refuse('not-allowed', 'the tenant bounds how long replacements wait', { ...member.coolingOff });
+    return refuse('not-allowed', 'the waiting time is outside the limits of the tenant', { ...member.coolingOff });
   const account = yield* accountOf(member, caller.place, heard);
   if ('refused' in account) return account;
   const barrier = yield* barrierTo(member, ask, view, record, account);
@@ -131,7 +131,9 @@ function* barrierTo(
   if (open !== undefined || isEmpty) return open;
   if (approved) {
     const leftMs = handedOverMs(member, account, ask.registration, ask.approval);
-    return leftMs > 0 ? coolingOff(leftMs, 'this backup key is being replaced, and for now only the new one decides') : undefined;
+    return leftMs > 0
+      ? coolingOff(leftMs, 'this backup key is being replaced, and for now only the new key can approve changes')
+      : undefined;
   }
   return yield* mayStand(member, view, record, account, ask.registration);
 }

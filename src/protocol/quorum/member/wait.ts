@@ -37,7 +37,7 @@ type About = Pick<Message<'node/wait'>, 'slot' | 'generation' | 'digest' | 'atte
 /** Returns the signed refusal of a guess that comes too soon. Like every refusal it changes nothing. */
 export function* tooSoon(member: Member, { slot, generation, digest, attempt, nonce }: About, waitMs: number): Machine<Refusal> {
   const statement = yield* say(member, 'node/wait', { slot, generation, digest, attempt, nonce, waitMs });
-  const refusal = refuse('rate-limited', 'the next guess is counted later', { secondsLeft: Math.ceil(waitMs / 1000) });
+  const refusal = refuse('rate-limited', 'it is too soon for the next guess', { secondsLeft: Math.ceil(waitMs / 1000) });
   return { ...refusal, statement };
 }
 

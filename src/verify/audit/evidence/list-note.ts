@@ -56,7 +56,7 @@ export function auditListNote(files: Files, about: About | undefined, operator: 
     return finding(
       'list',
       'unknown',
-      `NOBODY SIGNED the list of files: it was published without the operator's key, or somebody else made the list anew. Only its digest protects the page, VERIFY.txt and the certificates: compare it with the feed as you or others got it: ${list}`,
+      `NOBODY SIGNED the list of files: it was published without the operator's key, or somebody else replaced the list. Only its digest protects the page, VERIFY.txt and the certificates: compare it with the feed as you or others got it: ${list}`,
       evidence,
     );
   try {

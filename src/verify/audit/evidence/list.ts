@@ -16,7 +16,7 @@ export function formatList(files: Files): string {
 /** @throws `malformed` */
 export function parseList(text: string): ReadonlyMap<string, Id> {
   const lines = text.split('\n');
-  if (lines.pop() !== '' || lines.length === 0 || lines.length > FILES_MAX) return fail('malformed', 'the list of files is not whole');
+  if (lines.pop() !== '' || lines.length === 0 || lines.length > FILES_MAX) return fail('malformed', 'the list of files is incomplete');
   const listed = lines.map((line): readonly [string, Id] => {
     const [, digest, path] = LINE.exec(line) ?? [];
     return digest === undefined || path === undefined
@@ -24,5 +24,5 @@ export function parseList(text: string): ReadonlyMap<string, Id> {
       : [path, digest as Id];
   });
   const list = new Map(listed);
-  return list.size === listed.length ? list : fail('malformed', 'the list of files names one twice');
+  return list.size === listed.length ? list : fail('malformed', 'the list of files names a file twice');
 }

@@ -87,7 +87,7 @@ describe('a torn object file', () => {
       'last commit lost',
       'the counters in the token are not proven: a page is missing',
       'the counters in the token are not proven: the journal has a gap',
-      'the counters in the token are not proven: there is no whole root object',
+      'the counters in the token are not proven: there is no complete root object',
       'whole',
     ]);
     expect(outcomes.get('last commit lost')).toBe(4);

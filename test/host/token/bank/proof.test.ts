@@ -89,6 +89,6 @@ describe('the proof of a counter bank', () => {
     const { shelf, proven, refusal } = used();
     const [a, b, ...others] = proven.root.pages;
     shelf.create(proven.bank, 'root', { ...proven.root, version: proven.root.version + 1n, pages: [b!, a!, ...others] });
-    expect(refusal()).toContain('wrong place');
+    expect(refusal()).toContain('wrong position');
   });
 });

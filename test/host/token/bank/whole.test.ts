@@ -24,7 +24,7 @@ describe('a bank with damaged objects', () => {
   it('is refused with a specific error without a root, with a missing page or journal object, with two roots, and with parts of two banks', () => {
     const noRoot = used().shelf;
     for (const name of kinds(noRoot, 'root')) noRoot.objects.delete(name);
-    expect(refusal(noRoot)).toContain('no whole root');
+    expect(refusal(noRoot)).toContain('no complete root');
 
     const noPage = used().shelf;
     noPage.objects.delete(kinds(noPage, 'page')[2]!);
