@@ -146,6 +146,7 @@ export const ofNodes = [
     'src/client/algorithms.ts',
     [
       ['believes every Ed25519 signature of a bundle', 'await verifyByWebCrypto(...question)', 'true'],
+      ['verifies all signatures of a forged root', 'isWorthIt && ', ''],
       ['verifies ahead only with what the client has seen', '[options.seen, undefined]', '[options.seen]'],
       ['verifies nothing ahead once the roots have expired', 'nowMs: 0, ', ''],
     ],

@@ -12,6 +12,12 @@ import { mlDsaFor } from './load-ml-dsa.ts';
 
 type Question = Parameters<VerifyBytes>;
 
+/**
+ * How many signatures are verified after a bad one, so that the other checks can still report what they find. That is
+ * enough for all keys of a root. The rest count as bad. (Attack: a node sends forged roots with a thousand signatures.)
+ */
+const AFTER_BAD_MAX = 70;
+
 const indexIn = (questions: readonly Question[], [key, message, signature]: Question): number =>
   questions.findIndex(([k, m, s]) => equalBytes(s, signature) && equalBytes(k, key) && equalBytes(m, message));
 
@@ -24,7 +30,11 @@ const indexIn = (questions: readonly Question[], [key, message, signature]: Ques
 export async function algorithmsFor(bundle: string, options: Omit<VerifyOptions, 'purpose'>): Promise<Algorithms> {
   const questions = rehearse(bundle, options);
   const answers: boolean[] = [];
-  for (const question of questions) answers.push(await verifyByWebCrypto(...question));
+  for (const question of questions) {
+    const firstBad = answers.indexOf(false);
+    const isWorthIt = firstBad < 0 || answers.length - firstBad <= AFTER_BAD_MAX;
+    answers.push(isWorthIt && (await verifyByWebCrypto(...question)));
+  }
   return {
     ed25519: (...question) => answers[indexIn(questions, question)] ?? alarm('a signature was not verified ahead of the checks'),
     mlDsa44: await mlDsaFor(bundle),

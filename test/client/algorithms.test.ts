@@ -1,4 +1,5 @@
 /** A client verifies Ed25519 by WebCrypto ahead of the checks, and comes to the verdict that nodes come to. */
+import { canonicalize } from '@tufjs/canonical-json';
 import { afterEach, expect, test, vi } from 'vitest';
 import { algorithmsFor } from '../../src/client/algorithms.ts';
 import { memoryKnown } from '../../src/client/known.ts';
@@ -34,6 +35,21 @@ test('the answers serve for a recovery under expired roots, with what was seen a
   const other = world.makeRoot({ version: 2, expires: '2099-01-01T00:00:00Z' }, [...world.operatorRoots, ...world.witnessRoots]);
   const algorithms = await algorithmsFor(line, { ...later, seen: { ...seen, roots: other } });
   for (const one of [later, { ...later, seen: undefined }]) expect(verdictOf(line, one, algorithms).trusted).toBe(true);
+});
+
+test('a forged root costs few verifications, however many signatures it has', async () => {
+  const root = JSON.parse(roots.at(-1) ?? '');
+  const [{ keyid, sig }] = root.signatures;
+  const signatures = Array.from({ length: 128 }, (_, i) => ({
+    keyid,
+    sig: `${sig.slice(0, 64)}${`${i}`.padStart(4, '0').padEnd(64, '0')}`,
+  }));
+  const forged = JSON.stringify({ ...JSON.parse(line), roots: [canonicalize({ ...root, signatures })] });
+  const verify = vi.spyOn(crypto.subtle, 'verify');
+  expect(verdictOf(forged, options, await algorithmsFor(forged, options)).checks[1]).toMatchObject({
+    words: expect.stringContaining('does not verify'),
+  });
+  expect(verify.mock.calls.length).toBeLessThan(100);
 });
 
 test('a signature that was not verified ahead does not pass', async () => {
