@@ -5,7 +5,10 @@
 import * as v from 'valibot';
 import { fail } from './errors.ts';
 
-export type Issue = v.GenericIssue;
+export interface Issue extends v.GenericIssue {
+  /** If the issue is an unknown member: all unknown members of the same object. */
+  unknown?: readonly string[];
+}
 
 /** Whether the issue is a member that a strict object does not know. The last step of its path names that member. */
 export const isUnknownMember = ({ type, expected }: Issue): boolean => type === 'strict_object' && expected === 'never';
@@ -29,7 +32,7 @@ function message(issue: Issue): string {
 
 const FIRST = { message, abortEarly: true };
 
-/** Returns the value, or all that is wrong with it. Of the unknown members of an object it names only the first. */
+/** Returns the value, or all that is wrong with it. */
 export function examine<T>(schema: v.GenericSchema<unknown, T>, value: unknown): v.SafeParseResult<v.GenericSchema<unknown, T>> {
   return v.safeParse(schema, value, { message, abortPipeEarly: true });
 }

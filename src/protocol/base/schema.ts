@@ -4,6 +4,7 @@
  * may use zod.
  */
 import * as v from 'valibot';
+import { type Issue, isUnknownMember } from './schema-parse.ts';
 
 export type { InferInput as Input, InferOutput as Output } from 'valibot';
 export {
@@ -44,9 +45,18 @@ function withoutArrays<S extends v.GenericSchema>(schema: S): S {
   return refusing(schema, Array.isArray, 'Invalid input: expected object, received array');
 }
 
-/** Refuses unknown members. */
+/** Refuses unknown members. valibot reports only the first, so this adds the others to its issue. */
 export function strictObject<const E extends v.ObjectEntries>(entries: E): v.StrictObjectSchema<E, undefined> {
-  return withoutArrays(v.strictObject(entries));
+  const strict = withoutArrays(v.strictObject(entries));
+  const run: (typeof strict)['~run'] = (dataset, config) => {
+    const { value } = dataset;
+    const read = strict['~run'](dataset, config);
+    const last: Issue | undefined = read.issues?.at(-1);
+    if (last?.path?.length === 1 && isUnknownMember(last))
+      last.unknown = Object.keys(value as object).filter((name) => !Object.hasOwn(entries, name));
+    return read;
+  };
+  return { ...strict, '~run': run };
 }
 
 /** Drops unknown members. */

@@ -20,28 +20,29 @@ const LEVELS_MAX = 8;
  */
 export function readIgnoring<T>(schema: Schema<T>, value: unknown): T & { readonly ignored: readonly string[] } {
   const names = new Set<string>();
-  // Each round deletes one member of every object, and `ignorable` bounds the number of rounds.
+  // The first round deletes all unknown members. (Attack: with a round for each, an unsigned entry takes a second.)
   for (;;) {
     const read = examine(schema, value);
     if (read.success) return { ...read.output, ignored: [...names] };
-    const { issues } = read;
+    const issues: readonly Issue[] = read.issues;
     const other = issues.find((issue) => !isUnknownMember(issue));
     if (other !== undefined) fail('malformed', `the fleet entry: ${describeIssue(other, 'the line')}`);
     // All issues are about unknown members, so `ignorable` itself has passed the schema.
     const { ignorable = [] } = value as { readonly ignorable?: readonly string[] };
-    for (const issue of issues) names.add(takeOut(issue, ignorable));
+    for (const issue of issues) for (const key of issue.unknown ?? [String(issue.input)]) names.add(takeOut(issue, key, ignorable));
   }
 }
 
-function takeOut({ path, input }: Issue, ignorable: readonly string[]): string {
-  const member = (path ?? []).flatMap(({ key }) => (typeof key === 'string' ? key : [])).join('.');
+function takeOut({ path }: Issue, key: string, ignorable: readonly string[]): string {
+  const above = (path ?? []).slice(0, -1).flatMap((step) => (typeof step.key === 'string' ? step.key : []));
+  const member = [...above, key].join('.');
   if (!ignorable.includes(member))
     fail(
       'unrecognised',
       `this release does not know a member of the fleet entry, and must not ignore it: update this program (${member})`,
       { member },
     );
-  const [holder, key] = [path?.at(-1)?.input as Record<string, unknown>, String(input)];
+  const holder = path?.at(-1)?.input as Record<string, unknown>;
   if (!isShallow(holder[key], LEVELS_MAX)) fail('malformed', `the fleet entry: ${key}: expected at most ${LEVELS_MAX} levels`);
   delete holder[key];
   return member;

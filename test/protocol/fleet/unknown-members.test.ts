@@ -4,7 +4,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { Code } from '../../../src/protocol/base/errors.ts';
+import * as v from '../../../src/protocol/base/schema.ts';
 import { activeFleet, parseEntry, requireKnown } from '../../../src/protocol/fleet/entry.ts';
+import { readIgnoring } from '../../../src/protocol/fleet/unknown-members.ts';
 import { refused } from '../../refusal.ts';
 
 const golden = (name: string) => readFileSync(join(import.meta.dirname, `golden/${name}.golden.json`), 'utf8').trimEnd();
@@ -50,4 +52,13 @@ describe('an entry is refused', () => {
 test('whoever signs or admits an entry may not ignore any of its JSON members', () => {
   expect(requireKnown(parseEntry(golden('entry'))).digest).toBe(parseEntry(golden('entry')).digest);
   expect(() => requireKnown(parseEntry(golden('later')))).toThrow(refused('unrecognised', 'update this program first'));
+});
+
+test('many unknown members cost no more passes than one', () => {
+  let passes = 0;
+  const counted = v.custom(() => ++passes > 0);
+  const names = Array.from({ length: 32 }, (_, i) => `later${i}`);
+  const value = { counted: 1, ignorable: names, ...Object.fromEntries(names.map((name) => [name, 1])) };
+  expect(readIgnoring(v.strictObject({ counted, ignorable: v.array(v.string()) }), value).ignored).toEqual(names);
+  expect(passes).toBe(2);
 });
