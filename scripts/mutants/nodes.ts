@@ -135,6 +135,11 @@ export const ofNodes = [
     ['test/protocol/fleet/unknown-members.test.ts'],
   ),
   ...mutants(
+    'src/host/http/front.ts',
+    [['takes any number of pipelined requests', 'boundPipeline(app)', 'app']],
+    ['test/host/http/front.test.ts'],
+  ),
+  ...mutants(
     'src/protocol/tlog/ed25519.ts',
     [
       ['takes an Ed25519 signature whose R has small order', ' && isStrongPoint(r)', ''],

@@ -2,7 +2,7 @@
  * The HTTPS server with its protection, for a node's clients and for the readers of a log. It bounds connections,
  * time and rate, sets safe headers, and traces requests without their contents.
  */
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerResponse } from 'node:http';
 import type { Express, RequestHandler } from 'express';
 import express from 'express';
 import { rateLimit } from 'express-rate-limit';
@@ -37,6 +37,7 @@ const MINUTE_MS = 60_000;
 const KEEP_ALIVE_MS = 90_000;
 /** More than the longest conversation takes. It ends connections of clients that do not read the answer. */
 const IDLE_MS = 2 * MINUTE_MS;
+const PIPELINED_MAX = 8;
 
 /**
  * An Express application that reveals nothing about itself, trusts only the configured proxies, and traces requests.
@@ -96,6 +97,22 @@ function askForBodies(server: Server): void {
   });
 }
 
+/**
+ * Ends a connection on which too many requests wait for their answers. Node handles all requests of a packet at once.
+ * (Attack: 64 KB of pipelined requests make 60 MB of answers that nobody reads.)
+ */
+function boundPipeline(handle: RequestListener): RequestListener {
+  const waiting = new WeakMap<object, number>();
+  return (request, response) => {
+    const { socket } = request;
+    const count = (change: number) => waiting.set(socket, (waiting.get(socket) ?? 0) + change);
+    if ((waiting.get(socket) ?? 0) >= PIPELINED_MAX) return void socket.destroy();
+    count(1);
+    response.once('finish', () => count(-1));
+    handle(request, response);
+  };
+}
+
 export function limitRate(requestsPerMinute: number): RequestHandler {
   return rateLimit({
     windowMs: MINUTE_MS,
@@ -118,7 +135,7 @@ export function serveFront(app: Express, options: FrontOptions): Promise<Listene
       keepAliveTimeout: KEEP_ALIVE_MS,
       connectionsCheckingInterval: Math.ceil(requestLimitMs / 4),
     },
-    app,
+    boundPipeline(app),
   );
   askForBodies(server);
   return serveTls(server, {

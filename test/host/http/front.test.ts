@@ -95,6 +95,16 @@ it('a listener refuses a non-canonical path, and a second Host header', async ()
   expect(await ask('/ask', 'host: b\r\n')).toMatch(/^HTTP\/1.1 400/);
 });
 
+it('a listener answers eight pipelined requests, and ends a connection with more', async () => {
+  const port = await serve([]);
+  const answersTo = async (count: number) => {
+    const requests = `${'GET / HTTP/1.1\r\nhost: a\r\n\r\n'.repeat(count - 1)}GET / HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\r\n`;
+    return (await converse(port, requests)).split('HTTP/1.1 404').length - 1;
+  };
+  expect(await answersTo(8)).toBe(8);
+  expect(await answersTo(100)).toBeLessThan(100);
+});
+
 it('a listener asks for a body only if the pass and the length are valid', async () => {
   const port = await serve([]);
   const ask = (length: number, pass = '') => {
@@ -110,7 +120,8 @@ it('a listener asks for a body only if the pass and the length are valid', async
 /** Sends `head`, and `body` when something was answered. @returns all that the listener said until it closed */
 async function converse(port: number, head: string, body = ''): Promise<string> {
   const socket = connect({ host: '127.0.0.1', port, rejectUnauthorized: false });
-  socket.write(head);
+  // A listener that ends the connection may reset it.
+  socket.on('error', () => undefined).write(head);
   let answer = '';
   socket.on('data', (chunk) => {
     if (answer === '') socket.write(body);
