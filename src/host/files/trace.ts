@@ -3,6 +3,7 @@
  * answers no requests and cannot even shut down. Lines that do not fit into the buffer are dropped and counted.
  */
 import { type Logger, type LoggerOptions, pino } from 'pino';
+import { visibleJson } from '../../protocol/base/visible.ts';
 
 /** How many bytes to buffer for a slow reader. */
 const WAITING_BYTES_MAX = 1_048_576;
@@ -28,7 +29,8 @@ export function openTrace(options: LoggerOptions, out: Out = process.stderr): Tr
   };
   const logger = pino(options, {
     write(line: string) {
-      write(line);
+      // People read traces in terminals, and lines quote the words of others.
+      write(visibleJson(line));
       if (dropped === reported || out.writableLength > 0) return;
       reported = dropped;
       logger.warn({ lines: dropped }, 'lines of this trace were dropped, because nothing read them');
