@@ -287,9 +287,14 @@ function withOtherAccounts({ backup, begun = [], ...had }: Personal): Personal {
   return { ...had, begun: backup && owner ? [...begun, { backup, owner }] : begun };
 }
 
-/** Reads the profile that an operator publishes, which has no user. @throws `configuration` */
+/** Parses the profile that an operator publishes, which has no user. @throws `configuration` naming the file */
+export function parsePublishedProfile(text: string, file: string): Published {
+  return parseAs(published, text, file);
+}
+
+/** @throws `configuration` */
 export async function readPublishedProfile(file: string): Promise<Published> {
-  return parseAs(published, await readFile(file, 'utf8').catch(() => fail('configuration', `${file} cannot be read`)), file);
+  return parsePublishedProfile(await readFile(file, 'utf8').catch(() => fail('configuration', `${file} cannot be read`)), file);
 }
 
 /** Removes a stale lock, but not a new one that another command has just put in its place. */

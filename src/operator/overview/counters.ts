@@ -12,7 +12,8 @@ export function parseMetrics(text: string): Numbers {
   return new Map(
     text.split('\n').flatMap((line): [string, number][] => {
       const [, name, value] = /^([a-z_]+(?:{[^}]*})?) ([0-9.e+-]+)$/i.exec(line) ?? [];
-      return name === undefined ? [] : [[name, Number(value)]];
+      // One value that is no number would spoil the sums of the whole fleet.
+      return name === undefined || !Number.isFinite(Number(value)) ? [] : [[name, Number(value)]];
     }),
   );
 }

@@ -1,12 +1,14 @@
-/** Releases, and the configuration files of every program. */
+/** Releases, the configuration files of every program, and metrics. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { type Stored, spellEntries } from '../../../src/backup/archive/tar.ts';
+import { parsePublishedProfile } from '../../../src/backup/person/home.ts';
 import { readAccountsConfig } from '../../../src/development/accounts/config.ts';
 import { readConfig as readNodeConfig } from '../../../src/node/config.ts';
 import { readOperatorConfig } from '../../../src/operator/config.ts';
+import { parseMetrics } from '../../../src/operator/overview/counters.ts';
 import { utf8 } from '../../../src/protocol/base/bytes.ts';
 import { readArchive } from '../../../src/release/archive.ts';
 import { parseManifest, spellManifest } from '../../../src/release/manifest.ts';
@@ -142,7 +144,32 @@ const accountsConfig = configuration(readAccountsConfig, {
   origins: ['https://example.org'],
 });
 
+/** What an operator publishes for `holdfast setup`. */
+const profile: Parser = {
+  spelling: 'many',
+  refuses: ['configuration'],
+  seeds: () => {
+    const shared = { tenant: 'example', allowSimulated: false, webClient: 'https://vault.example.org' };
+    const accounts = { issuer: 'https://accounts.example.org', clientId: 'holdfast' };
+    return [
+      JSON.stringify({ ...shared, entryFile: 'entry.json', accounts: accounts.issuer }),
+      JSON.stringify({ ...shared, rootFile: 'root.json', urls: ['https://one.example.org'], thirdParties: 2, accounts }),
+    ];
+  },
+  read: (bytes) => JSON.stringify(parsePublishedProfile(Buffer.from(bytes).toString(), 'profile.json')),
+};
+
+/** What a node tells the operator's page. */
+const metrics: Parser = {
+  spelling: 'many',
+  refuses: [],
+  seeds: () => ['# TYPE holdfast_slots gauge\nholdfast_slots 7\nholdfast_events_total{kind="guess"} 1.5e+3\n'],
+  read: (bytes) => [...parseMetrics(Buffer.from(bytes).toString())].map(([name, value]) => `${name} ${value}\n`).join(''),
+};
+
 export const files = {
+  profile,
+  metrics,
   manifest,
   'release-key': releaseKey,
   'release-note': releaseNote,
