@@ -6,11 +6,12 @@
  * which `scripts/setup.sh --packages` installs.
  */
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buildPackage } from './build.ts';
 import { packages } from './packages.ts';
+import { wrapMarkdown } from './wrap.ts';
 
 const PROJECT = join(import.meta.dirname, '../..');
 const TOOLS = join(PROJECT, 'node_modules/.package-tools/node_modules');
@@ -62,6 +63,7 @@ export function writeReference(out: string): string {
       encoding: 'utf8',
       env: { ...process.env, NO_COLOR: '1' },
     });
+    for (const name of readdirSync(out)) writeFileSync(join(out, name), wrapMarkdown(readFileSync(join(out, name), 'utf8')));
     return `${stdout}${stderr}`;
   } finally {
     rmSync(folder, { recursive: true, force: true });

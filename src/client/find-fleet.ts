@@ -24,6 +24,7 @@ const PATIENCE_MS = 10_000;
 /**
  * Finds the fleet that keeps the key of this account. Call it before you make a `VaultClient` on a device that knows no
  * backup, and pass the result on as `fleet`.
+ * @param options the options of the client that you are going to make
  * @param among states of the fleets to look in; with `['active']` you get a fleet that takes registrations
  * @returns the id of the fleet; if no fleet keeps a key, the one in which the account begins; if a fleet that may keep
  *   one does not say so, that one

@@ -8,7 +8,10 @@ export interface ClientKey {
   /** 33 bytes, compressed. */
   readonly publicKey: Uint8Array;
   /**
-   * ECDSA P-256 over SHA-256, 64 bytes r||s.
+   * Signs with ECDSA P-256 over SHA-256.
+   * @param bytes the message, not hashed
+   * @returns the signature, 64 bytes r||s
+   * @throws if the key cannot sign
    * @example
    * const signature = await clientKey.sign(bytes);
    */
@@ -32,6 +35,7 @@ export function generateClientKeyPair(): Promise<CryptoKeyPair> {
 /**
  * Makes a client key for one session.
  * @returns a P-256 key in WebCrypto; its private key cannot be read
+ * @throws nothing where WebCrypto is available; browsers offer it only in secure contexts
  * @example
  * const clientKey = await generateClientKey();
  * const pass = new Secret(await login(clientKeyJwk(clientKey.publicKey)));

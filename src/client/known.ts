@@ -20,13 +20,17 @@ export interface Known {
 /** A store for what is known of the fleets. The application provides it. */
 export interface KnownStore {
   /**
+   * Reads what the device knows.
    * @returns what was saved last; undefined on the first visit
+   * @throws if the store cannot be read or is damaged; it must not return undefined then
    * @example
    * const isFirstVisit = (await known.load()) === undefined;
    */
   load(): Promise<Known | undefined>;
   /**
    * Saves durably. Resolves only when the data is on disk, because the client uses the keys after that.
+   * @param known what replaces the saved state
+   * @throws if the store cannot be written
    * @example
    * await known.save({ seen: trusted.seenAfter, bundle: trusted.bundle.line });
    */
@@ -37,7 +41,9 @@ const schema = v.strictObject({ seen: v.string(), bundle: v.string() });
 
 /**
  * Serialises what is known of the fleets, for a store that keeps text.
+ * @param known what the client passed to `KnownStore.save`
  * @returns JSON
+ * @throws nothing
  * @example
  * const save = (known: Known) => database.put('known', spellKnown(known));
  */
@@ -62,6 +68,8 @@ export function parseKnown(text: string): Known {
 /**
  * A store in memory, for tests and for pages that may forget. Every session is then a first visit, and cannot detect
  * a log that was rolled back.
+ * @returns an empty store
+ * @throws nothing
  * @example
  * const learned = await learnFleet({ root, urls, known: memoryKnown(), policy, purpose: { kind: 'register' } });
  */

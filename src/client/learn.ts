@@ -85,6 +85,7 @@ const HEARD_MAX = 8;
 
 /**
  * Learns the keys of a fleet from its nodes. It verifies their bundles and uses the newest good one.
+ * @param options the pinned root, addresses of nodes, the policy, the store of what is known, and the purpose
  * @returns the fleet, for `new VaultClient({ learned, ... })`
  * @throws `untrusted-bundle` naming the check that failed, or two nodes whose bundles show a split log; `no-quorum`
  *   if no node answers and this is the first visit; `configuration` if WebCrypto has no Ed25519
@@ -179,6 +180,7 @@ export class LearnedFleet {
   readonly #heard = new Set<string>();
   #newest: Believed;
 
+  /** @internal Applications call `learnFleet`. */
   constructor(options: LearnOptions, best: Believed, split: Split | undefined) {
     this.trusted = best.trusted;
     this.verdict = best.verdict;
@@ -199,6 +201,7 @@ export class LearnedFleet {
   /**
    * Returns the keys of another fleet of the same entry.
    * @param fleet by default this one
+   * @returns the keys of that fleet, verified for a recovery
    * @throws `untrusted-bundle` naming the first check that failed
    * @example
    * const oldClient = new VaultClient({ learned: learned.in(oldFleetId), tenant, pass, clientKey, memos });
@@ -211,7 +214,8 @@ export class LearnedFleet {
 
   /**
    * Verifies the bundle for registering with this fleet, whatever purpose it was learned for.
-   * @throws `untrusted-bundle` naming the first check that failed
+   * @returns the verified keys
+   * @throws `untrusted-bundle` naming the first check that failed, or two nodes whose bundles show a split log
    * @example
    * const { fleet } = learned.requireRegistering();
    */
@@ -228,6 +232,9 @@ export class LearnedFleet {
    * Takes a bundle that a node sent with an answer, because it serves another one than the client has. If it is newer
    * and verifies, the client saves it for the next session. If it does not verify, the client reports it. This
    * session keeps the keys that it began with.
+   * @param text the bundle, not verified yet
+   * @param from the address of the node, for the report
+   * @throws nothing for a bad bundle; errors of the `known` store and of `report` pass through
    * @example
    * const response = await fetch(`${url}/v1/bundle`);
    * await learned.hear(await response.text(), url);

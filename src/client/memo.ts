@@ -12,13 +12,19 @@ import { parseRecord, spellRecord } from './record.ts';
 /** A store for what the client has begun and not finished. The application provides it. */
 export interface MemoStore {
   /**
+   * Reads the memo of a slot.
+   * @param slot the id of the slot
    * @returns what was saved last for this slot; `{}` if nothing was saved
+   * @throws if the store cannot be read or is damaged; it must not return `{}` then
    * @example
    * const memo = await memos.load(client.slot(PASSCODE));
    */
   load(slot: Id): Promise<Memo>;
   /**
    * Saves durably. Resolves only when the memo is on disk, because the client acts on it after that.
+   * @param slot the id of the slot
+   * @param memo what replaces the saved memo
+   * @throws if the store cannot be written
    * @example
    * await memos.save(slot, await oldMemos.load(slot)); // copies a memo to a new store
    */
@@ -57,8 +63,10 @@ export function parseMemo(text: string): Memo {
 
 /**
  * Serialises a memo for a store that keeps text.
+ * @param value what the client passed to `MemoStore.save`
  * @returns JSON. Keep it private: it holds the blind of an unfinished guess, with which passcodes can be tested
  *   offline.
+ * @throws a plain `Error` if the value is not a valid memo
  * @example
  * const save = (slot: Id, memo: Memo) => database.put(slot, spellMemo(memo));
  */
@@ -68,6 +76,8 @@ export function spellMemo(value: Memo): string {
 
 /**
  * A store in memory, for tests and for pages that may forget. It loses interrupted guesses when the program ends.
+ * @returns an empty store
+ * @throws nothing
  * @example
  * const client = new VaultClient({ ...options, memos: memoryMemos() });
  */

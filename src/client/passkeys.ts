@@ -64,6 +64,11 @@ export interface PasskeyOptions {
 export class PasskeyClient extends VaultClient {
   readonly #clientKey: ClientKey;
 
+  /**
+   * Makes a client. It does not contact the nodes yet.
+   * @param options the fleet entry or the learned fleet, the tenant, the login pass, the client key and the memo store
+   * @throws as the constructor of `VaultClient`
+   */
   constructor(options: ClientOptions) {
     super(options);
     this.#clientKey = options.clientKey;
@@ -71,6 +76,7 @@ export class PasskeyClient extends VaultClient {
 
   /**
    * Lists the passkeys that open this account.
+   * @returns the passkeys in force; empty if there is none
    * @throws `no-quorum`
    * @example
    * const names = (await client.passkeys()).map(({ name }) => name);
@@ -85,13 +91,15 @@ export class PasskeyClient extends VaultClient {
    * times: once to make the passkey, and twice for its value. If the two values differ, as on some devices, the
    * passkey would open nothing later, and this method refuses it.
    * @param key the backup key, 32 bytes
+   * @param options the name of the passkey, your domain, the person, and who approves the deposit
+   * @returns as `deposit`
+   * @throws `passkey-unsuitable` if the passkey or the browser cannot protect a key; `passkey-refused` if the person
+   *   cancelled; `malformed` for an empty or too long name; `not-allowed` for a ninth passkey, for a name that another
+   *   one has, and for one that would be the only way in; otherwise as `deposit`
    * @example
    * const relyingParty = { id: 'example.org', name: 'Example' };
    * const user = { name: 'alice', displayName: 'Alice' };
    * await client.addPasskey(new Secret(key), { name: 'blue YubiKey', relyingParty, user });
-   * @throws `passkey-unsuitable` if the passkey or the browser cannot protect a key; `passkey-refused` if the person
-   *   cancelled; `not-allowed` for a ninth passkey, for a name that another one has, and for one
-   *   that would be the only way in
    */
   async addPasskey(key: Secret<Uint8Array>, options: NewPasskey): Promise<Deposited> {
     const { name, relyingParty, user, origins, evenAsOnlyWayIn = false, authenticators = navigator.credentials, ...permission } = options;
@@ -117,6 +125,9 @@ export class PasskeyClient extends VaultClient {
 
   /**
    * Recovers the backup key with one of the account's passkeys, which the person chooses. This uses up no guess.
+   * @param options which authenticators to ask, and for which domain
+   * @returns `opened` with the secret; `nothing` if the account has no passkey for the domain; `another-value` if the
+   *   passkey gave another value than when it was added; `unfinished` if too few nodes answered
    * @throws `passkey-refused` if the person cancelled, or no node accepts the passkey; `passkey-unsuitable` if the
    *   browser gives no value; `no-quorum`
    * @example
@@ -141,7 +152,10 @@ export class PasskeyClient extends VaultClient {
 
   /**
    * Removes a passkey at once. Some browsers remove it from the authenticator too.
+   * @param passkey one of those that `passkeys` lists
    * @param key the backup key. Without it, use `remove`, which takes the waiting time
+   * @returns as `deposit`
+   * @throws `no-quorum`; a plain `Error` unless the key has 32 bytes
    * @example
    * const lost = (await client.passkeys()).find(({ name }) => name === 'blue YubiKey');
    * if (lost !== undefined) await client.removePasskey(lost, new Secret(key));

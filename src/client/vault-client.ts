@@ -29,6 +29,9 @@ import { type ClientOptions, DEFAULT_POLICY, type DepositOptions, type RemoveOpt
 /**
  * The client of one account in one fleet. It does nothing between calls. If a call is interrupted, the next one
  * finishes it.
+ *
+ * The methods list their own errors. Where a method lists `no-quorum`, it throws the refusal of the nodes instead if
+ * most of them give the same one, such as `pass-refused`. Errors of your memo store and client key pass through.
  * @example
  * const client = new VaultClient({ entry: parseEntry(line), tenant, pass, clientKey, memos });
  * await client.deposit(PASSCODE, new Secret(key), await choosePasscode('271828'));
@@ -41,6 +44,13 @@ export class VaultClient {
   readonly #learned: LearnedFleet | undefined;
   readonly #state: EntryFleet['state'];
 
+  /**
+   * Makes a client. It does not contact the nodes yet.
+   * @param options the fleet entry or the learned fleet, the tenant, the login pass, the client key and the memo store
+   * @throws `pass-refused` if the pass names no account; `not-found` if the entry has no active fleet; `wrong-fleet` if
+   *   it does not list `fleet`; `untrusted-answer` for simulated tokens without `allowSimulated`; `untrusted-bundle` if
+   *   a check of the learned bundle fails for `fleet`
+   */
   constructor(options: ClientOptions) {
     const { session, account, state, learned } = openSession(options);
     this.#session = session;
@@ -56,7 +66,10 @@ export class VaultClient {
   }
 
   /**
+   * Computes the id of a slot. It does not contact the nodes.
+   * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
    * @returns the id of this way in's slot, as `events` names it
+   * @throws nothing for a valid tenant and way in
    * @example
    * const ofPasscode = events.filter(({ slot }) => slot === client.slot(PASSCODE));
    */
@@ -66,6 +79,8 @@ export class VaultClient {
 
   /**
    * Asks the nodes for the status of a way in: the registration in force, and each node's counters.
+   * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
+   * @returns the registration in force, if there is one, whether it is locked, and the report of each node
    * @throws `no-quorum` if fewer than a quorum of nodes answer
    * @example
    * const { registration, locked } = await client.status(PASSCODE);
@@ -81,6 +96,7 @@ export class VaultClient {
    * @param way `PASSCODE` or `RECOVERY_CODE`
    * @param secret the backup key, 32 random bytes
    * @param input the result of `choosePasscode` or `readRecoveryCode`
+   * @param options the policy, the hardening of the passcode, and who approves the deposit
    * @returns `deposited` when the key is in the fleet; `waiting` if the account has another owner, who may object
    *   first
    * @throws `not-allowed` if the fleet takes no registrations any more; `untrusted-bundle` if a check of the fleet's
@@ -105,9 +121,11 @@ export class VaultClient {
   /**
    * Copies a registration to this fleet under the same passcode. It needs the backup key, and not the passcode. If
    * this device has an unfinished deposit of the same way in, the client finishes that one instead.
+   * @param way the way in of the registration
    * @param old the registration, from `status` at the fleet that holds it
    * @param backupKey 32 bytes
    * @param note a public text that the deposit returns
+   * @returns as `deposit`
    * @throws as `deposit`; `not-allowed` if the registration was not made with this backup key
    * @example
    * const { registration } = await oldClient.status(PASSCODE);
@@ -141,7 +159,9 @@ export class VaultClient {
 
   /**
    * Asks how long the person must wait before the next guess.
+   * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey; only a passcode has a wait
    * @returns milliseconds; 0 if a guess is allowed now or the nodes do not say
+   * @throws nothing if the nodes are silent or refuse: the result is then 0
    * @example
    * const waitMs = await client.wait(PASSCODE);
    * if (waitMs > 0) showWait(Math.ceil(waitMs / 1000));
@@ -154,6 +174,8 @@ export class VaultClient {
   /**
    * Deletes a way in from the fleet. With the account's owner key this happens at once, otherwise after the waiting
    * time.
+   * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
+   * @param options who approves the deletion, and the fleet to which the key moved
    * @returns as `deposit`
    * @throws `no-quorum`
    * @example
@@ -177,6 +199,7 @@ export class VaultClient {
   /**
    * Returns what the nodes recorded of the whole account, with the guesses of others.
    * @param way any way in of the account
+   * @returns the events of all ways in of the account
    * @throws `no-quorum` if fewer than a quorum of nodes answer
    * @example
    * const { events } = await client.events(PASSCODE);
@@ -208,6 +231,7 @@ export class VaultClient {
 
   /**
    * Tells whether there is anything to delete in this way in.
+   * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
    * @returns `registration` if one is in force; `lost` if nodes count one and none shows its record; `votes` if
    *   somebody may hold votes for one that is not in force; otherwise `nothing`
    * @throws `no-quorum`
@@ -222,7 +246,10 @@ export class VaultClient {
   }
 
   /**
-   * Whether this device has a deposit that it began and did not finish.
+   * Tells whether this device has a deposit that it began and did not finish.
+   * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
+   * @returns true if `finish` has work to do
+   * @throws only what the memo store throws
    * @example
    * if (await client.hasUnfinished(PASSCODE)) console.log('Your new passcode is not saved yet.');
    */
@@ -233,8 +260,10 @@ export class VaultClient {
 
   /**
    * Continues the deposit that this device began.
-   * @returns undefined if there is none
-   * @throws `stale-generation` if another registration overtook it before it was activated: make a new deposit
+   * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
+   * @returns as `deposit`; undefined if there is no such deposit
+   * @throws `stale-generation` if another registration overtook it before it was activated: make a new deposit;
+   *   `no-quorum`
    * @example
    * const done = await client.finish(PASSCODE);
    * if (done?.kind === 'waiting') showWait(done.secondsLeft);
@@ -247,7 +276,9 @@ export class VaultClient {
 
   /**
    * Sends again what nodes have not acknowledged yet.
+   * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
    * @returns whether nothing is left to send
+   * @throws `no-quorum` if there is something to send and too few nodes answer; it stays saved for the next call
    * @example
    * if (!(await client.push(PASSCODE))) tryAgainLater();
    */
@@ -259,7 +290,8 @@ export class VaultClient {
 
   /**
    * Checks whether the fleet takes registrations. Call it before you ask a person for a passcode.
-   * @throws as `deposit`
+   * @throws `not-allowed` if the fleet takes no registrations any more; `untrusted-bundle` if a check of the fleet's
+   *   bundle failed
    * @example
    * client.requireRegistering();
    * const passcode = await choosePasscode(await askForPasscode());

@@ -19,13 +19,19 @@ import { hash } from '../protocol/statements/signed.ts';
  */
 export interface Authenticators {
   /**
-   * Makes a passkey. Rejects, or gives null, when the person cancels.
+   * Makes a passkey.
+   * @param options as for `navigator.credentials.create`
+   * @returns the new credential; null if the person cancels
+   * @throws if the authenticator fails; it may also throw when the person cancels
    * @example
    * const credential = await authenticators.create({ publicKey: creationOptions });
    */
   create(options: { readonly publicKey: PublicKeyCredentialCreationOptions }): Promise<Credential | null>;
   /**
-   * Asks a passkey to sign a challenge. Rejects, or gives null, when the person cancels.
+   * Asks a passkey to sign a challenge.
+   * @param options as for `navigator.credentials.get`
+   * @returns the assertion; null if the person cancels
+   * @throws if the authenticator fails; it may also throw when the person cancels
    * @example
    * const assertion = await authenticators.get({ publicKey: requestOptions });
    */

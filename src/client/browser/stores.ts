@@ -14,13 +14,17 @@ export interface BrowserStores {
   /** What this device has seen of the fleets' keys. */
   readonly known: KnownStore;
   /**
-   * @returns the client key of this device; makes it on the first call
+   * Reads the client key of this device. The first call makes it.
+   * @returns the key, for the options of a client
+   * @throws DOMException if IndexedDB cannot be read
    * @example
    * const client = new VaultClient({ ...options, memos: stores.memos, clientKey: await stores.clientKey() });
    */
   clientKey(): Promise<ClientKey>;
   /**
-   * @returns the same key as a pair of WebCrypto, for a login that binds its tokens to it (DPoP, RFC 9449)
+   * Reads the same key as `clientKey`, for a login that binds its tokens to it (DPoP, RFC 9449).
+   * @returns the key as a pair of WebCrypto
+   * @throws DOMException if IndexedDB cannot be read
    * @example
    * const { publicKey } = await stores.clientKeyPair();
    * const jwk = await crypto.subtle.exportKey('jwk', publicKey);
@@ -33,6 +37,7 @@ const TABLE = 'holdfast';
 /**
  * Opens the stores of one account, and creates them the first time.
  * @param name name of the database: use another one for each account of this origin
+ * @returns the memos, what is known of the fleets, and the client key, all in IndexedDB
  * @throws DOMException if the browser has no IndexedDB or no space
  * @example
  * const { memos, known, clientKey } = await openBrowserStores('holdfast-alice');

@@ -6,6 +6,7 @@ export interface Web {
   readonly fetch: Fetch;
   /**
    * Closes all connections.
+   * @throws nothing
    * @example
    * const status = await client.status(PASSCODE).finally(() => web.close());
    */
@@ -17,6 +18,7 @@ export interface Web {
  * `HTTP_PROXY` name, except to the hosts in `NO_PROXY`.
  * @param ca certificates in PEM; by default the system's authorities
  * @returns `fetch` for the options of a client, and `close`, which you call when you are done
+ * @throws nothing: it opens no connection before the first request
  * @example
  * const web = fetchWith(await readFile('ca.pem', 'utf8'));
  * new VaultClient({ ...options, fetch: web.fetch });

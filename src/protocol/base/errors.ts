@@ -134,6 +134,14 @@ export class HoldfastError extends Error {
   readonly code: Code;
   readonly evidence: Evidence;
 
+  /**
+   * Makes an error. It shortens a message or evidence that is too long.
+   * @param code the stable code
+   * @param message what was expected and what was found
+   * @param evidence numbers and names that support the message; never a secret
+   * @param cause the error that led to this one
+   * @throws nothing
+   */
   constructor(code: Code, message: string, evidence: Evidence = {}, cause?: unknown) {
     super(cut(message, MESSAGE_LENGTH_MAX), cause === undefined ? undefined : { cause });
     this.code = code;

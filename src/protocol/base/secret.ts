@@ -11,12 +11,19 @@ const REDACTED = '[secret]';
 export class Secret<T extends string | Uint8Array> {
   readonly #value: T;
 
+  /**
+   * Wraps a secret.
+   * @param value the text or the bytes; bytes are not copied
+   * @throws nothing
+   */
   constructor(value: T) {
     this.#value = value;
   }
 
   /**
+   * Unwraps the secret.
    * @returns the secret itself
+   * @throws nothing
    * @example
    * new Secret('271828').reveal(); // '271828'
    */
@@ -25,7 +32,9 @@ export class Secret<T extends string | Uint8Array> {
   }
 
   /**
-   * @returns `[secret]`
+   * Hides the secret in a text.
+   * @returns the text `[secret]`
+   * @throws nothing
    * @example
    * new Secret('271828').toString(); // '[secret]'
    */
@@ -34,7 +43,9 @@ export class Secret<T extends string | Uint8Array> {
   }
 
   /**
-   * @returns `[secret]`
+   * Hides the secret in JSON.
+   * @returns the text `[secret]`
+   * @throws nothing
    * @example
    * new Secret('271828').toJSON(); // '[secret]', which JSON.stringify then writes
    */

@@ -46,6 +46,7 @@ const GENERATOR: readonly number[] = [ONE ^ A ^ A2, A ^ A2 ^ A3, A3];
  * Makes a new recovery code.
  * @param random returns cryptographically strong random bytes
  * @returns 30 characters in six groups: "XXXXX-XXXXX-XXXXX-XXXXX-XXXXX-XXXXX"
+ * @throws only what `random` throws
  * @example
  * const code = generateRecoveryCode((length) => crypto.getRandomValues(new Uint8Array(length)));
  */
@@ -67,6 +68,7 @@ export function canonicalCode(typed: string): string {
 /**
  * Reads a recovery code that a person typed. It ignores case, spaces and dashes, and reads I, L and O as the digits
  * that they look like.
+ * @param typed the code as the person typed it
  * @returns the OPRF input, 30 bytes, for `VaultClient.recover` or `deposit`
  * @throws `malformed`, naming the place of the mistake if it is known, and never a character of the code
  * @example

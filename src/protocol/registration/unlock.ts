@@ -28,10 +28,11 @@ export function signWithUnlock(scalar: Secret<Uint8Array>, bytes: Uint8Array): U
 }
 
 /**
- * Verifies an ECDSA signature over SHA-256 of `bytes`, in Node and in browsers. Returns false for anything that is no
- * signature.
+ * Verifies an ECDSA signature over SHA-256 of `bytes`, in Node and in browsers.
  * @param publicKey 33 bytes, from a verified entry or registration
+ * @param bytes the message, not hashed
  * @param signature r and s, 64 bytes
+ * @returns whether the signature is valid; false for anything that is no signature
  * @throws `malformed` unless `publicKey` is a point
  * @example
  * if (!verifyP256(node.identityKey, bytes, signature)) throw new Error('this node did not sign');

@@ -35,7 +35,9 @@ const TIME: readonly CheckName[] = ['roots', 'validity', 'freshness'];
 /**
  * Audits a fleet bundle. It makes every check that a client makes, and describes the results in words.
  * @param text the bundle, from anyone
+ * @param options the pinned root, the policy, the time, and what was seen before
  * @returns the findings; `trusted` only if the keys are certain
+ * @throws nothing: an invalid bundle or root gives findings
  * @example
  * const { findings } = auditBundle(text, { roots, policy, nowMs: Date.now(), verify: verifyP256 });
  * console.log(reportOf(findings, BUNDLE_PROVES_NOT).outcome);

@@ -9,7 +9,9 @@ import { lastSignedBy } from '../trust/signed-entry.ts';
 /**
  * Describes in words what changed from one entry to the next.
  * @param before undefined for the first entry
+ * @param after the entry that follows it
  * @returns one line for each change
+ * @throws nothing
  * @example
  * for (const line of changesBetween(parseEntry(old), parseEntry(text))) console.log(line);
  */

@@ -30,7 +30,10 @@ type Live = Message<'node/live'>;
 
 /**
  * Asks every node of an entry what code it runs and which entry it serves.
+ * @param entry a verified fleet entry
+ * @param options how to fetch, make nonces and verify, and whether unmeasured code is accepted
  * @returns one finding for each node, also for those that do not answer
+ * @throws nothing: a silent node or a wrong answer gives a finding
  * @example
  * const findings = await auditLive(entry, { fetchText, random, verify: verifyP256, allowSimulated: false });
  */

@@ -13,7 +13,9 @@ export interface LogSource {
   /** The address or folder, for messages. */
   readonly name: string;
   /**
-   * Returns the file at a path below the log's root, such as `checkpoint` or `tile/...`; undefined if there is none.
+   * Reads one file.
+   * @param path a path below the log's root, such as `checkpoint` or `tile/...`
+   * @returns the bytes; undefined if there is no such file
    * @throws if it cannot be read
    * @example
    * const checkpoint = await source.read('checkpoint');

@@ -51,7 +51,9 @@ const LOG_PROVES_NOT: readonly string[] = [
 
 /**
  * Replays a log of fleet entries from the beginning, with the rules of its witness, and compares it with mirrors.
+ * @param options the trusted root, the log, its mirrors, and what an earlier audit saw
  * @returns a report, the changes of each entry in words, and `seenAfter` for the next audit
+ * @throws nothing: an unreadable log gives an `unknown` finding, and an invalid one a `bad` finding
  * @example
  * const policy = { thirdParties: 1, nowMs: Date.now(), verify: verifyP256 };
  * const { outcome, changes, seenAfter } = await auditLog({ root, log, mirrors: [], ...policy });

@@ -34,8 +34,11 @@ export interface Report {
 const WORST: readonly Outcome[] = ['bad', 'unknown', 'stale'];
 
 /**
- * Combines findings into a report. The outcome is the worst result; without findings it is `unknown`.
+ * Combines findings into a report.
+ * @param findings from one audit or several
  * @param doesNotProve what the audit does not prove, such as `BUNDLE_PROVES_NOT`
+ * @returns the report; its outcome is the worst result, or `unknown` without findings
+ * @throws nothing
  * @example
  * const { outcome } = reportOf(findings, BUNDLE_PROVES_NOT);
  */

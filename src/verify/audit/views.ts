@@ -22,7 +22,9 @@ function viewOf({ trusted }: Audited): Seen | undefined {
 
 /**
  * Compares the views of the log in several bundles.
+ * @param audited results of `auditBundle`, each with the place that served the bundle
  * @returns a finding, or none if there is only one view to compare
+ * @throws nothing
  * @example
  * const audited = served.map(({ url, text }) => ({ from: url, ...auditBundle(text, options) }));
  * const findings = compareBundles(audited);
@@ -48,7 +50,11 @@ export function compareBundles(audited: readonly Audited[]): readonly Finding[] 
 }
 
 /**
- * Returns the bundle with the highest sequence whose keys are certain, or else the first one.
+ * Chooses the bundle that an audit goes on with.
+ * @param audited results of `auditBundle`, each with the place that served the bundle
+ * @returns the bundle with the highest sequence whose keys are certain, or else the first one; undefined for an empty
+ *   list
+ * @throws nothing
  * @example
  * const audited = served.map(({ url, text }) => ({ from: url, ...auditBundle(text, options) }));
  * const entry = newestAudited(audited)?.trusted?.entry;

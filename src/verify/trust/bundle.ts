@@ -38,6 +38,7 @@ export interface Bundle extends BundleParts {
 /**
  * Parses a bundle. It checks only the form; call `verifyBundle` before you trust it.
  * @param text the line, with or without its line feed
+ * @returns the parts of the bundle, its line and its digest
  * @throws `malformed`, `too-large`
  * @example
  * const { digest } = parseBundle(await readFile('bundle.json', 'utf8'));

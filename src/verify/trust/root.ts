@@ -103,6 +103,7 @@ export function tufKey(publicKey: Uint8Array) {
 /**
  * Parses a root. It checks the form but no signatures; `openRoots` does.
  * @param text with or without a final line feed
+ * @returns the keys and thresholds that the root names, with its signatures
  * @throws `malformed` naming the wrong member; `too-large`
  * @example
  * const { namespace, version } = parseRoot(await readFile('root.json', 'utf8'));

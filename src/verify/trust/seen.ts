@@ -30,7 +30,9 @@ export type Seen = Readonly<v.Output<typeof schema>>;
 
 /**
  * Serialises what was seen, for a file.
+ * @param seen `seenAfter` of a verdict or of an audit
  * @returns JSON
+ * @throws nothing
  * @example
  * await writeFile('seen.json', formatSeen(requireTrusted(verdict).seenAfter));
  */
@@ -40,6 +42,8 @@ export function formatSeen(seen: Seen): string {
 
 /**
  * Parses what `formatSeen` wrote.
+ * @param text the saved JSON
+ * @returns the view of the log, for the option `seen`
  * @throws `malformed`
  * @example
  * const seen = parseSeen(await readFile('seen.json', 'utf8'));
@@ -64,8 +68,11 @@ export type Comparison = 'same' | 'consistent' | 'split' | 'unproven';
 
 /**
  * Compares two views of a log, of two people or of one person at two times.
+ * @param one a view, such as `seenAfter` of a verdict
+ * @param other the view to compare it with; the order does not matter
  * @param proof a consistency proof from the smaller tree to the larger one, from the log's tiles
  * @returns `split` if the log showed two histories: keep both views as proof
+ * @throws nothing: a proof that does not fit gives `unproven`
  * @example
  * if (compareViews(parseSeen(mine), parseSeen(theirs)) === 'split') throw new Error('the log has two histories');
  */

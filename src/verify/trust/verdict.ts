@@ -123,8 +123,9 @@ export function verdictOf(text: string, options: VerifyOptions, algorithms: Algo
 }
 
 /**
- * Returns the verified keys.
+ * Takes the keys from a verdict, if no check failed.
  * @param verdict the result of `verifyBundle`
+ * @returns the verified keys, and `seenAfter`: save it before you use them
  * @throws `untrusted-bundle` naming the first check that failed
  * @example
  * const { fleet, seenAfter } = requireTrusted(verdict);

@@ -9,8 +9,10 @@ export { type Policy, requireTrusted, type Trusted, type Verdict, type VerifyOpt
 
 /**
  * Verifies a fleet bundle: who signed the fleet's keys, in which log they stand, and how recent this is.
- * @param text the bundle, from anyone; invalid contents are reported as results and not thrown
+ * @param text the bundle, from anyone
+ * @param options the pinned root, the policy, the time, the purpose, and what was seen before
  * @returns one result for each of `checkNames`; pass it to `requireTrusted` before you use a key
+ * @throws nothing: an invalid bundle or root gives a failed check
  * @example
  * const purpose = { kind: 'register' } as const;
  * const verdict = verifyBundle(text, { roots, policy, nowMs: Date.now(), purpose, verify: verifyP256 });

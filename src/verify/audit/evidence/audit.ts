@@ -24,6 +24,7 @@ export type Certain = Pick<Trusted, 'bundle' | 'entry' | 'roots'>;
  * @param files from `readPublication`
  * @param certain a bundle whose keys are certain; without it, only the list is checked
  * @returns findings that name the file
+ * @throws nothing: a missing, changed or invalid file gives a finding
  * @example
  * const read = await readPublication(source);
  * if (read !== undefined) console.log(auditPublication(read.files, auditBundle(read.bundle, options).trusted));
