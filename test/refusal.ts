@@ -34,7 +34,8 @@ export function refused(code: Code, words: RegExp | string = '') {
   return expect.objectContaining({ name: 'HoldfastError', code, message });
 }
 
-function errorOf(run: () => unknown): HoldfastError | undefined {
+/** @returns the refusal that a function throws, or undefined */
+export function errorOf(run: () => unknown): HoldfastError | undefined {
   try {
     run();
     return undefined;

@@ -21,6 +21,7 @@ import { readConfig } from '../../src/node/config.ts';
 import { fromBase64url, NO_ID, utf8 } from '../../src/protocol/base/bytes.ts';
 import { activeFleet, type FleetEntry, parseEntry } from '../../src/protocol/fleet/entry.ts';
 import { ABOUT_FILE, formatAbout } from '../../src/verify/audit/evidence/publication.ts';
+import { refused } from '../refusal.ts';
 import { expectGoldenText } from './golden.ts';
 
 const plan = developmentFleet({
@@ -94,7 +95,7 @@ it('the ceremony shows what each HSM lets the PIN holder do, and SoftHSM behaves
 it('the ceremony makes an entry that clients accept only if they allow simulated tokens', () => {
   const entry = parseEntry(read('fleet-entry.json'));
   expect(activeFleet(entry, { allowSimulated: true }).nodes.map(({ name }) => name)).toEqual(['node-1', 'node-2', 'node-3']);
-  expect(() => activeFleet(entry, { allowSimulated: false })).toThrow(expect.objectContaining({ code: 'untrusted-answer' }));
+  expect(() => activeFleet(entry, { allowSimulated: false })).toThrow(refused('untrusted-answer'));
 });
 
 it('the ceremony certifies the TLS keys in the tokens', () => {
@@ -211,7 +212,7 @@ describe('verifying a transcript', () => {
   it('refuses a transcript that ends early', () => {
     const short = read('transcript.jsonl').split('\n').slice(0, -2).join('\n');
     writeFileSync(file('short.jsonl'), `${short}\n`);
-    expect(() => verifyTranscript(read('short.jsonl'))).toThrow(expect.objectContaining({ code: 'malformed' }));
+    expect(() => verifyTranscript(read('short.jsonl'))).toThrow(refused('malformed'));
   });
 });
 

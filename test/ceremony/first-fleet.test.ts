@@ -15,6 +15,7 @@ import { type Line, parseTranscript, Transcript } from '../../src/ceremony/trans
 import { verifyTranscript } from '../../src/ceremony/verify.ts';
 import { readCards } from '../../src/host/custody/card.ts';
 import { combineShares } from '../../src/host/custody/shares.ts';
+import { errorOf } from '../refusal.ts';
 import { exampleParameters, ScriptedRoom } from './room.ts';
 
 const NODES = ['node-1', 'node-2', 'node-3'];
@@ -127,14 +128,7 @@ describe('the first-fleet ceremony', () => {
 });
 
 describe('a transcript that somebody changed', () => {
-  const refused = (changed: string) => {
-    try {
-      verifyTranscript(changed);
-      return undefined;
-    } catch (error) {
-      return error as Error & { code: string; evidence: Record<string, unknown> };
-    }
-  };
+  const refused = (changed: string) => errorOf(() => verifyTranscript(changed));
   const all = () => text.trimEnd().split('\n');
   const joined = (some: readonly string[]) => `${some.join('\n')}\n`;
 

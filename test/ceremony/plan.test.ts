@@ -6,6 +6,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { perform } from '../../src/ceremony/perform.ts';
 import type { Plan, Step } from '../../src/ceremony/plan.ts';
 import { parseTranscript, Transcript } from '../../src/ceremony/transcript.ts';
+import { refused } from '../refusal.ts';
 
 interface Site {
   readonly things: Map<string, number>;
@@ -114,6 +115,6 @@ describe('a transcript', () => {
   ])('is refused with %s', async (_what, tamper) => {
     await perform(plan(step('a'), step('b', ['a'])), site, transcript());
     const lines = readFileSync(file, 'utf8').trimEnd().split('\n');
-    expect(() => parseTranscript(`${tamper(lines).join('\n')}\n`)).toThrow(expect.objectContaining({ code: 'malformed' }));
+    expect(() => parseTranscript(`${tamper(lines).join('\n')}\n`)).toThrow(refused('malformed'));
   });
 });

@@ -6,6 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { bytesToSign, handFromPem, isSignedBy, lowered } from '../../src/ceremony/signature.ts';
 import { wordRows } from '../../src/ceremony/words.ts';
 import { type Id, NO_ID } from '../../src/protocol/base/bytes.ts';
+import { refused } from '../refusal.ts';
 
 const signing = { sequence: 7, previous: NO_ID, time: '2026-01-01T00:00:00.000Z', role: 'observer', name: 'Grace' } as const;
 const pem = { type: 'pkcs8', format: 'pem' } as const;
@@ -60,7 +61,7 @@ it('signing accepts keys as OpenSSL writes them, also with a passphrase, and ref
   const plain = execFileSync('openssl', ['genpkey', '-algorithm', 'ed25519'], { encoding: 'utf8' });
   const sealed = execFileSync('openssl', ['pkcs8', '-topk8', '-passout', 'pass:correct'], { input: plain, encoding: 'utf8' });
   expect(handFromPem(sealed, 'correct').key).toBe(handFromPem(plain).key);
-  expect(() => handFromPem(sealed, 'wrong')).toThrow(expect.objectContaining({ code: 'configuration' }));
+  expect(() => handFromPem(sealed, 'wrong')).toThrow(refused('configuration'));
   const rsa = generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey.export(pem) as string;
   expect(() => handFromPem(rsa)).toThrow(/Ed25519 or P-256/);
 });

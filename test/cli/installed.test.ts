@@ -5,6 +5,7 @@ import { afterAll, expect, test } from 'vitest';
 import { installed } from '../../src/cli/ceremony/installed.ts';
 import { cardsFrom } from '../../src/cli/ceremony/smart-card.ts';
 import { SOFTHSM } from '../host/token/softhsm.ts';
+import { refused } from '../refusal.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-installed-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -14,8 +15,7 @@ test('only PKCS#11 modules installed on the machine are loaded, never one that a
   copyFileSync(SOFTHSM, brought);
   symlinkSync(SOFTHSM, link);
   expect(installed(link)).toBe(installed(SOFTHSM));
-  for (const module of [brought, join(folder, 'nothing.so')])
-    expect(() => installed(module)).toThrow(expect.objectContaining({ code: 'configuration' }));
+  for (const module of [brought, join(folder, 'nothing.so')]) expect(() => installed(module)).toThrow(refused('configuration'));
   const ask = () => expect.fail('a PIN is asked for');
   await expect(cardsFrom(JSON.stringify({ module: brought }), { ask })).rejects.toMatchObject({ code: 'configuration' });
 });

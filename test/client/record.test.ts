@@ -10,6 +10,7 @@ import { parseKnown, spellKnown } from '../../src/client/known.ts';
 import { parseMemo, spellMemo } from '../../src/client/memo.ts';
 import { memoFiles } from '../../src/client/node/index.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
+import { refused } from '../refusal.ts';
 
 const golden = (name: string) => readFileSync(join(import.meta.dirname, `golden/${name}.golden.json`), 'utf8').trimEnd();
 const later = { code: 'unrecognised', message: expect.stringContaining('update this program') };
@@ -28,7 +29,7 @@ describe.each([
   });
 
   test.each(['', '{}', 'null', '{"version":0}', '{"version":"1"}', '{"version":1,"other":1}'])('with the content %s is refused', (text) => {
-    expect(() => around(text)).toThrow(expect.objectContaining({ code: 'malformed' }));
+    expect(() => around(text)).toThrow(refused('malformed'));
   });
 });
 

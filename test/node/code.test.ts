@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { inForce, ownCode, ownMeasurement } from '../../src/node/code.ts';
 import { type Id, NO_ID } from '../../src/protocol/base/bytes.ts';
 import type { FleetEntry } from '../../src/protocol/fleet/entry.ts';
+import { refused } from '../refusal.ts';
 import { TestFleet } from './fleet.ts';
 
 const [old, next, other] = ['a', 'b', 'c'].map((digit) => digit.repeat(64) as Id) as [Id, Id, Id];
@@ -44,9 +45,7 @@ describe('a node', () => {
     ],
     ['refuses an invalid measurement', { HOLDFAST_MEASUREMENT: 'ABC' }, /HOLDFAST_MEASUREMENT is not a measurement/],
   ])('%s', (_, environment, why) => {
-    expect(() => started(environment, permitted(old, next))).toThrow(
-      expect.objectContaining({ code: 'configuration', message: expect.stringMatching(why) }),
-    );
+    expect(() => started(environment, permitted(old, next))).toThrow(refused('configuration', why));
   });
 });
 

@@ -8,6 +8,7 @@ import { type ConfigFile, configSchema, readConfig } from '../../src/node/config
 import { toBase64url } from '../../src/protocol/base/bytes.ts';
 import { newClientKey } from '../host/http/passes.ts';
 import { configurationList } from '../house/configuration.ts';
+import { refused } from '../refusal.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-config-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -96,9 +97,7 @@ describe('the configuration is refused, naming the key:', () => {
     ['the file: Unrecognized key: "datadir"', { ...good, dataDir: undefined, datadir: 'data' }],
     ['the file is not JSON', '{'],
   ])('%s', (key, value) => {
-    expect(() => read(value)).toThrow(
-      expect.objectContaining({ code: 'configuration', message: expect.stringContaining(`node.json: ${key}`) }),
-    );
+    expect(() => read(value)).toThrow(refused('configuration', `node.json: ${key}`));
   });
 
   test('a file that does not exist', () => {

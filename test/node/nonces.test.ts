@@ -1,6 +1,7 @@
 /** The nonces of a node for assertions by passkeys (src/node/nonces.ts). */
 import { beforeEach, expect, it } from 'vitest';
 import { Nonces } from '../../src/node/nonces.ts';
+import { refused } from '../refusal.ts';
 import { anyId } from './store/records.ts';
 
 const [account, device, element, other] = [anyId(), anyId(), anyId(), anyId()];
@@ -42,7 +43,7 @@ it('one account cannot exhaust the nonces of other accounts', () => {
     return nonces.spend(by, device, nonces.make(by, device), element);
   };
   for (let i = 0; i < 1_024; i++) expect(use(account)).toBe('first');
-  expect(() => use(account)).toThrow(expect.objectContaining({ code: 'rate-limited' }));
+  expect(() => use(account)).toThrow(refused('rate-limited'));
   expect(use(other)).toBe('first');
   now += 600_000;
   expect(use(account)).toBe('first');

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { type OperatorConfigFile, operatorConfigSchema, readOperatorConfig } from '../../src/operator/config.ts';
 import { configurationList } from '../house/configuration.ts';
+import { refused } from '../refusal.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-operator-config-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -56,9 +57,7 @@ describe('the configuration is refused, naming the key:', () => {
     ['the file', { ...good, pin: '1234' }],
     ['the file is not JSON', '{'],
   ])('%s', (key, value) => {
-    expect(() => read(value)).toThrow(
-      expect.objectContaining({ code: 'configuration', message: expect.stringContaining(`operator.json: ${key}`) }),
-    );
+    expect(() => read(value)).toThrow(refused('configuration', `operator.json: ${key}`));
   });
 });
 

@@ -12,6 +12,7 @@ import { checkRelease } from '../../src/release/check.ts';
 import { collect } from '../../src/release/collect.ts';
 import { MANIFEST_FILE, measure, parseManifest, spellManifest } from '../../src/release/manifest.ts';
 import { NOTE_FILE, openNote, parseReleaseKey } from '../../src/release/note.ts';
+import { refused } from '../refusal.ts';
 import { FACTS, install, layOut, temporary } from './small.ts';
 
 const folder = temporary('holdfast-reproducible-');
@@ -92,7 +93,7 @@ describe('a manifest', () => {
     ['without files', /files: expected a list/, (text) => text.replace(/"files":.*/, '"files":7}')],
   ])('%s is refused', (_, why, change) => {
     expect(change(good())).not.toBe(good());
-    expect(() => read(change(good()))).toThrow(expect.objectContaining({ code: 'malformed', message: expect.stringMatching(why) }));
+    expect(() => read(change(good()))).toThrow(refused('malformed', why));
   });
 });
 

@@ -5,6 +5,7 @@ import { afterAll, describe, expect, test } from 'vitest';
 import { type ConfigFile, configSchema, readConfig } from '../../src/witness/config.ts';
 import { tokenOf } from '../../src/witness/keys.ts';
 import { configurationList } from '../house/configuration.ts';
+import { refused } from '../refusal.ts';
 import { makeSite } from './site.ts';
 
 const site = makeSite();
@@ -65,9 +66,7 @@ describe('the configuration is refused, naming the key:', () => {
     ['the file', { ...good, pin: '1234' }],
     ['the file is not JSON', '{'],
   ])('%s', (key, value) => {
-    expect(() => read(value)).toThrow(
-      expect.objectContaining({ code: 'configuration', message: expect.stringContaining(`witness.json: ${key}`) }),
-    );
+    expect(() => read(value)).toThrow(refused('configuration', `witness.json: ${key}`));
   });
 
   test('a PIN file that is missing or that others may read', async () => {

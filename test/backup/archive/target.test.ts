@@ -19,6 +19,7 @@ import type { Target } from '../../../src/backup/archive/target.ts';
 import { type Id, NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
+import { refused } from '../../refusal.ts';
 import { type ObjectStore, startStore, storeInstalled } from './s3/object-store.ts';
 import { all, inPieces } from './streams.ts';
 
@@ -232,7 +233,7 @@ describe('the address of a backup', () => {
   it.each(['s3:', 's3://', 's3://UPPER/x', 's3://a', 's3:/bucket', 's3://under_score/x', 'sftp://host/x', 'me@host:x'])(
     'is refused if it is %s',
     (spelled) => {
-      expect(() => openTarget(spelled, settings)).toThrow(expect.objectContaining({ code: 'path' }));
+      expect(() => openTarget(spelled, settings)).toThrow(refused('path'));
     },
   );
 
@@ -305,9 +306,7 @@ describe('the credentials of S3', () => {
       { ...files, AWS_PROFILE: 'none' },
       { ...files, AWS_ACCESS_KEY_ID: 'E' },
     ]) {
-      expect(() => s3Settings(env)).toThrow(
-        expect.objectContaining({ code: 'configuration', message: expect.stringMatching(/AWS_SECRET_ACCESS_KEY/) }),
-      );
+      expect(() => s3Settings(env)).toThrow(refused('configuration', /AWS_SECRET_ACCESS_KEY/));
     }
   });
 });

@@ -19,9 +19,9 @@ import {
 import { type BackedUp, CAREFUL, type Manner } from '../../../src/backup/person/store.ts';
 import { toHex } from '../../../src/protocol/base/bytes.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
+import { refused } from '../../refusal.ts';
 
 const key = fc.uint8Array({ minLength: 32, maxLength: 32 });
-const malformed = expect.objectContaining({ code: 'malformed' });
 const silent = { say: () => undefined, bytes: () => undefined };
 
 describe('the 64 digits of a backup key', () => {
@@ -46,7 +46,8 @@ describe('the 64 digits of a backup key', () => {
 
   it('must be 64 hexadecimal digits', () => {
     const digits = spellKey64(new Secret(new Uint8Array(32).fill(7))).reveal();
-    for (const typed of ['', digits.slice(1), `${digits}0`, `${digits.slice(0, -1)}g`]) expect(() => readKey64(typed)).toThrow(malformed);
+    for (const typed of ['', digits.slice(1), `${digits}0`, `${digits.slice(0, -1)}g`])
+      expect(() => readKey64(typed)).toThrow(refused('malformed'));
   });
 });
 
@@ -108,8 +109,8 @@ describe('a device with a key of 64 digits', () => {
     expect(await checkKey64(elsewhere, async () => digits)).toMatchObject({ compared: false });
     for (const at of [0, 37, digits.length - 1]) {
       const ask = async () => mistyped(digits, at);
-      await expect(checkKey64(home, ask)).rejects.toThrow(malformed);
-      await expect(checkKey64(elsewhere, ask, join(root, 'store'))).rejects.toThrow(malformed);
+      await expect(checkKey64(home, ask)).rejects.toThrow(refused('malformed'));
+      await expect(checkKey64(elsewhere, ask, join(root, 'store'))).rejects.toThrow(refused('malformed'));
     }
     await expect(restoreWithKey64(join(root, 'store'), join(root, 'back'), async () => mistyped(digits, 0), silent)).rejects.toThrow(
       'a digit',

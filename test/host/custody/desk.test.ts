@@ -58,7 +58,7 @@ test("only the desk's user can use its socket, which is gone when the desk close
   expect(statSync(socket).mode & 0o777).toBe(0o600);
   await desk.close();
   expect(existsSync(socket)).toBe(false);
-  await expect(give(shares[0]!)).rejects.toThrow(expect.objectContaining({ code: 'missing' }));
+  await expect(give(shares[0]!)).rejects.toThrow(refused('missing'));
 });
 
 describe('the desk says why it refuses a share, and still counts the other shares:', () => {
@@ -151,7 +151,7 @@ describe('the desk says why it refuses a share, and still counts the other share
 
 test('the desk and the custodian refuse a socket in a folder that others may write to', async () => {
   chmodSync(folder, 0o777);
-  await expect(give(shares[0]!)).rejects.toThrow(expect.objectContaining({ code: 'not-allowed' }));
+  await expect(give(shares[0]!)).rejects.toThrow(refused('not-allowed'));
   await expect(openDesk(join(folder, 'second'), new Gathering(entrusted), () => undefined)).rejects.toThrow(/nobody else may write to it/);
   chmodSync(folder, 0o700);
 });

@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { fastVerify } from '../../../src/host/openssl/verify.ts';
 import { utf8 } from '../../../src/protocol/base/bytes.ts';
 import { verifyP256 } from '../../../src/protocol/registration/unlock.ts';
+import { refused } from '../../refusal.ts';
 
 const verify = fastVerify();
 const { secretKey, publicKey } = p256.keygen();
@@ -71,7 +72,7 @@ describe('OpenSSL and JavaScript agree about', () => {
     ['32 bytes', publicKey.subarray(1)],
     ['the identity', Uint8Array.of(0)],
   ])('a key %s, which they refuse with a specific error', (_, key) => {
-    expect(() => verify(key, bytes, signature)).toThrow(expect.objectContaining({ code: 'malformed' }));
-    expect(() => verifyP256(key, bytes, signature)).toThrow(expect.objectContaining({ code: 'malformed' }));
+    expect(() => verify(key, bytes, signature)).toThrow(refused('malformed'));
+    expect(() => verifyP256(key, bytes, signature)).toThrow(refused('malformed'));
   });
 });

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { openCreation, openToken } from '../../../src/host/token/index.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
+import { failure, refused } from '../../refusal.ts';
 import { makeSoftHsm, type SoftHsm } from './softhsm.ts';
 
 /**
@@ -47,10 +48,10 @@ describe('no PIN is tried, not even the right one,', () => {
   ])('on a token whose flags say %s', async (label, message) => {
     const [file] = filesOf(label) as [string];
     const before = readFileSync(file);
-    const refused = expect.objectContaining({ code: 'pin-refused', message: expect.stringMatching(message), evidence: { token: label } });
-    await expect(openToken(hsm.config(label))).rejects.toEqual(refused);
-    await expect(openToken({ ...hsm.config(label), pin: new Secret('000000') })).rejects.toEqual(refused);
-    expect(() => openCreation(hsm.config(label))).toThrow(refused);
+    await expect(openToken(hsm.config(label))).rejects.toEqual(refused('pin-refused', message));
+    await expect(openToken({ ...hsm.config(label), pin: new Secret('000000') })).rejects.toEqual(refused('pin-refused', message));
+    expect(() => openCreation(hsm.config(label))).toThrow(refused('pin-refused', message));
+    expect(failure(() => openCreation(hsm.config(label))).evidence).toEqual({ token: label });
     expect(readFileSync(file).equals(before)).toBe(true);
   });
 });

@@ -4,7 +4,7 @@ import { findToken } from '../../../src/host/token/find.ts';
 import { HsmError, Module, P11 } from '../../../src/host/token/pkcs11.ts';
 import { chooseProfile, probeToken } from '../../../src/host/token/probe.ts';
 import { profiles } from '../../../src/host/token/profiles.ts';
-import { HoldfastError } from '../../../src/protocol/base/errors.ts';
+import { failure } from '../../refusal.ts';
 import { makeSoftHsm } from './softhsm.ts';
 
 // SoftHSM 2.6.1 ignores the first name of such a list.
@@ -12,10 +12,7 @@ const hsm = makeSoftHsm(['node'], ['slots.mechanisms = -CKM_DES_ECB,CKM_AES_KEY_
 const config = hsm.config('node');
 afterAll(() => hsm.remove());
 
-function refusalOf(
-  has: readonly number[],
-  refuses?: { readonly call: string; readonly returned: number; readonly from: number },
-): HoldfastError {
+function probe(has: readonly number[], refuses?: { readonly call: string; readonly returned: number; readonly from: number }): void {
   let calls = 0;
   const module = new Module(config.module, undefined, (call) => {
     if (call !== refuses?.call) return;
@@ -28,18 +25,14 @@ function refusalOf(
   const session = module.openSession({ slot, info }, config.pin);
   try {
     probeToken(module, slot, session, info);
-  } catch (error) {
-    if (error instanceof HoldfastError) return error;
-    throw error;
   } finally {
     session.close();
   }
-  throw new Error('the probe found nothing missing');
 }
 
 describe('the probe', () => {
   it('names the mechanisms that a device lacks', () => {
-    const refused = refusalOf([]);
+    const refused = failure(() => probe([]));
     expect(refused.code).toBe('token-unsuitable');
     expect(refused.message).toBe('the token lacks CKM_ECDSA, CKM_SHA256_HMAC, AES-KWP (0x210a)');
   });
@@ -47,7 +40,7 @@ describe('the probe', () => {
   const all = [P11.CKM_ECDSA, P11.CKM_SHA256_HMAC, P11.CKM_AES_KEY_WRAP_PAD];
 
   it('names data objects if the device has none', () => {
-    expect(refusalOf(all, { call: 'C_CreateObject', returned: P11.CKR_TEMPLATE_INCONSISTENT, from: 1 })).toMatchObject({
+    expect(failure(() => probe(all, { call: 'C_CreateObject', returned: P11.CKR_TEMPLATE_INCONSISTENT, from: 1 }))).toMatchObject({
       code: 'token-unsuitable',
       message: 'the token has no private data objects',
     });
@@ -61,7 +54,7 @@ describe('the probe', () => {
       { call: 'C_DeriveKey', from: 3 },
     ];
     for (const step of steps) {
-      expect(refusalOf(all, { ...step, returned: P11.CKR_TEMPLATE_INCONSISTENT })).toMatchObject({
+      expect(failure(() => probe(all, { ...step, returned: P11.CKR_TEMPLATE_INCONSISTENT }))).toMatchObject({
         code: 'token-unsuitable',
         evidence: { call: step.call, returned: '0xd1' },
       });

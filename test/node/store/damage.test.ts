@@ -9,7 +9,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { openRecords } from '../../../src/node/store/records.ts';
 import { requireSafeSqlite, requireUnused, sqliteTables } from '../../../src/node/store/sqlite.ts';
 import type { Store } from '../../../src/node/store/store.ts';
-import { refusalOf } from '../../refusal.ts';
+import { refusalOf, refused } from '../../refusal.ts';
 import { anyRecord, tagOf } from './records.ts';
 
 let folder: string;
@@ -87,7 +87,7 @@ test('a store with a damaged write-ahead log returns to its earlier state, with 
 
 test('a store cannot be moved while a node uses it', async () => {
   const { store } = await open();
-  expect(() => requireUnused(folder)).toThrow(expect.objectContaining({ code: 'store-unavailable' }));
+  expect(() => requireUnused(folder)).toThrow(refused('store-unavailable'));
   await store.close();
   requireUnused(folder);
 });

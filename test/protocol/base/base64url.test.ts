@@ -1,8 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { fromBase64url, toBase64url } from '../../../src/protocol/base/bytes.ts';
-
-const malformed = expect.objectContaining({ code: 'malformed' });
+import { refused } from '../../refusal.ts';
 
 describe('base64url', () => {
   test('encodes any bytes as Node does, and decodes them again', () => {
@@ -21,12 +20,12 @@ describe('base64url', () => {
       fc.property(fc.string({ unit: letters, maxLength: 8 }), (text) => {
         const spelled = Buffer.from(text, 'base64url').toString('base64url') === text;
         if (spelled) expect(toBase64url(fromBase64url(text))).toBe(text);
-        else expect(() => fromBase64url(text)).toThrow(malformed);
+        else expect(() => fromBase64url(text)).toThrow(refused('malformed'));
       }),
     );
   });
 
   test.each(['A', 'AAAAA', 'AB', 'AAB', 'AA==', 'A+AA', 'A/AA', 'AA A', 'AA\n', '\u00c1AAA'])('refuses %j', (text) => {
-    expect(() => fromBase64url(text)).toThrow(malformed);
+    expect(() => fromBase64url(text)).toThrow(refused('malformed'));
   });
 });

@@ -4,6 +4,7 @@ import * as v from '../../../src/protocol/base/schema.ts';
 import { encodeJson, encodeText } from '../../../src/protocol/codec/json.ts';
 import { peerOperations } from '../../../src/protocol/codec/peers.ts';
 import { binary } from '../../../src/protocol/codec/values.ts';
+import { refused } from '../../refusal.ts';
 
 const SECRET = 'hunter2';
 const names = v.record(v.string(), v.int());
@@ -35,7 +36,7 @@ test.each<readonly [string, v.Schema, unknown]>([
   ['Invalid ISO datetime', v.isoTime(), '+012030-01-31T12:00:00Z'],
 ])('a refusal says what was expected, and does not quote the value: %s', (words, schema, it) => {
   const decode = () => v.decodeJson(v.strictObject({ it: schema }), { it }, 'the body');
-  expect(decode).toThrow(expect.objectContaining({ code: 'malformed', message: expect.stringContaining(words) }));
+  expect(decode).toThrow(refused('malformed', words));
   expect(decode).not.toThrow(SECRET);
 });
 

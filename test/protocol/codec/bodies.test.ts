@@ -7,6 +7,7 @@ import { peerOperations } from '../../../src/protocol/codec/peers.ts';
 import { encodePoint, GENERATOR } from '../../../src/protocol/oprf/point.ts';
 import { PASSCODE } from '../../../src/protocol/registration/slot.ts';
 import { hash } from '../../../src/protocol/statements/signed.ts';
+import { refused } from '../../refusal.ts';
 
 const point = encodePoint(GENERATOR);
 const node = hash(Uint8Array.of(1));
@@ -80,10 +81,10 @@ test('unknown members that a later release adds to an answer are ignored', () =>
 
 describe('a body is refused as malformed', () => {
   const spelled = () => encodeJson(requests.attempt, attempt) as Record<string, unknown>;
-  const refused = (change: Record<string, unknown>) => () => decodeJson(requests.attempt, { ...spelled(), ...change }, 'body');
+  const decoding = (change: Record<string, unknown>) => () => decodeJson(requests.attempt, { ...spelled(), ...change }, 'body');
 
   test('only if it was changed: the original is accepted', () => {
-    expect(refused({})).not.toThrow();
+    expect(decoding({})).not.toThrow();
   });
 
   test.each([
@@ -100,12 +101,12 @@ describe('a body is refused as malformed', () => {
     ['an unknown way in', { way: { kind: 'fingerprint', name: '' } }],
     ['a missing statement', { request: undefined }],
   ])('with %s', (_, change) => {
-    expect(refused(change)).toThrow(expect.objectContaining({ code: 'malformed' }));
+    expect(decoding(change)).toThrow(refused('malformed'));
   });
 
   test('with a wrong member, and the message names it but quotes no value', () => {
-    expect(refused({ element: 'secret-secret' })).toThrow(/^body: element: /);
-    expect(refused({ element: 'secret-secret' })).not.toThrow(/secret/);
+    expect(decoding({ element: 'secret-secret' })).toThrow(/^body: element: /);
+    expect(decoding({ element: 'secret-secret' })).not.toThrow(/secret/);
   });
 
   test('with more statements than a fleet has nodes', () => {

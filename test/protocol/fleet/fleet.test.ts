@@ -3,8 +3,8 @@ import { describe, expect, test } from 'vitest';
 import { toHex } from '../../../src/protocol/base/bytes.ts';
 import { identityKeyOf, makeFleet, nodeOf, shareIndex } from '../../../src/protocol/fleet/fleet.ts';
 import { keyId } from '../../../src/protocol/statements/signed.ts';
+import { refused } from '../../refusal.ts';
 
-const refused = expect.objectContaining({ name: 'HoldfastError', code: 'malformed' });
 const point = (byte: number) => Uint8Array.of(3, ...new Uint8Array(32).fill(byte));
 const keys = (size: number) => Array.from({ length: size }, (_, i) => ({ identityKey: point(i + 1), sealingKey: point(i + 101) }));
 
@@ -24,7 +24,7 @@ describe('the parameters of a fleet', () => {
 
   test.each([1, 2, 4, 6, 8])('are refused for %i nodes', (size) => {
     const quorum = Math.floor(size / 2) + 1;
-    expect(() => makeFleet('ns', quorum, quorum, keys(size))).toThrow(refused);
+    expect(() => makeFleet('ns', quorum, quorum, keys(size))).toThrow(refused('malformed'));
   });
 
   test.each([
@@ -35,7 +35,7 @@ describe('the parameters of a fleet', () => {
     ['not a number', Number.NaN, Number.NaN],
     ['half a vote', 3.5, 3.5],
   ])('are refused with %s', (_, quorum, threshold) => {
-    expect(() => makeFleet('ns', quorum, threshold, keys(5))).toThrow(refused);
+    expect(() => makeFleet('ns', quorum, threshold, keys(5))).toThrow(refused('malformed'));
   });
 });
 
@@ -43,9 +43,9 @@ describe('the keys of a fleet', () => {
   const [first, second, third] = keys(3) as [ReturnType<typeof keys>[0], ReturnType<typeof keys>[0], ReturnType<typeof keys>[0]];
 
   test('are all different, because two nodes with one key would be one node', () => {
-    expect(() => makeFleet('ns', 2, 2, [first, second, { ...third, identityKey: first.identityKey }])).toThrow(refused);
-    expect(() => makeFleet('ns', 2, 2, [first, second, { ...third, sealingKey: first.sealingKey }])).toThrow(refused);
-    expect(() => makeFleet('ns', 2, 2, [first, second, { ...third, sealingKey: first.identityKey }])).toThrow(refused);
+    expect(() => makeFleet('ns', 2, 2, [first, second, { ...third, identityKey: first.identityKey }])).toThrow(refused('malformed'));
+    expect(() => makeFleet('ns', 2, 2, [first, second, { ...third, sealingKey: first.sealingKey }])).toThrow(refused('malformed'));
+    expect(() => makeFleet('ns', 2, 2, [first, second, { ...third, sealingKey: first.identityKey }])).toThrow(refused('malformed'));
   });
 
   test('identify each signer by the hash of its identity key', () => {
@@ -53,7 +53,7 @@ describe('the keys of a fleet', () => {
     expect(nodeOf(fleet, keyId(second.identityKey))?.sealingKey).toEqual(second.sealingKey);
     expect(toHex(identityKeyOf(fleet)(keyId(second.identityKey)) ?? new Uint8Array())).toBe(toHex(second.identityKey));
     expect(identityKeyOf(fleet)(keyId(second.sealingKey))).toBeUndefined();
-    expect(() => shareIndex(fleet, keyId(point(200)))).toThrow(refused);
+    expect(() => shareIndex(fleet, keyId(point(200)))).toThrow(refused('malformed'));
   });
 
   test("determine the fleet's id, together with everything else in the fleet", () => {

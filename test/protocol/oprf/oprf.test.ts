@@ -7,6 +7,7 @@ import { Secret } from '../../../src/protocol/base/secret.ts';
 import { blind, evaluate, finalize } from '../../../src/protocol/oprf/oprf.ts';
 import { encodeScalar, randomScalar } from '../../../src/protocol/oprf/scalar.ts';
 import { combineElements, split } from '../../../src/protocol/oprf/sharing.ts';
+import { refused } from '../../refusal.ts';
 
 const rfc9497 = JSON.parse(readFileSync(new URL('./vectors/rfc9497-a.3.1.json', import.meta.url), 'utf8')) as {
   seed: string;
@@ -70,9 +71,9 @@ test('the output depends on the key and the input, and not on the blind', () => 
 test('an answer that is not a point, and an input above the bound, are refused', () => {
   const input = secret('00');
   const { blind: blinding, element } = blind(input, systemRandom);
-  expect(() => finalize(input, blinding, new Uint8Array(33))).toThrow(expect.objectContaining({ code: 'malformed' }));
-  expect(() => finalize(input, secret('00'.repeat(32)), element)).toThrow(expect.objectContaining({ code: 'malformed' }));
-  expect(() => evaluate(secret('00'.repeat(32)), element)).toThrow(expect.objectContaining({ code: 'malformed' }));
-  expect(() => evaluate(blinding, new Uint8Array(33))).toThrow(expect.objectContaining({ code: 'malformed' }));
-  expect(() => blind(new Secret(new Uint8Array(65536)), systemRandom)).toThrow(expect.objectContaining({ code: 'too-large' }));
+  expect(() => finalize(input, blinding, new Uint8Array(33))).toThrow(refused('malformed'));
+  expect(() => finalize(input, secret('00'.repeat(32)), element)).toThrow(refused('malformed'));
+  expect(() => evaluate(secret('00'.repeat(32)), element)).toThrow(refused('malformed'));
+  expect(() => evaluate(blinding, new Uint8Array(33))).toThrow(refused('malformed'));
+  expect(() => blind(new Secret(new Uint8Array(65536)), systemRandom)).toThrow(refused('too-large'));
 });

@@ -23,7 +23,6 @@ import { refused } from '../../refusal.ts';
 
 const hex = (text: string) => Uint8Array.from(Buffer.from(text, 'hex'));
 const scalar = fc.uint8Array({ minLength: 48, maxLength: 48 }).map(scalarFromSeed);
-const refuses = (run: () => unknown) => expect(run).toThrow(refused('malformed'));
 
 /** SEC 2: the prime of the field. */
 const P = 0xffffffff00000001000000000000000000000000ffffffffffffffffffffffffn;
@@ -83,25 +82,25 @@ test('bytes that are not the canonical encoding of a point are refused, and so i
     hex(`02${toHex32(P + 5n)}`), // a second spelling of x = 5, which is on the curve
     hex(`02${toHex32(1n)}`), // no point has this x
   ]) {
-    refuses(() => decodePoint(bytes));
+    expect(() => decodePoint(bytes)).toThrow(refused('malformed'));
   }
   const offCurve = flat.slice();
   offCurve[64] = (offCurve[64] ?? 0) ^ 1;
   for (const bytes of [offCurve, new Uint8Array(65), Uint8Array.of(7, ...flat.subarray(1)), good, flat.subarray(0, 64)]) {
-    refuses(() => decodeUncompressed(bytes));
+    expect(() => decodeUncompressed(bytes)).toThrow(refused('malformed'));
   }
-  refuses(() => encodePoint(IDENTITY));
-  refuses(() => encodeUncompressed(IDENTITY));
-  refuses(() => pointWithX(hex(toHex32(1n))));
-  refuses(() => pointWithX(good));
+  expect(() => encodePoint(IDENTITY)).toThrow(refused('malformed'));
+  expect(() => encodeUncompressed(IDENTITY)).toThrow(refused('malformed'));
+  expect(() => pointWithX(hex(toHex32(1n)))).toThrow(refused('malformed'));
+  expect(() => pointWithX(good)).toThrow(refused('malformed'));
 });
 
 test('scalars outside 1..n-1 are refused in both directions', () => {
   for (const value of [0n, ORDER, ORDER + 1n]) {
-    refuses(() => decodeScalar(hex(toHex32(value))));
-    refuses(() => encodeScalar(value));
+    expect(() => decodeScalar(hex(toHex32(value)))).toThrow(refused('malformed'));
+    expect(() => encodeScalar(value)).toThrow(refused('malformed'));
   }
-  refuses(() => decodeScalar(new Uint8Array(31).fill(1)));
+  expect(() => decodeScalar(new Uint8Array(31).fill(1))).toThrow(refused('malformed'));
   expect(decodeScalar(encodeScalar(ORDER - 1n))).toBe(ORDER - 1n);
 });
 
@@ -110,5 +109,5 @@ test('a scalar made of 48 bytes is their residue modulo n-1, plus one', () => {
   expect(scalarFromSeed(seedOf(0n))).toBe(1n);
   expect(scalarFromSeed(seedOf(ORDER - 2n))).toBe(ORDER - 1n);
   expect(scalarFromSeed(seedOf(ORDER - 1n))).toBe(1n);
-  refuses(() => scalarFromSeed(new Uint8Array(32)));
+  expect(() => scalarFromSeed(new Uint8Array(32))).toThrow(refused('malformed'));
 });

@@ -6,6 +6,7 @@ import { evaluate } from '../../../src/protocol/oprf/oprf.ts';
 import { add, decodePoint, encodePoint, GENERATOR, multiply, negate } from '../../../src/protocol/oprf/point.ts';
 import { encodeScalar, ORDER, randomScalar } from '../../../src/protocol/oprf/scalar.ts';
 import { checkPublicShares, combineElements, type Piece, split } from '../../../src/protocol/oprf/sharing.ts';
+import { refused } from '../../refusal.ts';
 
 const RUNS = { numRuns: 40 };
 const key = () => new Secret(encodeScalar(randomScalar(systemRandom)));
@@ -48,27 +49,28 @@ test('any t answers, in any order, combine to k * B', () => {
 test('share number 0 or 8, a repeated share number, and bytes that are not a point are refused', () => {
   const { pieces } = answered(3, 5);
   const [first, second, third] = pieces as [Piece, Piece, Piece];
-  const refused = (sent: Piece[]) => expect(() => combineElements(sent)).toThrow(expect.objectContaining({ code: 'malformed' }));
-  refused([first, second, first]);
-  refused([first, second, { ...third, element: new Uint8Array(33) }]);
-  for (const index of [0, 8, -1, 1.5, Number.NaN]) refused([first, second, { ...third, index }]);
+  expect(() => combineElements([first, second, first])).toThrow(refused('malformed'));
+  expect(() => combineElements([first, second, { ...third, element: new Uint8Array(33) }])).toThrow(refused('malformed'));
+  for (const index of [0, 8, -1, 1.5, Number.NaN])
+    expect(() => combineElements([first, second, { ...third, index }])).toThrow(refused('malformed'));
 });
 
 test('public shares of one key pass for their threshold, and fail for another threshold or with a changed share', () => {
-  const refused = (shares: Uint8Array[], t: number) =>
-    expect(() => checkPublicShares(shares, t)).toThrow(expect.objectContaining({ code: 'malformed' }));
   fc.assert(
     fc.property(scenario(1), fc.nat(), ({ t, n }, pick) => {
       const publicShares = [...split(key(), t, n, systemRandom).publicShares];
       checkPublicShares(publicShares, t);
-      refused(publicShares.slice(0, t - 1), t);
-      refused(
-        publicShares.map((share, i) => (i === pick % n ? encodePoint(negate(decodePoint(share))) : share)),
-        t,
-      );
+      expect(() => checkPublicShares(publicShares.slice(0, t - 1), t)).toThrow(refused('malformed'));
+      expect(() =>
+        checkPublicShares(
+          publicShares.map((share, i) => (i === pick % n ? encodePoint(negate(decodePoint(share))) : share)),
+          t,
+        ),
+      ).toThrow(refused('malformed'));
       if (t === 1) return;
-      refused(publicShares, t - 1);
-      refused([publicShares[1] as Uint8Array, publicShares[0] as Uint8Array, ...publicShares.slice(2)], t);
+      expect(() => checkPublicShares(publicShares, t - 1)).toThrow(refused('malformed'));
+      const swapped = [publicShares[1] as Uint8Array, publicShares[0] as Uint8Array, ...publicShares.slice(2)];
+      expect(() => checkPublicShares(swapped, t)).toThrow(refused('malformed'));
     }),
     RUNS,
   );
@@ -76,9 +78,7 @@ test('public shares of one key pass for their threshold, and fail for another th
 
 test('shares of the key zero are refused', () => {
   const one = decodePoint(somePoint());
-  expect(() => checkPublicShares([encodePoint(one), encodePoint(add(one, one))], 2)).toThrow(
-    expect.objectContaining({ code: 'malformed' }),
-  );
+  expect(() => checkPublicShares([encodePoint(one), encodePoint(add(one, one))], 2)).toThrow(refused('malformed'));
 });
 
 test('a threshold or number of shares out of range, and a key that is not a scalar, are refused', () => {
@@ -89,8 +89,8 @@ test('a threshold or number of shares out of range, and a key that is not a scal
     [1.5, 3],
     [2, Number.NaN],
   ] as const) {
-    expect(() => split(key(), t, n, systemRandom)).toThrow(expect.objectContaining({ code: 'malformed' }));
+    expect(() => split(key(), t, n, systemRandom)).toThrow(refused('malformed'));
   }
-  expect(() => split(new Secret(new Uint8Array(32)), 2, 3, systemRandom)).toThrow(expect.objectContaining({ code: 'malformed' }));
+  expect(() => split(new Secret(new Uint8Array(32)), 2, 3, systemRandom)).toThrow(refused('malformed'));
   expect(() => split(new Secret(Uint8Array.from(Buffer.from(ORDER.toString(16), 'hex'))), 2, 3, systemRandom)).toThrow();
 });

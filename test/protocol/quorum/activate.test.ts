@@ -7,7 +7,7 @@ import { erase } from '../../../src/protocol/quorum/member/lock.ts';
 import { coreOf, dropShares, encodeRegistration, parseRegistration } from '../../../src/protocol/registration/registration.ts';
 import { decodeMessage } from '../../../src/protocol/statements/message.ts';
 import { signMessage } from '../../../src/protocol/statements/signed.ts';
-import { codeOf } from '../../refusal.ts';
+import { codeOf, refused } from '../../refusal.ts';
 import type { Deal } from '../../simulation/cryptography.ts';
 import { Bench, said } from './bench.ts';
 
@@ -154,12 +154,10 @@ it("a member records each registration, replacement and deletion in the account'
 it('a member refuses an activation with too few votes, with another registration, or with an earlier generation', () => {
   const [a, , c] = bench.members;
   const standing = bench.standing(second, bench.replacing(second, first));
-  expect(() => a.ask({ op: 'activate', standing: { ...standing, votes: standing.votes.slice(1) } })).toThrow(
-    expect.objectContaining({ code: 'not-certified' }),
-  );
+  expect(() => a.ask({ op: 'activate', standing: { ...standing, votes: standing.votes.slice(1) } })).toThrow(refused('not-certified'));
   const other = bench.deal(2);
   expect(() => a.ask({ op: 'activate', standing: { ...standing, registration: other.registration.bytes } })).toThrow(
-    expect.objectContaining({ code: 'not-certified' }),
+    refused('not-certified'),
   );
   const old = c.records.get(first.registration.slot)?.standing;
   said(c.ask({ op: 'activate', standing }));
@@ -184,7 +182,7 @@ it('a member refuses an activation that the right unlock key signed for another 
   const { slot, generation } = second.registration;
   const fields = { fleet: bench.fleet.id, signer: second.unlock.id, slot, generation, digest: first.registration.digest };
   const activation = signMessage('unlock/activate', fields, second.unlock.sign);
-  expect(() => a.ask({ op: 'activate', standing: { ...standing, activation } })).toThrow(expect.objectContaining({ code: 'malformed' }));
+  expect(() => a.ask({ op: 'activate', standing: { ...standing, activation } })).toThrow(refused('malformed'));
   expect(a.changed).toBe(false);
 });
 

@@ -6,7 +6,7 @@ import { askOwners } from '../../../src/protocol/quorum/client/owners.ts';
 import { RECOVERY_CODE } from '../../../src/protocol/registration/slot.ts';
 import { decodeMessage } from '../../../src/protocol/statements/message.ts';
 import { type Signed, signMessage } from '../../../src/protocol/statements/signed.ts';
-import { codeOf } from '../../refusal.ts';
+import { codeOf, refused } from '../../refusal.ts';
 import type { Deal, SigningKey } from '../../simulation/cryptography.ts';
 import { Bench, type BenchMember, said } from './bench.ts';
 import { Phone } from './phone.ts';
@@ -126,7 +126,7 @@ describe('a member does not believe', () => {
 
   it('a statement with a forged signature', () => {
     const forged = nothing().map(({ bytes }) => ({ bytes, signature: a.key.sign(bytes) }));
-    expect(() => outcome(first, forged)).toThrow(expect.objectContaining({ code: 'not-signed' }));
+    expect(() => outcome(first, forged)).toThrow(refused('not-signed'));
   });
 });
 

@@ -11,7 +11,7 @@ import { dropShares, parseRegistration } from '../../../src/protocol/registratio
 import { PASSKEYS, RECOVERY_CODE, type WayIn } from '../../../src/protocol/registration/slot.ts';
 import { decodeMessage } from '../../../src/protocol/statements/message.ts';
 import { type Signed, signMessage } from '../../../src/protocol/statements/signed.ts';
-import { codeOf } from '../../refusal.ts';
+import { codeOf, refused } from '../../refusal.ts';
 import type { Deal } from '../../simulation/cryptography.ts';
 import { CREDENTIAL } from '../statements/fixtures.ts';
 import { Bench, type BenchMember, said } from './bench.ts';
@@ -104,8 +104,8 @@ describe('somebody with only a login', () => {
     asked(mine);
     const owners = bench.deal(3);
     asked(owners);
-    expect(() => object(owners, first, mine.owner)).toThrow(expect.objectContaining({ code: 'not-signed' }));
-    expect(() => object(owners, first, mine.unlock)).toThrow(expect.objectContaining({ code: 'not-signed' }));
+    expect(() => object(owners, first, mine.owner)).toThrow(refused('not-signed'));
+    expect(() => object(owners, first, mine.unlock)).toThrow(refused('not-signed'));
   });
 
   it('cannot reuse an approval of the owner for another registration', () => {
@@ -202,8 +202,8 @@ describe('the holder of the backup key', () => {
     const code = bench.deal(2, false, { way: RECOVERY_CODE });
     const { cancel: objection, by } = bench.objecting(next, first);
     const at = (place: typeof by, whose: typeof by) => () => a.drive(cancel(a.member, place, { by: whose, cancel: objection }));
-    expect(at(by, { ...by, account: first.registration.digest })).toThrow(expect.objectContaining({ code: 'not-allowed' }));
-    expect(at(code.registration.core.place, by)).toThrow(expect.objectContaining({ code: 'malformed' }));
+    expect(at(by, { ...by, account: first.registration.digest })).toThrow(refused('not-allowed'));
+    expect(at(code.registration.core.place, by)).toThrow(refused('malformed'));
   });
 
   it('is not recognised while the store is behind the token, so the member decides nothing', () => {
@@ -288,7 +288,7 @@ describe('when the record of what is in force is lost, a member', () => {
 describe('a member', () => {
   it('votes for the registration that the client signed for', () => {
     const ask = { ...bench.register(first), registration: bench.deal(1).registration };
-    expect(() => a.ask(ask as Parameters<typeof a.ask>[0])).toThrow(expect.objectContaining({ code: 'malformed' }));
+    expect(() => a.ask(ask as Parameters<typeof a.ask>[0])).toThrow(refused('malformed'));
   });
 
   it('with a full token refuses new slots, and continues with the slots that it counts', () => {

@@ -14,6 +14,7 @@ import { askPresence, askStatus } from '../../../src/protocol/quorum/client/stat
 import { RECOVERY_CODE } from '../../../src/protocol/registration/slot.ts';
 import { decodeMessage, encodeMessage } from '../../../src/protocol/statements/message.ts';
 import { hash, type Signed, signMessage } from '../../../src/protocol/statements/signed.ts';
+import { refused } from '../../refusal.ts';
 import type { Deal } from '../../simulation/cryptography.ts';
 import { Bench, type BenchMember, said } from './bench.ts';
 import { heard, Phone, phoneOn } from './phone.ts';
@@ -256,7 +257,7 @@ describe('a client that asks for the status of an account', () => {
     altered(({ said: [first], ...rest }) =>
       first === undefined ? expect.fail('nothing said') : { ...rest, said: [first, { ...first, node: b.key.id }, first] },
     );
-    expect(() => phone.drive(askStatus(phone.client))).toThrow(expect.objectContaining({ code: 'no-quorum' }));
+    expect(() => phone.drive(askStatus(phone.client))).toThrow(refused('no-quorum'));
   });
 
   it('counts no statement that strangers signed', () => {
@@ -270,7 +271,7 @@ describe('a client that asks for the status of an account', () => {
         };
       };
       altered(({ said: all, ...rest }) => ({ ...rest, said: all.map(forged) }));
-      expect(() => phone.drive(askStatus(phone.client))).toThrow(expect.objectContaining({ code: 'no-quorum' }));
+      expect(() => phone.drive(askStatus(phone.client))).toThrow(refused('no-quorum'));
     }
   });
 
@@ -280,27 +281,25 @@ describe('a client that asks for the status of an account', () => {
     const ask = () => phone.drive(askStatus(phone.client));
     const refusal = (code: Refusal['refused'], evidence = {}): Refusal => ({ refused: code, message: 'it said why', evidence });
     refusing([a, b], refusal('overloaded'));
-    expect(ask).toThrow(expect.objectContaining({ code: 'overloaded', message: expect.stringMatching(/^2 of 3 nodes refuse; /) }));
+    expect(ask).toThrow(refused('overloaded', /^2 of 3 nodes refuse; /));
     refusing([a, b], refusal('request-expired', { secondsLeft: REQUEST_LIFETIME_SECONDS + 190 }));
-    expect(ask).toThrow(
-      expect.objectContaining({ code: 'request-expired', message: expect.stringMatching(/^the clock of this device is 190 s fast; /) }),
-    );
+    expect(ask).toThrow(refused('request-expired', /^the clock of this device is 190 s fast; /));
     refusing([a], refusal('overloaded'));
-    expect(ask).toThrow(expect.objectContaining({ code: 'no-quorum' }));
+    expect(ask).toThrow(refused('no-quorum'));
   });
 
   it('names the cause that earlier carriers reported, although the last one reaches nobody', () => {
-    const refused = bench.fleet.nodes.slice(1).map(({ id }) => ({ node: id, refusal: refuse('overloaded', 'busy') }));
-    const carriers = [refused, refused, []];
+    const busy = bench.fleet.nodes.slice(1).map(({ id }) => ({ node: id, refusal: refuse('overloaded', 'busy') }));
+    const carriers = [busy, busy, []];
     altered(() => ({ said: [], refused: carriers.shift() ?? [] }));
-    expect(() => phone.drive(askStatus(phone.client))).toThrow(expect.objectContaining({ code: 'overloaded' }));
+    expect(() => phone.drive(askStatus(phone.client))).toThrow(refused('overloaded'));
   });
 
   it('refuses a status that answered an earlier question', () => {
     let old: Heard | undefined;
     altered((now) => (old ??= now));
     phone.drive(askStatus(phone.client));
-    expect(() => phone.drive(askStatus(phone.client))).toThrow(expect.objectContaining({ code: 'no-quorum' }));
+    expect(() => phone.drive(askStatus(phone.client))).toThrow(refused('no-quorum'));
   });
 
   it('asks another node when the first one hides a registration that members say is in force', () => {
@@ -321,7 +320,7 @@ describe('a client that asks for the status of an account', () => {
 
   it('does not report an empty account while members say that something is in force', () => {
     altered(({ standing: _, ...rest }) => rest);
-    expect(() => phone.drive(askPresence(phone.client))).toThrow(expect.objectContaining({ code: 'no-quorum' }));
+    expect(() => phone.drive(askPresence(phone.client))).toThrow(refused('no-quorum'));
   });
 
   describe('reports a passcode as locked', () => {

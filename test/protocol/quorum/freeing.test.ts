@@ -7,7 +7,7 @@ import { deposit } from '../../../src/protocol/quorum/client/deposit.ts';
 import type { ProvenRegistration } from '../../../src/protocol/quorum/record.ts';
 import { PASSKEYS, RECOVERY_CODE, type WayIn } from '../../../src/protocol/registration/slot.ts';
 import { type Signed, signMessage } from '../../../src/protocol/statements/signed.ts';
-import { codeOf } from '../../refusal.ts';
+import { codeOf, refused } from '../../refusal.ts';
 import type { Deal, SigningKey } from '../../simulation/cryptography.ts';
 import { CREDENTIAL } from '../statements/fixtures.ts';
 import { Bench, type BenchMember, said } from './bench.ts';
@@ -155,7 +155,7 @@ describe('an act of two people of the tenant', () => {
     a.ask({ op: 'activate', standing: deletion });
     const again = bench.deal(3, false, { by: 'thief' });
     expect(outcome(again)).toBe('not-allowed');
-    expect(() => outcome(again, [])).toThrow(expect.objectContaining({ code: 'not-allowed' }));
+    expect(() => outcome(again, [])).toThrow(refused('not-allowed'));
     expect(outcome(bench.deal(3), act)).toBe('accepted');
   });
 
@@ -178,15 +178,15 @@ describe('an act of two people of the tenant', () => {
     ['one person’s', () => sign([people[0], people[0]])],
     ['about another account', () => sign(people, 3600, bench.deal(1, false, { way: RECOVERY_CODE }).registration)],
   ])('does not count when it is %s', (_, signed) => {
-    expect(() => outcome(bench.deal(2), signed())).toThrow(expect.objectContaining({ code: 'not-allowed' }));
+    expect(() => outcome(bench.deal(2), signed())).toThrow(refused('not-allowed'));
     expect(a.changed).toBe(false);
   });
 
   it('does not count when others signed it, or in a fleet whose tenant frees no accounts', () => {
     const strangers = [0, 1].map((i) => bench.keys.make(`stranger ${i}`));
-    expect(() => outcome(bench.deal(2), sign(strangers))).toThrow(expect.objectContaining({ code: 'not-signed' }));
+    expect(() => outcome(bench.deal(2), sign(strangers))).toThrow(refused('not-signed'));
     bench.tenantKeys = [];
-    expect(() => outcome(bench.deal(2), act)).toThrow(expect.objectContaining({ code: 'not-signed' }));
+    expect(() => outcome(bench.deal(2), act)).toThrow(refused('not-signed'));
   });
 
   it('cannot be announced after it expires, even if somebody sets the clocks back', () => {

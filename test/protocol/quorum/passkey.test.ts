@@ -10,7 +10,7 @@ import { askNonces } from '../../../src/protocol/quorum/client/passkey.ts';
 import { PASSKEYS, type WayIn } from '../../../src/protocol/registration/slot.ts';
 import { decodeMessage } from '../../../src/protocol/statements/message.ts';
 import { hash, type Signed } from '../../../src/protocol/statements/signed.ts';
-import { codeOf } from '../../refusal.ts';
+import { codeOf, refused } from '../../refusal.ts';
 import type { Deal } from '../../simulation/cryptography.ts';
 import { CREDENTIAL } from '../statements/fixtures.ts';
 import { BAD, Bench, type BenchMember, said } from './bench.ts';
@@ -155,8 +155,8 @@ describe('for a passkey, a member', () => {
   it('answers only for the element that the client signed', () => {
     const authorised = bench.request('assert', passkey.registration, 0, hash(ELEMENT));
     const swapped = () => a.ask({ op: 'assert', ...authorised, element: new Uint8Array(162).fill(4), assertion: assertion() });
-    expect(swapped).toThrow(expect.objectContaining({ code: 'malformed' }));
-    expect(() => show({}, passkey, new Uint8Array(162).fill(BAD))).toThrow(expect.objectContaining({ code: 'malformed' }));
+    expect(swapped).toThrow(refused('malformed'));
+    expect(() => show({}, passkey, new Uint8Array(162).fill(BAD))).toThrow(refused('malformed'));
   });
 
   it.each([
@@ -235,5 +235,5 @@ it('a client fetches the nonces of all honest nodes, though carriers leave some 
   phone.up = bench.members.slice(1);
   expect(asked(), 'one node is down').toEqual([ids.slice(1), 1]);
   phone.up = bench.members.slice(2);
-  expect(asked).toThrow(expect.objectContaining({ code: 'no-quorum' }));
+  expect(asked).toThrow(refused('no-quorum'));
 });

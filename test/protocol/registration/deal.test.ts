@@ -7,9 +7,9 @@ import { checkPublicShares, combineElements } from '../../../src/protocol/oprf/s
 import { deal, sealAll } from '../../../src/protocol/registration/deal.ts';
 import { normalisePasscode } from '../../../src/protocol/registration/passcode.ts';
 import { publicKeyOf } from '../../../src/protocol/registration/unlock.ts';
+import { refused } from '../../refusal.ts';
 
 const hex = (data: Uint8Array) => Buffer.from(data).toString('hex');
-const malformed = expect.objectContaining({ code: 'malformed' });
 
 function nodes(n: number) {
   const ecdh = Array.from({ length: n }, () => createECDH('prime256v1'));
@@ -62,8 +62,8 @@ test('dealt keys and shares cannot be printed', () => {
 test('a repeated sealing key, a sealing key that is not a point, and a threshold out of range are refused', () => {
   const { sealingKeys } = nodes(3);
   const [first, second] = sealingKeys as [Uint8Array, Uint8Array];
-  expect(() => deal(2, [first, second, first], systemRandom)).toThrow(malformed);
-  expect(() => deal(2, [first, second, new Uint8Array(33)], systemRandom)).toThrow(malformed);
-  expect(() => deal(4, sealingKeys, systemRandom)).toThrow(malformed);
-  expect(() => deal(0, sealingKeys, systemRandom)).toThrow(malformed);
+  expect(() => deal(2, [first, second, first], systemRandom)).toThrow(refused('malformed'));
+  expect(() => deal(2, [first, second, new Uint8Array(33)], systemRandom)).toThrow(refused('malformed'));
+  expect(() => deal(4, sealingKeys, systemRandom)).toThrow(refused('malformed'));
+  expect(() => deal(0, sealingKeys, systemRandom)).toThrow(refused('malformed'));
 });

@@ -5,12 +5,12 @@ import { Secret } from '../../../src/protocol/base/secret.ts';
 import { scalarFromSeed } from '../../../src/protocol/oprf/scalar.ts';
 import { type Argon2id, harden } from '../../../src/protocol/registration/hardening.ts';
 import { checkKdfParameters, DEFAULT_KDF, KDF_MAX, KDF_MIN, type KdfParameters } from '../../../src/protocol/registration/kdf.ts';
+import { refused } from '../../refusal.ts';
 
 const hex = (data: ArrayBuffer | Uint8Array) => Buffer.from(data as Uint8Array).toString('hex');
 const output = new Secret(new Uint8Array(32).fill(1));
 const salt = new Uint8Array(16).fill(2);
 const NONE: KdfParameters = { kind: 'none' };
-const malformed = expect.objectContaining({ code: 'malformed' });
 
 const argon2idOfNode: Argon2id = (message, nonce, { memoryKiB, passes, parallelism }) =>
   argon2Sync('argon2id', { message, nonce, parallelism, tagLength: 32, memory: memoryKiB, passes });
@@ -72,13 +72,13 @@ test('parameters below the minimum, above the maximum or not integers are refuse
       const inside = Number.isInteger(value) && value >= KDF_MIN[name] && value <= KDF_MAX[name];
       const run = () => checkKdfParameters({ ...DEFAULT_KDF, [name]: value });
       if (inside) run();
-      else expect(run).toThrow(malformed);
+      else expect(run).toThrow(refused('malformed'));
     }),
   );
   for (const name of ['memoryKiB', 'passes', 'parallelism'] as const) {
-    expect(() => checkKdfParameters({ ...KDF_MIN, [name]: KDF_MIN[name] - 1 })).toThrow(malformed);
-    expect(() => checkKdfParameters({ ...KDF_MAX, [name]: KDF_MAX[name] + 1 })).toThrow(malformed);
+    expect(() => checkKdfParameters({ ...KDF_MIN, [name]: KDF_MIN[name] - 1 })).toThrow(refused('malformed'));
+    expect(() => checkKdfParameters({ ...KDF_MAX, [name]: KDF_MAX[name] + 1 })).toThrow(refused('malformed'));
   }
-  await expect(harden(output, salt, { ...KDF_MAX, memoryKiB: 2 ** 30 }, () => expect.unreachable())).rejects.toThrow(malformed);
-  await expect(harden(output, salt.subarray(1), NONE)).rejects.toThrow(malformed);
+  await expect(harden(output, salt, { ...KDF_MAX, memoryKiB: 2 ** 30 }, () => expect.unreachable())).rejects.toThrow(refused('malformed'));
+  await expect(harden(output, salt.subarray(1), NONE)).rejects.toThrow(refused('malformed'));
 });

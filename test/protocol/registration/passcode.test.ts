@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { choosePasscode, normalisePasscode } from '../../../src/protocol/registration/passcode.ts';
+import { refused } from '../../refusal.ts';
 
 const text = (typed: string) => new TextDecoder().decode(normalisePasscode(typed).reveal());
-const code = (expected: string) => expect.objectContaining({ code: expected });
 
 test.for([
   ['１２３４５６', '123456', 'full-width digits'],
@@ -38,10 +38,10 @@ test('normalising a passcode twice changes nothing more', () => {
 
 test('an empty passcode, control characters, half a surrogate pair and a pasted file are refused', () => {
   for (const typed of ['', '   ', '123\u0000456', '123\n456', '\ud83d12345678']) {
-    expect(() => normalisePasscode(typed)).toThrow(code('malformed'));
+    expect(() => normalisePasscode(typed)).toThrow(refused('malformed'));
   }
   expect(normalisePasscode('x'.repeat(1024)).reveal()).toHaveLength(1024);
-  expect(() => normalisePasscode('x'.repeat(1025))).toThrow(code('too-large'));
+  expect(() => normalisePasscode('x'.repeat(1025))).toThrow(refused('too-large'));
 });
 
 test('a chosen passcode is a PIN of 6 digits or more, or a password of 8 characters or more', async () => {
@@ -49,7 +49,7 @@ test('a chosen passcode is a PIN of 6 digits or more, or a password of 8 charact
     expect((await choosePasscode(typed)).reveal()).toEqual(normalisePasscode(typed).reveal());
   }
   for (const typed of ['27182', ' 27182 ', '27182a', 'vqmxraz', '😀🦊🚀🌵']) {
-    await expect(choosePasscode(typed)).rejects.toThrow(code('malformed'));
+    await expect(choosePasscode(typed)).rejects.toThrow(refused('malformed'));
   }
 });
 

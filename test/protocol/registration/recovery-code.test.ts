@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { generateRecoveryCode, readRecoveryCode } from '../../../src/protocol/registration/recovery-code.ts';
+import { refused } from '../../refusal.ts';
 
 const ALPHABET = '0123456789ABCDEFGHJKMNPQRSTVWXYZ';
 const code = fc.uint8Array({ minLength: 27, maxLength: 27 }).map((bytes) =>
@@ -11,7 +12,7 @@ const code = fc.uint8Array({ minLength: 27, maxLength: 27 }).map((bytes) =>
 const other = (character: string, by: number) => ALPHABET[(ALPHABET.indexOf(character) + by) % 32] as string;
 const put = (text: string, at: number, character: string) => text.slice(0, at) + character + text.slice(at + 1);
 const read = (typed: string) => new TextDecoder().decode(readRecoveryCode(typed).reveal());
-const mistyped = expect.objectContaining({ code: 'malformed' });
+const mistyped = refused('malformed');
 
 describe('a recovery code', () => {
   it('has six groups of five characters that are hard to confuse', () => {

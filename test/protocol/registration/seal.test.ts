@@ -11,13 +11,13 @@ import { encodeScalar, scalarFromSeed } from '../../../src/protocol/oprf/scalar.
 import { encodePkcs8, PKCS8_BYTES } from '../../../src/protocol/registration/pkcs8.ts';
 import { sealShare } from '../../../src/protocol/registration/seal.ts';
 import { type SealedShare, WRAPPED_BYTES } from '../../../src/protocol/registration/sealed-share.ts';
+import { refused } from '../../refusal.ts';
 
 const hex = (data: Uint8Array) => Buffer.from(data).toString('hex');
 const bytes = (text: string) => Uint8Array.from(Buffer.from(text, 'hex'));
 const share = fc.uint8Array({ minLength: 48, maxLength: 48 }).map((seed) => new Secret(encodeScalar(scalarFromSeed(seed))));
 const context = fc.uint8Array({ minLength: 32, maxLength: 32 });
 const suite = fc.constantFrom(...SEALING_SUITES);
-const malformed = expect.objectContaining({ code: 'malformed' });
 
 function sealingKeyPair() {
   const ecdh = createECDH('prime256v1');
@@ -125,7 +125,7 @@ test('a share that is not a scalar is refused', () => {
   const { sealingKey } = sealingKeyPair();
   const share = new Secret(encodeScalar(5n));
   const sealing = { share, sealingKey, suite: 'aes-cbc' as const, context: () => new Uint8Array(32), random: systemRandom };
-  expect(() => sealShare({ ...sealing, share: new Secret(new Uint8Array(32)) })).toThrow(malformed);
-  expect(() => sealShare({ ...sealing, share: new Secret(new Uint8Array(32).fill(255)) })).toThrow(malformed);
+  expect(() => sealShare({ ...sealing, share: new Secret(new Uint8Array(32)) })).toThrow(refused('malformed'));
+  expect(() => sealShare({ ...sealing, share: new Secret(new Uint8Array(32).fill(255)) })).toThrow(refused('malformed'));
   expect(() => sealShare({ ...sealing, context: () => new Uint8Array(31) })).toThrow('bug');
 });

@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import { BOX_BYTES, openSecret, sealSecret } from '../../../src/protocol/registration/secretbox.ts';
+import { refused } from '../../refusal.ts';
 
 const thirtyTwo = fc.uint8Array({ minLength: 32, maxLength: 32 });
 const keys = fc.record({ encryptionKey: thirtyTwo.map((key) => new Secret(key)), commitment: thirtyTwo });
@@ -38,7 +39,7 @@ test('a changed byte after a matching commitment raises an alarm', () => {
     fc.property(keys, thirtyTwo, fc.integer({ min: 32, max: BOX_BYTES - 1 }), fc.integer({ min: 1, max: 255 }), (own, secret, at, mask) => {
       const box = sealSecret(own, new Secret(secret));
       box[at] = (box[at] as number) ^ mask;
-      expect(() => openSecret(own, box)).toThrow(expect.objectContaining({ code: 'alarm' }));
+      expect(() => openSecret(own, box)).toThrow(refused('alarm'));
     }),
   );
 });
@@ -46,6 +47,6 @@ test('a changed byte after a matching commitment raises an alarm', () => {
 test('a box of another length is refused', () => {
   const own = { encryptionKey: new Secret(new Uint8Array(32)), commitment: new Uint8Array(32) };
   for (const length of [0, BOX_BYTES - 1, BOX_BYTES + 1]) {
-    expect(() => openSecret(own, new Uint8Array(length))).toThrow(expect.objectContaining({ code: 'malformed' }));
+    expect(() => openSecret(own, new Uint8Array(length))).toThrow(refused('malformed'));
   }
 });

@@ -5,6 +5,7 @@ import { Secret } from '../../../src/protocol/base/secret.ts';
 import { decodePoint, encodeUncompressed } from '../../../src/protocol/oprf/point.ts';
 import { encodeScalar, ORDER, scalarFromSeed } from '../../../src/protocol/oprf/scalar.ts';
 import { publicKeyOf, signWithUnlock, verifyP256 } from '../../../src/protocol/registration/unlock.ts';
+import { refused } from '../../refusal.ts';
 
 const hex = (data: Uint8Array) => Buffer.from(data).toString('hex');
 const bytes = (text: string) => Uint8Array.from(Buffer.from(text, 'hex'));
@@ -76,8 +77,7 @@ test('a signature of another message, key or length, with a changed byte, or of 
 });
 
 test('a public key that is not a point, and a scalar out of range, are refused', () => {
-  const malformed = expect.objectContaining({ code: 'malformed' });
-  expect(() => verifyP256(new Uint8Array(33), utf8('sample'), bytes(rfc6979.sample))).toThrow(malformed);
-  expect(() => signWithUnlock(new Secret(new Uint8Array(32)), utf8('sample'))).toThrow(malformed);
-  expect(() => publicKeyOf(new Secret(new Uint8Array(32).fill(255)))).toThrow(malformed);
+  expect(() => verifyP256(new Uint8Array(33), utf8('sample'), bytes(rfc6979.sample))).toThrow(refused('malformed'));
+  expect(() => signWithUnlock(new Secret(new Uint8Array(32)), utf8('sample'))).toThrow(refused('malformed'));
+  expect(() => publicKeyOf(new Secret(new Uint8Array(32).fill(255)))).toThrow(refused('malformed'));
 });

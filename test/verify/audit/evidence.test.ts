@@ -12,6 +12,7 @@ import { signList } from '../../../src/verify/audit/evidence/list-note.ts';
 import type { Report } from '../../../src/verify/audit/report.ts';
 import { holdfast } from '../../cli/holdfast.ts';
 import { cosignatureKey } from '../../protocol/tlog/keys.ts';
+import { refused } from '../../refusal.ts';
 import { readClaims, runClaim } from './claims.ts';
 import { evidentFleet, publishInto } from './publications.ts';
 import { PublishedWorld } from './published.ts';
@@ -176,7 +177,7 @@ describe('published evidence', () => {
   it('has a signature that cannot be mistaken for a checkpoint of a log', async () => {
     const { text } = parseNote(readFileSync(join(site.newest, 'SHA256SUMS.note'), 'utf8'));
     expect(text.split('\n')[0]).toBe('holdfast/evidence-list/v1');
-    expect(() => parseCheckpoint(text)).toThrow(expect.objectContaining({ code: 'malformed' }));
+    expect(() => parseCheckpoint(text)).toThrow(refused('malformed'));
   });
 
   it(

@@ -5,6 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { consistencyProof } from '../../../src/protocol/tlog/merkle.ts';
 import { compareViews, formatSeen, parseSeen, type Seen } from '../../../src/verify/trust/seen.ts';
 import { requireTrusted, verifyBundle } from '../../../src/verify/trust/verify.ts';
+import { refused } from '../../refusal.ts';
 import { goodFleet, World } from './world.ts';
 
 async function seenIn(world: World): Promise<Seen> {
@@ -26,7 +27,7 @@ test('what a client saw is kept as text and read back, and other text is refused
   const seen = await seenIn(world);
   expect(parseSeen(formatSeen(seen))).toEqual(seen);
   for (const text of ['', '{}', 'null', formatSeen({ ...seen, size: 0 }), formatSeen({ ...seen, root: 'ab' as Seen['root'] })])
-    expect(() => parseSeen(text)).toThrow(expect.objectContaining({ code: 'malformed' }));
+    expect(() => parseSeen(text)).toThrow(refused('malformed'));
 });
 
 describe('two clients that compare what they saw', () => {

@@ -11,6 +11,7 @@ import { makeBundle } from '../../../src/verify/trust/bundle.ts';
 import { checkNames } from '../../../src/verify/trust/check.ts';
 import { isSignedByNode, makeSignedEntry, parseSignedEntry } from '../../../src/verify/trust/signed-entry.ts';
 import { verifyBundle } from '../../../src/verify/trust/verify.ts';
+import { refused } from '../../refusal.ts';
 import { goodFleet, World } from './world.ts';
 
 const verify = fastVerify();
@@ -69,14 +70,14 @@ describe('a signed entry', () => {
     );
     const cut = makeSignedEntry(entry, signatures);
     expect(isSignedByNode(cut, fleet!, fleet!.nodes[1]!, verify)).toBe(true);
-    expect(() => isSignedByNode(cut, fleet!, fleet!.nodes[0]!, verify)).toThrow(expect.objectContaining({ code: 'not-signed' }));
+    expect(() => isSignedByNode(cut, fleet!, fleet!.nodes[0]!, verify)).toThrow(refused('not-signed'));
   });
 
   test('is one line: two lines, or text after it, are refused', () => {
     const { text } = world.leaves[0]!;
     const [line, rest] = text.split('\n\n') as [string, string];
     for (const bent of [`${line}\n${line}\n\n${rest}`, `${line}\n\n\n${rest}`, `\n${text}`])
-      expect(() => parseSignedEntry(bent)).toThrow(expect.objectContaining({ code: 'malformed' }));
+      expect(() => parseSignedEntry(bent)).toThrow(refused('malformed'));
   });
 
   test('of seven fleets of seven nodes, each with an attestation and evidence, fits into a leaf', async () => {
@@ -102,9 +103,7 @@ describe('a signed entry', () => {
 
   test('that is larger than a leaf is refused', () => {
     const { text } = world.leaves[0]!;
-    expect(() => parseSignedEntry(`${text}${`— a ${'A'.repeat(1000)}\n`.repeat(64)}`)).toThrow(
-      expect.objectContaining({ code: 'too-large' }),
-    );
+    expect(() => parseSignedEntry(`${text}${`— a ${'A'.repeat(1000)}\n`.repeat(64)}`)).toThrow(refused('too-large'));
   });
 });
 

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { createBank, PAGES_MAX } from '../../../../src/host/token/bank/create.ts';
 import { openBank } from '../../../../src/host/token/bank/open.ts';
 import { NEW_COUNTERS } from '../../../../src/protocol/quorum/counters.ts';
-import { failure } from '../../../refusal.ts';
+import { failure, refused } from '../../../refusal.ts';
 import { Cut, MemoryShelf } from './memory.ts';
 import { heldBy, newBank, options, PAGE_BYTES, PAGES, slot, voted } from './small.ts';
 
@@ -24,7 +24,7 @@ describe('a counter bank', () => {
     expect(n).toBe(200 - 63);
     for (; n < 199; n += 1) expect(bank.commit([{ slot: slot(n), counters: voted(1) }])[0]).toBe(bank.state.sequence);
     const lastTwo = bank.commit([199, 200].map((at) => ({ slot: slot(at), counters: voted(1) })));
-    expect(lastTwo).toEqual([bank.state.sequence, expect.objectContaining({ code: 'token-full' })]);
+    expect(lastTwo).toEqual([bank.state.sequence, refused('token-full')]);
     expect(bank.commit([{ slot: slot(0), counters: voted(2) }])[0]).toBe(bank.state.sequence);
   });
 
