@@ -316,6 +316,6 @@ describe('a transcript that somebody changed', () => {
     expect(() => verifyTranscript(text, { 'fleet-entry.json': JSON.stringify(entry) })).toThrow(/fleets\.0\.nodes\.2\.sealingKey/);
     const csr = read('node-1', 'tls.csr');
     expect(() => verifyTranscript(text, { 'node-2/tls.csr': csr })).toThrow(/node-2\/tls\.csr does not match/);
-    expect(() => verifyTranscript(text, { 'root.json': '{}' })).toThrow(/nothing called root\.json follows/);
+    expect(() => verifyTranscript(text, { 'root.json': '{}' })).toThrow(/produces no file called root\.json/);
   });
 });

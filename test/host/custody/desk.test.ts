@@ -142,7 +142,7 @@ describe('the desk says why it refuses a share, and still counts the other share
         visitor.on('close', () => resolve(answer)).on('error', () => undefined);
         visitor.write(text);
       });
-    expect(await say('{"share":7}\n')).toContain('expected what holdfast/custody/v1 says');
+    expect(await say('{"share":7}\n')).toContain('expected a message in the format holdfast/custody/v1');
     expect(await say('my secret\n')).not.toContain('my secret');
     expect((await say('x'.repeat(10_000))).split('\n')).toHaveLength(2);
     await give(shares[0]!);
