@@ -94,8 +94,13 @@ function exchangeOf(learned: LearnedFleet): BundleExchange {
  * refuse.
  */
 function claimsOf(pass: Secret<string>): { issuer: string; subject: string } {
-  const [, payload] = pass.reveal().split('.');
-  const claims: unknown = payload === undefined ? undefined : JSON.parse(fromUtf8(fromBase64url(payload)));
+  const [, payload = ''] = pass.reveal().split('.');
+  let claims: unknown;
+  try {
+    claims = JSON.parse(fromUtf8(fromBase64url(payload)));
+  } catch {
+    // The error of JSON.parse would quote the pass.
+  }
   if (typeof claims === 'object' && claims !== null && 'iss' in claims && 'sub' in claims) {
     const { iss, sub } = claims;
     if (typeof iss === 'string' && typeof sub === 'string') return { issuer: iss, subject: sub };
