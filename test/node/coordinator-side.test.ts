@@ -49,7 +49,7 @@ describe('a client that asks for the status of an account', () => {
   it('makes no node look for a generation that no member signed for', async () => {
     const [liar] = node.others;
     const fields = { ...deal.registration, fleet: node.bench.fleet.id, signer: liar.key.id, nonce: new Uint8Array(32), sequence: 1n };
-    const counters = { voted: 9, tried: 0, cleared: 0, locked: false, standing: true };
+    const counters = { voted: 9, tried: 0, cleared: 0, locked: false, voting: true };
     const bytes = encodeMessage('node/status', { ...fields, ...counters, generation: 9 });
     liar.ask = () => ({ bytes, signature: new Uint8Array(64) });
     await node.clients.status(request('status'));

@@ -151,7 +151,7 @@ test('a node whose token was put back is quarantined for good, and votes on new 
   expect(fleet.traces.map(({ what }) => what)).toContain('rolled-back');
   // A status waits for a quorum, and only briefly for the others.
   await vi.waitFor(
-    async () => expect((await ada.status()).reports.find(({ signer }) => signer === fleet.idOf(2))?.standing).toBe(false),
+    async () => expect((await ada.status()).reports.find(({ signer }) => signer === fleet.idOf(2))?.voting).toBe(false),
     soon,
   );
   // The other two nodes keep the fleet running.

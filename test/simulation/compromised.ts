@@ -138,7 +138,7 @@ export class Compromised {
         tried: counters.tried * keep + much,
         cleared: trick === 'sign' ? counters.tried : counters.cleared * keep,
         locked: trick === 'inflate',
-        standing: true,
+        voting: true,
         sequence: node.token.sequence,
       }),
     );
@@ -149,7 +149,7 @@ export class Compromised {
     const { fleet, slot: first, vault } = this.#simulation;
     const { slot = first } = vault.dealOf(digest)?.registration ?? {};
     const generation = vault.dealOf(digest)?.registration.generation ?? 0;
-    const numbers = { voted: generation, tried: 0xffff, cleared: 0, locked: false, standing: true };
+    const numbers = { voted: generation, tried: 0xffff, cleared: 0, locked: false, voting: true };
     const nonce = new Uint8Array(32);
     return nodes.map((node) => {
       const said = { fleet: fleet.id, signer: node.id, slot, generation, digest, nonce, ...numbers, sequence: node.token.sequence };

@@ -93,7 +93,7 @@ async function tellPasscode({
   const nodes = fleet.nodes.flatMap(({ id, name }) =>
     reports
       .filter(({ signer }) => signer === id)
-      .map(({ generation, tried, cleared, standing }) => ({ node: name, generation, tried, cleared, voting: standing })),
+      .map(({ generation, tried, cleared, voting }) => ({ node: name, generation, tried, cleared, voting })),
   );
   const silent = fleet.nodes.filter(({ id }) => !reports.some(({ signer }) => signer === id)).map(({ name }) => name);
   const generation = registration?.generation ?? 0;

@@ -54,7 +54,7 @@ const shapes = {
   /** The member's own nonce for the challenge of the next assertion by a passkey, for the nonce of one request. */
   'node/nonce': { account: id, nonce, own: nonce },
   /**
-   * The member's counters of a slot, for the nonce of one request. `standing` is false while the member does not
+   * The member's counters of a slot, for the nonce of one request. `voting` is false while the member does not
    * vote.
    */
   'node/status': {
@@ -64,7 +64,7 @@ const shapes = {
     tried: u32,
     cleared: u32,
     locked: flag,
-    standing: flag,
+    voting: flag,
     sequence: u64,
   },
   /**

@@ -109,7 +109,7 @@ it('a status reports a vote for a later generation separately from the generatio
   const next = bench.deal(2);
   said(c.ask(bench.register(next, bench.replacing(next, deal))));
   const [status] = bench.statuses(deal, [c]);
-  expect(status && decodeMessage('node/status', status.bytes)).toMatchObject({ generation: 1, voted: 2, standing: true });
+  expect(status && decodeMessage('node/status', status.bytes)).toMatchObject({ generation: 1, voted: 2, voting: true });
 });
 
 it('a member learns from an activation what its voters counted', () => {
@@ -154,7 +154,7 @@ describe('a member in quarantine', () => {
       c.standing = standing;
       expect(c.ask(bench.attempt('attempt-vote', deal, 1, element(1)))).toMatchObject({ refused: 'quarantined' });
       const [status] = bench.statuses(deal, [c]);
-      expect(status && decodeMessage('node/status', status.bytes).standing).toBe(false);
+      expect(status && decodeMessage('node/status', status.bytes).voting).toBe(false);
     }
   });
 

@@ -48,7 +48,7 @@ export const LAYOUTS: Record<MessageType, Layout> = {
     ['tried', 'u32'],
     ['cleared', 'u32'],
     ['locked', 'flag'],
-    ['standing', 'flag'],
+    ['voting', 'flag'],
     ['sequence', 'u64'],
   ],
   'node/activation-ack': [
@@ -117,7 +117,7 @@ export const SAMPLES: { readonly [T in MessageType]: Message<T> } = {
   'node/refusal': { ...slot, attempt: 7, element, nonce, tried: 8, cleared: 1 },
   'node/wait': { ...slot, attempt: 7, nonce, waitMs: 300_000 },
   'node/nonce': { ...head, account: idNamed('account'), nonce, own: new Uint8Array(32).fill(0x5a) },
-  'node/status': { ...slot, nonce, voted: 4, tried: 7, cleared: 6, locked: false, standing: true, sequence },
+  'node/status': { ...slot, nonce, voted: 4, tried: 7, cleared: 6, locked: false, voting: true, sequence },
   'node/activation-ack': { ...slot, opened: true, oldGeneration: 2, oldTried: 9, oldCleared: 1, sequence },
   'node/confirmation-ack': { ...slot, attempt: 7, sequence },
   'node/lock-statement': { ...slot, cleared: 6, tried: 16, sequence },
