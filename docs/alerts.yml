@@ -36,9 +36,9 @@ groups:
         annotations:
           summary: 'People cannot reach {{ $labels.instance }} in {{ $value | humanizeDuration }}. See "`certificate-ends`".'
       - alert: HoldfastRolledBack
-        expr: holdfast_standing{standing="quarantined"} == 1
+        expr: holdfast_membership{membership="quarantined"} == 1
         annotations:
-          summary: 'The token of {{ $labels.instance }} was put back. See "The node''s standing is `quarantined`".'
+          summary: 'The token of {{ $labels.instance }} was put back. See "The node''s membership is `quarantined`".'
       - alert: HoldfastTokensPutBack
         # The words of a node go with its process, and an attacker may restart it.
         expr: count(max_over_time(holdfast_trouble{what="start-lost"}[1d])) >= 2

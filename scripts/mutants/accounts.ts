@@ -32,8 +32,8 @@ export const ofAccounts = [
       ['hears only the first of nodes that disagree', 'said.every((one) => haveSameOwners(one, first))', 'first !== undefined'],
       [
         'says whose an account is while its token may have forgotten it',
-        "if (standing !== 'full') return",
-        'if (standing === undefined) return',
+        "if (membership !== 'full') return",
+        'if (membership === undefined) return',
       ],
     ],
     ['test/protocol/quorum/admission.test.ts'],

@@ -33,8 +33,8 @@ export const ofLocks = [
     ['states a lock and takes a confirmation all the same', 'counters: { ...counters, locked: true } });', 'counters });'],
     [
       'states a lock in quarantine',
-      "if (view.standing !== 'full') return refuse('quarantined'",
-      "if (view.standing === undefined) return refuse('quarantined'",
+      "if (view.membership !== 'full') return refuse('quarantined'",
+      "if (view.membership === undefined) return refuse('quarantined'",
     ],
     ['learns a lock with statements from before a restart', 'if (!sinceRestart || isOutdated(', 'if (isOutdated('],
     [
@@ -119,8 +119,8 @@ export const ofLocks = [
   ...mutants(at('rollback'), [
     [
       'votes before it knows whether its token was put back',
-      "if (standing === 'none' || record?.standing === undefined) return false;",
-      "if (standing === 'none') return true;\n  if (record?.standing === undefined) return false;",
+      "if (membership === 'none' || record?.standing === undefined) return false;",
+      "if (membership === 'none') return true;\n  if (record?.standing === undefined) return false;",
     ],
     [
       'takes votes from before a restart where the votes tell of it',

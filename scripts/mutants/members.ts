@@ -153,7 +153,7 @@ export const ofMembers = [
     [
       'votes in quarantine',
       "if (!votesOn(member, view, current)) return refuse('quarantined'",
-      "if (view.standing === undefined) return refuse('quarantined'",
+      "if (view.membership === undefined) return refuse('quarantined'",
     ],
     ['follows any number', ' && isNext(member, view, current, attempt, ask.shown);', ';'],
     ['counts guesses that come too soon', 'if (leftMs > 0) return yield* tooSoon', 'if (leftMs < 0) return yield* tooSoon'],
@@ -229,8 +229,8 @@ export const ofMembers = [
     ['follows any generation', 'if (generation > voted + GENERATION_STEP) {', 'if (generation < 0) {'],
     [
       'votes for registrations in quarantine',
-      "if (view.standing !== 'full') return refuse('quarantined'",
-      "if (view.standing === undefined) return refuse('quarantined'",
+      "if (view.membership !== 'full') return refuse('quarantined'",
+      "if (view.membership === undefined) return refuse('quarantined'",
     ],
     [
       'votes for what the owner cancelled',
@@ -341,8 +341,8 @@ export const ofMembers = [
   ...mutants(at('status'), [
     [
       'says that it votes though it is in quarantine',
-      "view.standing === 'full' : votesOn(member, view, current)",
-      "view.standing === 'full' : true",
+      "view.membership === 'full' : votesOn(member, view, current)",
+      "view.membership === 'full' : true",
     ],
     ['hides for which generation it voted', '    voted,\n', '    voted: active,\n'],
   ]),

@@ -6,7 +6,7 @@ const DAY_MS = 24 * 3_600_000;
 const well = {
   operator: 'Example',
   ready: true,
-  standing: 'voting',
+  membership: 'voting',
   token: true,
   inReach: 5,
   hasRoom: true,
@@ -34,7 +34,7 @@ export function exampleOverview(nowMs: number, isWell: boolean): Overview {
     { ...well, name: 'node-3', region: 'Stockholm', ...(!isWell && { behind: 312, waiting: 4 }) },
     isWell
       ? { ...well, name: 'node-4', region: 'Zurich' }
-      : { ...well, name: 'node-4', region: 'Zurich', ready: false, standing: 'quarantined' },
+      : { ...well, name: 'node-4', region: 'Zurich', ready: false, membership: 'quarantined' },
     isWell
       ? { ...well, name: 'node-5', region: 'Paris' }
       : { name: 'node-5', region: 'Paris', operator: 'Example', ready: false, silent: 'connect ETIMEDOUT 10.0.5.1:443' },

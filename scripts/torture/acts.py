@@ -13,7 +13,7 @@
     healed     kind, nodes, happened          that has ended; it may not have taken effect
     dead       node, why                      a node ended by itself
     accepted   node, what                     a node started with what it must refuse
-    node       name, ready, standing, why     how a node is when everything had time to heal
+    node       name, ready, membership, why     how a node is when everything had time to heal
     refresh    done, why                      the operator had the fleet's keys cosigned anew
     final                                     everything has healed; what follows must work
 

@@ -35,7 +35,7 @@ def nodes_unwell(others):
         yield f"node {line['node']} started with {line['what']}"
     forgot = {f"node-{line['nodes']}" for line in others["fault"] if line["kind"] == "old token"}
     for line in others["node"]:
-        if not line["ready"] and not (line["name"] in forgot and line.get("standing") == "quarantined"):
+        if not line["ready"] and not (line["name"] in forgot and line.get("membership") == "quarantined"):
             yield f"{line['name']} is not well again: {line}"
 
 

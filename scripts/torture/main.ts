@@ -109,12 +109,12 @@ async function healed(scene: Scene, history: History): Promise<void> {
   for (let leftMs = HEALING_MS; ; leftMs -= LOOK_MS) {
     const { members } = await scene.fleet.status();
     const nodes = members.filter(({ name }) => living(scene).some((node) => nameOf(node) === name));
-    const isOver = nodes.every(({ ready, standing }) => ready || standing === 'quarantined');
+    const isOver = nodes.every(({ ready, membership }) => ready || membership === 'quarantined');
     if (!isOver && leftMs > 0) {
       await sleep(LOOK_MS);
       continue;
     }
-    for (const { name, ready, standing, why } of nodes) history.write({ line: 'node', name, ready, standing, why });
+    for (const { name, ready, membership, why } of nodes) history.write({ line: 'node', name, ready, membership, why });
     return;
   }
 }

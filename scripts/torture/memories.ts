@@ -106,8 +106,8 @@ async function mustRefuse({ scene: { fleet }, history, node }: Struck, what: str
 async function healed({ scene, node, stop }: Struck): Promise<undefined> {
   while (!stop.aborted) {
     const { members } = await scene.fleet.status();
-    const { standing } = members.find(({ name }) => name === nameOf(node)) ?? {};
-    if (standing === 'voting' || standing === 'quarantined') return;
+    const { membership } = members.find(({ name }) => name === nameOf(node)) ?? {};
+    if (membership === 'voting' || membership === 'quarantined') return;
     await sleep(LOOK_MS);
   }
 }

@@ -74,27 +74,27 @@ const HINTS: Readonly<Record<string, string>> = {
 };
 
 function showStatus(status: FleetStatus, json: true | undefined): void {
-  for (const { name, standing } of status.members) {
-    const hint = standing === undefined ? undefined : HINTS[standing];
-    if (hint !== undefined) say(`note: ${name} is ${standing}: ${hint}`);
+  for (const { name, membership } of status.members) {
+    const hint = membership === undefined ? undefined : HINTS[membership];
+    if (hint !== undefined) say(`note: ${name} is ${membership}: ${hint}`);
   }
   if (json) {
     printJson(status);
     return;
   }
-  printTable(['NAME', 'PROCESS', 'READY', 'STANDING', 'SEQUENCE', 'IN REACH', 'CODE', 'ADDRESS'], status.members.map(row));
+  printTable(['NAME', 'PROCESS', 'READY', 'MEMBERSHIP', 'SEQUENCE', 'IN REACH', 'CODE', 'ADDRESS'], status.members.map(row));
   const pinned =
     status.rootFile === undefined ? `Fleet entry for clients: ${status.entryFile}` : `Root for clients:        ${status.rootFile}`;
   say(`${pinned}\nTheir TLS authority:     ${status.authorityFile}`);
   if (status.vaultPage !== undefined) say(`Web client:              ${status.vaultPage}`);
 }
 
-function row({ name, pid, ready, why, standing, sequence, inReach, quorum, measurement, url }: MemberStatus): Cell[] {
+function row({ name, pid, ready, why, membership, sequence, inReach, quorum, measurement, url }: MemberStatus): Cell[] {
   return [
     { text: name },
     pid === undefined ? { text: 'down', colour: 'red' } : { text: `${pid}` },
     ready ? { text: 'yes', colour: 'green' } : { text: 'no', colour: 'red' },
-    { text: standing ?? '-', ...(standing === 'quarantined' && { colour: 'red' as const }) },
+    { text: membership ?? '-', ...(membership === 'quarantined' && { colour: 'red' as const }) },
     { text: sequence ?? '-' },
     { text: inReach === undefined ? '-' : `${inReach}, needs ${quorum}` },
     codeCell(measurement),

@@ -1,13 +1,14 @@
 /** Asks the programs of a fleet whether they are ready. */
 import { type Agent, request } from 'undici';
 import { z } from 'zod';
+import { parseReadyJson } from '../protocol/codec/bodies.ts';
 
 /** Maximum time for an answer. A healthy program needs much less. */
 export const ANSWER_MS = 2000;
 
 /** The fields that are shown, of the answers of nodes (codec/bodies.ts, `readiness`) and of the account service. */
 const answer = z.object({
-  standing: z.string().optional(),
+  membership: z.string().optional(),
   inReach: z.int().optional(),
   quorum: z.int().optional(),
   measurement: z.string().optional(),
@@ -20,7 +21,7 @@ const answer = z.object({
  */
 export async function askReady(url: string, agent: Agent): Promise<z.output<typeof answer> & { readonly ready: boolean }> {
   const { status, text } = await get(url, agent);
-  return { ...answer.parse(JSON.parse(text)), ready: status === 200 };
+  return { ...answer.parse(parseReadyJson(text)), ready: status === 200 };
 }
 
 export async function get(url: string, agent: Agent): Promise<{ status: number; text: string }> {

@@ -12,7 +12,7 @@ import type { Clock } from '../protocol/base/ports.ts';
 import { type Fleet, nodeOf, shareIndex } from '../protocol/fleet/fleet.ts';
 import type { Member, TenantRules } from '../protocol/quorum/ask.ts';
 import { type Counters, withVote } from '../protocol/quorum/counters.ts';
-import type { Effect, EffectKind, Machine, ResultOf, View, VotingStanding } from '../protocol/quorum/effects.ts';
+import type { Effect, EffectKind, Machine, Membership, ResultOf, View } from '../protocol/quorum/effects.ts';
 import { remember } from '../protocol/quorum/member/history.ts';
 import { raiseFor } from '../protocol/quorum/member/readmission.ts';
 import { recall } from '../protocol/quorum/member/recall.ts';
@@ -75,7 +75,7 @@ type Seen = Map<Id, Counters>;
 export class Driver {
   readonly locks = new SlotLocks();
   /** Whether this member votes. tasks/rejoin.ts sets it. */
-  standing: VotingStanding = 'none';
+  membership: Membership = 'none';
   /** Whether enough others have reported what they remember since this process started. tasks/rejoin.ts sets it. */
   merged = false;
   /** When this process found that the token had lost a start, in milliseconds since 1970. tasks/rejoin.ts sets it. */
@@ -210,7 +210,7 @@ export class Driver {
     seen.set(slot, counters);
     if (record !== undefined) await this.#remind(slot, record, counters);
     const sinceCountedMs = this.#counted.sinceMs(slot);
-    return { counters, record, sequence: bank.sequence, standing: this.standing, sinceCountedMs, hasRoom: bank.hasRoom };
+    return { counters, record, sequence: bank.sequence, membership: this.membership, sinceCountedMs, hasRoom: bank.hasRoom };
   }
 
   /**

@@ -54,7 +54,7 @@ export class MemberSide implements MemberPort {
 
   #reply(ask: Question, heard: number): Promise<Reply> {
     const { sequence } = this.#parts.token.counters;
-    const self = { sequence, standing: this.#driver.standing, heard, merged: this.#driver.merged };
+    const self = { sequence, membership: this.#driver.membership, heard, merged: this.#driver.merged };
     const tenant = 'caller' in ask ? ask.caller.place.tenant : undefined;
     return this.#driver.run(this.#slotsOf(ask), (member) => this.#machines.reply(member, ask, self), tenant);
   }

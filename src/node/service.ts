@@ -25,7 +25,7 @@ import type { WayShown } from './support/show.ts';
 import { catchUpTurn } from './tasks/catch-up.ts';
 import { dueTurn } from './tasks/due.ts';
 import { type Loop, startLoop } from './tasks/loop.ts';
-import { firstStanding, rejoinTurn } from './tasks/rejoin.ts';
+import { firstMembership, rejoinTurn } from './tasks/rejoin.ts';
 import { within } from './timers.ts';
 import { messageOf } from './trace.ts';
 
@@ -103,7 +103,7 @@ export class NodeService implements ServicePort {
     this.#driver = driver;
     this.#fellowship = fellowship;
     this.#timing = timing;
-    driver.standing = parts.healing === undefined ? firstStanding(parts.tokenClass, parts.token.counters.quarantined) : 'none';
+    driver.membership = parts.healing === undefined ? firstMembership(parts.tokenClass, parts.token.counters.quarantined) : 'none';
   }
 
   /** Starts the tasks. */
@@ -135,7 +135,7 @@ export class NodeService implements ServicePort {
     const rejoin = rejoinTurn(parts, this.#driver, this.#fellowship, rejoining);
     begin('rejoin', async (signal) => ((await this.#isHealed()) ? rejoin(signal) : rejoinIntervalMs), rejoinIntervalMs);
     const note = async () => {
-      const isDone = await noteReadmission(readmission(), parts.token.counters, this.#driver.standing === 'full', trace);
+      const isDone = await noteReadmission(readmission(), parts.token.counters, this.#driver.membership === 'full', trace);
       return isDone ? dueIntervalMs : rejoinIntervalMs;
     };
     this.#readmitting = begin('readmission', note, rejoinIntervalMs);
@@ -173,7 +173,7 @@ export class NodeService implements ServicePort {
 
   async health(): Promise<Health> {
     const { token, store } = this.#parts;
-    const { standing, startLostMs } = this.#driver;
+    const { membership, startLostMs } = this.#driver;
     const peers = this.#fellowship.others.map((node) => {
       const [heardMs, behind] = [this.#fellowship.heardMs(node), this.#behind.get(node)];
       const [measurement, silence] = [this.#saidToRun.get(node), this.#fellowship.silence(node)];
@@ -186,7 +186,7 @@ export class NodeService implements ServicePort {
       };
     });
     return {
-      standing: standing === 'full' ? 'voting' : standing === 'none' ? 'starting' : 'quarantined',
+      membership: membership === 'full' ? 'voting' : membership === 'none' ? 'starting' : 'quarantined',
       sequence: token.counters.sequence,
       ...(startLostMs !== undefined && { startLostMs }),
       hasRoom: token.counters.hasRoom,

@@ -33,7 +33,7 @@ afterAll(async () => {
 
 it('one command starts a fleet, and every node votes', () => {
   expect(atFirst.members.map(({ name, ready }) => ({ name, ready }))).toEqual(PROGRAMS.map((name) => ({ name, ready: true })));
-  for (const name of PROGRAMS.slice(0, 3)) expect(one(atFirst, name)).toMatchObject({ standing: 'voting', inReach: 3, quorum: 2 });
+  for (const name of PROGRAMS.slice(0, 3)) expect(one(atFirst, name)).toMatchObject({ membership: 'voting', inReach: 3, quorum: 2 });
 });
 
 it('the same command again changes nothing', async () => {
@@ -66,7 +66,7 @@ describe('a node that is killed', () => {
 
   it('is ready again after a start', async () => {
     const now = one(await status('start', 'node-2'), 'node-2');
-    expect(now).toMatchObject({ ready: true, standing: 'voting' });
+    expect(now).toMatchObject({ ready: true, membership: 'voting' });
     expect(now.pid).not.toBe(one(atFirst, 'node-2').pid);
   });
 
@@ -82,7 +82,7 @@ describe('a node that is killed', () => {
 it('the tokens can be inspected while the nodes run', async () => {
   const report = await holdfastJson('token', 'check', '--config', join(folder, 'node-1', 'node.json'));
   expect(report).toMatchObject({ profile: 'softhsm2', simulated: true, counters: { found: { pages: 16, quarantined: false } } });
-  expect(one(await status('status'), 'node-1')).toMatchObject({ ready: true, standing: 'voting' });
+  expect(one(await status('status'), 'node-1')).toMatchObject({ ready: true, membership: 'voting' });
 });
 
 describe("the fleet's transcript", () => {

@@ -26,9 +26,9 @@ afterAll(async () => {
 
 const RIGHT = normalisePasscode('271828');
 const nodes = () => fleet.entry.fleets[0]?.nodes ?? expect.fail('a fleet');
-const standing = async (node: number) => {
+const membership = async (node: number) => {
   const answer = await fleet.fetch(`${nodes()[node - 1]?.url}/ready`, {});
-  return ((await answer.json()) as { standing: string }).standing;
+  return ((await answer.json()) as { membership: string }).membership;
 };
 
 test('only ten guesses are allowed, even if every node is killed in between', async () => {
@@ -54,14 +54,14 @@ test('a node whose counters were put back is in quarantine, and votes again when
   await fleet.kill(3);
   putBack();
   await fleet.start(3);
-  expect(await standing(3)).toBe('quarantined');
+  expect(await membership(3)).toBe('quarantined');
   const [first, ...others] = (JSON.parse(fleet.entry.line) as { fleets: object[] }).fleets;
   const readmitted = { entry: 1, nodes: [nodes()[2]?.id] };
   const entry = { ...JSON.parse(fleet.entry.line), fleets: [{ ...first, readmitted }, ...others] };
   writeFileSync(join(fleet.folder, 'fleet-entry.json'), JSON.stringify(entry));
   await fleet.stop(1, 2, 3);
   await fleet.start(1, 2, 3);
-  await expect.poll(() => standing(3), { timeout: 60_000 }).toBe('voting');
+  await expect.poll(() => membership(3), { timeout: 60_000 }).toBe('voting');
   // Its vote counts, because another node is down.
   await fleet.stop(1);
   const opened = await (await fleet.device('bob', 1)).recover(PASSCODE, RIGHT);

@@ -17,7 +17,7 @@ beforeAll(async () => {
   fleet = await TestFleet.make({ lockDelayMs: 60_000 });
   await vi.waitFor(
     async () => {
-      for (const node of [0, 1, 2]) expect((await fleet.service(node).health()).standing).toBe('voting');
+      for (const node of [0, 1, 2]) expect((await fleet.service(node).health()).membership).toBe('voting');
     },
     { timeout: 60_000, interval: 50 },
   );

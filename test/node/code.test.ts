@@ -68,7 +68,7 @@ describe('a node that learns what code the others run', () => {
       timeout: 20_000,
     });
     expect(fleet.traces).toContainEqual({ node: 0, what: 'peer-runs-other-code', fields: { peer: fleet.idOf(1), measurement: other } });
-    await vi.waitFor(async () => expect((await fleet.service(1).health()).standing).toBe('voting'), { timeout: 20_000 });
+    await vi.waitFor(async () => expect((await fleet.service(1).health()).membership).toBe('voting'), { timeout: 20_000 });
     expect((await fleet.service(0).health()).measurement).toBe(next);
     // The node does not warn of code that the entry does not mention.
     expect(fleet.traces.filter(({ node, what }) => node === 2 && what === 'peer-runs-other-code')).toEqual([]);

@@ -23,7 +23,7 @@ afterAll(() => fleet?.close());
 const voting = () =>
   vi.waitFor(
     async () => {
-      for (const node of [0, 1, 2]) expect((await fleet.service(node).health()).standing).toBe('voting');
+      for (const node of [0, 1, 2]) expect((await fleet.service(node).health()).membership).toBe('voting');
     },
     { timeout: 90_000, interval: 100 },
   );

@@ -17,7 +17,7 @@ import { Person, POLICY } from './person.ts';
 let fleet: TestFleet;
 beforeAll(async () => {
   fleet = await TestFleet.make({ lockDelayMs: 60_000 });
-  for (const node of [0, 1, 2]) await vi.waitFor(async () => expect((await fleet.service(node).health()).standing).toBe('voting'), soon);
+  for (const node of [0, 1, 2]) await vi.waitFor(async () => expect((await fleet.service(node).health()).membership).toBe('voting'), soon);
 });
 afterAll(() => fleet.close());
 

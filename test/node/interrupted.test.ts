@@ -15,7 +15,7 @@ beforeAll(async () => {
 afterAll(() => fleet.close());
 
 async function voting(): Promise<void> {
-  for (const node of ALL) await expect.poll(async () => (await fleet.service(node).health()).standing).toBe('voting');
+  for (const node of ALL) await expect.poll(async () => (await fleet.service(node).health()).membership).toBe('voting');
 }
 
 /** Breaks a part of a node until the node restarts. */

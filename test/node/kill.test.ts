@@ -17,7 +17,7 @@ const stop = () => Promise.all(all.map((node) => fleet.stop(node)));
 const start = async () => {
   await Promise.all(all.map((node) => fleet.start(node)));
   await vi.waitFor(async () => {
-    for (const node of all) expect((await fleet.service(node).health()).standing).toBe('voting');
+    for (const node of all) expect((await fleet.service(node).health()).membership).toBe('voting');
   }, 10_000);
 };
 

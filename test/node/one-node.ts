@@ -82,7 +82,7 @@ export class OneNode {
       rulesOf: () => ({ coolingOff, guessDelaysMs: [], tenantKeys: [], ...rules }),
     };
     this.driver = new Driver(this.body, (dueMs) => this.dueMs.push(dueMs));
-    this.driver.standing = 'full';
+    this.driver.membership = 'full';
     const never = new AbortController().signal;
     this.floor = new Fellowship(
       this.body,

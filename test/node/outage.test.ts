@@ -83,7 +83,7 @@ test('a node keeps running as the same process after its HSM dropped its session
   // Both answer while the device hangs: over a connection that is there, and without TLS.
   expect(await get('/ready', kept)).toBe(503);
   expect((await fetch(new URL('/ready', member.metrics))).status).toBe(503);
-  expect(await (await fetch(member.metrics ?? '')).text()).toMatch(/holdfast_standing/);
+  expect(await (await fetch(member.metrics ?? '')).text()).toMatch(/holdfast_membership/);
   expect(performance.now() - began).toBeLessThan(20_000);
   kept.destroy();
   shim.heal();

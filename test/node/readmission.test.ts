@@ -9,9 +9,9 @@ import { Person } from './person.ts';
 
 const secret = new Uint8Array(randomBytes(32));
 let fleet: TestFleet;
-const standing = async (node: number) => (await fleet.service(node).health()).standing;
+const membership = async (node: number) => (await fleet.service(node).health()).membership;
 const becomes = (node: number, what: string) =>
-  vi.waitFor(async () => expect(await standing(node)).toBe(what), { timeout: 60_000, interval: 50 });
+  vi.waitFor(async () => expect(await membership(node)).toBe(what), { timeout: 60_000, interval: 50 });
 
 const up = [true, true, true];
 const stop = async (node: number) => {
@@ -47,7 +47,7 @@ test('a surviving node that restarts does not vote until it is readmitted, and t
   expect(await ada.recover('000000')).toMatchObject({ kind: 'wrong', guessesLeft: 9 });
   await loseThirdRestartFirst();
   await new Promise((done) => setTimeout(done, 500));
-  expect(await standing(0)).toBe('starting');
+  expect(await membership(0)).toBe('starting');
   expect(await ada.recover('135790')).not.toMatchObject({ kind: 'opened' });
   fleet.readmit(4, [0, 1], [2]);
   await becomes(0, 'voting');
@@ -80,7 +80,7 @@ test('no node votes again until every node that is not listed as absent has repo
   fleet.cut(1);
   await start(0);
   await new Promise((done) => setTimeout(done, 700));
-  expect(await standing(0)).toBe('starting');
+  expect(await membership(0)).toBe('starting');
   fleet.join(1);
   await becomes(0, 'voting');
 });
@@ -89,7 +89,7 @@ test('a node that the entry does not name stays as it is', async () => {
   await loseThirdRestartFirst();
   fleet.readmit(7, [1], [2]);
   await new Promise((done) => setTimeout(done, 700));
-  expect(await standing(0)).toBe('starting');
+  expect(await membership(0)).toBe('starting');
 });
 
 test('each entry lifts a quarantine once, and a token that is put back again is detected again', async () => {
@@ -118,7 +118,7 @@ test('each entry lifts a quarantine once, and a token that is put back again is 
   expect(await (await Person.of(fleet, 'ida')).recover('135790')).toMatchObject({ kind: 'opened' });
   await putBack();
   await new Promise((done) => setTimeout(done, 500));
-  expect(await standing(0)).toBe('quarantined');
+  expect(await membership(0)).toBe('quarantined');
   fleet.readmit(9, [0], []);
   await becomes(0, 'voting');
 });

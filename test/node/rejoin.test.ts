@@ -7,7 +7,7 @@ import type { Readmission } from '../../src/node/readmission.ts';
 import { rejoinTurn } from '../../src/node/tasks/rejoin.ts';
 import { NO_ID } from '../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
-import type { VotingStanding } from '../../src/protocol/quorum/effects.ts';
+import type { Membership } from '../../src/protocol/quorum/effects.ts';
 import { startsOf } from '../../src/protocol/quorum/evidence.ts';
 import type { Message, MessageType } from '../../src/protocol/statements/message.ts';
 import { signMessage } from '../../src/protocol/statements/signed.ts';
@@ -18,17 +18,17 @@ const never = new AbortController().signal;
 let node: OneNode;
 let act: Readmission | undefined;
 let synced: number;
-let standingThen: VotingStanding;
+let membershipThen: Membership;
 let turn: () => Promise<number | undefined>;
 
 beforeEach(async () => {
   node = await OneNode.make();
-  node.driver.standing = 'none';
+  node.driver.membership = 'none';
   act = undefined;
   synced = 0;
   const syncToken = () => {
     synced += 1;
-    standingThen = node.driver.standing;
+    membershipThen = node.driver.membership;
   };
   const asking = { intervalMs: INTERVAL_MS, limitMs: 500, random: systemRandom, answers: 2, measurement: NO_ID };
   const one = rejoinTurn(node.body, node.driver, node.floor, { ...asking, syncToken, readmission: () => act });
@@ -66,10 +66,10 @@ const voted = () => {
 it('a node that starts votes when enough others vouch for it, and does not vouch for others before that', async () => {
   const join = cutSecond();
   expect(await turn()).toBe(INTERVAL_MS);
-  expect([node.driver.standing, node.driver.merged]).toEqual(['none', false]);
+  expect([node.driver.membership, node.driver.merged]).toEqual(['none', false]);
   join();
   expect(await turn()).toBeUndefined();
-  expect([node.driver.standing, node.driver.merged]).toEqual(['full', true]);
+  expect([node.driver.membership, node.driver.merged]).toEqual(['full', true]);
 });
 
 it('a node that starts stores its start durably before it tells anybody, once for each start', async () => {
@@ -89,18 +89,18 @@ it('a node that starts stores its start durably before it tells anybody, once fo
 
 it('a node that starts stores durably that the others vouched for it, before it votes', async () => {
   await turn();
-  expect({ synced, standingThen }).toEqual({ synced: 2, standingThen: 'none' });
-  expect(node.driver.standing).toBe('full');
+  expect({ synced, membershipThen }).toEqual({ synced: 2, membershipThen: 'none' });
+  expect(node.driver.membership).toBe('full');
 });
 
 it('a node that starts is quarantined for good when the others show a vote that its token does not know', async () => {
   voted();
   await turn();
   expect(node.body.token.counters.quarantined).toBe(true);
-  expect(node.driver.standing).toMatchObject({ newSince: expect.any(Map) });
+  expect(node.driver.membership).toMatchObject({ newSince: expect.any(Map) });
   for (const other of node.others) other.memory.clear();
   await turn();
-  expect(node.driver.standing).toMatchObject({ newSince: expect.any(Map) });
+  expect(node.driver.membership).toMatchObject({ newSince: expect.any(Map) });
 });
 
 describe('an act of the operator', () => {
@@ -108,11 +108,11 @@ describe('an act of the operator', () => {
     cutSecond();
     act = { entry: 4, self: true, othersAbsent: 0 };
     await turn();
-    expect(node.driver.standing).toBe('none');
+    expect(node.driver.membership).toBe('none');
     act = { entry: 4, self: true, othersAbsent: 1 };
     expect(await turn()).toBe(0);
     await turn();
-    expect(node.driver.standing).toBe('full');
+    expect(node.driver.membership).toBe('full');
   });
 
   it('changes nothing if it does not name the node', async () => {
@@ -120,7 +120,7 @@ describe('an act of the operator', () => {
     act = { entry: 4, self: false, othersAbsent: 1 };
     await turn();
     await turn();
-    expect(node.driver.standing).toBe('none');
+    expect(node.driver.membership).toBe('none');
   });
 
   it('lets the node move to a higher start number than the others have seen, even in a later process', async () => {
@@ -129,10 +129,10 @@ describe('an act of the operator', () => {
     expect(await turn()).toBe(0);
     remembered('node/hello', { nonce: new Uint8Array(32), found: 0n, started: EARLIER, readmitted: 4, measurement: NO_ID });
     expect(await turn()).toBe(0);
-    expect(node.driver.standing).toBe('none');
+    expect(node.driver.membership).toBe('none');
     expect(node.body.token.counters.sequence >> 32n).toBeGreaterThan(EARLIER >> 32n);
     await turn();
-    expect(node.driver.standing).toBe('full');
+    expect(node.driver.membership).toBe('full');
   });
 
   it("excuses a token's rollback once, even if the token forgot that", async () => {
@@ -143,6 +143,6 @@ describe('an act of the operator', () => {
     expect(node.body.token.counters).toMatchObject({ quarantined: true, readmitted: 4 });
     act = { entry: 5, self: true, othersAbsent: 0 };
     for (const _ of [1, 2]) await turn();
-    expect(node.driver.standing).toBe('full');
+    expect(node.driver.membership).toBe('full');
   });
 });

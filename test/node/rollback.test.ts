@@ -13,15 +13,15 @@ beforeAll(async () => {
 afterAll(() => fleet.close());
 beforeEach(async () => {
   for (const node of [0, 1, 2]) fleet.join(node);
-  await standing(0, 'voting');
-  await standing(1, 'voting');
-  await standing(2, 'voting');
+  await membership(0, 'voting');
+  await membership(1, 'voting');
+  await membership(2, 'voting');
 });
 
 const secret = new Uint8Array(randomBytes(32));
 const soon = { timeout: 60_000, interval: 50 };
-const standing = (node: number, expected: string) =>
-  vi.waitFor(async () => expect((await fleet.service(node).health()).standing).toBe(expected), soon);
+const membership = (node: number, expected: string) =>
+  vi.waitFor(async () => expect((await fleet.service(node).health()).membership).toBe(expected), soon);
 const opened = { kind: 'opened', opened: { secret } };
 
 test('a store that was lost or put back is healed by the others, and gives no extra guess', async () => {
@@ -31,17 +31,17 @@ test('a store that was lost or put back is healed by the others, and gives no ex
   await fleet.stop(2);
   const { restoreStore } = fleet.snapshot(2);
   await fleet.start(2);
-  await standing(2, 'voting');
+  await membership(2, 'voting');
   for (const _ of [4, 5]) await ada.recover('000000');
   await fleet.stop(2);
   restoreStore();
   await fleet.start(2);
-  await standing(2, 'voting');
+  await membership(2, 'voting');
   expect(await ada.recover('000000')).toMatchObject({ kind: 'wrong', guessesLeft: 4 });
   await fleet.stop(2);
   fleet.forgetStore(2);
   await fleet.start(2);
-  await standing(2, 'voting');
+  await membership(2, 'voting');
   await vi.waitFor(async () => expect((await fleet.store(2).load(ada.slot))?.standing).toBeDefined(), soon);
   fleet.cut(0);
   ada.via = 1;
@@ -56,9 +56,9 @@ test('a node that starts alone does not vote until it has heard from the others'
   fleet.cut(2);
   await fleet.start(2);
   await new Promise((resolve) => setTimeout(resolve, 500));
-  expect((await fleet.service(2).health()).standing).toBe('starting');
+  expect((await fleet.service(2).health()).membership).toBe('starting');
   fleet.join(2);
-  await standing(2, 'voting');
+  await membership(2, 'voting');
   fleet.cut(1);
   expect(await ada.recover('135790')).toMatchObject(opened);
 });
@@ -69,7 +69,7 @@ test('a node that only repeats its question is not quarantined because of lost a
   await fleet.start(2);
   await vi.waitFor(async () => expect(await fleet.store(0).seen(startsOf(fleet.idOf(2)))).toBe(fleet.token(2).counters.sequence), soon);
   fleet.join(2);
-  await standing(2, 'voting');
+  await membership(2, 'voting');
 });
 
 test('a whole fleet may start at once', async () => {
@@ -77,7 +77,7 @@ test('a whole fleet may start at once', async () => {
   await ada.deposit('135790', secret);
   await Promise.all([0, 1, 2].map((node) => fleet.stop(node)));
   await Promise.all([0, 1, 2].map((node) => fleet.start(node)));
-  for (const node of [0, 1, 2]) await standing(node, 'voting');
+  for (const node of [0, 1, 2]) await membership(node, 'voting');
   expect(await ada.recover('135790')).toMatchObject(opened);
 });
 
@@ -88,7 +88,7 @@ test("after all nodes lost their stores, the owner's new deposit is announced, a
   await Promise.all(nodes.map((node) => fleet.stop(node)));
   for (const node of nodes) fleet.forgetStore(node);
   await Promise.all(nodes.map((node) => fleet.start(node)));
-  for (const node of nodes) await standing(node, 'voting');
+  for (const node of nodes) await membership(node, 'voting');
   expect(await ada.deposit('271828', secret)).toMatchObject({ kind: 'waiting', secondsLeft: expect.closeTo(365 * 86_400, -2) });
   fleet.laterMs += 365 * 86_400_000;
   expect(await ada.deposit('271828', secret)).toMatchObject({ kind: 'deposited', generation: 2 });
@@ -104,7 +104,7 @@ test('two of three tokens that are put back together restart their counts, and t
   await Promise.all(nodes.map((node) => fleet.stop(node)));
   const copies = majority.map((node) => fleet.snapshot(node));
   await restart();
-  for (const node of nodes) await standing(node, 'voting');
+  for (const node of nodes) await membership(node, 'voting');
   fleet.cut(2);
   for (const guessesLeft of [9, 8, 7]) expect(await eve.recover('000000')).toMatchObject({ kind: 'wrong', guessesLeft });
   await Promise.all(nodes.map((node) => fleet.stop(node)));
@@ -114,7 +114,7 @@ test('two of three tokens that are put back together restart their counts, and t
   }
   fleet.join(2);
   await restart();
-  for (const node of nodes) await standing(node, 'voting');
+  for (const node of nodes) await membership(node, 'voting');
   expect(await eve.recover('000000')).toMatchObject({ kind: 'wrong', guessesLeft: 9 });
   const told = await Promise.all(nodes.map(async (node) => (await fleet.service(node).health()).startLostMs !== undefined));
   expect(told).toEqual([true, true, false]);
@@ -126,7 +126,7 @@ test('a node whose token was put back is quarantined for good, and votes on new 
   await fleet.stop(2);
   const { restoreToken, restoreStore } = fleet.snapshot(2);
   await fleet.start(2);
-  await standing(2, 'voting');
+  await membership(2, 'voting');
   // Makes sure that a vote of node 2 is used. A vote that nobody used may be forgotten.
   const { member } = fleet.service(1);
   const ask = member.ask.bind(member);
@@ -147,7 +147,7 @@ test('a node whose token was put back is quarantined for good, and votes on new 
   await fleet.start(2);
   await new Promise((resolve) => setTimeout(resolve, 500));
   fleet.join(2);
-  await standing(2, 'quarantined');
+  await membership(2, 'quarantined');
   expect(fleet.traces.map(({ what }) => what)).toContain('rolled-back');
   // A status waits for a quorum, and only briefly for the others.
   await vi.waitFor(
@@ -167,5 +167,5 @@ test('a node whose token was put back is quarantined for good, and votes on new 
   fleet.join(1);
   await fleet.stop(2);
   await fleet.start(2);
-  await standing(2, 'quarantined');
+  await membership(2, 'quarantined');
 });

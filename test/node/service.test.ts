@@ -28,7 +28,7 @@ const LOCK_DELAY_MS = 300_000;
 let fleet: TestFleet;
 beforeAll(async () => {
   fleet = await TestFleet.make({ lockDelayMs: LOCK_DELAY_MS });
-  await standing('voting', 'voting', 'voting');
+  await membership('voting', 'voting', 'voting');
 });
 afterAll(() => fleet.close());
 
@@ -36,10 +36,10 @@ const secret = new Uint8Array(randomBytes(32));
 const another = new Uint8Array(randomBytes(32));
 const soon = { timeout: 60_000, interval: 50 };
 
-const standing = (...expected: string[]) =>
+const membership = (...expected: string[]) =>
   vi.waitFor(async () => {
     const health = await Promise.all(expected.map((_, node) => fleet.service(node).health()));
-    expect(health.map((one) => one.standing)).toEqual(expected);
+    expect(health.map((one) => one.membership)).toEqual(expected);
   }, soon);
 
 const events = async (person: Person, node: number): Promise<EventKind[]> =>
@@ -275,6 +275,6 @@ test('a start is on disk before the other nodes hear of it', async () => {
   await vi.waitFor(() => expect(synced).toBeGreaterThan(1), soon);
   expect(await heard()).toBe(before);
   fleet.syncToken = () => undefined;
-  await standing('voting', 'voting', 'voting');
+  await membership('voting', 'voting', 'voting');
   expect(await heard()).toBeGreaterThan(before);
 });

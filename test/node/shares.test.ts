@@ -96,7 +96,7 @@ describe('the inventories of three nodes', () => {
   beforeAll(async () => {
     fleet = await TestFleet.make({ lockDelayMs: 300 });
     for (const node of [0, 1, 2])
-      await vi.waitFor(async () => expect((await fleet.service(node).health()).standing).toBe('voting'), 20_000);
+      await vi.waitFor(async () => expect((await fleet.service(node).health()).membership).toBe('voting'), 20_000);
   });
   afterAll(() => fleet.close());
 

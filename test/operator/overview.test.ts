@@ -6,7 +6,7 @@ import { Watch } from '../../src/operator/overview/overview.ts';
 import { parseEntry } from '../../src/protocol/fleet/entry.ts';
 
 const golden = readFileSync(join(import.meta.dirname, '../protocol/fleet/golden/entry.golden.json'), 'utf8');
-const well = { ready: true, token: true, standing: 'voting', inReach: 3, quorum: 2, measurement: '0'.repeat(64) };
+const well = { ready: true, token: true, membership: 'voting', inReach: 3, quorum: 2, measurement: '0'.repeat(64) };
 
 async function look(answers: Readonly<Record<string, readonly [status: number, text: string]>>) {
   const [fleet] = parseEntry(golden).fleets;
@@ -30,7 +30,7 @@ async function look(answers: Readonly<Record<string, readonly [status: number, t
 test('the overview calls a node silent only if /ready does not answer, and never reads an error response as metrics or a bundle', async () => {
   const overview = await look({
     'https://127.0.0.1:1/ready': [200, JSON.stringify(well)],
-    'https://127.0.0.1:2/ready': [503, JSON.stringify({ ...well, ready: false, standing: 'quarantined' })],
+    'https://127.0.0.1:2/ready': [503, JSON.stringify({ ...well, ready: false, membership: 'quarantined' })],
     'http://node-2/metrics': [200, 'holdfast_token_has_room 1\nholdfast_slots 7\n'],
     'https://127.0.0.1:3/ready': [502, JSON.stringify(well)],
     'http://node-3/ready': [503, JSON.stringify({ ...well, ready: false, troubles: ['deaf: no answer'] })],
@@ -39,10 +39,16 @@ test('the overview calls a node silent only if /ready does not answer, and never
   const [unmeasured, quarantined, silent] = overview?.nodes ?? [];
   expect(unmeasured).toMatchObject({ ready: true, metricsFault: 'http://node-1/metrics answers with status 404' });
   expect(unmeasured).not.toHaveProperty('hasRoom');
-  expect(quarantined).toMatchObject({ ready: false, standing: 'quarantined', hasRoom: true, slots: 7 });
+  expect(quarantined).toMatchObject({ ready: false, membership: 'quarantined', hasRoom: true, slots: 7 });
   expect(silent).toMatchObject({
     ready: false,
     silent: 'https://127.0.0.1:3/ready answers with status 502',
     troubles: ['deaf: no answer'],
   });
+});
+
+test('the overview reads /ready of the earlier release, which says `standing` for `membership`', async () => {
+  const { membership: _, ...rest } = well;
+  const overview = await look({ 'https://127.0.0.1:1/ready': [503, JSON.stringify({ ...rest, ready: false, standing: 'quarantined' })] });
+  expect(overview?.nodes[0]).toMatchObject({ ready: false, membership: 'quarantined' });
 });

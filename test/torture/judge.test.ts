@@ -65,7 +65,7 @@ it('the judge reports nothing if a correct fleet could have produced the history
   expect(judge([DEPOSIT, RECOVER, guess({ left: 8 }), ...guesses(8)]).findings).toEqual([]);
   expect(judge([DEPOSIT, announces(2, 'a'), ...WAIT, wins(2, 'a'), phone('recover', 'one', wrong)], ROBBED).findings).toEqual([]);
   const putBack = { line: 'fault', at: 0, kind: 'old token', nodes: '2' };
-  const more = [putBack, { line: 'node', name: 'node-2', ready: false, standing: 'quarantined' }];
+  const more = [putBack, { line: 'node', name: 'node-2', ready: false, membership: 'quarantined' }];
   expect(judge([DEPOSIT], { more }).findings).toEqual([]);
 });
 
@@ -243,7 +243,7 @@ it.each<[string, readonly Act[], RegExp, Around?]>([
     'a node that stays unhealthy',
     [DEPOSIT],
     /node-3 is not well/,
-    { more: [{ line: 'node', name: 'node-3', ready: false, standing: 'starting' }] },
+    { more: [{ line: 'node', name: 'node-3', ready: false, membership: 'starting' }] },
   ],
 ])('the judge finds %s, and nothing else', (_what, acts, finding, around) => {
   const { status, findings } = judge(acts, around);

@@ -33,7 +33,7 @@ describe("the fleet page's verdict:", () => {
       'node-1: disk-full: the store takes no writes',
     ],
     ['a clock', ill(1, { troubles: ['clock-differs: this node is 9 s ahead'] }), 'node-1: clock-differs: this node is 9 s ahead'],
-    ['quarantine', ill(1, { standing: 'quarantined', ready: false }), 'node-1 is quarantined: its token was rolled back.'],
+    ['quarantine', ill(1, { membership: 'quarantined', ready: false }), 'node-1 is quarantined: its token was rolled back.'],
     ['metrics that cannot be read', ill(1, { metricsFault: 'status 404' }), 'node-1 works, but its metrics cannot be read.'],
     ['a full token', ill(1, { hasRoom: false }), 'node-1 takes no new accounts: its token is full.'],
     [
@@ -71,8 +71,8 @@ describe("the fleet page's verdict:", () => {
   });
 
   test('exactly a quorum of nodes is a warning, and fewer is an outage', () => {
-    expect(said(ill(2, { standing: 'starting', ready: false })).slice(0, 2)).toEqual(['warn', 'The fleet works, with none to spare']);
-    expect(said(ill(3, { standing: 'starting', ready: false })).slice(0, 2)).toEqual(['bad', 'The fleet does not work']);
+    expect(said(ill(2, { membership: 'starting', ready: false })).slice(0, 2)).toEqual(['warn', 'The fleet works, with none to spare']);
+    expect(said(ill(3, { membership: 'starting', ready: false })).slice(0, 2)).toEqual(['bad', 'The fleet does not work']);
   });
 
   test('stale data is never shown as healthy', () => expect(said(well, NOW_MS + 61_000)[1]).toBe('No current data'));

@@ -68,11 +68,13 @@ async function ready(layout: FleetLayout, awaited: readonly Member[], aloneMs: n
     const spentMs = systemClock() - beganMs;
     const isSettled = (one: MemberStatus) =>
       // A quarantined node answers but never votes.
-      one.ready || one.standing === 'quarantined' || (one.standing === 'starting' && spentMs > aloneMs && !canVote(layout, status, one));
+      one.ready ||
+      one.membership === 'quarantined' ||
+      (one.membership === 'starting' && spentMs > aloneMs && !canVote(layout, status, one));
     const waiting = status.members.find((one) => awaited.some(({ name }) => name === one.name) && !isSettled(one));
     if (waiting === undefined) return status;
     if (spentMs > READY_MS)
-      fail('timeout', `${waiting.name} does not become ready: ${waiting.why ?? waiting.standing ?? 'it does not say why'}`);
+      fail('timeout', `${waiting.name} does not become ready: ${waiting.why ?? waiting.membership ?? 'it does not say why'}`);
     await sleep(POLL_MS);
   }
 }

@@ -15,7 +15,7 @@ export interface MemberStatus {
   readonly why?: string;
   readonly url: string;
   /** Whether a node votes, and if not, why. */
-  readonly standing?: string | undefined;
+  readonly membership?: string | undefined;
   /** Number of the last commit of the node's token. It only rises while the node runs. */
   readonly sequence?: string;
   /** Number of nodes that this node heard from recently, itself included. */

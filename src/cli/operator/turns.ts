@@ -61,8 +61,8 @@ type State = { readonly runs: string } | { readonly why: string };
 
 async function stateOf({ url }: EntryNode, agent: Agent): Promise<State> {
   try {
-    const { ready, standing = 'not a node', measurement = 'nothing known' } = await askReady(new URL('/ready', url).href, agent);
-    return ready ? { runs: measurement } : { why: standing === 'voting' ? 'it does not reach enough others, or its token' : standing };
+    const { ready, membership = 'not a node', measurement = 'nothing known' } = await askReady(new URL('/ready', url).href, agent);
+    return ready ? { runs: measurement } : { why: membership === 'voting' ? 'it does not reach enough others, or its token' : membership };
   } catch (error) {
     return { why: `it does not answer: ${(error as Error).message}` };
   }

@@ -100,7 +100,7 @@ export function makeMeter(token: TokenHealth): Meter {
   };
 }
 
-const STANDINGS = ['voting', 'starting', 'quarantined'] as const;
+const MEMBERSHIPS = ['voting', 'starting', 'quarantined'] as const;
 
 /** Returns a function that updates the health metrics. It runs whenever somebody reads them. */
 function meterHealth(registry: Registry, node: NodeHealth): () => Promise<void> {
@@ -115,7 +115,7 @@ function meterHealth(registry: Registry, node: NodeHealth): () => Promise<void> 
   const quorum = gauge('quorum', 'Nodes needed to serve any request');
   const bundle = gauge('bundle_fresh_until_timestamp_seconds', 'When the served bundle becomes too old for new registrations');
   const disk = gauge('disk_free_bytes', 'Free space on the disk of the store');
-  const standing = gauge('standing', '1 for the current standing of this node', ['standing']);
+  const membership = gauge('membership', '1 for the current membership of this node', ['membership']);
   const commits = gauge('commit_sequence', 'Number of the last commit of the token (+1 per commit, jumps at each start)');
   const room = gauge('token_has_room', '1 while the token takes new slots');
   const store = gauge('store_answers', '0 while the store does not answer, or its disk is full');
@@ -154,7 +154,7 @@ function meterHealth(registry: Registry, node: NodeHealth): () => Promise<void> 
     certificate.set(node.surroundings.certificate.endsMs / 1000);
     disk.set(node.surroundings.diskFreeBytes);
     const health = await vault.health();
-    for (const one of STANDINGS) standing.set({ standing: one }, health.standing === one ? 1 : 0);
+    for (const one of MEMBERSHIPS) membership.set({ membership: one }, health.membership === one ? 1 : 0);
     commits.set(Number(health.sequence & 0xffff_ffffn));
     room.set(health.hasRoom ? 1 : 0);
     store.set(health.store && !health.isFull ? 1 : 0);

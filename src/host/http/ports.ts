@@ -33,7 +33,7 @@ export interface ShareCounts {
 
 export interface Health {
   /** `starting` until the node knows whether its token was rolled back (quorum/member/rollback.ts). */
-  readonly standing: 'voting' | 'starting' | 'quarantined';
+  readonly membership: 'voting' | 'starting' | 'quarantined';
   /** The token's last durable commit sequence. */
   readonly sequence: bigint;
   /** When this node found that its token had forgotten a start, in milliseconds since 1970. */

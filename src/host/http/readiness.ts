@@ -66,7 +66,7 @@ export async function readinessOf(node: NodeHealth): Promise<Readiness> {
   const { vault, token: hsm, clock, stopping, surroundings } = node;
   const { state, failing } = hsm;
   const health = await vault.health();
-  const { standing, peers, measurement, isFull } = health;
+  const { membership, peers, measurement, isFull } = health;
   const store = health.store && !isFull;
   const since = clock() - HEARD_LATELY_MS;
   const inReach = 1 + peers.filter(({ heardMs }) => heardMs !== undefined && heardMs >= since).length;
@@ -74,7 +74,7 @@ export async function readinessOf(node: NodeHealth): Promise<Readiness> {
   const { quorum } = vault.fleet;
   const { isShown, endsMs } = surroundings.certificate;
   const canConnect = node.deaf() === undefined && (!isShown || endsMs > clock());
-  const ready = !stopping() && token && store && canConnect && standing === 'voting' && inReach >= quorum;
+  const ready = !stopping() && token && store && canConnect && membership === 'voting' && inReach >= quorum;
   const troubles = troublesOf(node, health);
   const more = {
     ...(stopping() && { stopping: true as const }),
@@ -82,7 +82,7 @@ export async function readinessOf(node: NodeHealth): Promise<Readiness> {
     ...(!store && { store }),
     ...(troubles.length > 0 && { troubles }),
   };
-  return { ready, token, standing, inReach, quorum, measurement, ...more };
+  return { ready, token, membership, inReach, quorum, measurement, ...more };
 }
 
 /** The problems that a node can report. Each has a section in docs/operations.md. The first three stop all service. */

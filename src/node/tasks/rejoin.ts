@@ -8,7 +8,7 @@
  */
 import type { Id } from '../../protocol/base/bytes.ts';
 import type { Random } from '../../protocol/base/ports.ts';
-import type { VotingStanding } from '../../protocol/quorum/effects.ts';
+import type { Membership } from '../../protocol/quorum/effects.ts';
 import { takeIn } from '../../protocol/quorum/member/memory.ts';
 import { say } from '../../protocol/quorum/member/standing.ts';
 import type { Driver, MemberParts } from '../drive.ts';
@@ -33,7 +33,7 @@ export interface Rejoining {
   readonly syncToken: () => void;
 }
 
-export function firstStanding(tokenClass: 'device' | 'host', quarantined: boolean): VotingStanding {
+export function firstMembership(tokenClass: 'device' | 'host', quarantined: boolean): Membership {
   return tokenClass === 'device' && !quarantined ? 'full' : 'none';
 }
 
@@ -46,7 +46,7 @@ export function rejoinTurn(
 ): (stop: AbortSignal) => Promise<number | undefined> {
   const { fleet, self, token, store, verify, clock, trace, machines = MACHINES } = parts;
   const { foundSequence, vouchedSequence } = token.counters;
-  const votesAtOnce = driver.standing === 'full';
+  const votesAtOnce = driver.membership === 'full';
   // If the token votes from the start, others see its commits before anybody vouches for it.
   let found = votesAtOnce ? foundSequence : vouchedSequence;
   let { sequence: started } = token.counters;
@@ -106,8 +106,8 @@ export function rejoinTurn(
         return 0;
       }
       await vouch();
-      if (driver.standing !== 'full') trace('readmitted', { entry: act.entry, answered: verdict.newSince.size });
-      driver.standing = 'full';
+      if (driver.membership !== 'full') trace('readmitted', { entry: act.entry, answered: verdict.newSince.size });
+      driver.membership = 'full';
       // Continue asking until this member may vouch for others. A lost member may come back and need it.
       return driver.merged ? undefined : how.intervalMs;
     }
@@ -125,16 +125,16 @@ export function rejoinTurn(
     if (token.counters.quarantined) {
       // Only the first answer of each member counts. Later ones would make fewer generations new.
       for (const [node, sequence] of verdict.newSince) if (!newSince.has(node)) newSince.set(node, sequence);
-      driver.standing = { newSince: new Map(newSince) };
+      driver.membership = { newSince: new Map(newSince) };
       return how.intervalMs;
     }
     if (verdict.kind === 'rejoined') {
       await vouch();
-      driver.standing = 'full';
+      driver.membership = 'full';
       trace('rejoined', { answered: verdict.newSince.size });
       return undefined;
     }
-    if (driver.standing === 'full' && !votesAtOnce) return driver.merged ? undefined : how.intervalMs;
+    if (driver.membership === 'full' && !votesAtOnce) return driver.merged ? undefined : how.intervalMs;
     if (answered !== verdict.newSince.size) trace('rejoin-undecided', { answered: verdict.newSince.size });
     answered = verdict.newSince.size;
     return how.intervalMs;

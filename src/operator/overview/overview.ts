@@ -6,7 +6,7 @@
  */
 import type { Clock } from '../../protocol/base/ports.ts';
 import { parse } from '../../protocol/base/schema.ts';
-import { readiness } from '../../protocol/codec/bodies.ts';
+import { parseReadyJson, readiness } from '../../protocol/codec/bodies.ts';
 import type { Ending, NodeOverview, Overview } from '../../protocol/codec/overview.ts';
 import type { EntryFleet, EntryNode } from '../../protocol/fleet/entry.ts';
 import { certificateAt } from '../shown-certificate.ts';
@@ -81,10 +81,10 @@ export class Watch {
     try {
       // A node that is not ready answers 503 with the reason.
       const text = await this.#read(new URL('/ready', url).href, 503);
-      const { ready, token, store, standing, inReach, ...rest } = parse(readiness, JSON.parse(text));
+      const { ready, token, store, membership, inReach, ...rest } = parse(readiness, parseReadyJson(text));
       const troubles = rest.troubles && ((await this.#troublesOf(name)) ?? rest.troubles);
       const { about, ...measured } = await this.#measure(name);
-      const state = { ready, token, standing, inReach, ...(store === false && { store }), ...(troubles && { troubles }) };
+      const state = { ready, token, membership, inReach, ...(store === false && { store }), ...(troubles && { troubles }) };
       return { node: { ...node, ...state, ...about }, ...measured };
     } catch (error) {
       const troubles = await this.#troublesOf(name);
@@ -97,7 +97,7 @@ export class Watch {
     const place = this.#looking.metrics.get(name);
     if (place === undefined) return undefined;
     const text = await this.#read(new URL('/ready', place).href, 503).catch(() => undefined);
-    return text === undefined ? undefined : parse(readiness, JSON.parse(text)).troubles;
+    return text === undefined ? undefined : parse(readiness, parseReadyJson(text)).troubles;
   }
 
   async #measure(name: string): Promise<Measured> {

@@ -168,7 +168,7 @@ export const readiness = v.strictObject({
    * metrics also says whom or what it concerns.
    */
   troubles: v.optional(v.pipe(v.array(v.text(512)), v.maxLength(1024))),
-  standing: v.picklist(['voting', 'starting', 'quarantined']),
+  membership: v.picklist(['voting', 'starting', 'quarantined']),
   /** Number of nodes heard of lately, with this one. The node needs a quorum. */
   inReach: v.int(),
   quorum: v.int(),
@@ -176,6 +176,17 @@ export const readiness = v.strictObject({
   measurement: id,
 });
 export type Readiness = v.Output<typeof readiness>;
+
+/**
+ * Parses the JSON of an answer to GET /ready, and leaves its validation to the caller. Nodes of the earlier release
+ * say `standing` for `membership`, and a fleet has nodes of both releases during an upgrade.
+ */
+export function parseReadyJson(text: string): unknown {
+  const answer: unknown = JSON.parse(text);
+  if (typeof answer !== 'object' || answer === null || !('standing' in answer)) return answer;
+  const { standing, ...rest } = answer;
+  return { membership: standing, ...rest };
+}
 
 /** Reads the body of an error response. @returns undefined if it is something else, such as the page of a proxy */
 export function refusalIn(text: string): HoldfastError | undefined {

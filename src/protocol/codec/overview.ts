@@ -24,7 +24,7 @@ export interface NodeOverview {
   /** Why the node did not answer. Its numbers are then missing. */
   readonly silent?: string;
   readonly ready: boolean;
-  readonly standing?: 'voting' | 'starting' | 'quarantined';
+  readonly membership?: 'voting' | 'starting' | 'quarantined';
   /** Whether its security module answers. */
   readonly token?: boolean;
   /** Only there while its store does not answer, or its disk is full. */

@@ -17,7 +17,7 @@ import type { Evidence, SlotEvent, SlotRecord } from './record.ts';
  * whether its token was rolled back. Otherwise the token was rolled back, and the member votes only on generations
  * that got their votes after these sequences of the other members: for those its counters are complete.
  */
-export type VotingStanding = 'full' | 'none' | { readonly newSince: ReadonlyMap<Id, bigint> };
+export type Membership = 'full' | 'none' | { readonly newSince: ReadonlyMap<Id, bigint> };
 
 /** What a member knows of a slot at one moment. */
 export interface View {
@@ -25,7 +25,7 @@ export interface View {
   readonly record: SlotRecord | undefined;
   /** The last durable commit sequence. */
   readonly sequence: bigint;
-  readonly standing: VotingStanding;
+  readonly membership: Membership;
   /**
    * Minimum time since this member last counted a guess in this slot, by a clock that nobody can set
    * (member/wait.ts). A guess from before the process began counts as made when it began.

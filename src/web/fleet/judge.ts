@@ -60,7 +60,7 @@ export function judge(overview: Overview, nowMs: number): Judgement {
 
 const RANK: readonly Tone[] = ['bad', 'warn', 'info'];
 
-export const votes = ({ ready, standing }: NodeOverview): boolean => ready && standing === 'voting';
+export const votes = ({ ready, membership }: NodeOverview): boolean => ready && membership === 'voting';
 
 /** What to do about a word of `/ready`. The endings of certificates and cosignatures are told below. */
 const TROUBLES: Readonly<Record<string, readonly [tone: Matter['tone'], next: string]>> = {
@@ -90,7 +90,7 @@ function troublesOf(nodes: readonly NodeOverview[]): readonly Matter[] {
 }
 
 function matterOf(node: NodeOverview): readonly Matter[] {
-  const { name, silent, standing, token, store, ready, metricsFault, hasRoom, behind = 0, troubles = [] } = node;
+  const { name, silent, membership, token, store, ready, metricsFault, hasRoom, behind = 0, troubles = [] } = node;
   const say = (tone: Matter['tone'], words: string, next: string): readonly Matter[] => [{ tone, words: `${name} ${words}`, next }];
   if (silent !== undefined) return say('bad', 'does not answer.', `Check that it runs, and that its address can be reached (${silent}).`);
   if (token === false)
@@ -98,13 +98,13 @@ function matterOf(node: NodeOverview): readonly Matter[] {
   if (!ready && troubles.some((one) => UNREADY.has(wordOf(one)))) return [];
   if (store === false)
     return say('bad', 'cannot reach the database of its store.', 'Repair the database or its network. The node recovers by itself.');
-  if (standing === 'quarantined')
+  if (membership === 'quarantined')
     return say(
       'bad',
       'is quarantined: its token was rolled back.',
       'Find out who put an old copy back, and plan a new fleet. If this one needs the vote meanwhile, readmit the node.',
     );
-  if (standing === 'starting')
+  if (membership === 'starting')
     return say('warn', 'is starting.', 'It waits for other nodes to vouch for its token. Start those that are down.');
   if (!ready) return say('bad', 'reaches too few other nodes.', 'Look at the network between the nodes.');
   if (metricsFault !== undefined)

@@ -49,7 +49,7 @@ function stateOf(node: NodeOverview): HTMLElement {
         ? (node.behind ?? 0) > 0
           ? ['info', 'catches up']
           : ['good', 'votes']
-        : [node.standing === 'starting' ? 'warn' : 'bad', node.standing === 'voting' ? 'not ready' : (node.standing ?? 'unknown')];
+        : [node.membership === 'starting' ? 'warn' : 'bad', node.membership === 'voting' ? 'not ready' : (node.membership ?? 'unknown')];
   return badge(tone, words);
 }
 

@@ -114,7 +114,7 @@ const answers = bodies(
   [
     golden.reply,
     { error: { code: 'locked', message: 'no', evidence: { tried: 10 }, next: 'Wait.' } },
-    { ready: true, token: true, standing: 'voting', inReach: 3, quorum: 2, measurement: id },
+    { ready: true, token: true, membership: 'voting', inReach: 3, quorum: 2, measurement: id },
     { taken: true, digest: id },
     { entry: '{}\n', roots: ['{}'] },
     { node: id, ...(request as object) },

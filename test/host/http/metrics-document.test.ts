@@ -16,7 +16,7 @@ const alerts = join(project, 'docs/alerts.yml');
 const { fleet } = newFleet();
 
 const health: Health = {
-  standing: 'voting',
+  membership: 'voting',
   sequence: 1n,
   hasRoom: true,
   store: true,

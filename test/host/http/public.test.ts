@@ -69,7 +69,7 @@ const trace: string[] = [];
 const logger = pino({ level: 'trace' }, { write: (line: string) => void trace.push(line) });
 const passes = passesWith(issuer.jwks, fleet.namespace);
 let health: Health = {
-  standing: 'voting',
+  membership: 'voting',
   sequence: 7n,
   hasRoom: true,
   measurement: NO_ID,
@@ -325,9 +325,9 @@ describe('anybody may read', () => {
     expect((await get('/ready')).text).not.toContain('start-lost');
     health = { ...health, peers: [{ node: two.id, heardMs: Date.now() - 60_000 }] };
     expect(await get('/ready')).toMatchObject({ status: 503, text: expect.stringContaining('"inReach":1') });
-    health = { ...health, peers: [{ node: two.id, heardMs: Date.now() }], standing: 'quarantined' };
+    health = { ...health, peers: [{ node: two.id, heardMs: Date.now() }], membership: 'quarantined' };
     expect(await get('/ready')).toMatchObject({ status: 503, text: expect.stringContaining('quarantined') });
-    health = { ...health, standing: 'voting' };
+    health = { ...health, membership: 'voting' };
     token = { ...token, state: 'dead' };
     expect([(await get('/health')).status, (await get('/ready')).status]).toEqual([503, 503]);
     const failing = { call: 'C_Sign', returned: '0x30' };
@@ -358,7 +358,7 @@ describe('anybody may read', () => {
     const at = `http://127.0.0.1:${metrics.address.port}`;
     expect((await get('/ready', {}, at)).text).toContain('notice-lost: 1 for example');
     const { text } = await get('/metrics', {}, at);
-    expect(text).toMatch(/holdfast_standing{standing="voting"} 1/);
+    expect(text).toMatch(/holdfast_membership{membership="voting"} 1/);
     expect(text).toMatch(/holdfast_slots 3/);
     expect(text).toMatch(/holdfast_issuer_keys_timestamp_seconds{issuer="https:..accounts.example.org"} 5/);
     expect(text).toMatch(/holdfast_account_service_up{issuer="https:..accounts.example.org"} 1/);

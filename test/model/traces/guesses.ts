@@ -117,7 +117,7 @@ export class Guesses extends Walk {
     for (const [at, { member, token }] of this.hosts.entries()) {
       const { tried, cleared, locked } = member.counters.get(slot) ?? NEW_COUNTERS;
       const lock = numberIn(member.records.get(slot)?.lock?.[0]);
-      const own: Observed = { tried, cleared, locked, lock, epoch: epochOf(member.sequence), asks: member.standing !== 'full' };
+      const own: Observed = { tried, cleared, locked, lock, epoch: epochOf(member.sequence), asks: member.membership !== 'full' };
       for (const { key, position } of this.bench.members) {
         own[`seen.epoch[${position}]`] = epochOf(member.seen.get(startsOf(key.id)));
         own[`seen.vote[${position}]`] = epochOf(member.seen.get(key.id)) * 4 + numberIn(member.memory.get(key.id));

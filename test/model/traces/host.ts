@@ -41,7 +41,7 @@ export class Host {
   }
 
   stop(): void {
-    this.member.standing = 'none';
+    this.member.membership = 'none';
     this.member.merged = false;
     this.#turn = undefined;
   }

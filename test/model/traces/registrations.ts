@@ -45,7 +45,7 @@ export class Registrations extends Walk {
       const { standing, registerVote } = member.records.get(this.#earlier.registration.slot) ?? {};
       state[`members[${at}].voted`] = isNew(registerVote);
       state[`members[${at}].inForce`] = 1 + this.#rivals.findIndex(({ deal }) => deal.registration.bytes === standing?.registration);
-      state[`members[${at}].asks`] = member.standing === 'none';
+      state[`members[${at}].asks`] = member.membership === 'none';
       state[`members[${at}].seen`] = bits(POSITIONS.filter((voter) => isNew(member.memory.get(this.bench.members[voter].key.id))));
       state[`quarantined[${at}]`] = token.quarantined;
     }

@@ -34,7 +34,7 @@ export class Rejoin extends Walk {
   }
 
   #readmit(): void {
-    const waiting = [...this.#living].map((at) => this.hosts[at]).filter(({ member }) => member.standing !== 'full');
+    const waiting = [...this.#living].map((at) => this.hosts[at]).filter(({ member }) => member.membership !== 'full');
     const othersAbsent = POSITIONS.length - this.#living.size;
     if (waiting.every(({ readmission }) => readmission?.self && readmission.othersAbsent === othersAbsent)) return;
     this.#entry += 1;
@@ -44,7 +44,7 @@ export class Rejoin extends Walk {
   protected observe(): Observed {
     const those = (are: (host: Host) => boolean) => bits(POSITIONS.filter((at) => are(this.hosts[at])));
     return {
-      voting: those(({ member }) => member.standing === 'full'),
+      voting: those(({ member }) => member.membership === 'full'),
       merged: those(({ member }) => member.merged),
       asking: those(({ isAsking }) => isAsking),
       readmitted: those(({ token, readmission }) => token.readmitted === readmission?.entry),

@@ -158,9 +158,9 @@ describe('a member that is asked who owns an account', () => {
   });
 
   it('does not answer while its token or its store may be out of date', () => {
-    a.standing = 'none';
+    a.membership = 'none';
     expect(a.ask({ op: 'owners', ...asking() })).toMatchObject({ refused: 'quarantined' });
-    a.standing = 'full';
+    a.membership = 'full';
     bench.stand(first);
     a.records.clear();
     expect(a.ask({ op: 'owners', ...asking() })).toMatchObject({ refused: 'unknown-generation' });

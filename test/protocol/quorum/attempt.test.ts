@@ -87,9 +87,9 @@ describe('a member that votes on a guess', () => {
     said(one.ask(bench.attempt('attempt-vote', deal, 1, element(1))));
     one.sequence = 2n << 32n;
     const again = (byte: number) => one.ask(bench.attempt('attempt-vote', deal, 1, element(byte)));
-    one.standing = 'none';
+    one.membership = 'none';
     expect(refusalOf(() => again(1))).toBe('quarantined');
-    one.standing = 'full';
+    one.membership = 'full';
     expect(refusalOf(() => again(2))).toBe('attempt-out-of-range');
     const anew = said(again(1));
     expect(said(again(1))).toBe(anew);

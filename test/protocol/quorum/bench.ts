@@ -9,7 +9,7 @@ import { type Fleet, makeFleet } from '../../../src/protocol/fleet/fleet.ts';
 import type { ProvenElement } from '../../../src/protocol/oprf/checked.ts';
 import { type Ask, isRefusal, type Member, type Reply } from '../../../src/protocol/quorum/ask.ts';
 import { type Counters, NEW_COUNTERS, withVote } from '../../../src/protocol/quorum/counters.ts';
-import type { Effect, Machine, ResultOf, VotingStanding } from '../../../src/protocol/quorum/effects.ts';
+import type { Effect, Machine, Membership, ResultOf } from '../../../src/protocol/quorum/effects.ts';
 import { learn } from '../../../src/protocol/quorum/member/learn.ts';
 import { reply } from '../../../src/protocol/quorum/member/member.ts';
 import type { Cancelled, EventKind, Moment, Proof, ProvenRegistration, SlotRecord } from '../../../src/protocol/quorum/record.ts';
@@ -36,7 +36,7 @@ export class BenchMember {
   merged = true;
   hasRoom = true;
   sequence = 1n << 32n;
-  standing: VotingStanding = 'full';
+  membership: Membership = 'full';
   /** Time since the last counted guess. The test sets it. */
   sinceCountedMs = 0;
   /** How long a device may not guess at a recovery code. */
@@ -80,7 +80,7 @@ export class BenchMember {
   }
 
   ask(ask: Question, heard = 0): Reply {
-    return this.drive(reply(this.member, ask, { sequence: this.sequence, standing: this.standing, heard, merged: this.merged }));
+    return this.drive(reply(this.member, ask, { sequence: this.sequence, membership: this.membership, heard, merged: this.merged }));
   }
 
   learn(proof: Proof): void {
@@ -106,10 +106,10 @@ export class BenchMember {
     const { vault } = this.bench;
     switch (effect.kind) {
       case 'load': {
-        const { sequence, standing, sinceCountedMs, hasRoom } = this;
+        const { sequence, membership, sinceCountedMs, hasRoom } = this;
         const record = this.records.get(effect.slot);
         const counters = withVote(this.counters.get(effect.slot) ?? NEW_COUNTERS, record ?? {});
-        return { counters, record, sequence, standing, sinceCountedMs, hasRoom };
+        return { counters, record, sequence, membership, sinceCountedMs, hasRoom };
       }
       case 'commit': {
         const lowered = decrease(this.counters.get(effect.slot) ?? NEW_COUNTERS, effect.counters);

@@ -122,7 +122,7 @@ it('a member learns from an activation what its voters counted', () => {
 
 describe('a member in quarantine', () => {
   const votes = (newSince: ReadonlyMap<Id, bigint>): boolean => {
-    c.standing = { newSince };
+    c.membership = { newSince };
     return !isRefusal(c.ask(bench.attempt('attempt-vote', deal, 1, element(1))));
   };
   /** The sequences of the register votes that put it in force. */
@@ -150,8 +150,8 @@ describe('a member in quarantine', () => {
   });
 
   it('does not vote before it knows whether its token was put back, and says so', () => {
-    for (const standing of ['none', { newSince: new Map() }] as const) {
-      c.standing = standing;
+    for (const membership of ['none', { newSince: new Map() }] as const) {
+      c.membership = membership;
       expect(c.ask(bench.attempt('attempt-vote', deal, 1, element(1)))).toMatchObject({ refused: 'quarantined' });
       const [status] = bench.statuses(deal, [c]);
       expect(status && decodeMessage('node/status', status.bytes).voting).toBe(false);
@@ -159,7 +159,7 @@ describe('a member in quarantine', () => {
   });
 
   it('does not vote for a new registration', () => {
-    c.standing = { newSince: new Map() };
+    c.membership = { newSince: new Map() };
     const next = bench.deal(2);
     expect(c.ask(bench.register(next, bench.replacing(next, deal)))).toMatchObject({ refused: 'quarantined' });
   });

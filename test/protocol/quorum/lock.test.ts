@@ -47,7 +47,7 @@ describe('a member states a lock', () => {
 
   it('only when it has the right to vote', () => {
     useUp();
-    a.standing = { newSince: new Map() };
+    a.membership = { newSince: new Map() };
     expect(asked(a)).toBe('quarantined');
   });
 

@@ -124,13 +124,13 @@ describe('for a passkey, a member', () => {
     expect(a.did).not.toContain('evaluate');
   });
 
-  it.each<[string, string, Partial<Pick<BenchMember, 'verdict' | 'spent' | 'paceMs' | 'standing'>>, () => Reply]>([
+  it.each<[string, string, Partial<Pick<BenchMember, 'verdict' | 'spent' | 'paceMs' | 'membership'>>, () => Reply]>([
     ['that does not verify', 'passkey-refused', { verdict: { why: 'so' } }, show],
     ['whose nonce was used', 'passkey-refused', { spent: 'refused' }, show],
     ['over another registration', 'passkey-refused', {}, () => show({ offered: [first.registration.digest] })],
     ['for a passcode', 'not-allowed', {}, () => show({ offered: [first.registration.digest] }, first)],
     ['of a device that asks without end', 'rate-limited', { paceMs: 1 }, show],
-    ['while its token may have forgotten a removal', 'quarantined', { standing: 'none' }, show],
+    ['while its token may have forgotten a removal', 'quarantined', { membership: 'none' }, show],
   ])('refuses an assertion %s', (_, code, state, ask) => {
     Object.assign(a, state);
     const reply = ask();

@@ -155,7 +155,7 @@ describe('a member that starts', () => {
   it('is vouched for by members that have just started too, once they heard what the others remember', () => {
     const sequence = useVote();
     const [, b, c] = bench.members;
-    for (const member of [b, c]) [member.standing, member.merged] = ['none', false];
+    for (const member of [b, c]) [member.membership, member.merged] = ['none', false];
     expect(start({ found: sequence, started: 2n * EPOCH }).kind).toBe('undecided');
     b.merged = true;
     expect(start({ found: sequence, started: 2n * EPOCH }).kind).toBe('undecided');

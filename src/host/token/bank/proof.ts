@@ -64,13 +64,13 @@ export function prove(objects: readonly Whole[]): Proven {
     sequence,
     tailSeal: tail?.end ?? root.anchorSeal,
     vouched: tail?.vouched ?? root.vouched,
-    ...standingOf(root, chain),
+    ...quarantineOf(root, chain),
     used: new Set([rootSeal, ...root.pages.map(({ seal }) => seal), ...chain.map(({ seal }) => seal)].map(toHex)),
   };
 }
 
 /** A quarantine lasts until a fleet entry readmits the node. */
-function standingOf(root: Root, chain: readonly Link[]): Pick<Proven, 'quarantined' | 'readmitted'> {
+function quarantineOf(root: Root, chain: readonly Link[]): Pick<Proven, 'quarantined' | 'readmitted'> {
   return chain.reduce(
     ({ quarantined, readmitted }, link) =>
       link.readmitted > 0

@@ -31,8 +31,8 @@ const WORTH_SECONDS = 300;
 export function* tellOwners(member: Member, ask: Ask & { op: 'owners' }): Machine<Reply> {
   const { slot } = readRequest(member, ask, 'owners');
   // A token that was rolled back may have forgotten who registered.
-  const { standing } = yield* perform('load', { slot });
-  if (standing !== 'full') return refuse('quarantined', 'this member does not vote now');
+  const { membership } = yield* perform('load', { slot });
+  if (membership !== 'full') return refuse('quarantined', 'this member does not vote now');
   const account = yield* accountOf(member, ask.caller.place, 0);
   if ('refused' in account) return account;
   return yield* say(member, 'node/owners', { slot, owners: ownersOf(account), time: BigInt(Math.floor(timesMs(member).earliest / 1000)) });

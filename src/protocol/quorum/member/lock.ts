@@ -39,7 +39,7 @@ export function* stateLock(member: Member, place: Place, heard: number): Machine
   // A statement from before the last start would be refused (rule 2 of rollback.ts). The token remembers the lock, so
   // the member may sign it again.
   if (said !== undefined && sameEpoch(decodeMessage('node/lock-statement', said.bytes).sequence, view.sequence)) return said;
-  if (view.standing !== 'full') return refuse('quarantined', 'this member does not vote now');
+  if (view.membership !== 'full') return refuse('quarantined', 'this member does not vote now');
   if (!exhausted(counters, current.core.policy.guesses)) return refuse('attempt-out-of-range', 'guesses are left', { tried, cleared });
   // A lying member may ask early, to prevent the confirmation of the last guess. Only half of the delay counts here,
   // because members count a guess at different moments.

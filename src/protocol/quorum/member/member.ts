@@ -15,7 +15,7 @@ import { tellWait } from './wait.ts';
 export type Question = Exclude<Ask, { op: 'cancel' }>;
 
 /** What the member's own driver knows, whoever asks. */
-export interface Self extends Pick<View, 'sequence' | 'standing'> {
+export interface Self extends Pick<View, 'sequence' | 'membership'> {
   /**
    * Number of other members whose proofs of the slot were just learned. It matters for a lock statement
    * (coordinator/lock.ts), and for a registration if a record is missing here (authority.ts).

@@ -53,7 +53,7 @@ export function* voteForRegistration(member: Member, ask: Ask & { op: 'register-
   const said = repeat(member, 'node/register-vote', record.registerVote, { slot, generation, digest });
   if (said !== undefined) return said;
   // After a rollback the token may have forgotten a vote. A second vote could certify two registrations.
-  if (view.standing !== 'full') return refuse('quarantined', 'this member does not vote now');
+  if (view.membership !== 'full') return refuse('quarantined', 'this member does not vote now');
   const { voted } = counters;
   if (generation <= voted) {
     return refuse('stale-generation', 'this member voted under that generation already', { voted });

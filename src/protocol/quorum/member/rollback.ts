@@ -37,13 +37,13 @@ export function* allSinceRestart(votes: readonly Pick<Message<'node/attempt-vote
 }
 
 /** Checks rule 3: whether this member may vote on attempts at the registration in force. */
-export function votesOn(member: Member, { standing, record }: View, current: Registration): boolean {
-  if (standing === 'full') return true;
-  if (standing === 'none' || record?.standing === undefined) return false;
+export function votesOn(member: Member, { membership, record }: View, current: Registration): boolean {
+  if (membership === 'full') return true;
+  if (membership === 'none' || record?.standing === undefined) return false;
   if (registrationOf(record.standing, member.fleet).digest !== current.digest) return false;
   return record.standing.votes.every(({ bytes }) => {
     const { signer, sequence } = decodeMessage('node/register-vote', bytes);
-    const since = standing.newSince.get(signer);
+    const since = membership.newSince.get(signer);
     return since !== undefined && sequence > since;
   });
 }

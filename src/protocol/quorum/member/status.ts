@@ -23,7 +23,7 @@ export function* status(member: Member, ask: Ask & { op: 'status' }): Machine<Re
     tried,
     cleared,
     locked,
-    voting: 'refused' in current ? view.standing === 'full' : votesOn(member, view, current),
+    voting: 'refused' in current ? view.membership === 'full' : votesOn(member, view, current),
     sequence: view.sequence,
   });
 }
