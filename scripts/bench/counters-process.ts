@@ -3,7 +3,7 @@
  * recoveries through the node's own token code.
  */
 import { join } from 'node:path';
-import { SOFTHSM_MODULE } from '../../src/ceremony/places.ts';
+import { SOFTHSM_MODULE } from '../../src/ceremony/locations.ts';
 import { type Bank, COMMITS_MAX } from '../../src/host/token/bank/bank.ts';
 import { TokenShelf } from '../../src/host/token/bank/shelf.ts';
 import { findToken } from '../../src/host/token/find.ts';

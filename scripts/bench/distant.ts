@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { SOFTHSM_MODULE } from '../../src/ceremony/places.ts';
+import { SOFTHSM_MODULE } from '../../src/ceremony/locations.ts';
 import { temporaryFolder } from './closing.ts';
 
 /**

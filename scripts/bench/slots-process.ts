@@ -4,7 +4,7 @@
  */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { SOFTHSM_MODULE } from '../../src/ceremony/places.ts';
+import { SOFTHSM_MODULE } from '../../src/ceremony/locations.ts';
 import { PASSCODE } from '../../src/client/index.ts';
 import { createNodeKeys, openToken, type Token } from '../../src/host/token/index.ts';
 import { openStore } from '../../src/node/store/sqlite.ts';

@@ -8,8 +8,8 @@ import { type Clock, systemClock } from '../protocol/base/ports.ts';
 import { Custody } from './custody.ts';
 import type { OnAct } from './folder.ts';
 import { kindOf } from './kinds.ts';
+import { pinForms } from './locations.ts';
 import { type Progress, perform } from './perform.ts';
-import { pinForms } from './places.ts';
 import { Proceedings, type Room } from './proceedings.ts';
 import { RehearsalRoom, rehearsed } from './rehearsal.ts';
 import { CeremonySite } from './site.ts';
@@ -38,11 +38,11 @@ export async function conduct({ kind: name, folder, parameters, room, report, on
   if (kind.room === undefined || people === undefined)
     return fail('configuration', 'this plan is performed by a program, without people', { plan: name });
   const chosen = kind.room.read(plan.parameters);
-  const places = kind.room.places(plan.parameters);
-  const site = new CeremonySite(folder, places, onAct);
+  const locations = kind.room.locations(plan.parameters);
+  const site = new CeremonySite(folder, locations, onAct);
   const transcript = new Transcript(join(folder, TRANSCRIPT_FILE), clock);
   const proceedings = new Proceedings(people, room, transcript);
-  site.entrustTo(new Custody(chosen, pinForms(places), proceedings, site));
+  site.entrustTo(new Custody(chosen, pinForms(locations), proceedings, site));
   try {
     await perform(plan, site as never, transcript, { proceedings, ...(report && { report }) });
     writeOutcome(site);

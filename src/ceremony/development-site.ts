@@ -16,7 +16,7 @@ import { toBase64url } from '../protocol/base/bytes.ts';
 import { fail } from '../protocol/base/errors.ts';
 import { type Random, systemRandom } from '../protocol/base/ports.ts';
 import { Folder, type OnAct } from './folder.ts';
-import { SOFTHSM_MODULE } from './places.ts';
+import { SOFTHSM_MODULE } from './locations.ts';
 import type { TokenSite } from './plans/token-keys.ts';
 import { RemoteCreation } from './remote-creation.ts';
 

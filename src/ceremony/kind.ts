@@ -1,7 +1,7 @@
 /** Defines a kind of ceremony: how to make its plan from parameters, and its outcome from what was read back. */
 import type { FleetEntry } from '../protocol/fleet/entry.ts';
+import type { TokenLocation } from './locations.ts';
 import { custodiansOf, type RoomParameters } from './people.ts';
-import type { TokenLocation } from './places.ts';
 import type { Facts, Known, Plan } from './plan.ts';
 import type { TemplateOptions } from './plans/templates.ts';
 import type { RehearsalRoom } from './rehearsal.ts';
@@ -20,7 +20,7 @@ export type Earlier = (kind: string, folder: string, parameters: unknown) => Pro
 interface RoomKind {
   readonly read: (parameters: unknown) => RoomParameters;
   /** Where its tokens are, by label. */
-  readonly places: (parameters: unknown) => Readonly<Record<string, TokenLocation>>;
+  readonly locations: (parameters: unknown) => Readonly<Record<string, TokenLocation>>;
   /** A template for the parameters. */
   readonly template: (options: TemplateOptions) => unknown;
   /** For a rehearsal: makes what the ceremony expects to find in its folder. @returns the parameters that name it */
@@ -50,12 +50,12 @@ export interface Named {
 export function warningsOf({ room }: Kind, parameters: unknown): string[] {
   if (room === undefined) return [];
   const { custody } = room.read(parameters);
-  return Object.keys(room.places(parameters))
+  return Object.keys(room.locations(parameters))
     .filter((token) => custodiansOf({ custody }, token).length === custody.threshold)
     .map((token) => `Every custodian of ${token} is needed. If one card is lost, nobody can open it again. Name one custodian more.`);
 }
 
-export function placesOf(tokens: readonly Named[]): Readonly<Record<string, TokenLocation>> {
+export function locationsOf(tokens: readonly Named[]): Readonly<Record<string, TokenLocation>> {
   return Object.fromEntries(tokens.map(({ name, token }) => [name, token]));
 }
 

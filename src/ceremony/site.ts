@@ -7,24 +7,24 @@ import { resolve } from 'node:path';
 import { fail } from '../protocol/base/errors.ts';
 import type { Custody } from './custody.ts';
 import { Folder, type OnAct } from './folder.ts';
-import { adoptedPinFile, resolvePlace, type TokenLocation } from './places.ts';
+import { adoptedPinFile, resolveLocation, type TokenLocation } from './locations.ts';
 import type { Facts } from './plan.ts';
 import type { TokenSite } from './plans/token-keys.ts';
 import { RemoteCreation } from './remote-creation.ts';
 
 export class CeremonySite extends Folder implements TokenSite {
   readonly #tokens = new Map<string, RemoteCreation>();
-  readonly #places: Readonly<Record<string, TokenLocation>>;
+  readonly #locations: Readonly<Record<string, TokenLocation>>;
   #custody: Custody | undefined;
 
-  /** @param folder an absolute path @param places where the tokens are, by label */
-  constructor(folder: string, places: Readonly<Record<string, TokenLocation>>, onAct?: OnAct) {
+  /** @param folder an absolute path @param locations where the tokens are, by label */
+  constructor(folder: string, locations: Readonly<Record<string, TokenLocation>>, onAct?: OnAct) {
     super(folder, onAct);
-    this.#places = places;
-    for (const [token, at] of Object.entries(places)) {
-      const { place, environment } = resolvePlace(folder, token, at);
+    this.#locations = locations;
+    for (const [token, at] of Object.entries(locations)) {
+      const { location, environment } = resolveLocation(folder, token, at);
       const pin = async () => ({ pin: (await this.custody.pin(token, 'user')).reveal() });
-      this.#tokens.set(token, new RemoteCreation(place, { environment, pin, onCall: onAct }));
+      this.#tokens.set(token, new RemoteCreation(location, { environment, pin, onCall: onAct }));
     }
   }
 
@@ -62,7 +62,7 @@ export class CeremonySite extends Folder implements TokenSite {
   }
 
   #pinFile(token: string): string {
-    const at = this.#places[token];
+    const at = this.#locations[token];
     const file = at && adoptedPinFile(at);
     return file === undefined
       ? fail('alarm', 'the parameters do not say that this token is adopted', { token })

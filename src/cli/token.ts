@@ -5,8 +5,8 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { Command } from 'commander';
+import type { PinLocation } from '../host/custody/location.ts';
 import { readable } from '../host/custody/pin.ts';
-import type { PinPlace } from '../host/custody/place.ts';
 import { type Contents, checkHsm, type Finding, type HsmReport, rehearseNode, tryInspect } from '../host/token/examine.ts';
 import type { OpenConfig } from '../host/token/index.ts';
 import { readConfig } from '../node/config.ts';
@@ -96,7 +96,7 @@ async function opened({ config, ...options }: Options): Promise<OpenConfig> {
   return { module, label, serial, slot: options.slot, initString, profile, pin };
 }
 
-async function pinFrom(fd: number | undefined, place: Pick<PinPlace, 'pinFile' | 'pin'>, label: string): Promise<Secret<string>> {
+async function pinFrom(fd: number | undefined, place: Pick<PinLocation, 'pinFile' | 'pin'>, label: string): Promise<Secret<string>> {
   if (fd !== undefined) return readable({ label, pin: { fd } });
   if (place.pinFile !== undefined || place.pin !== undefined) return readable({ label, ...place });
   return new Secret(await askFor(`PIN of ${label}`, undefined, '--pin-file or --pin-fd')());

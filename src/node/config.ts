@@ -7,7 +7,7 @@
  * argument or in the environment (src/host/custody/pin.ts).
  */
 import { z } from 'zod';
-import { placeAt, tokenPlace } from '../host/custody/place.ts';
+import { configuredLocation, locationAt } from '../host/custody/location.ts';
 import { count, ms, port, proxies, readConfiguration, running, told, word } from '../host/files/configuration.ts';
 import { FRESHNESS_MS } from '../verify/trust/log-checks.ts';
 import { DEFAULT_LOCK_DELAY_MS, DEFAULT_TIMING } from './service.ts';
@@ -19,7 +19,7 @@ const SEE = 'see who asks and when, and deny service at this node';
 
 const address = z.string().regex(/^(\[[0-9a-fA-F:]+\]|[A-Za-z0-9.-]+):[0-9]{1,5}$/, 'expected host:port');
 
-const token = tokenPlace("this node's token", {
+const token = configuredLocation("this node's token", {
   module: 'run code in this node, and so use one share, which is worth nothing alone',
   label: 'point to a token with other keys. The node then refuses to start',
   pin: 'with the token: use its keys without counting guesses, and so use one share, which is worth nothing alone',
@@ -202,7 +202,7 @@ export function readConfig(file: string): Config {
         ...(records.caFile && { caFile: at(records.caFile) }),
       },
     }),
-    token: placeAt(hsm, at),
+    token: locationAt(hsm, at),
     public: {
       ...clients,
       tlsCertificateFile: at(clients.tlsCertificateFile),

@@ -4,7 +4,7 @@
  * attacker who controls it can do. The table in docs/operator.md is made from this file, and a test compares them.
  */
 import { z } from 'zod';
-import { placeAt, tokenPlace } from '../host/custody/place.ts';
+import { configuredLocation, locationAt } from '../host/custody/location.ts';
 import { readConfiguration, told } from '../host/files/configuration.ts';
 import { type Id, isId } from '../protocol/base/bytes.ts';
 import { VALID_DAYS_MAX } from './draft.ts';
@@ -17,7 +17,7 @@ const DENY = 'keep this operator from publishing';
 const COUNTERSIGN = 'countersign as this operator. Clients accept nothing without the witness and a third party';
 const ENTRY = 'put false statements into an entry. The nodes sign only what is true of them, and the witness checks the rest';
 
-const place = tokenPlace('that token', { module: ENTRY, label: DENY, pin: ENTRY, deny: DENY });
+const location = configuredLocation('that token', { module: ENTRY, label: DENY, pin: ENTRY, deny: DENY });
 
 const fleet = z.strictObject({
   transcript: word,
@@ -39,7 +39,7 @@ const config = z.strictObject({
     "make this operator countersign somebody else's entry as its own",
   ),
   rootsDir: told(word, 'Folder with `<version>.root.json`, from the first, which clients pin, to the newest.', DENY),
-  token: tokenPlace("the token with the operator's cosigning key (`holdfast-operator`)", {
+  token: configuredLocation("the token with the operator's cosigning key (`holdfast-operator`)", {
     module: `run code in this command, and so ${COUNTERSIGN}`,
     label: DENY,
     pin: `with the token: ${COUNTERSIGN}`,
@@ -47,7 +47,7 @@ const config = z.strictObject({
   }),
   release: told(
     z
-      .array(place.safeExtend({ key: word.default('holdfast-release') }))
+      .array(location.safeExtend({ key: word.default('holdfast-release') }))
       .min(1)
       .max(16),
     'Tokens with release keys: each as `token`, with the label of its key in `key`. The command uses as many as the roots require.',
@@ -62,7 +62,7 @@ const config = z.strictObject({
         'have the witness check any entry, and submit those that the release keys signed',
       ),
       token: told(
-        place.optional(),
+        location.optional(),
         'In place of `keyFile`: a token, as in `token`, that holds only the TLS key (`holdfast-tls`).',
         'as `tls.keyFile`',
       ),
@@ -106,12 +106,12 @@ export function readOperatorConfig(file: string): OperatorConfig {
     ...rest,
     stateDir: at(rest.stateDir),
     rootsDir: at(rest.rootsDir),
-    token: placeAt(hsm, at),
-    release: release.map((one) => placeAt(one, at)),
+    token: locationAt(hsm, at),
+    release: release.map((one) => locationAt(one, at)),
     tls: {
       certificateFile: at(tls.certificateFile),
       ...(tls.keyFile && { keyFile: at(tls.keyFile) }),
-      ...(tls.token && { token: placeAt(tls.token, at) }),
+      ...(tls.token && { token: locationAt(tls.token, at) }),
     },
     witness: { ...witness, ...(witness.authorityFile && { authorityFile: at(witness.authorityFile) }) },
     ...(nodesAuthorityFile && { nodesAuthorityFile: at(nodesAuthorityFile) }),

@@ -3,8 +3,8 @@
  * TLS key that the witness knows. Release keys are open only while they sign.
  */
 
+import type { ConfiguredLocation } from '../host/custody/location.ts';
 import { type Obtaining, obtainPin } from '../host/custody/pin.ts';
-import type { TokenPlace } from '../host/custody/place.ts';
 import { readNamed } from '../host/files/configuration.ts';
 import { tokenKey } from '../host/http/tls/token-key.ts';
 import { type KeySpec, NODE_KEYS, openSigner, type TokenConfig } from '../host/token/index.ts';
@@ -19,9 +19,9 @@ export const OPERATOR_KEY: KeySpec = { label: 'holdfast-operator', kind: 'ed2551
 /** The default, if the configuration names no other key. */
 export const RELEASE_KEY: KeySpec = { label: 'holdfast-release', kind: 'ed25519' };
 
-async function tokenOf(place: TokenPlace, obtaining: Obtaining): Promise<TokenConfig> {
-  const { module, label, serial, profile, initString } = place;
-  const pin = await obtainPin(place, obtaining);
+async function tokenOf(location: ConfiguredLocation, obtaining: Obtaining): Promise<TokenConfig> {
+  const { module, label, serial, profile, initString } = location;
+  const pin = await obtainPin(location, obtaining);
   return { module, label, serial, profile, initString, pin };
 }
 
@@ -51,9 +51,9 @@ export async function signWithReleaseKeys<T>(
   obtaining: Obtaining,
 ): Promise<T[]> {
   const signed = new Map<string, T>();
-  for (const [i, { key, ...place }] of release.entries()) {
+  for (const [i, { key, ...location }] of release.entries()) {
     if (signed.size === wanted.threshold) break;
-    const signer = await openSigner(await tokenOf(place, { ...obtaining, key: `release.${i}` }), { ...RELEASE_KEY, label: key });
+    const signer = await openSigner(await tokenOf(location, { ...obtaining, key: `release.${i}` }), { ...RELEASE_KEY, label: key });
     try {
       const vkey = wanted.keys.find((one) => equalBytes(one.key, signer.publicKey));
       if (vkey !== undefined && !signed.has(vkey.text)) signed.set(vkey.text, await sign(vkey, (bytes) => signer.sign(bytes)));
@@ -78,8 +78,8 @@ export interface OperatorTls {
 export async function openTls({ tls: { certificateFile, keyFile, token } }: OperatorConfig, obtaining: Obtaining): Promise<OperatorTls> {
   const cert = readNamed(certificateFile, 'tls.certificateFile');
   if (token === undefined) return { credentials: { cert, key: readNamed(keyFile ?? '', 'tls.keyFile') }, close: async () => undefined };
-  const place = await tokenOf(token, { ...obtaining, key: 'tls.token' });
-  const opened = await openSigner(place, NODE_KEYS.tls);
+  const location = await tokenOf(token, { ...obtaining, key: 'tls.token' });
+  const opened = await openSigner(location, NODE_KEYS.tls);
   const { key, close } = tokenKey(opened.publicKey, opened.sign);
   return {
     credentials: { cert, key, isInToken: true },

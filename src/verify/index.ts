@@ -9,7 +9,7 @@ export { verifyP256 } from '../protocol/registration/unlock.ts';
 export { auditBundle, BUNDLE_PROVES_NOT, type BundleAudit } from './audit/bundle.ts';
 export { changesBetween } from './audit/changes.ts';
 export { auditPublication } from './audit/evidence/audit.ts';
-export { type PublicationSource as PublicationPlace, readPublication } from './audit/evidence/read.ts';
+export { type PublicationSource, readPublication } from './audit/evidence/read.ts';
 export { auditLive, LIVE_PROVES_NOT, type LiveOptions } from './audit/live.ts';
 export { auditLog, type LogAudit, type LogAuditOptions } from './audit/log.ts';
 export type { LogSource } from './audit/log-source.ts';

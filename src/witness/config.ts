@@ -7,7 +7,7 @@
  * A witness refuses to start with an invalid configuration, and names the key.
  */
 import { z } from 'zod';
-import { labelledPlace, placeAt, tokenPlace } from '../host/custody/place.ts';
+import { configuredLocation, labelledLocation, locationAt } from '../host/custody/location.ts';
 import { count, ms, port, proxies, readConfiguration, running, told, word } from '../host/files/configuration.ts';
 import { toId } from '../protocol/base/bytes.ts';
 import { VKEY_LENGTH_MAX } from '../protocol/tlog/vkey.ts';
@@ -28,7 +28,7 @@ const ALONE = 'sign checkpoints as this witness. Clients accept none without the
 
 const url = z.url({ protocol: /^https?$/ }).refine(isSafeUrl, 'expected an https URL, or http to this machine');
 
-const token = tokenPlace("this witness's token", {
+const token = configuredLocation("this witness's token", {
   module: `run code in this witness, and so ${ALONE}`,
   label: 'point to a token with other keys. The witness then refuses to start, because the roots do not name them',
   pin: `with the token: ${ALONE}`,
@@ -42,7 +42,7 @@ const publicListener = z
     tlsCertificateFile: told(word, 'PEM chain of the TLS certificate that both listeners show. Read again when it changes.', SEE),
     tlsKeyFile: told(word.optional(), 'PEM key of that TLS certificate; `setup` makes it if it is not there.', SEE),
     tlsToken: told(
-      labelledPlace('that token', { module: SEE, label: SEE, pin: SEE, deny: DENY }).optional(),
+      labelledLocation('that token', { module: SEE, label: SEE, pin: SEE, deny: DENY }).optional(),
       'In place of `tlsKeyFile`: a token of the same module that holds only the TLS key. It has `label` and `pin` (or `pinFile`), as in `token`.',
       SEE,
     ),
@@ -189,12 +189,12 @@ export function readConfig(file: string): Config {
   return {
     ...rest,
     dataDir: at(rest.dataDir),
-    token: placeAt(hsm, at),
+    token: locationAt(hsm, at),
     public: {
       ...all,
       tlsCertificateFile: at(all.tlsCertificateFile),
       ...(all.tlsKeyFile && { tlsKeyFile: at(all.tlsKeyFile) }),
-      ...(all.tlsToken && { tlsToken: placeAt(all.tlsToken, at) }),
+      ...(all.tlsToken && { tlsToken: locationAt(all.tlsToken, at) }),
     },
     ...(kept && { log: withPaths(kept, at) }),
   };

@@ -3,7 +3,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import type { Custody } from '../../src/ceremony/custody.ts';
-import type { TokenLocation } from '../../src/ceremony/places.ts';
+import type { TokenLocation } from '../../src/ceremony/locations.ts';
 import { readyToken } from '../../src/ceremony/plans/adopted-token.ts';
 import { CeremonySite } from '../../src/ceremony/site.ts';
 import { openCreation } from '../../src/host/token/index.ts';

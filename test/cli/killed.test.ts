@@ -86,7 +86,7 @@ function later(ms: number): () => boolean {
 /** The running command may rename the file at any moment. */
 const partOfFilm = (file: string) => (statSync(file, { throwIfNoEntry: false })?.size ?? 0) / FILM_BYTES;
 
-interface Place {
+interface Storage {
   readonly to: string;
   /** How far an unfinished backup is, from 0 to 1. */
   stored(): Promise<number>;
@@ -94,7 +94,7 @@ interface Place {
   litter(): Promise<number>;
 }
 
-const inFolder = (): Place => {
+const inFolder = (): Storage => {
   const partials = () => (existsSync(path('usb')) ? readdirSync(path('usb')).filter((name) => name.endsWith('.partial')) : []);
   return {
     to: path('usb'),
@@ -107,7 +107,7 @@ const inFolder = (): Place => {
   };
 };
 
-const inStore = (): Place => {
+const inStore = (): Storage => {
   const uploads = async () => [...((await store?.ask('GET', '/backups?uploads')) ?? '').matchAll(/<UploadId>/g)].length;
   let before = 0;
   return {

@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect, type PeerCertificate } from 'node:tls';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
-import { SOFTHSM_MODULE } from '../../src/ceremony/places.ts';
+import { SOFTHSM_MODULE } from '../../src/ceremony/locations.ts';
 import { type FleetLayout, type Member, requireLayout } from '../../src/cli/dev/layout.ts';
 import { makeFleetIn } from '../../src/cli/dev/make.ts';
 import { anchorOf } from '../../src/host/http/peer-trust.ts';

@@ -39,7 +39,7 @@ declare const showWait: (seconds: number) => void, showRetry: (message: string) 
 const GIVEN_TO_VERIFY = `
 declare const root: string, roots: V.VerifyOptions['roots'], policy: V.Policy, options: V.VerifyOptions;
 declare const entry: V.FleetEntry, verdict: V.Verdict, findings: V.Finding[], served: { url: string; text: string }[];
-declare const log: V.LogSource, source: V.PublicationPlace;
+declare const log: V.LogSource, source: V.PublicationSource;
 declare const fetchText: V.LiveOptions['fetchText'], random: V.LiveOptions['random'];
 `;
 

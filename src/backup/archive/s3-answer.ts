@@ -4,19 +4,19 @@ import { type Answer, ask, isGood, type S3Location, textOf } from './s3-request.
 
 /** Sends a request that must succeed. @throws `path`, `configuration`, `system`, `unreachable` */
 export async function send(...request: Parameters<typeof ask>): Promise<Answer> {
-  const [place, , name = ''] = request;
+  const [location, , name = ''] = request;
   const answer = await ask(...request);
-  return isGood(answer) ? answer : refuse(place, name, answer);
+  return isGood(answer) ? answer : refuse(location, name, answer);
 }
 
-export async function refuse(place: S3Location, name: string, answer: Answer): Promise<never> {
-  const said = spell(await textOf(place, answer));
-  const where = `s3://${place.bucket}/${place.prefix}${name}`;
+export async function refuse(location: S3Location, name: string, answer: Answer): Promise<never> {
+  const said = spell(await textOf(location, answer));
+  const where = `s3://${location.bucket}/${location.prefix}${name}`;
   if (answer.statusCode === 404) return fail('path', `${where} does not exist: ${said}`);
   if (/Object ?Lock ?Configuration/i.test(said))
-    return fail('configuration', `${place.bucket} cannot lock backups: make a bucket with S3 Object Lock, or leave out --lock`);
+    return fail('configuration', `${location.bucket} cannot lock backups: make a bucket with S3 Object Lock, or leave out --lock`);
   const next = answer.statusCode === 401 || answer.statusCode === 403 ? 'configuration' : 'system';
-  return fail(next, `${place.endpoint.host} refused ${where}: ${said}`, { status: answer.statusCode });
+  return fail(next, `${location.endpoint.host} refused ${where}: ${said}`, { status: answer.statusCode });
 }
 
 /** The text of an error document, short enough to print. */

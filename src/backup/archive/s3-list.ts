@@ -12,14 +12,14 @@ const PAGE_KEYS = 40;
  * @throws `configuration` if the credentials do not allow it; `path` if there is no bucket
  */
 export async function* pages(
-  place: S3Location,
+  location: S3Location,
   query: Readonly<Record<string, string>>,
   markers: Readonly<Record<string, string>>,
 ): AsyncGenerator<string> {
   for (let more: Record<string, string> | undefined = {}; more !== undefined; ) {
-    const answer = await ask(place, 'GET', undefined, { 'max-keys': String(place.pageKeys ?? PAGE_KEYS), ...query, ...more });
-    if (!isGood(answer)) return refuse(place, '', answer);
-    const page = await textOf(place, answer);
+    const answer = await ask(location, 'GET', undefined, { 'max-keys': String(location.pageKeys ?? PAGE_KEYS), ...query, ...more });
+    if (!isGood(answer)) return refuse(location, '', answer);
+    const page = await textOf(location, answer);
     yield page;
     const next = Object.entries(markers).map(([name, element]) => [name, readXml(tag(page, element) ?? '')] as const);
     more = tag(page, 'IsTruncated') === 'true' && next[0]?.[1] ? Object.fromEntries(next) : undefined;
@@ -27,9 +27,9 @@ export async function* pages(
 }
 
 /** Returns all values of an element of the listing, such as every `Key` in `Contents`. @throws errors of `pages` */
-export async function list(place: S3Location, query: Readonly<Record<string, string>>, within: string, name: string): Promise<string[]> {
+export async function list(location: S3Location, query: Readonly<Record<string, string>>, within: string, name: string): Promise<string[]> {
   const found: string[] = [];
-  for await (const page of pages(place, { 'list-type': '2', ...query }, { 'continuation-token': 'NextContinuationToken' })) {
+  for await (const page of pages(location, { 'list-type': '2', ...query }, { 'continuation-token': 'NextContinuationToken' })) {
     for (const [, one = ''] of page.matchAll(new RegExp(`<${within}>(.*?)</${within}>`, 'gs'))) {
       const value = tag(one, name);
       if (value !== undefined) found.push(readXml(value));

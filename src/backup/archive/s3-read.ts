@@ -12,18 +12,18 @@ const PARTIAL = 206;
 
 /** @param from the first byte to read */
 export async function* readObject(
-  place: S3Location,
+  location: S3Location,
   name: string,
   query: Readonly<Record<string, string>> = {},
   from = 0,
 ): AsyncGenerator<Uint8Array> {
   let at = from;
   for (let tries = 1; ; tries += 1) {
-    const answer = await send(place, 'GET', name, query, undefined, at);
+    const answer = await send(location, 'GET', name, query, undefined, at);
     if (at > 0 && answer.statusCode !== PARTIAL)
-      fail('unreachable', `${place.endpoint.host} interrupted the download, and cannot resume it`);
+      fail('unreachable', `${location.endpoint.host} interrupted the download, and cannot resume it`);
     try {
-      for await (const chunk of bytesOf(place, answer)) {
+      for await (const chunk of bytesOf(location, answer)) {
         at += chunk.length;
         tries = 1;
         yield chunk;

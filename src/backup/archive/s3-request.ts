@@ -68,7 +68,7 @@ export interface Body {
  * @throws `unreachable`
  */
 export async function ask(
-  place: S3Location,
+  location: S3Location,
   method: Method,
   name: string | undefined,
   query: Query = {},
@@ -85,10 +85,10 @@ export async function ask(
     }
   };
   for (let tries = 1; ; tries += 1) {
-    const answer = await once(place, method, name, query, body && { ...body, sent }, from).catch((cause: unknown) => {
+    const answer = await once(location, method, name, query, body && { ...body, sent }, from).catch((cause: unknown) => {
       if (ended.length > 0) throw ended[0];
       if (tries < TRIES_MAX) return undefined;
-      return fail('unreachable', `${place.endpoint.host} cannot be reached, or does not answer`, {}, cause);
+      return fail('unreachable', `${location.endpoint.host} cannot be reached, or does not answer`, {}, cause);
     });
     if (answer !== undefined && (tries >= TRIES_MAX || (answer.statusCode < 500 && answer.statusCode !== 429))) return answer;
     if (answer !== undefined) await drain(answer).catch(() => undefined);
@@ -97,32 +97,32 @@ export async function ask(
 }
 
 async function once(
-  place: S3Location,
+  location: S3Location,
   method: Method,
   name: string | undefined,
   query: Query,
   body: Body | undefined,
   from: number,
 ): Promise<Answer> {
-  const { url, headers } = await signed(place, method, name, query, body);
+  const { url, headers } = await signed(location, method, name, query, body);
   const range = from === 0 ? {} : { range: `bytes=${from}-` };
-  return place.exchange(url.href, { method, headers: { ...headers, ...range }, ...(body && { body }) });
+  return location.exchange(url.href, { method, headers: { ...headers, ...range }, ...(body && { body }) });
 }
 
 /** Returns the body of an answer as a stream. @throws `unreachable` if the connection breaks */
-export async function* bytesOf(place: S3Location, { body }: Answer): AsyncGenerator<Uint8Array> {
+export async function* bytesOf(location: S3Location, { body }: Answer): AsyncGenerator<Uint8Array> {
   try {
     yield* body;
   } catch (cause) {
-    fail('unreachable', `${place.endpoint.host} stopped in the middle of an answer`, {}, cause);
+    fail('unreachable', `${location.endpoint.host} stopped in the middle of an answer`, {}, cause);
   }
 }
 
 /** Reads a whole document, and cuts it if it is longer than any document of S3. */
-export async function textOf(place: S3Location, answer: Answer): Promise<string> {
+export async function textOf(location: S3Location, answer: Answer): Promise<string> {
   const chunks: Uint8Array[] = [];
   let bytes = 0;
-  for await (const chunk of bytesOf(place, answer)) {
+  for await (const chunk of bytesOf(location, answer)) {
     chunks.push(chunk);
     bytes += chunk.length;
     if (bytes > DOCUMENT_BYTES_MAX) break;
@@ -130,12 +130,12 @@ export async function textOf(place: S3Location, answer: Answer): Promise<string>
   return new TextDecoder().decode(concatBytes(...chunks).subarray(0, DOCUMENT_BYTES_MAX));
 }
 
-async function signed(place: S3Location, method: string, name: string | undefined, query: Query, body: Body | undefined) {
-  const url = new URL(place.endpoint);
-  const object = name === undefined ? '' : `/${place.prefix}${name}`;
-  url.pathname = `/${place.bucket}${object.split('/').map(encodeURIComponent).join('/')}`;
+async function signed(location: S3Location, method: string, name: string | undefined, query: Query, body: Body | undefined) {
+  const url = new URL(location.endpoint);
+  const object = name === undefined ? '' : `/${location.prefix}${name}`;
+  url.pathname = `/${location.bucket}${object.split('/').map(encodeURIComponent).join('/')}`;
   url.search = new URLSearchParams(query).toString();
-  const { accessKeyId, region, secretAccessKey, sessionToken } = place.current?.() ?? place;
+  const { accessKeyId, region, secretAccessKey, sessionToken } = location.current?.() ?? location;
   const digest = new Uint8Array(await crypto.subtle.digest('SHA-256', (body?.bytes ?? new Uint8Array()) as BufferSource));
   const signer = new AwsV4Signer({
     method,
@@ -143,7 +143,7 @@ async function signed(place: S3Location, method: string, name: string | undefine
     headers: {
       'x-amz-content-sha256': toHex(digest),
       ...(body?.once && { 'if-none-match': '*' }),
-      ...lockHeaders(place, method, query, digest),
+      ...lockHeaders(location, method, query, digest),
     },
     service: 's3',
     region,

@@ -27,78 +27,79 @@ const PARTS_MAX = 10_000;
 /** Nobody can tell whether an upload is still running. With a slow line a large backup may take days. */
 const ABANDONED_MS = 7 * 24 * 3600_000;
 
-export function s3Target(place: S3Location, clock: Clock = systemClock): Target {
+export function s3Target(location: S3Location, clock: Clock = systemClock): Target {
   return {
     async write(name, bytes, stored = () => undefined, once) {
-      const parts = blocks(bytes, place.partBytes ?? PART_BYTES);
+      const parts = blocks(bytes, location.partBytes ?? PART_BYTES);
       try {
         const first = await parts.next();
         assert(!first.done, 'blocks yields at least one');
         if (first.value.last) {
-          const answer = await settle(place, 'PUT', name, {}, { bytes: first.value.bytes, sent: stored, once: !!once });
+          const answer = await settle(location, 'PUT', name, {}, { bytes: first.value.bytes, sent: stored, once: !!once });
           if (answer !== undefined) await drain(answer);
         } else {
-          await abortAbandoned(place, name, clock());
-          await upload(place, name, first.value, parts, stored, !!once);
+          await abortAbandoned(location, name, clock());
+          await upload(location, name, first.value, parts, stored, !!once);
         }
       } finally {
         await parts.return(undefined);
       }
     },
 
-    read: (name, from) => readObject(place, name, {}, from),
+    read: (name, from) => readObject(location, name, {}, from),
 
     async look(name) {
-      const answer = await ask(place, 'HEAD', name);
-      if (!isGood(answer) && answer.statusCode !== 404) await refuse(place, name, answer);
+      const answer = await ask(location, 'HEAD', name);
+      if (!isGood(answer) && answer.statusCode !== 404) await refuse(location, name, answer);
       await drain(answer);
       if (!isGood(answer)) return undefined;
       const { 'content-length': length, 'last-modified': modified } = answer.headers;
       return { bytes: Number(length), atMs: Date.parse(String(modified)) };
     },
 
-    locked: (untilMs) => s3Target({ ...place, lockedUntilMs: untilMs }, clock),
+    locked: (untilMs) => s3Target({ ...location, lockedUntilMs: untilMs }, clock),
 
-    within: (inside) => s3Target({ ...place, top: place.top ?? place.prefix, prefix: `${place.prefix}${inside}/` }, clock),
+    within: (inside) => s3Target({ ...location, top: location.top ?? location.prefix, prefix: `${location.prefix}${inside}/` }, clock),
 
     async places() {
-      const found = await list(place, { prefix: place.prefix, delimiter: '/' }, 'CommonPrefixes', 'Prefix');
-      return found.map((prefix) => prefix.slice(place.prefix.length, -1));
+      const found = await list(location, { prefix: location.prefix, delimiter: '/' }, 'CommonPrefixes', 'Prefix');
+      return found.map((prefix) => prefix.slice(location.prefix.length, -1));
     },
 
     async remove(inside, first) {
-      const within = `${place.prefix}${inside}/`;
-      const names = (await list(place, { prefix: within }, 'Contents', 'Key')).map((key) => key.slice(place.prefix.length));
+      const within = `${location.prefix}${inside}/`;
+      const names = (await list(location, { prefix: within }, 'Contents', 'Key')).map((key) => key.slice(location.prefix.length));
       for (const name of [`${inside}/${first}`, ...names.filter((one) => one !== `${inside}/${first}`)])
-        await gone(place, name, await ask(place, 'DELETE', name));
+        await gone(location, name, await ask(location, 'DELETE', name));
     },
   };
 }
 
-async function gone(place: S3Location, name: string, answer: Awaited<ReturnType<typeof ask>>): Promise<void> {
-  if (!isGood(answer) && answer.statusCode !== 404) await refuse(place, name, answer);
+async function gone(location: S3Location, name: string, answer: Awaited<ReturnType<typeof ask>>): Promise<void> {
+  if (!isGood(answer) && answer.statusCode !== 404) await refuse(location, name, answer);
   await drain(answer);
 }
 
 async function upload(
-  place: S3Location,
+  location: S3Location,
   name: string,
   first: Block,
   rest: AsyncGenerator<Block>,
   stored: (bytes: number) => void,
   once: boolean,
 ): Promise<void> {
-  const uploadId = tag(await textOf(place, await send(place, 'POST', name, { uploads: '' })), 'UploadId');
-  if (uploadId === undefined) return fail('untrusted-answer', `${place.endpoint.host} started an upload, but returned no UploadId`);
-  const abort = () => ask(place, 'DELETE', name, { uploadId }).then(drain, () => undefined);
+  const uploadId = tag(await textOf(location, await send(location, 'POST', name, { uploads: '' })), 'UploadId');
+  if (uploadId === undefined) return fail('untrusted-answer', `${location.endpoint.host} started an upload, but returned no UploadId`);
+  const abort = () => ask(location, 'DELETE', name, { uploadId }).then(drain, () => undefined);
   try {
     const parts: string[] = [];
     let underWay: Promise<void> = Promise.resolve();
     for (let part: Block | undefined = first, number = 1; part !== undefined; number += 1) {
-      if (number > PARTS_MAX) fail('too-large', `a backup in S3 has at most ${PARTS_MAX} parts of ${place.partBytes ?? PART_BYTES} bytes`);
+      if (number > PARTS_MAX)
+        fail('too-large', `a backup in S3 has at most ${PARTS_MAX} parts of ${location.partBytes ?? PART_BYTES} bytes`);
       const before = (number - 1) * first.bytes.length;
       const body = { bytes: part.bytes, sent: (bytes: number) => stored(before + bytes) };
-      underWay = sendPart(place, name, { partNumber: String(number), uploadId }, body).then((said) => void parts.push(said));
+      underWay = sendPart(location, name, { partNumber: String(number), uploadId }, body).then((said) => void parts.push(said));
       // Prepares the next part during the upload. If both fail, the first error is reported.
       underWay.catch(() => undefined);
       const next: IteratorResult<Block> = part.last ? { done: true, value: undefined } : await rest.next();
@@ -107,12 +108,13 @@ async function upload(
     }
     const list = parts.map((part, i) => `<Part><PartNumber>${i + 1}</PartNumber>${part}</Part>`).join('');
     const body = utf8(`<CompleteMultipartUpload xmlns="http://s3.amazonaws.com/doc/2006-03-01/">${list}</CompleteMultipartUpload>`);
-    const completed = await settle(place, 'POST', name, { uploadId }, { bytes: body, once });
+    const completed = await settle(location, 'POST', name, { uploadId }, { bytes: body, once });
     if (completed === undefined) return await abort();
-    const answer = await textOf(place, completed);
+    const answer = await textOf(location, completed);
     // S3 may answer 200 before it has finished, and then report a failure in the body (CompleteMultipartUpload,
     // "Processing of a request").
-    if (tag(answer, 'ETag') === undefined) fail('untrusted-answer', `${place.endpoint.host} did not complete the upload: ${spell(answer)}`);
+    if (tag(answer, 'ETag') === undefined)
+      fail('untrusted-answer', `${location.endpoint.host} did not complete the upload: ${spell(answer)}`);
   } catch (error) {
     await abort();
     throw error;
@@ -120,27 +122,27 @@ async function upload(
 }
 
 /** Finds uploads of this name in all versions. Does nothing if the credentials do not allow it. */
-async function abortAbandoned(place: S3Location, name: string, nowMs: number): Promise<void> {
-  const top = place.top ?? place.prefix;
-  const answer = await ask(place, 'GET', undefined, { uploads: '', prefix: top });
+async function abortAbandoned(location: S3Location, name: string, nowMs: number): Promise<void> {
+  const top = location.top ?? location.prefix;
+  const answer = await ask(location, 'GET', undefined, { uploads: '', prefix: top });
   if (!isGood(answer)) return drain(answer);
-  for (const [, upload = ''] of (await textOf(place, answer)).matchAll(/<Upload>(.*?)<\/Upload>/gs)) {
+  for (const [, upload = ''] of (await textOf(location, answer)).matchAll(/<Upload>(.*?)<\/Upload>/gs)) {
     const [uploadId, begun] = [tag(upload, 'UploadId'), Date.parse(tag(upload, 'Initiated') ?? '')];
     const key = readXml(tag(upload, 'Key') ?? '').slice(top.length);
     if (!`/${key}`.endsWith(`/${name}`) || uploadId === undefined || !(nowMs - begun > ABANDONED_MS)) continue;
-    await drain(await ask({ ...place, prefix: top }, 'DELETE', key, { uploadId }));
+    await drain(await ask({ ...location, prefix: top }, 'DELETE', key, { uploadId }));
   }
 }
 
 /** @returns the part's entry in the request that completes the upload */
-async function sendPart(place: S3Location, name: string, query: Parameters<typeof ask>[3], body: Body): Promise<string> {
-  const answer = await send(place, 'PUT', name, query, body);
+async function sendPart(location: S3Location, name: string, query: Parameters<typeof ask>[3], body: Body): Promise<string> {
+  const answer = await send(location, 'PUT', name, query, body);
   await drain(answer);
   const { etag, 'x-amz-checksum-sha256': digest } = answer.headers;
-  const checksum = place.lockedUntilMs !== undefined && digest ? `<ChecksumSHA256>${digest}</ChecksumSHA256>` : '';
+  const checksum = location.lockedUntilMs !== undefined && digest ? `<ChecksumSHA256>${digest}</ChecksumSHA256>` : '';
   return typeof etag === 'string'
     ? `<ETag>${etag}</ETag>${checksum}`
-    : fail('untrusted-answer', `${place.endpoint.host} accepted a part, but returned no ETag`);
+    : fail('untrusted-answer', `${location.endpoint.host} accepted a part, but returned no ETag`);
 }
 
 /** What a store answers if it does not know conditional writes. */
@@ -151,11 +153,11 @@ const UNCONDITIONAL: ReadonlySet<number> = new Set([400, 501]);
  * ("If-None-Match: *"). If an earlier answer was lost, the existing object is ours. Otherwise reading the version back
  * shows the difference (version.ts).
  */
-async function settle(...[place, method, name, query, body]: Parameters<typeof send>): Promise<Answer | undefined> {
-  if (!body?.once) return send(place, method, name, query, body);
-  const answer = await ask(place, method, name, query, body);
+async function settle(...[location, method, name, query, body]: Parameters<typeof send>): Promise<Answer | undefined> {
+  if (!body?.once) return send(location, method, name, query, body);
+  const answer = await ask(location, method, name, query, body);
   if (!UNCONDITIONAL.has(answer.statusCode) && answer.statusCode !== 412)
-    return isGood(answer) ? answer : refuse(place, name ?? '', answer);
+    return isGood(answer) ? answer : refuse(location, name ?? '', answer);
   await drain(answer);
-  return answer.statusCode === 412 ? undefined : send(place, method, name, query, { ...body, once: false });
+  return answer.statusCode === 412 ? undefined : send(location, method, name, query, { ...body, once: false });
 }

@@ -173,7 +173,7 @@ export interface Renamed {
 
 /**
  * Updates the headers beside backups to name the fleet that holds the key now. Restoring works without this too
- * (places.ts).
+ * (fleets.ts).
  */
 export async function renameBackups(home: DeviceHome, targets: readonly string[]): Promise<readonly Renamed[]> {
   const profile = await home.load();

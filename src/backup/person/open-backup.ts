@@ -5,10 +5,10 @@ import type { Deposit } from '../archive/header.ts';
 import { type BackupKey, recipientsOf } from '../archive/key.ts';
 import { checkRestore as checkFolder } from '../archive/restore.ts';
 import type { Version } from '../archive/versions.ts';
+import { firstThatHolds, fleetsOf } from './fleets.ts';
 import type { DeviceHome, Profile } from './home.ts';
 import { type OpenedBackup, opened, restoreInto, versionsAt } from './opened.ts';
 import { earlierKeysIn } from './owner.ts';
-import { firstThatHolds, placesOf } from './places.ts';
 import { askOnce, type Bring, recoverKey } from './recovery.ts';
 import { type Say, sayOnce } from './say.ts';
 import type { Progress } from './store.ts';
@@ -56,8 +56,8 @@ export async function openBackup<T>(
   };
   const say = sayOnce(progress.say);
   const { header } = newestOf(versions, profile);
-  const places = await withFleetKeys(home, say, async (_, { entry }) => placesOf(entry, header, profile.backup), header.fleet);
-  return firstThatHolds(places, (fleet) => visit(home, say, open, fleet));
+  const fleets = await withFleetKeys(home, say, async (_, { entry }) => fleetsOf(entry, header, profile.backup), header.fleet);
+  return firstThatHolds(fleets, (fleet) => visit(home, say, open, fleet));
 }
 
 /** @throws `wrong-passcode`, `locked`, `not-found`, `no-quorum`, and errors of `restore` */

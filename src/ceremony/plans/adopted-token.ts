@@ -5,7 +5,7 @@
  */
 import { HANDOVER } from '../custody.ts';
 import type { Named } from '../kind.ts';
-import { adoptedPinFile } from '../places.ts';
+import { adoptedPinFile } from '../locations.ts';
 import type { Step } from '../plan.ts';
 import type { CeremonySite } from '../site.ts';
 import { isEmpty, opensShares } from './node-token.ts';

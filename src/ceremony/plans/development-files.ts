@@ -5,7 +5,7 @@ import { parseEntry } from '../../protocol/fleet/entry.ts';
 import { hash } from '../../protocol/statements/signed.ts';
 import { makeTlsCertificates } from '../certificates.ts';
 import { type DevelopmentSite, FILES } from '../development-site.ts';
-import { SOFTHSM_MODULE } from '../places.ts';
+import { SOFTHSM_MODULE } from '../locations.ts';
 import type { Step } from '../plan.ts';
 import { deriveEntry } from './derive-entry.ts';
 import { type DevelopmentNode, type DevelopmentParameters, vaultPageUrl } from './development-parameters.ts';

@@ -9,8 +9,8 @@ import { fromBase64url, toBase64url } from '../../protocol/base/bytes.ts';
 import { fail } from '../../protocol/base/errors.ts';
 import { type EntryNode, type FleetEntry, parseEntry, requireKnown } from '../../protocol/fleet/entry.ts';
 import { type Earlier, namesIn } from '../kind.ts';
+import { location } from '../locations.ts';
 import type { RoomParameters } from '../people.ts';
-import { place } from '../places.ts';
 import type { Facts, Step } from '../plan.ts';
 import type { RehearsalRoom } from '../rehearsal.ts';
 import type { CeremonySite } from '../site.ts';
@@ -26,7 +26,7 @@ export const entryLine = z.string().refine((line) => {
   }
 }, 'expected the one line of a fleet entry');
 
-export const knownNode = z.strictObject({ name: z.string().min(1).max(32), token: place });
+export const knownNode = z.strictObject({ name: z.string().min(1).max(32), token: location });
 
 /** Finds a node in any fleet of the entry. @throws `malformed` if the entry does not have the name, or has it twice */
 export function nodeIn(entry: FleetEntry, name: string): EntryNode {

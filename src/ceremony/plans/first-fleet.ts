@@ -7,9 +7,9 @@ import { NODE_KEYS } from '../../host/token/index.ts';
 import { isId, toId } from '../../protocol/base/bytes.ts';
 import { type FleetEntry, parseEntry } from '../../protocol/fleet/entry.ts';
 import { readRequest, requestCertificate } from '../certificate-request.ts';
-import { type Kind, namesIn, placesOf } from '../kind.ts';
+import { type Kind, locationsOf, namesIn } from '../kind.ts';
+import { location } from '../locations.ts';
 import { coversTokens, EVERYONE_ONCE, hasEveryoneOnce, roomParameters, TOKENS_COVERED } from '../people.ts';
-import { place } from '../places.ts';
 import type { Known, Plan, Step } from '../plan.ts';
 import type { CeremonySite } from '../site.ts';
 import { readyTokens } from './adopted-token.ts';
@@ -29,7 +29,7 @@ const node = z.strictObject({
   operator: filled,
   /** The address for clients. */
   url: z.url({ protocol: /^https$/ }),
-  token: place,
+  token: location,
 });
 
 const parameters = z
@@ -159,7 +159,7 @@ export const firstFleetKind: Kind = {
     const entry = deriveEntry(chosen, known);
     return { files: { [ENTRY_FILE]: `${entry.line}\n`, ...requestsOf(namesIn(chosen.nodes), known) }, entry };
   },
-  room: { read: readFirstFleet, places: (parameters) => placesOf(readFirstFleet(parameters).nodes), template: firstFleetTemplate },
+  room: { read: readFirstFleet, locations: (parameters) => locationsOf(readFirstFleet(parameters).nodes), template: firstFleetTemplate },
 };
 
 /** Returns the signed requests by file name. */

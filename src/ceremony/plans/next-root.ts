@@ -12,9 +12,9 @@ import type { Vkey } from '../../protocol/tlog/vkey.ts';
 import { makeRoot, spellRoot } from '../../verify/trust/make-root.ts';
 import { parseRoot, type Root, tufKeyId } from '../../verify/trust/root.ts';
 import { follow } from '../../verify/trust/roots.ts';
-import { type Kind, namesIn, placesOf } from '../kind.ts';
+import { type Kind, locationsOf, namesIn } from '../kind.ts';
+import { location } from '../locations.ts';
 import { coversTokens, EVERYONE_ONCE, hasEveryoneOnce, roomParameters, TOKENS_COVERED } from '../people.ts';
-import { place } from '../places.ts';
 import type { Known, Plan, Step } from '../plan.ts';
 import type { CeremonySite } from '../site.ts';
 import { earlierRoom } from './earlier-fleet.ts';
@@ -58,7 +58,7 @@ const parameters = z
     /** In place of `changes`: the next root, which other tokens have signed already. */
     signed: rootText.optional(),
     tokens: z
-      .array(z.strictObject({ name: z.string().regex(/^[a-z0-9][a-z0-9-]{0,31}$/), token: place }))
+      .array(z.strictObject({ name: z.string().regex(/^[a-z0-9][a-z0-9-]{0,31}$/), token: location }))
       .min(1)
       .max(16),
   })
@@ -161,7 +161,7 @@ export const nextRootKind: Kind = {
   },
   room: {
     read,
-    places: (value) => placesOf(read(value).tokens),
+    locations: (value) => locationsOf(read(value).tokens),
     template: nextRootTemplate,
     prepare: async (folder, value, room, earlier) => {
       const chosen = read(value);

@@ -9,7 +9,7 @@
  */
 import { join } from 'node:path';
 import { toId } from '../../protocol/base/bytes.ts';
-import { type Earlier, type Kind, namesIn, placesOf } from '../kind.ts';
+import { type Earlier, type Kind, locationsOf, namesIn } from '../kind.ts';
 import type { Plan, Step } from '../plan.ts';
 import type { RehearsalRoom } from '../rehearsal.ts';
 import type { CeremonySite } from '../site.ts';
@@ -172,7 +172,7 @@ export const releaseSigningKind: Kind = {
   },
   room: {
     read: readSigning,
-    places: (value) => placesOf(readSigning(value).tokens),
+    locations: (value) => locationsOf(readSigning(value).tokens),
     template: releaseSigningTemplate,
     prepare: async (folder, value, room, earlier) => {
       const chosen = readSigning(value);

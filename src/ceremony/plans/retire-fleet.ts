@@ -7,7 +7,7 @@ import { z } from 'zod';
 import { NODE_KEYS, type NodeRole } from '../../host/token/index.ts';
 import { type Id, isId } from '../../protocol/base/bytes.ts';
 import { type FleetEntry, parseEntry } from '../../protocol/fleet/entry.ts';
-import { type Kind, namesIn, placesOf } from '../kind.ts';
+import { type Kind, locationsOf, namesIn } from '../kind.ts';
 import { coversTokens, EVERYONE_ONCE, hasEveryoneOnce, roomParameters, TOKENS_COVERED } from '../people.ts';
 import type { Plan, Step } from '../plan.ts';
 import type { CeremonySite } from '../site.ts';
@@ -145,7 +145,7 @@ export const retireFleetKind: Kind = {
   },
   room: {
     read,
-    places: (chosen) => placesOf(read(chosen).nodes),
+    locations: (chosen) => locationsOf(read(chosen).nodes),
     template: (options) => existingFleetTemplate(options, 'retiring'),
     prepare: async (folder, value, room, earlier) => {
       const chosen = read(value);

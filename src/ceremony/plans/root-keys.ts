@@ -7,9 +7,9 @@
 import { z } from 'zod';
 import { parseVkey } from '../../protocol/tlog/vkey.ts';
 import { assembleRoot, makeRoot } from '../../verify/trust/make-root.ts';
-import { type Kind, namesIn, placesOf } from '../kind.ts';
+import { type Kind, locationsOf, namesIn } from '../kind.ts';
+import { location } from '../locations.ts';
 import { coversTokens, EVERYONE_ONCE, hasEveryoneOnce, roomParameters, TOKENS_COVERED } from '../people.ts';
-import { place } from '../places.ts';
 import type { Known, Plan } from '../plan.ts';
 import type { CeremonySite } from '../site.ts';
 import { readyTokens } from './adopted-token.ts';
@@ -19,7 +19,7 @@ import { heard, ROOT_FILE, ROOT_KEY, signatureOf, signing, written } from './roo
 import { signingKey, signingKeyOf, triedStep } from './signing-token.ts';
 import { rootKeysTemplate } from './templates.ts';
 
-const token = z.strictObject({ name: z.string().regex(/^[a-z0-9][a-z0-9-]{0,31}$/), token: place });
+const token = z.strictObject({ name: z.string().regex(/^[a-z0-9][a-z0-9-]{0,31}$/), token: location });
 const isVkey = (text: string): boolean => {
   try {
     return parseVkey(text).text === text;
@@ -121,5 +121,5 @@ export const rootKeysKind: Kind = {
   about: 'make the root keys of operator and witness, and sign the first root.json',
   plan: rootKeys,
   derive: (value, known) => ({ files: { [ROOT_FILE]: rootOf(read(value), known) } }),
-  room: { read, places: (value) => placesOf(tokensOf(read(value))), template: rootKeysTemplate },
+  room: { read, locations: (value) => locationsOf(tokensOf(read(value))), template: rootKeysTemplate },
 };

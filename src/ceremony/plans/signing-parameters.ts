@@ -4,8 +4,8 @@ import { CODE_KEY, type KeySpec } from '../../host/token/index.ts';
 import { isId } from '../../protocol/base/bytes.ts';
 import { COSIGNATURE_KEY, makeVkey, NOTE_KEY, type Vkey, type VkeyType } from '../../protocol/tlog/vkey.ts';
 import { namesIn } from '../kind.ts';
+import { location } from '../locations.ts';
 import { ageRecipient, coversTokens, EVERYONE_ONCE, hasEveryoneOnce, roomParameters, TOKENS_COVERED } from '../people.ts';
-import { place } from '../places.ts';
 import type { Known } from '../plan.ts';
 import { filled, parametersOf } from './parameters.ts';
 import { signingKeyOf } from './signing-token.ts';
@@ -43,7 +43,7 @@ const token = z.strictObject({
   machine: ageRecipient.optional(),
   /** The vkey, if the key exists already. */
   vkey: z.string().optional(),
-  token: place,
+  token: location,
 });
 
 const parameters = z

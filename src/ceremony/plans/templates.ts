@@ -47,8 +47,8 @@ function placeTemplate(token: string, softhsm: boolean): unknown {
   return softhsm ? { softhsm: token } : { module: fill("path of the vendor's PKCS#11 module"), slot: 0 };
 }
 
-/** The place of a token from an earlier ceremony. */
-function existingPlace(token: string, softhsm: boolean): unknown {
+/** The location of a token from an earlier ceremony. */
+function existingLocation(token: string, softhsm: boolean): unknown {
   return softhsm
     ? { softhsm: fill(`the folder of its softhsm2.conf, in the earlier ceremony: .../${token}`) }
     : placeTemplate(token, false);
@@ -86,7 +86,7 @@ export function existingFleetTemplate({ nodes, softhsm, nowMs }: TemplateOptions
     entry: fill(
       `the line of the fleet entry in use${state === 'retiring' ? ', in which the fleet is retiring' : ''}; or {"file": "fleet-entry.json"}`,
     ),
-    nodes: Array.from({ length: nodes }, (_, i) => ({ name: `node-${i + 1}`, token: existingPlace(`node-${i + 1}`, softhsm) })),
+    nodes: Array.from({ length: nodes }, (_, i) => ({ name: `node-${i + 1}`, token: existingLocation(`node-${i + 1}`, softhsm) })),
     ...(state === 'retiring' && retiring),
   };
 }
@@ -144,7 +144,7 @@ export function nextRootTemplate(options: TemplateOptions): unknown {
     custody: { ceremony: fill('the ceremony that the cards name'), ...custody },
     before: fill('the text of the newest root.json; or {"file": "1.root.json"}'),
     changes: { expires: toSecond(options.nowMs + 5 * YEAR_MS) },
-    tokens: [...sides.operator, ...sides.witness].map(({ name }) => ({ name, token: existingPlace(name, options.softhsm) })),
+    tokens: [...sides.operator, ...sides.witness].map(({ name }) => ({ name, token: existingLocation(name, options.softhsm) })),
   };
 }
 

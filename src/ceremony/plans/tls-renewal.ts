@@ -7,7 +7,7 @@
 import { z } from 'zod';
 import { NODE_KEYS, type NodeRole } from '../../host/token/index.ts';
 import { parseEntry } from '../../protocol/fleet/entry.ts';
-import { type Kind, namesIn, placesOf } from '../kind.ts';
+import { type Kind, locationsOf, namesIn } from '../kind.ts';
 import { coversTokens, EVERYONE_ONCE, hasEveryoneOnce, type RoomParameters, roomParameters, TOKENS_COVERED } from '../people.ts';
 import type { Plan, Step } from '../plan.ts';
 import type { CeremonySite } from '../site.ts';
@@ -96,7 +96,7 @@ export const tlsRenewalKind: Kind = {
   derive: (chosen, known) => ({ files: requestsOf(namesIn(read(chosen).nodes), known) }),
   room: {
     read,
-    places: (chosen) => placesOf(read(chosen).nodes),
+    locations: (chosen) => locationsOf(read(chosen).nodes),
     template: (options) => existingFleetTemplate({ ...options, nodes: 1 }, 'active'),
     prepare: async (folder, value, room, earlier) => {
       const chosen: RoomParameters & TlsRenewal = read(value);

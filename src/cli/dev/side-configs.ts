@@ -1,6 +1,6 @@
 /** The configurations of a development fleet's operator, witness and third party. */
 import { FILES } from '../../ceremony/development-site.ts';
-import { SOFTHSM_MODULE } from '../../ceremony/places.ts';
+import { SOFTHSM_MODULE } from '../../ceremony/locations.ts';
 import type { DevelopmentParameters } from '../../ceremony/plans/development-parameters.ts';
 import { spkiOf } from '../../host/http/peer-trust.ts';
 import type { OperatorConfigFile } from '../../operator/config.ts';

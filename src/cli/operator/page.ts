@@ -46,7 +46,7 @@ export function page(): Command {
     .option('--entry <file>', 'the fleet entry, which lists the nodes')
     .option('--fleet <id>', 'the id of the fleet, or a prefix of it, if the entry names several')
     .option('--root <file>', 'the root.json that clients pin: the page says when the cosignatures, the entry and the root expire')
-    .option('--metrics <node=url...>', 'the metrics of each node: node-1=http://10.0.0.1:9464/metrics', placesOf, new Map())
+    .option('--metrics <node=url...>', 'the metrics of each node: node-1=http://10.0.0.1:9464/metrics', addressesOf, new Map())
     .option('--authority <file>', "PEM: the authority of the nodes' TLS certificates, if the system does not trust it")
     .option('--tls-certificate <file>', 'PEM: TLS certificate of this page')
     .option('--tls-key <file>', 'PEM: its key')
@@ -133,7 +133,7 @@ function withDevelopment(options: Options): Options {
   };
 }
 
-function placesOf(text: string, before: ReadonlyMap<string, string>): ReadonlyMap<string, string> {
+function addressesOf(text: string, before: ReadonlyMap<string, string>): ReadonlyMap<string, string> {
   const [, node, url = ''] = /^([a-z0-9-]+)=(.*)$/.exec(text) ?? [];
   if (node === undefined || !URL.canParse(url)) throw new InvalidArgumentError('Expected the name of a node, = and an address.');
   return new Map([...before, [node, url]]);

@@ -1,14 +1,14 @@
 /**
- * Gets a token's PIN from the source that the configuration names (place.ts): a file descriptor, a systemd credential,
- * or m of n custodians who connect to a socket. For development it may be a file. The PIN stays only in this process's
- * memory. If the token comes back after a failure, the program opens it again with that PIN.
+ * Gets a token's PIN from the source that the configuration names (location.ts): a file descriptor, a systemd
+ * credential, or m of n custodians who connect to a socket. For development it may be a file. The PIN stays only in
+ * this process's memory. If the token comes back after a failure, the program opens it again with that PIN.
  */
 import { closeSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fail } from '../../protocol/base/errors.ts';
 import { Secret } from '../../protocol/base/secret.ts';
 import { inheritedPin, keepPin } from './anew.ts';
-import type { PinPlace } from './place.ts';
+import type { PinLocation } from './location.ts';
 import { waitForCustodians } from './wait.ts';
 
 /** Receives reports while the program waits for a PIN. */
@@ -26,24 +26,24 @@ export interface Obtaining {
 }
 
 /** @throws `configuration` naming the key; the reason of `stop` if it was aborted */
-export async function obtainPin(place: PinPlace, { trace, stop, key = 'token' }: Obtaining): Promise<Secret<string>> {
-  const { label } = place;
+export async function obtainPin(location: PinLocation, { trace, stop, key = 'token' }: Obtaining): Promise<Secret<string>> {
+  const { label } = location;
   const inherited = inheritedPin(label);
   if (inherited !== undefined) return inherited;
-  const obtained = await ask(place, { trace, stop, key });
-  keepPin(label, obtained, place.pin?.custodians !== undefined || place.pin?.fd !== undefined);
+  const obtained = await ask(location, { trace, stop, key });
+  keepPin(label, obtained, location.pin?.custodians !== undefined || location.pin?.fd !== undefined);
   return obtained;
 }
 
-function ask(place: PinPlace, { trace, stop, key }: Required<Obtaining>): Promise<Secret<string>> | Secret<string> {
-  const { label, pinFile, pin } = place;
+function ask(location: PinLocation, { trace, stop, key }: Required<Obtaining>): Promise<Secret<string>> | Secret<string> {
+  const { label, pinFile, pin } = location;
   if (pinFile !== undefined) trace.warn({ pinFile }, 'DEVELOPMENT: the PIN of the token is in a file, in clear');
   if (pin?.custodians !== undefined) return gather(label, pin.custodians, trace, stop);
-  return readable(place, key);
+  return readable(location, key);
 }
 
 /** Reads a PIN from a source that does not wait for people. @throws `configuration` if the source is custodians */
-export function readable({ pinFile, pin }: PinPlace, key = 'token'): Secret<string> {
+export function readable({ pinFile, pin }: PinLocation, key = 'token'): Secret<string> {
   if (pinFile !== undefined) return readPin(pinFile, key);
   if (pin?.fd !== undefined) return fromDescriptor(pin.fd, key);
   if (pin?.credential !== undefined) return fromCredential(pin.credential, key);
@@ -93,7 +93,7 @@ function lineOf(bytes: Buffer, key: string, name: string): Secret<string> {
   return pin ? new Secret(pin) : fail('configuration', `${key}: ${name} is empty`);
 }
 
-type Custodians = NonNullable<NonNullable<PinPlace['pin']>['custodians']>;
+type Custodians = NonNullable<NonNullable<PinLocation['pin']>['custodians']>;
 
 function gather(token: string, { socket, ceremony }: Custodians, trace: PinReport, stop: AbortSignal): Promise<Secret<string>> {
   return waitForCustodians(

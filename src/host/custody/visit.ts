@@ -21,7 +21,7 @@ export const askDesk = (path: string): Promise<DeskState> => visit(path, undefin
 export const giveShare = (path: string, share: Secret<string>): Promise<DeskState> => visit(path, share);
 
 async function visit(path: string, share: Secret<string> | undefined): Promise<DeskState> {
-  requirePlace(path);
+  requireSafeSocket(path);
   const socket = connect(path);
   socket.setTimeout(PATIENCE_MS, () => socket.destroy());
   try {
@@ -42,7 +42,7 @@ async function visit(path: string, share: Secret<string> | undefined): Promise<D
  * Attack: somebody else puts a socket there, and gets the share.
  * @throws `not-allowed` if others could have done that
  */
-function requirePlace(path: string): void {
+function requireSafeSocket(path: string): void {
   const socket = lstatSync(path, { throwIfNoEntry: false });
   if (!socket?.isSocket()) return fail('missing', 'no program waits for custodians there', { socket: path });
   const { uid, mode } = lstatSync(dirname(path));

@@ -34,16 +34,16 @@ export type Write =
   /** A known text that was sealed with the token of this store. */
   | { readonly kind: 'mark'; readonly mark: Blob }
   /** Does nothing if the place has a later notice. `notice` is null once it was delivered (outbox.ts). */
-  | ({ readonly kind: 'notice'; readonly notice: Blob | null } & NoticePlace);
+  | ({ readonly kind: 'notice'; readonly notice: Blob | null } & NoticePosition);
 
-interface NoticePlace {
+interface NoticePosition {
   /** The sealed name of the tenant. */
   readonly queue: Blob;
   readonly place: number;
   readonly number: number;
 }
 
-export interface NoticeRow extends Omit<NoticePlace, 'queue'> {
+export interface NoticeRow extends Omit<NoticePosition, 'queue'> {
   readonly notice: Blob;
 }
 

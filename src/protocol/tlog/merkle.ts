@@ -88,7 +88,7 @@ export async function subtreeProof(start: number, end: number, size: number, rea
 
 const half = (n: number): number => Math.floor(n / 2);
 const odd = (n: number): boolean => n % 2 === 1;
-const isPlace = (n: number): boolean => Number.isSafeInteger(n) && n >= 0;
+const isIndex = (n: number): boolean => Number.isSafeInteger(n) && n >= 0;
 
 /** The leaves [start, end) of a tree, and the root of the tree that has only these. */
 export interface Subtree {
@@ -99,7 +99,7 @@ export interface Subtree {
 
 /** Whether the leaves [start, end) are a subtree of a tree of `size` leaves (section 4.1 of the draft). */
 export function isSubtree({ start, end }: Pick<Subtree, 'start' | 'end'>, size: number): boolean {
-  if (![start, end, size].every(isPlace) || start >= end || end > size) return false;
+  if (![start, end, size].every(isIndex) || start >= end || end > size) return false;
   return end - start === 1 || start % (2 * splitOf(end - start)) === 0;
 }
 
@@ -165,7 +165,7 @@ export interface ConsistencyClaim {
  * are equal.
  */
 export function verifyConsistency({ oldSize, oldRoot, size, root, proof }: ConsistencyClaim): boolean {
-  if (oldSize === 0) return isPlace(size) && proof.length === 0 && equalBytes(oldRoot, sha256(new Uint8Array()));
+  if (oldSize === 0) return isIndex(size) && proof.length === 0 && equalBytes(oldRoot, sha256(new Uint8Array()));
   return verifySubtree({ subtree: { start: 0, end: oldSize, hash: oldRoot }, size, root, proof });
 }
 

@@ -5,7 +5,7 @@
 import { render } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { type Account as AccountState, readAccount } from './account.ts';
-import { clearDownloads } from './files/places.ts';
+import { clearDownloads } from './files/destinations.ts';
 import { Account } from './pages/account.tsx';
 import { BackUp } from './pages/back-up.tsx';
 import { BeginAnew } from './pages/begin-anew.tsx';

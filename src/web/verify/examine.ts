@@ -10,9 +10,9 @@ import { auditLive } from '../../verify/audit/live.ts';
 import { readLeaves } from '../../verify/audit/log-source.ts';
 import { type Finding, finding } from '../../verify/audit/report.ts';
 import { parseSignedEntry } from '../../verify/trust/signed-entry.ts';
-import { type Found, findAt, placeAt, readText } from './place.ts';
 import { anchorFor, rootDigest } from './root.ts';
 import { NEED_MEMORY } from './sentences.ts';
+import { type Found, findAt, readText, sourceAt } from './source.ts';
 
 export interface Asked {
   readonly address?: string | undefined;
@@ -77,7 +77,7 @@ async function previousOf({ previous, sequence }: FleetEntry, size: number, { fi
   const about = files.get(ABOUT_FILE);
   if (about === undefined || sequence === 1) return undefined;
   try {
-    for await (const leaf of readLeaves(placeAt(parseAbout(about).log), size)) {
+    for await (const leaf of readLeaves(sourceAt(parseAbout(about).log), size)) {
       const { entry } = parseSignedEntry(fromUtf8(leaf));
       if (entry.digest === previous) return entry;
     }

@@ -1,7 +1,7 @@
 /** Under which root a bundle is judged: one that the person trusts already, or one that they still have to compare. */
 import { fromUtf8, type Id, utf8 } from '../../protocol/base/bytes.ts';
 import { hash } from '../../protocol/statements/signed.ts';
-import type { Found } from './place.ts';
+import type { Found } from './source.ts';
 
 export interface Anchor {
   /** The text of a root.json. */

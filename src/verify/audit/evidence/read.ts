@@ -31,23 +31,23 @@ export interface Read {
 
 /**
  * Reads a publication, for `auditPublication`.
- * @param place a folder or an address
+ * @param source a folder or an address
  * @returns the bundle and the files; undefined if there is no publication
  * @throws `malformed`; `Unreadable` if a file cannot be read
  * @example
  * const read = await readPublication(source);
  * if (read !== undefined) console.log([...read.files.keys()]);
  */
-export async function readPublication(place: PublicationSource): Promise<Read | undefined> {
-  const bundle = await readOptional(place, BUNDLE_FILE);
-  if (bundle !== undefined) return { bundle: fromUtf8(bundle), files: await filesIn(place), findings: [] };
-  const spelled = await readOptional(place, INDEX_FILE);
+export async function readPublication(source: PublicationSource): Promise<Read | undefined> {
+  const bundle = await readOptional(source, BUNDLE_FILE);
+  if (bundle !== undefined) return { bundle: fromUtf8(bundle), files: await filesIn(source), findings: [] };
+  const spelled = await readOptional(source, INDEX_FILE);
   if (spelled === undefined) return undefined;
   const index = parseIndex(fromUtf8(spelled));
   const newest = index.publications.at(-1) ?? fail('alarm', 'an index without a publication was read');
-  const read = await readPublication(below(place, newest.folder));
-  if (read === undefined) throw new Unreadable(`${place.name}: ${INDEX_FILE} lists ${newest.folder}, and it is not there`);
-  return { ...read, findings: [...(await above(place, index)), ...(await earlier(place, index))] };
+  const read = await readPublication(below(source, newest.folder));
+  if (read === undefined) throw new Unreadable(`${source.name}: ${INDEX_FILE} lists ${newest.folder}, and it is not there`);
+  return { ...read, findings: [...(await above(source, index)), ...(await earlier(source, index))] };
 }
 
 function below({ name, read, list }: PublicationSource, folder: string): PublicationSource {
@@ -60,12 +60,12 @@ function below({ name, read, list }: PublicationSource, folder: string): Publica
   };
 }
 
-async function filesIn(place: PublicationSource): Promise<Files> {
-  const list = await readOptional(place, LIST_FILE);
-  const paths = new Set([...(await namesIn(place)), ...(list === undefined ? [] : [...listedIn(list), LIST_NOTE_FILE])]);
+async function filesIn(source: PublicationSource): Promise<Files> {
+  const list = await readOptional(source, LIST_FILE);
+  const paths = new Set([...(await namesIn(source)), ...(list === undefined ? [] : [...listedIn(list), LIST_NOTE_FILE])]);
   const files = new Map<string, Uint8Array>();
   for (const path of paths) {
-    const bytes = await readOptional(place, path);
+    const bytes = await readOptional(source, path);
     if (bytes !== undefined) files.set(path, bytes);
   }
   if (list !== undefined) files.set(LIST_FILE, list);
@@ -87,10 +87,10 @@ function listedIn(list: Uint8Array): readonly string[] {
 }
 
 /** Checks the pages beside the index. */
-async function above(place: PublicationSource, { files }: Index): Promise<readonly Finding[]> {
+async function above(source: PublicationSource, { files }: Index): Promise<readonly Finding[]> {
   const findings: Finding[] = [];
   for (const [name, expected] of Object.entries(files)) {
-    const bytes = await readOptional(place, name);
+    const bytes = await readOptional(source, name);
     const got = bytes === undefined ? 'nothing' : hash(bytes);
     if (got !== expected)
       findings.push(finding(`file ${name}`, 'bad', 'Is not the file that the index names: it was changed or removed.', { expected, got }));
@@ -99,12 +99,12 @@ async function above(place: PublicationSource, { files }: Index): Promise<readon
 }
 
 /** Checks each publication: its digest in the index, its list, and that it follows the previous one. */
-async function earlier(place: PublicationSource, { publications }: Index): Promise<readonly Finding[]> {
+async function earlier(source: PublicationSource, { publications }: Index): Promise<readonly Finding[]> {
   const wrong: Finding[] = [];
   for (const [i, one] of publications.entries()) {
     const name = `publication ${one.folder}`;
     try {
-      const words = await faultOf(below(place, one.folder), one, publications[i - 1]);
+      const words = await faultOf(below(source, one.folder), one, publications[i - 1]);
       if (words !== undefined) wrong.push(finding(name, 'bad', words, { expected: one.list }));
     } catch (error) {
       if (error instanceof Unreadable) wrong.push(finding(name, 'unknown', sentence(error.message)));
@@ -121,10 +121,10 @@ async function earlier(place: PublicationSource, { publications }: Index): Promi
   return [finding('publications', 'good', words, { publications: length })];
 }
 
-async function faultOf(place: PublicationSource, listed: Listed, before: Listed | undefined): Promise<string | undefined> {
-  if (hash(await readWhole(place, LIST_FILE)) !== listed.list)
+async function faultOf(source: PublicationSource, listed: Listed, before: Listed | undefined): Promise<string | undefined> {
+  if (hash(await readWhole(source, LIST_FILE)) !== listed.list)
     return `Its ${LIST_FILE} is not the one that the index names: it, or the index, was changed.`;
-  const { previous, published, namespace, sequence, entry, development } = parseAbout(await readWhole(place, ABOUT_FILE));
+  const { previous, published, namespace, sequence, entry, development } = parseAbout(await readWhole(source, ABOUT_FILE));
   const said = JSON.stringify({
     folder: folderName(published, sequence),
     published,

@@ -1,8 +1,8 @@
 /** Encrypts files and saves the backup: a version of its own, beside what is there. */
 import { ARCHIVE_FILE, type Deposit, HEADER_FILE, spellHeader } from '../../../backup/archive/header.ts';
 import type { Chosen } from './chosen.ts';
+import { chooseDestination, write } from './destinations.ts';
 import { counting, pack } from './pack.ts';
-import { choosePlace, write } from './places.ts';
 import { inWords, nameOfStore, openStore, type Store } from './store.ts';
 import { chunksOf } from './streams.ts';
 import { newVersion } from './version.ts';
@@ -23,7 +23,7 @@ export interface Saved {
 
 /** Into a folder that the person chooses, or among the downloads. */
 export async function save({ files, header, read, signal }: Work): Promise<Saved> {
-  const { name, folder: chosen, done } = await choosePlace();
+  const { name, folder: chosen, done } = await chooseDestination();
   const version = newVersion();
   const folder = name === undefined ? chosen : await chosen.getDirectoryHandle(version, { create: true });
   let bytes = 0;

@@ -10,8 +10,8 @@ import { HoldfastError } from '../../../protocol/base/errors.ts';
 import { Told } from '../parts/task.tsx';
 import { texts } from '../texts.ts';
 import type { Backup } from './backup.ts';
+import { write } from './destinations.ts';
 import { counting } from './pack.ts';
-import { write } from './places.ts';
 import { chunksOf, streamOf } from './streams.ts';
 
 export interface Unpacked {

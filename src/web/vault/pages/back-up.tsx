@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import { Secret } from '../../../protocol/base/secret.ts';
 import { rememberBackup, rememberedBackup } from '../account.ts';
 import { bytesIn, type Chosen } from '../files/chosen.ts';
-import { choosesFolders } from '../files/places.ts';
+import { choosesFolders } from '../files/destinations.ts';
 import { type Saved, save, upload } from '../files/save.ts';
 import type { Store } from '../files/store.ts';
 import { ChooseFiles } from '../parts/choose-files.tsx';

@@ -4,7 +4,7 @@ import type { BackupKey } from '../../../backup/archive/key.ts';
 import { Secret } from '../../../protocol/base/secret.ts';
 import { rememberBackup } from '../account.ts';
 import { type Backup, fromFile } from '../files/backup.ts';
-import { choosePlace, choosesFolders, newFolder, write } from '../files/places.ts';
+import { chooseDestination, choosesFolders, newFolder, write } from '../files/destinations.ts';
 import { decrypt, type Unpacked, unpack } from '../files/unpack.ts';
 import { Pick } from '../parts/choose-files.tsx';
 import { useHere } from '../parts/context.ts';
@@ -103,7 +103,7 @@ const TAR = 'files.tar';
 
 /** Into a new folder, which goes again if the backup is not whole; without folders, as one archive. */
 async function restore(backup: Backup, key: BackupKey, read: (bytes: number) => void, signal: AbortSignal): Promise<Restored> {
-  const place = await choosePlace();
+  const place = await chooseDestination();
   try {
     const tar = await decrypt(backup, key, read);
     if (place.name !== undefined) return await restoreInto(place.folder, place.name, tar, signal);

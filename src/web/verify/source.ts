@@ -22,15 +22,15 @@ export interface Found {
 export async function findAt(address: string): Promise<Found> {
   const alone = (bundle: string): Found => ({ bundle, files: new Map(), findings: [] });
   if (address.endsWith('.json')) return alone(await readText(address));
-  const place = placeAt(address);
-  const served = await place.read('v1/bundle').catch(() => undefined);
+  const source = sourceAt(address);
+  const served = await source.read('v1/bundle').catch(() => undefined);
   if (served !== undefined) return alone(fromUtf8(served));
-  const published = await readPublication(place);
+  const published = await readPublication(source);
   if (published === undefined) throw new Error('there is neither published evidence nor a node');
   return published;
 }
 
-export function placeAt(address: string): LogSource {
+export function sourceAt(address: string): LogSource {
   const base = address.replace(/\/$/, '');
   return { name: address, read: (path) => readAnswer(`${base}/${path}`) };
 }

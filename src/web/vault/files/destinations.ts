@@ -23,7 +23,7 @@ export interface Destination {
 }
 
 /** @throws AbortError when the person chooses none */
-export async function choosePlace(): Promise<Destination> {
+export async function chooseDestination(): Promise<Destination> {
   if (window.showDirectoryPicker === undefined) return downloads();
   const folder = await window.showDirectoryPicker({ id: 'holdfast', mode: 'readwrite' });
   return { name: folder.name, folder, done: async () => undefined };

@@ -15,7 +15,7 @@ import type { Deposit } from '../archive/header.ts';
  * @throws `wrong-fleet` if the entry does not name the header's fleet. (Attack: an entry without the fleet that holds
  *   the key sends the person's guess to another fleet.)
  */
-export function placesOf({ fleets }: FleetEntry, header: Deposit, known: Deposit | undefined): readonly Id[] {
+export function fleetsOf({ fleets }: FleetEntry, header: Deposit, known: Deposit | undefined): readonly Id[] {
   const named = fleets.find(({ fleet }) => fleet.id === header.fleet);
   if (named === undefined)
     return fail(
@@ -48,11 +48,11 @@ const TRY_NEXT_FLEET: ReadonlySet<string> = new Set([
  * Returns the result of the first fleet that holds something.
  * @throws `not-found` only if every fleet says so; else the first other refusal
  */
-export async function firstThatHolds<T>(places: readonly Id[], ask: (place: Id) => Promise<T>): Promise<T> {
+export async function firstThatHolds<T>(fleets: readonly Id[], ask: (fleet: Id) => Promise<T>): Promise<T> {
   const refusals: HoldfastError[] = [];
-  for (const place of places) {
+  for (const fleet of fleets) {
     try {
-      return await ask(place);
+      return await ask(fleet);
     } catch (error) {
       if (!(error instanceof HoldfastError) || !TRY_NEXT_FLEET.has(error.code)) throw error;
       refusals.push(error);

@@ -38,29 +38,29 @@ const hsm = z.strictObject({
   environment: z.record(z.string(), z.string()).optional(),
 });
 
-export const place = z.union([softhsm, hsm]);
-export type TokenLocation = z.output<typeof place>;
+export const location = z.union([softhsm, hsm]);
+export type TokenLocation = z.output<typeof location>;
 
 /** The file with the PIN that a maker's tool set. @returns undefined if the ceremony initialises the token itself */
 export const adoptedPinFile = (at: TokenLocation): string | undefined => ('module' in at ? at.adopt?.pinFile : undefined);
 
 /** The form of the PINs that each HSM takes; undefined for the default. */
-export function pinForms(places: Readonly<Record<string, TokenLocation>>): Readonly<Record<string, PinForm | undefined>> {
-  return Object.fromEntries(Object.entries(places).map(([token, at]) => [token, 'module' in at ? at.pins : undefined]));
+export function pinForms(locations: Readonly<Record<string, TokenLocation>>): Readonly<Record<string, PinForm | undefined>> {
+  return Object.fromEntries(Object.entries(locations).map(([token, at]) => [token, 'module' in at ? at.pins : undefined]));
 }
 
 export interface Resolved {
-  readonly place: CreationSlot;
+  readonly location: CreationSlot;
   readonly environment: Readonly<Record<string, string>>;
 }
 
 /**
- * Resolves a place. Creates the empty folder and configuration of a new SoftHSM.
+ * Resolves a location. Creates the empty folder and configuration of a new SoftHSM.
  * @param folder the ceremony's folder, an absolute path
  */
-export function resolvePlace(folder: string, label: string, at: TokenLocation): Resolved {
+export function resolveLocation(folder: string, label: string, at: TokenLocation): Resolved {
   if ('softhsm' in at)
-    return { place: { module: SOFTHSM_MODULE, label }, environment: { SOFTHSM2_CONF: softHsmIn(resolve(folder, at.softhsm)) } };
+    return { location: { module: SOFTHSM_MODULE, label }, environment: { SOFTHSM2_CONF: softHsmIn(resolve(folder, at.softhsm)) } };
   const { module, slot, serial, profile, initString, environment = {} } = at;
   const given = {
     ...(slot !== undefined && { slot }),
@@ -68,7 +68,7 @@ export function resolvePlace(folder: string, label: string, at: TokenLocation): 
     ...(profile !== undefined && { profile }),
     ...(initString !== undefined && { initString }),
   };
-  return { place: { module, label, ...given }, environment };
+  return { location: { module, label, ...given }, environment };
 }
 
 function softHsmIn(folder: string): string {

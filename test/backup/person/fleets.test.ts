@@ -1,6 +1,6 @@
 /** A restore asks one fleet after the other for the backup key. */
 import { expect, test } from 'vitest';
-import { firstThatHolds } from '../../../src/backup/person/places.ts';
+import { firstThatHolds } from '../../../src/backup/person/fleets.ts';
 import type { Id } from '../../../src/protocol/base/bytes.ts';
 import { type Code, fail } from '../../../src/protocol/base/errors.ts';
 

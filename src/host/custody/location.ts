@@ -62,11 +62,11 @@ const oneSource = ({ pinFile, pin }: { readonly pinFile?: unknown; readonly pin?
 const ONE_SOURCE = { message: 'expected either pin or pinFile', path: ['pin'] };
 
 /** A token whose module is configured elsewhere. @param whose completes the text "Label of " */
-export const labelledPlace = (whose: string, atMost: AtMost) =>
+export const labelledLocation = (whose: string, atMost: AtMost) =>
   z.strictObject({ label: told(word, `Label of ${whose}.`, atMost.label), ...sources(atMost) }).refine(oneSource, ONE_SOURCE);
 
 /** @param whose completes the text "Label of " */
-export const tokenPlace = (whose: string, atMost: AtMost) =>
+export const configuredLocation = (whose: string, atMost: AtMost) =>
   z
     .strictObject({
       module: told(word, 'Path of the PKCS#11 module.', atMost.module),
@@ -87,14 +87,14 @@ export const tokenPlace = (whose: string, atMost: AtMost) =>
     .refine(oneSource, ONE_SOURCE);
 
 /** The part of the configuration that says where the PIN comes from. */
-export type PinPlace = z.output<ReturnType<typeof labelledPlace>>;
-export type TokenPlace = z.output<ReturnType<typeof tokenPlace>>;
+export type PinLocation = z.output<ReturnType<typeof labelledLocation>>;
+export type ConfiguredLocation = z.output<ReturnType<typeof configuredLocation>>;
 
 /** Makes the paths absolute. */
-export function placeAt<T extends PinPlace>(place: T, at: (path: string) => string): T {
-  const { pinFile, pin } = place;
+export function locationAt<T extends PinLocation>(location: T, at: (path: string) => string): T {
+  const { pinFile, pin } = location;
   return {
-    ...place,
+    ...location,
     ...(pinFile !== undefined && { pinFile: at(pinFile) }),
     ...(pin?.custodians && { pin: { custodians: { ...pin.custodians, socket: at(pin.custodians.socket) } } }),
   };
