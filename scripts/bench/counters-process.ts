@@ -37,7 +37,7 @@ export interface Committed {
 
 /** The maximum number of slots that the bench uses. The others only pad the tree to its size. */
 const USED_MAX = 100_000;
-const device = { module: SOFTHSM_MODULE, label: 'bench', pin: new Secret(PIN) };
+const tokenConfig = { module: SOFTHSM_MODULE, label: 'bench', pin: new Secret(PIN) };
 const element = concatBytes(encodePoint(GENERATOR), encodePoint(GENERATOR));
 
 let [calls, slots, folder] = [0, 0, ''];
@@ -51,10 +51,10 @@ const anySlot = () => slotOf(Math.floor(Math.random() * slots));
 
 function open(site: Site): void {
   [folder, slots] = [join(site.folder, 'counters'), Math.min(site.slots, USED_MAX)];
-  const module = new Module(device.module, undefined, () => {
+  const module = new Module(tokenConfig.module, undefined, () => {
     calls += 1;
   });
-  shelf = new TokenShelf(module.openSession(findToken(module, device), device.pin));
+  shelf = new TokenShelf(module.openSession(findToken(module, tokenConfig), tokenConfig.pin));
   bank = openTree(shelf, openDisk(folder));
 }
 
@@ -62,7 +62,7 @@ serve({
   /** @returns how many seconds it took */
   fill: async (site: Site): Promise<number> => {
     initToken(site.folder);
-    createNodeKeys({ ...device, pages: 1 });
+    createNodeKeys({ ...tokenConfig, pages: 1 });
     open(site);
     const fillMs = performance.now();
     const counters = { ...NEW_COUNTERS, voted: 1, active: 1 };
@@ -96,7 +96,7 @@ serve({
   /** From now on the node's threads own the token. */
   start: async () => {
     bank.close();
-    token = await openToken({ ...device, outside: { folder, heal: false } });
+    token = await openToken({ ...tokenConfig, outside: { folder, heal: false } });
     share = dealShare(token);
   },
   recover: ({ inFlight, durationMs }: { inFlight: number; durationMs: number }): Promise<Loaded> =>

@@ -1,5 +1,5 @@
 /**
- * Attack: an administrator who prepares the devices puts a key into one and keeps a copy, which opens whatever is
+ * Attack: an administrator who prepares the HSMs puts a key into one and keeps a copy, which opens whatever is
  * sealed to that key. They make a token with a known PIN before the ceremony, or, knowing the PIN, import a key during
  * it under the name that the ceremony looks for. In both cases the ceremony ends with the reason, and there is no
  * fleet.

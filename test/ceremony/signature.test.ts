@@ -47,7 +47,7 @@ describe.each([
   });
 });
 
-it('a signature has one encoding: the other s of ECDSA is refused, and the s from a device is normalised', async () => {
+it('a signature has one encoding: the other s of ECDSA is refused, and the s from an HSM is normalised', async () => {
   const hand = handFromPem(p256());
   const signature = await hand.sign(bytesToSign(signing));
   const order = BigInt('0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551');

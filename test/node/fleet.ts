@@ -103,7 +103,7 @@ export class TestFleet {
     this.#folder = folder;
   }
 
-  /** Makes the fleet and starts all nodes. @param first the device that node 0 has in place of a SoftHSM */
+  /** Makes the fleet and starts all nodes. @param first the HSM that node 0 has in place of a SoftHSM */
   static async make({
     size = 3,
     quorum = 2,

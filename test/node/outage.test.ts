@@ -1,5 +1,5 @@
 /**
- * A node whose device fails as devices do: it is well again without a person, and goes on as the same process of its
+ * A node whose HSM fails as HSMs do: it is well again without a person, and goes on as the same process of its
  * service manager.
  */
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -40,9 +40,9 @@ afterAll(() => rmSync(folder, { recursive: true }));
 /** Its PIN comes by a descriptor: it can be read once. */
 function start(): Node {
   const { token, ...rest } = offline(JSON.parse(readFileSync(member.config, 'utf8')) as ConfigFile);
-  const { pinFile, ...device } = token;
+  const { pinFile, ...withoutPin } = token;
   const file = join(member.folder, 'outage.json');
-  const config = { ...rest, token: { ...device, module: shim.module, pin: { fd: 3 } } };
+  const config = { ...rest, token: { ...withoutPin, module: shim.module, pin: { fd: 3 } } };
   writeFileSync(file, JSON.stringify(config));
   const three = openSync(join(member.folder, pinFile ?? 'pin'), 'r');
   const node = new Node(member, file, { three });
@@ -80,7 +80,7 @@ test('a node keeps running as the same process after its HSM dropped its session
   shim.set({ function: 'C_Sign', action: 'hang', value: 30_000 });
   const began = performance.now();
   await expect(healthy()).rejects.toThrow();
-  // Both answer while the device hangs: over a connection that is there, and without TLS.
+  // Both answer while the HSM hangs: over a connection that is there, and without TLS.
   expect(await get('/ready', kept)).toBe(503);
   expect((await fetch(new URL('/ready', member.metrics))).status).toBe(503);
   expect(await (await fetch(member.metrics ?? '')).text()).toMatch(/holdfast_membership/);

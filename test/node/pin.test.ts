@@ -42,9 +42,9 @@ afterAll(() => rmSync(folder, { recursive: true }));
 
 function config(source: ConfigFile['token']['pin']): string {
   const { token, ...rest } = offline(JSON.parse(readFileSync(member.config, 'utf8')) as ConfigFile);
-  const { pinFile: _, ...device } = token;
+  const { pinFile: _, ...withoutPin } = token;
   const file = join(member.folder, 'pin-source.json');
-  writeFileSync(file, JSON.stringify({ ...rest, token: { ...device, pin: source } }));
+  writeFileSync(file, JSON.stringify({ ...rest, token: { ...withoutPin, pin: source } }));
   return file;
 }
 

@@ -1,4 +1,4 @@
-/** Nodes whose devices seal by different suites are one fleet. */
+/** Nodes whose HSMs seal by different suites are one fleet. */
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { parseRegistration } from '../../src/protocol/registration/registration.ts';
 import { TestFleet } from './fleet.ts';

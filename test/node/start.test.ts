@@ -91,7 +91,7 @@ describe('a node refuses to start, naming the configuration key,', () => {
     ['without an entry', /entryFile: .*nowhere.json cannot be read/, () => ({ entryFile: 'nowhere.json' })],
     ['with an invalid JWK set', /jwksFile: .* does not contain a JWK set/, (c) => offline(c, 'pin')],
     ['from source where the entry names releases', /started from source, and the fleet entry permits measured code only/, measuredOnly],
-    ['as a device that the token is not', /profile|class of token/, (c) => ({ token: { ...c.token, profile: 'thales-luna' } })],
+    ['as an HSM that the token is not', /profile|class of token/, (c) => ({ token: { ...c.token, profile: 'thales-luna' } })],
   ])('%s', async (_, message, change) => {
     const node = changed(change);
     expect(await node.end()).toBe(1);

@@ -41,7 +41,7 @@ const TIMING = {
 };
 
 export class Node {
-  readonly of: FleetNode;
+  readonly fleetNode: FleetNode;
   readonly key: SigningKey;
   readonly name: string;
   readonly position: number;
@@ -62,7 +62,7 @@ export class Node {
 
   constructor(simulation: Simulation, fleetNode: FleetNode, key: SigningKey, position: number) {
     this.#simulation = simulation;
-    this.of = fleetNode;
+    this.fleetNode = fleetNode;
     this.key = key;
     this.position = position;
     this.name = `node ${position + 1}`;
@@ -73,7 +73,7 @@ export class Node {
   }
 
   get id(): Id {
-    return this.of.id;
+    return this.fleetNode.id;
   }
 
   get fleet(): Fleet {

@@ -133,7 +133,7 @@ describe('an activation', () => {
 
   it('of the generation in force, sent again after guesses, is acknowledged and refills nothing', async () => {
     const before = await standing();
-    expect(before.of.map(({ tried, cleared }) => [tried, cleared])).toEqual(Array(3).fill([3, 2]));
+    expect(before.reports.map(({ tried, cleared }) => [tried, cleared])).toEqual(Array(3).fill([3, 2]));
     expect(verdict(await alice.raw.ask('activate', { standing: standingOf(alice) }))).toBe('said by 3');
     expect(verdict(await mallory.ask('activate', { standing: standingOf(alice) }))).toBe('401 pass-refused');
     expect(verdict(await mallory.ask('confirm', { confirmed: asked(alice, 'confirm')['confirmed'] }))).toBe('401 pass-refused');

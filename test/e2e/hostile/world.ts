@@ -89,7 +89,7 @@ export async function standing() {
   const { reports, registration } = await observer.status(PASSCODE);
   const sorted = reports.map((report) => ({ ...report, nonce: undefined, as: undefined })).sort((a, b) => (a.signer < b.signer ? -1 : 1));
   expect(sorted).toHaveLength(3);
-  return { of: sorted, digest: registration?.digest };
+  return { reports: sorted, digest: registration?.digest };
 }
 
 type Make = () => Promise<{ readonly http: number; readonly text: string; readonly json: Json }>;

@@ -1,4 +1,4 @@
-/** `holdfast token check` tells which devices a node can run with, and leaves nothing in them. */
+/** `holdfast token check` tells which HSMs a node can run with, and leaves nothing in them. */
 import { createHash } from 'node:crypto';
 import { afterAll, describe, expect, it } from 'vitest';
 import { checkHsm, type HsmReport, inspectToken } from '../../../src/host/token/examine.ts';
@@ -13,12 +13,12 @@ const hsm = makeSoftHsm(['empty', 'twin', 'twin', 'node', 'small']);
 const config = hsm.config('empty');
 afterAll(() => hsm.remove());
 
-/** SoftHSM lacks it, and so do the devices that it plays. */
+/** SoftHSM lacks it, and so do the HSMs that it plays. */
 const X963 = 'sealing suite x963';
 const trial = ({ trials }: HsmReport, name: string) => trials.find(({ what }) => what === name);
 const failed = ({ trials }: HsmReport) => trials.filter(({ works }) => works === false).map(({ what }) => what);
 
-describe('a check of a device', () => {
+describe('a check of an HSM', () => {
   it('says how many accounts a node can hold on it, and leaves nothing behind', async () => {
     const report = await checkHsm(config);
     expect(failed(report)).toEqual([X963]);
@@ -55,7 +55,7 @@ describe.each<[keyof typeof HSMS, string[]]>([
   ['yubiHsm', ['sealed share', 'size of an object']],
   ['cloudHsm', ['readable derived value', 'sealed share', 'private data object', 'persistence', 'size of an object']],
   ['onlyX963', ['sealing suite aes-cbc']],
-])('a device as documented: %s', (name, missing) => {
+])('an HSM as documented: %s', (name, missing) => {
   it(`fails at: ${missing.join(', ')}`, async () => {
     const report = await checkHsm({ ...config, module: makeHsm(hsm.folder, name) });
     expect(failed(report)).toEqual(missing);

@@ -1,4 +1,4 @@
-/** A device that lacks or refuses something is refused at start by name. */
+/** An HSM that lacks or refuses something is refused at start by name. */
 import { afterAll, describe, expect, it } from 'vitest';
 import { findToken } from '../../../src/host/token/find.ts';
 import { HsmError, Module, P11 } from '../../../src/host/token/pkcs11.ts';
@@ -31,7 +31,7 @@ function probe(has: readonly number[], refuses?: { readonly call: string; readon
 }
 
 describe('the probe', () => {
-  it('names the mechanisms that a device lacks', () => {
+  it('names the mechanisms that an HSM lacks', () => {
     const refused = failure(() => probe([]));
     expect(refused.code).toBe('token-unsuitable');
     expect(refused.message).toBe('the token lacks CKM_ECDSA, CKM_SHA256_HMAC, AES-KWP (0x210a)');
@@ -39,14 +39,14 @@ describe('the probe', () => {
 
   const all = [P11.CKM_ECDSA, P11.CKM_SHA256_HMAC, P11.CKM_AES_KEY_WRAP_PAD];
 
-  it('names data objects if the device has none', () => {
+  it('names data objects if the HSM has none', () => {
     expect(failure(() => probe(all, { call: 'C_CreateObject', returned: P11.CKR_TEMPLATE_INCONSISTENT, from: 1 }))).toMatchObject({
       code: 'token-unsuitable',
       message: 'the token has no private data objects',
     });
   });
 
-  it('names the step of the share chain that a device refuses, such as a readable value in FIPS mode', () => {
+  it('names the step of the share chain that an HSM refuses, such as a readable value in FIPS mode', () => {
     const steps = [
       { call: 'C_DeriveKey', from: 1 },
       { call: 'C_DeriveKey', from: 2 },
@@ -62,10 +62,10 @@ describe('the probe', () => {
   });
 });
 
-describe('a device profile', () => {
+describe('an HSM profile', () => {
   const info = (manufacturerID: string) => ({ manufacturerID, model: '' });
 
-  it('is recognised by what the device says of itself, and an unknown device belongs to the weaker class', () => {
+  it('is recognised by what the HSM says of itself, and an unknown HSM belongs to the weaker class', () => {
     expect(chooseProfile(info('SoftHSM project')).name).toBe('softhsm2');
     expect(chooseProfile(info('SafeNet')).name).toBe('thales-luna');
     expect(chooseProfile(info('nCipher Corp. Ltd')).name).toBe('entrust-nshield');

@@ -67,7 +67,7 @@ describe('a token that evaluates', () => {
     }
   });
 
-  it('refuses the identity, points off the curve, coordinates not below p and other encodings before they reach the device', async () => {
+  it('refuses the identity, points off the curve, coordinates not below p and other encodings before they reach the HSM', async () => {
     const { sealed, publicShare } = seal(random());
     const good = curve.encodePoint(times(random()));
     const offCurve = new Uint8Array(33).with(0, 2).with(32, 1);

@@ -1,7 +1,7 @@
 /*
  * A SoftHSM that answers as the manual of a vendor's HSM says. hsm.ts compiles this file for each HSM:
  *
- *   MANUFACTURER  of CK_TOKEN_INFO, whose texts are padded with zeros, as some devices do
+ *   MANUFACTURER  of CK_TOKEN_INFO, whose texts are padded with zeros, as some HSMs do
  *   AES_KWP       the number of AES-KWP
  *   LACKS         mechanisms that it has not, each followed by a comma
  *   REFUSES       attributes that it refuses in the template of a new key, each followed by a comma
@@ -15,7 +15,7 @@
 #include <pkcs11.h>
 
 static CK_FUNCTION_LIST_PTR module;
-static CK_FUNCTION_LIST device;
+static CK_FUNCTION_LIST hsm_functions;
 
 static const CK_MECHANISM_TYPE lacks[] = {LACKS CK_UNAVAILABLE_INFORMATION};
 static const CK_ATTRIBUTE_TYPE refuses[] = {REFUSES CK_UNAVAILABLE_INFORMATION};
@@ -61,7 +61,7 @@ static CK_RV get_mechanisms(CK_SLOT_ID slot, CK_MECHANISM_TYPE_PTR list, CK_ULON
   return CKR_OK;
 }
 
-/* SoftHSM's number for this mechanism of the device. */
+/* SoftHSM's number for this mechanism of the HSM. */
 static CK_MECHANISM translated(CK_MECHANISM_PTR mechanism) {
   CK_MECHANISM real = *mechanism;
   if (is_in(lacks, real.mechanism)) real.mechanism = CKM_VENDOR_DEFINED;
@@ -160,17 +160,17 @@ CK_RV C_GetFunctionList(CK_FUNCTION_LIST_PTR_PTR list) {
     void *library = dlopen(MODULE, RTLD_NOW | RTLD_LOCAL);
     CK_C_GetFunctionList get = library ? (CK_C_GetFunctionList)dlsym(library, "C_GetFunctionList") : 0;
     if (!get || get(&module) != CKR_OK) return CKR_GENERAL_ERROR;
-    device = *module;
-    device.C_GetTokenInfo = get_token_info;
-    device.C_GetMechanismList = get_mechanisms;
-    device.C_UnwrapKey = unwrap;
-    device.C_WrapKey = wrap;
-    device.C_DeriveKey = derive;
-    device.C_CreateObject = create;
-    device.C_GenerateKey = generate;
-    device.C_GenerateKeyPair = generate_pair;
-    device.C_InitToken = init_token;
+    hsm_functions = *module;
+    hsm_functions.C_GetTokenInfo = get_token_info;
+    hsm_functions.C_GetMechanismList = get_mechanisms;
+    hsm_functions.C_UnwrapKey = unwrap;
+    hsm_functions.C_WrapKey = wrap;
+    hsm_functions.C_DeriveKey = derive;
+    hsm_functions.C_CreateObject = create;
+    hsm_functions.C_GenerateKey = generate;
+    hsm_functions.C_GenerateKeyPair = generate_pair;
+    hsm_functions.C_InitToken = init_token;
   }
-  *list = &device;
+  *list = &hsm_functions;
   return CKR_OK;
 }

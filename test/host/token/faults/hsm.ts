@@ -32,7 +32,7 @@ export const HSMS = {
   },
 } as const satisfies Readonly<Record<string, Documented>>;
 
-/** Compiles the device. @param folder where the module is written @returns its path */
+/** Compiles the HSM. @param folder where the module is written @returns its path */
 export function makeHsm(folder: string, name: keyof typeof HSMS): string {
   const { manufacturer, kwp, lacks = [], refuses = [], objectBytes, readable, x963 = false }: Documented = HSMS[name];
   const list = (names: readonly string[]): string => names.map((one) => `${one},`).join('');

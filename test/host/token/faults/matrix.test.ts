@@ -1,5 +1,5 @@
 /**
- * Every call to a device can fail in every way that devices fail. A token then refuses with a code that says so, or
+ * Every call to an HSM can fail in every way that HSMs fail. A token then refuses with a code that says so, or
  * answers rightly. It is well again afterwards, and has what it acknowledged.
  */
 import { createHash } from 'node:crypto';
@@ -16,7 +16,7 @@ import { type Fault, Shim } from './shim.ts';
 const CKR = { GENERAL_ERROR: 0x5, DEVICE_ERROR: 0x30, DEVICE_MEMORY: 0x31, DEVICE_REMOVED: 0x32, OBJECT_HANDLE_INVALID: 0x82 };
 const CKR_WRAPPED_KEY_INVALID = 0x110;
 
-/** What a node calls to come back to its device. */
+/** What a node calls to come back to its HSM. */
 const RETURNING = ['C_OpenSession', 'C_Login', 'C_GetSlotList', 'C_GetTokenInfo', 'C_GetMechanismList', 'C_Finalize', 'C_Initialize'];
 
 /** All that a node calls once it runs. */
@@ -27,9 +27,9 @@ const CALLS = [
 ];
 
 const FAULTS: Readonly<Record<string, Omit<Fault, 'function'>>> = {
-  'says once that the device was removed': { action: 'answer', value: CKR.DEVICE_REMOVED, times: 1 },
+  'says once that the HSM was removed': { action: 'answer', value: CKR.DEVICE_REMOVED, times: 1 },
   'fails three times for no reason': { action: 'answer', value: CKR.GENERAL_ERROR, times: 3 },
-  'says that the device is full': { action: 'answer', value: CKR.DEVICE_MEMORY, times: 1 },
+  'says that the HSM is full': { action: 'answer', value: CKR.DEVICE_MEMORY, times: 1 },
   'does its work and reports a failure': { action: 'answer-after', value: CKR.DEVICE_ERROR, times: 1 },
   'says that an object has vanished': { action: 'answer', value: CKR.OBJECT_HANDLE_INVALID, times: 1 },
   'hangs beyond the deadline': { action: 'hang', value: 3_500, times: 1 },

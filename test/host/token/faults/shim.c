@@ -1,6 +1,6 @@
 /*
  * A PKCS#11 module that passes every call on to another one (MODULE), and misbehaves when it is told to: for tests of what a
- * program does when its device fails. Faults are written into the file beside this library, <library>.faults, while it runs.
+ * program does when its HSM fails. Faults are written into the file beside this library, <library>.faults, while it runs.
  */
 #define _GNU_SOURCE
 #include <dlfcn.h>

@@ -1,5 +1,5 @@
 /**
- * SoftHSM behind a module that fails when a test says so (shim.c): as a device does that is unplugged, hangs, or drops
+ * SoftHSM behind a module that fails when a test says so (shim.c): as an HSM does that is unplugged, hangs, or drops
  * its sessions.
  */
 import { execFileSync } from 'node:child_process';

@@ -10,7 +10,7 @@ import { slot, voted } from '../bank/small.ts';
 import { makeSoftHsm } from '../softhsm.ts';
 
 const hsm = makeSoftHsm(['node']);
-const device = hsm.config('node');
+const tokenConfig = hsm.config('node');
 const data = mkdtempSync(join(tmpdir(), 'holdfast-node-token-'));
 const outside = { folder: join(data, 'counters'), heal: false };
 const within = async (config: Parameters<typeof openToken>[0], use: (token: Token) => Promise<void>) => {
@@ -19,7 +19,7 @@ const within = async (config: Parameters<typeof openToken>[0], use: (token: Toke
 };
 
 beforeAll(() => {
-  createNodeKeys({ ...device, pages: 1 });
+  createNodeKeys({ ...tokenConfig, pages: 1 });
 });
 afterAll(() => {
   hsm.remove();
@@ -27,22 +27,22 @@ afterAll(() => {
 });
 
 it('counters keep their values when they move from the token to disk, and the token then needs their folder', async () => {
-  await within(device, async ({ counters }) => void (await counters.commit(slot(1), voted(1))));
-  await within({ ...device, outside }, async ({ counters }) => {
+  await within(tokenConfig, async ({ counters }) => void (await counters.commit(slot(1), voted(1))));
+  await within({ ...tokenConfig, outside }, async ({ counters }) => {
     expect(await counters.read(slot(1))).toEqual(voted(1));
     await Promise.all([1, 2, 3].map((n) => counters.commit(slot(n), voted(2))));
     expect(counters).toMatchObject({ slots: 3, quarantined: false });
   });
-  expect(inspectToken(device).counters).toMatchObject({ found: { pages: 0, slots: 3 } });
-  await expect(openToken(device)).rejects.toMatchObject({ code: 'configuration', message: expect.stringContaining('countersDir') });
-  await within({ ...device, outside }, async ({ counters }) => expect(await counters.read(slot(3))).toEqual(voted(2)));
+  expect(inspectToken(tokenConfig).counters).toMatchObject({ found: { pages: 0, slots: 3 } });
+  await expect(openToken(tokenConfig)).rejects.toMatchObject({ code: 'configuration', message: expect.stringContaining('countersDir') });
+  await within({ ...tokenConfig, outside }, async ({ counters }) => expect(await counters.read(slot(3))).toEqual(voted(2)));
 });
 
 it('damaged counters make only their own slots unusable, not the whole token', async () => {
   const database = new DatabaseSync(join(outside.folder, 'counters.sqlite'));
   database.exec('UPDATE nodes SET node = zeroblob(41)');
   database.close();
-  await within({ ...device, outside }, async (token) => {
+  await within({ ...tokenConfig, outside }, async (token) => {
     const refused = { code: 'token-unsuitable', message: expect.stringContaining('docs/operations.md') };
     await expect(token.counters.read(slot(1))).rejects.toMatchObject(refused);
     await expect(token.counters.commit(slot(1), voted(3))).rejects.toMatchObject(refused);
