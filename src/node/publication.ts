@@ -6,12 +6,12 @@
  * A node of a fleet without a transparency log serves no bundle and signs no entry.
  */
 
-import type { PublicationPort, ServedBundle } from '../host/http/ports.ts';
+import type { PublicationPort } from '../host/http/ports.ts';
 import type { Token } from '../host/token/index.ts';
 import { type Id, NO_ID } from '../protocol/base/bytes.ts';
 import { fail } from '../protocol/base/errors.ts';
 import type { Clock } from '../protocol/base/ports.ts';
-import type { Candidate } from '../protocol/codec/publication.ts';
+import type { Candidate, ServedBundle } from '../protocol/codec/publication.ts';
 import { type FleetEntry, requireKnown } from '../protocol/fleet/entry.ts';
 import { encodeMessage } from '../protocol/statements/message.ts';
 import type { Signed } from '../protocol/statements/signed.ts';

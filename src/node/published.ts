@@ -3,9 +3,9 @@
  * be newer than the served one. The pinned roots decide, whoever brings it. Pure functions.
  */
 
-import type { ServedBundle } from '../host/http/ports.ts';
 import type { Id } from '../protocol/base/bytes.ts';
 import { fail } from '../protocol/base/errors.ts';
+import type { ServedBundle } from '../protocol/codec/publication.ts';
 import { type FleetEntry, requireKnown } from '../protocol/fleet/entry.ts';
 import type { Verify } from '../protocol/statements/signed.ts';
 import { ALGORITHMS } from '../protocol/tlog/cosignature.ts';

@@ -3,13 +3,13 @@
  * up to date. node/main.ts makes it, and the listeners call it through `ServicePort`.
  */
 
-import type { Health, ServicePort, ShareCounts } from '../host/http/ports.ts';
+import type { Health, ServicePort } from '../host/http/ports.ts';
 import { type Id, NO_ID } from '../protocol/base/bytes.ts';
 import { HoldfastError } from '../protocol/base/errors.ts';
 import { type Random, systemRandom } from '../protocol/base/ports.ts';
 import type { Fleet } from '../protocol/fleet/fleet.ts';
 import { answersToRejoin } from '../protocol/quorum/coordinator/rejoin.ts';
-import type { CoordinatorPort, PeersPort } from '../protocol/quorum/ports.ts';
+import type { CoordinatorPort, PeersPort, ShareCounts } from '../protocol/quorum/ports.ts';
 import type { Proof } from '../protocol/quorum/record.ts';
 import { ALL_WAYS, slotId } from '../protocol/registration/slot.ts';
 import type { Message } from '../protocol/statements/message.ts';

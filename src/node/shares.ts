@@ -7,11 +7,10 @@
  * what each node says about itself, because it is for the operator of these nodes, and no client relies on it.
  */
 
-import type { ShareCounts } from '../host/http/ports.ts';
 import type { Id } from '../protocol/base/bytes.ts';
 import { HoldfastError } from '../protocol/base/errors.ts';
 import { type Fleet, shareIndex } from '../protocol/fleet/fleet.ts';
-import type { Holding, InventoryPage } from '../protocol/quorum/ports.ts';
+import type { Holding, InventoryPage, ShareCounts } from '../protocol/quorum/ports.ts';
 import type { ProvenRegistration, SlotRecord } from '../protocol/quorum/record.ts';
 import { parseRegistration } from '../protocol/registration/registration.ts';
 import { decodeMessage } from '../protocol/statements/message.ts';

@@ -10,26 +10,11 @@
  */
 
 import type { Id } from '../../protocol/base/bytes.ts';
-import type { Candidate } from '../../protocol/codec/publication.ts';
+import type { Candidate, ServedBundle } from '../../protocol/codec/publication.ts';
 import type { Fleet } from '../../protocol/fleet/fleet.ts';
-import type { CoordinatorPort, MemberPort } from '../../protocol/quorum/ports.ts';
+import type { CoordinatorPort, MemberPort, ShareCounts } from '../../protocol/quorum/ports.ts';
 import type { EventKind } from '../../protocol/quorum/record.ts';
 import type { Signed } from '../../protocol/statements/signed.ts';
-
-/** How many slots have how many shares. These numbers identify no account. */
-export interface ShareCounts {
-  readonly nodes: number;
-  readonly threshold: number;
-  /** `slots[i]` is the number of slots with i shares. */
-  readonly slots: readonly number[];
-  /** Locked slots whose shares were erased. */
-  readonly erased: number;
-  readonly deleted: number;
-  /** Slots whose owners moved to another fleet. */
-  readonly moved: number;
-  /** Nodes whose inventory could not be read. Their shares are not counted. */
-  readonly silent: readonly Id[];
-}
 
 export interface Health {
   /** `starting` until the node knows whether its token was rolled back (quorum/member/rollback.ts). */
@@ -89,14 +74,6 @@ export interface ServicePort {
   health(): Promise<Health>;
   /** Asks every member, including this one. */
   shares(): Promise<ShareCounts>;
-}
-
-export interface ServedBundle {
-  readonly text: string;
-  /** SHA-256 of the text. */
-  readonly digest: Id;
-  /** Clients register new keys with this bundle until this time. They can still recover with it afterwards. */
-  readonly freshUntilMs: number;
 }
 
 /** The publication of the fleet's keys by this node (node/publication.ts). */

@@ -4,14 +4,14 @@
  */
 
 import type { Peers } from '../../host/http/peer-client.ts';
-import type { PublicationPort } from '../../host/http/ports.ts';
 import { type Id, NO_ID } from '../../protocol/base/bytes.ts';
 import { type Code, HoldfastError } from '../../protocol/base/errors.ts';
+import type { Publication } from '../publication.ts';
 import { messageOf, type Trace } from '../trace.ts';
 import { type Loop, startLoop } from './loop.ts';
 
 export interface BundleTask {
-  readonly publication: PublicationPort;
+  readonly publication: Pick<Publication, 'served' | 'offer'>;
   readonly peers: Pick<Peers, 'bundle'>;
   readonly fellows: readonly Id[];
   readonly intervalMs: number;

@@ -25,6 +25,21 @@ export interface Holding {
   readonly share: 'held' | 'missing' | 'erased' | 'deleted' | 'moved';
 }
 
+/** How many slots have how many shares. These numbers identify no account. */
+export interface ShareCounts {
+  readonly nodes: number;
+  readonly threshold: number;
+  /** `slots[i]` is the number of slots with i shares. */
+  readonly slots: readonly number[];
+  /** Locked slots whose shares were erased. */
+  readonly erased: number;
+  readonly deleted: number;
+  /** Slots whose owners moved to another fleet. */
+  readonly moved: number;
+  /** Nodes whose inventory could not be read. Their shares are not counted. */
+  readonly silent: readonly Id[];
+}
+
 export interface InventoryPage {
   /** In ascending order of slots. */
   readonly holdings: readonly Holding[];
