@@ -1,6 +1,6 @@
 /**
  * The history of a torture run: one line of JSON for everything that a device did or was told, and for every fault.
- * judge.py reads it, and says what each line means.
+ * acts.py reads it, and says what each line means.
  */
 import { closeSync, openSync, writeSync } from 'node:fs';
 

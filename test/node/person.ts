@@ -34,7 +34,7 @@ const tools: Tools = {
   argon2id: (password, salt) => new Uint8Array(createHash('sha256').update(password).update(salt).digest()),
 };
 
-/** Browsers verify with registration/unlock.ts. test/node/verify.test.ts checks that both agree. */
+/** Browsers verify with registration/unlock.ts. test/host/openssl/verify.test.ts checks that both agree. */
 const verify = fastVerify();
 
 const typed = (passcode: string) => new Secret(utf8(passcode));

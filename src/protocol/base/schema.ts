@@ -1,7 +1,7 @@
 /**
- * Schemas of JSON for the code that also runs in browsers, made of valibot. A page loads 3 KB of it, and 11 KB of
- * zod/mini. This file adds what valibot lacks, and replaces what it accepts too easily. Code that runs only in Node
- * may use zod.
+ * Schemas of JSON for the code that also runs in browsers, made of valibot. A page loads 3 KB of it, where zod/mini
+ * would take 11 KB. This file adds what valibot lacks, and replaces what it accepts too easily. Code that runs only in
+ * Node may use zod.
  */
 import * as v from 'valibot';
 import { type Issue, isUnknownMember } from './schema-parse.ts';
