@@ -15,9 +15,9 @@ import { parseDecimal, type TreeHead } from '../protocol/tlog/checkpoint.ts';
 import { verifyConsistency } from '../protocol/tlog/merkle.ts';
 import { isSignedBy } from '../protocol/tlog/note.ts';
 import type { Vkey } from '../protocol/tlog/vkey.ts';
-import { formatRequest, type Proven, parseRequest, unverified } from './request.ts';
+import { formatRequest, parseRequest, unverified, type WitnessRequest } from './request.ts';
 
-export interface AddCheckpoint extends Proven {
+export interface AddCheckpoint extends WitnessRequest {
   readonly old: number;
 }
 
@@ -25,10 +25,10 @@ export interface AddCheckpoint extends Proven {
 export function parseAddCheckpoint(body: string): AddCheckpoint {
   const {
     head: [first = ''],
-    ...proven
+    ...request
   } = parseRequest(body, 1);
   if (!first.startsWith('old ')) return fail('malformed', 'expected the line: old <size>');
-  return { old: parseDecimal(first.slice('old '.length), 'old size'), ...proven };
+  return { old: parseDecimal(first.slice('old '.length), 'old size'), ...request };
 }
 
 /** @param checkpoint the signed note */

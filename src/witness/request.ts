@@ -15,14 +15,14 @@ import { type Note, parseNote } from '../protocol/tlog/note.ts';
 const PROOF_LINES_MAX = 63;
 
 /** A checkpoint, and a proof that leads to its root. Nothing is verified yet. */
-export interface Proven {
+export interface WitnessRequest {
   readonly proof: readonly Uint8Array[];
   readonly note: Note;
   readonly checkpoint: Checkpoint;
 }
 
 /** @param headLines the number of lines before the proof @throws `malformed`, `too-large` */
-export function parseRequest(body: string, headLines: number): Proven & { readonly head: readonly string[] } {
+export function parseRequest(body: string, headLines: number): WitnessRequest & { readonly head: readonly string[] } {
   const end = body.indexOf('\n\n');
   if (end < 0) return fail('malformed', 'expected an empty line, and a checkpoint after it');
   const lines = body.slice(0, end).split('\n');

@@ -13,19 +13,19 @@ import { isSubtree, type Subtree, verifySubtree } from '../protocol/tlog/merkle.
 import { type Note, signaturesOf } from '../protocol/tlog/note.ts';
 import type { Vkey } from '../protocol/tlog/vkey.ts';
 import type { Refusal } from './add-checkpoint.ts';
-import { type Proven, parseRequest, unverified } from './request.ts';
+import { parseRequest, unverified, type WitnessRequest } from './request.ts';
 
-export interface SignSubtree extends Proven {
+export interface SignSubtree extends WitnessRequest {
   readonly subtree: Subtree;
 }
 
 /** @throws `malformed`, `too-large` */
 export function parseSignSubtree(body: string): SignSubtree {
-  const { head, ...proven } = parseRequest(body, 2);
+  const { head, ...request } = parseRequest(body, 2);
   const [range = '', hash] = head;
   const [, start, end] = /^subtree (\S+) (\S+)$/.exec(range) ?? fail('malformed', 'expected the line: subtree <start> <end>');
   const subtree = { start: parseDecimal(start, 'start'), end: parseDecimal(end, 'end'), hash: parseHash(hash, 'hash of the subtree') };
-  return { subtree, ...proven };
+  return { subtree, ...request };
 }
 
 /**
@@ -37,7 +37,8 @@ export function parseSignSubtree(body: string): SignSubtree {
 export function subtreeRefusalOf({ subtree, proof, note, checkpoint }: SignSubtree, isWitnessed: boolean, own: Vkey): Refusal | undefined {
   const { size, root } = checkpoint;
   if (!isSubtree(subtree, size)) return { status: 400, why: 'the range is not a subtree of the checkpoint' };
-  if (!verifySubtree({ subtree, size, root, proof })) return { status: 422, why: 'the tree is not shown to hold this subtree' };
+  if (!verifySubtree({ subtree, size, root, proof }))
+    return { status: 422, why: 'the proof does not show that the tree contains this subtree' };
   if (!isWitnessed) return { status: 404, why: 'this log is not cosigned here' };
   const unsigned = unverified(() => isCosignedBy(note, own), 'the ML-DSA-44 key of this witness');
   return unsigned === undefined ? undefined : { status: 403, why: unsigned };

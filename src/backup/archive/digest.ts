@@ -1,4 +1,4 @@
-/** Hashes an age file while it is written or read. */
+/** Hashes an age file while it is written. */
 import type { Hash } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 

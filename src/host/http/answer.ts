@@ -77,7 +77,7 @@ function coded(thrown: unknown): HoldfastError {
   if (thrown instanceof HoldfastError) return thrown;
   const { type, status, code, syscall } = thrown as { type?: unknown; status?: unknown } & NodeJS.ErrnoException;
   if (syscall !== undefined && EXHAUSTED.has(code ?? ''))
-    return new HoldfastError('overloaded', 'this server is too busy for the request', { code: `${code}` });
+    return new HoldfastError('overloaded', 'this server has run out of file descriptors, memory or disk space', { code: `${code}` });
   // Errors of body-parser. Their messages may repeat the body, so replace them with our own.
   if (type === 'entity.too.large') return new HoldfastError('too-large', TOO_LARGE);
   if (type === 'encoding.unsupported') return new HoldfastError('malformed', 'compressed bodies are not accepted');

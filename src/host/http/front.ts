@@ -99,7 +99,7 @@ function askForBodies(server: Server): void {
 
 /**
  * Ends a connection on which too many requests wait for their answers. Node handles all requests of a packet at once.
- * (Attack: 64 KB of pipelined requests make 60 MB of answers that nobody reads.)
+ * (Attack: one packet brings a thousand pipelined requests, and nobody reads their large answers.)
  */
 function boundPipeline(handle: RequestListener): RequestListener {
   const waiting = new WeakMap<object, number>();

@@ -45,7 +45,7 @@ it('a listener answers ENOSPC with 503 overloaded, and does not treat it as a bu
   } catch (error) {
     expect(errorAnswer(error, trace, 'GET', '/')).toMatchObject({
       http: 503,
-      body: { error: { code: 'overloaded', evidence: { code: 'ENOSPC' } } },
+      body: { error: { code: 'overloaded', message: expect.stringContaining('disk space'), evidence: { code: 'ENOSPC' } } },
     });
   }
 });
