@@ -75,7 +75,8 @@ export class MemberSide implements MemberPort {
 
   /** @returns whether this member learned something. A valid proof may be older than what it knows already. */
   async learn(proof: Proof): Promise<boolean> {
-    const [slot] = slotsOf(proof, this.#slotOf);
+    // Most proofs are known. Their activation names the slot, so nobody needs to parse their registration.
+    const [slot] = slotsOf(proof, ({ activation }) => decodeMessage('unlock/activate', activation.bytes).slot);
     if (slot === undefined) return false;
     const known = async () => finished(await this.#driver.load(slot));
     const unknown = news(await known(), proof);

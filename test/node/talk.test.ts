@@ -75,6 +75,13 @@ describe('a conversation with the members', () => {
     expect(said.map(({ node }) => node)).toEqual([a, b, c]);
   });
 
+  test('passes on the answers beyond enough, and spends no time on checking them', async () => {
+    const { floor } = floorOf({ [a]: async () => says('a'), [b]: () => later(10, says('b')), [c]: () => later(20, says('c')) });
+    const counts = vi.fn(() => true);
+    const { said } = await converse(floor, gather(ids, hello, patience(60_000, 60_000), { enough: 2, counts }), never);
+    expect([said.length, counts.mock.calls.length]).toEqual([3, 2]);
+  });
+
   test('updates a member that is behind, then asks it again', async () => {
     let asked = 0;
     const { floor, taught } = floorOf({ [a]: async () => (++asked === 1 ? refuse('not-found', 'new to me') : says('a')) });

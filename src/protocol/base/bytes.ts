@@ -29,11 +29,16 @@ const digitsOfId = Array.from({ length: 64 }, () => 0);
 
 /** @throws `malformed` unless `bytes` has 32 bytes. */
 export function idFromBytes(bytes: Uint8Array): Id {
-  if (bytes.length !== 32) fail('malformed', 'expected 32 bytes', { got: bytes.length });
+  return bytes.length === 32 ? idAt(bytes, 0) : fail('malformed', 'expected 32 bytes', { got: bytes.length });
+}
+
+/** Reads the 32 bytes from `start` on, without a copy. The caller has checked that they exist. */
+export function idAt(bytes: Uint8Array, start: number): Id {
   // `toHex` appends byte by byte. Such a string takes ten times the memory, and is copied when it is first compared.
   for (let i = 0; i < 32; i += 1) {
-    digitsOfId[2 * i] = DIGITS.charCodeAt((bytes[i] as number) >> 4);
-    digitsOfId[2 * i + 1] = DIGITS.charCodeAt((bytes[i] as number) & 15);
+    const byte = bytes[start + i] as number;
+    digitsOfId[2 * i] = DIGITS.charCodeAt(byte >> 4);
+    digitsOfId[2 * i + 1] = DIGITS.charCodeAt(byte & 15);
   }
   return String.fromCharCode(...digitsOfId) as Id;
 }

@@ -10,7 +10,7 @@
  *   text(max)           as bytes(max), UTF-8
  *   list(f)             u8 count, then each
  */
-import { concatBytes, fromUtf8, type Id, idFromBytes, idToBytes, utf8 } from '../base/bytes.ts';
+import { concatBytes, fromUtf8, type Id, idAt, idToBytes, utf8 } from '../base/bytes.ts';
 import { fail } from '../base/errors.ts';
 
 export interface Field<T> {
@@ -28,11 +28,15 @@ export class Reader {
 
   constructor(bytes: Uint8Array) {
     // `slice` of a Buffer does not copy, so values would change with the memory that they were read from.
-    this.#bytes = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+    this.#bytes = bytes.constructor === Uint8Array ? bytes : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
   }
 
   take(length: number): Uint8Array {
     return this.#bytes.slice(this.#pass(length), this.#at);
+  }
+
+  id(): Id {
+    return idAt(this.#bytes, this.#pass(32));
   }
 
   /** Reads an unsigned big-endian integer of at most six bytes. */
@@ -92,7 +96,7 @@ export const flag: Field<boolean> = {
   },
 };
 
-export const id: Field<Id> = { form: '32', write: idToBytes, read: (from) => idFromBytes(from.take(32)) };
+export const id: Field<Id> = { form: '32', write: idToBytes, read: (from) => from.id() };
 
 function fixed(length: number): Field<Uint8Array> {
   return {

@@ -97,7 +97,8 @@ export function* gather(
       continue;
     }
     said.set(from, reply);
-    if (counts(reply, from)) counted += 1;
+    // `counts` verifies a signature. The caller or the client checks the statements beyond `enough`.
+    if (counted < enough && counts(reply, from)) counted += 1;
     if (counted === enough) untilMs = Math.min(untilMs, now + lingerMs);
   }
   return {
