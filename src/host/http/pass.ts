@@ -14,6 +14,7 @@ import { decodeJwt, errors, type JWTVerifyGetKey, jwtVerify } from 'jose';
 import { equalBytes, type Id, idToBytes, toBase64url } from '../../protocol/base/bytes.ts';
 import { fail, HoldfastError } from '../../protocol/base/errors.ts';
 import type { Clock } from '../../protocol/base/ports.ts';
+import { Recent } from '../../protocol/base/recent.ts';
 import { Secret } from '../../protocol/base/secret.ts';
 import type { Caller } from '../../protocol/quorum/ask.ts';
 import { thumbprintOf } from '../../protocol/registration/client-key.ts';
@@ -43,7 +44,7 @@ export interface Issuer {
 const PASS_ALGORITHMS = ['ES256', 'ES384', 'EdDSA', 'PS256', 'RS256'];
 
 /** Verified passes to remember. A pass serves several requests, and each verification costs a signature check. */
-const CACHE_MAX = 10_000;
+const CACHE_MAX = 4096;
 /** How long a pass stays valid here after the issuer withdrew the key that signed it. */
 const CACHE_MS = 60_000;
 const CLOCK_TOLERANCE_SECONDS = 5;
@@ -72,17 +73,16 @@ export interface Passes {
 
 /** @param namespace the vault's namespace, which is part of each account id */
 export function makePasses(namespace: string, issuers: readonly Issuer[], clock: Clock): Passes {
-  const cache = new Map<string, Verified>();
+  const cache = new Recent<string, Verified>(CACHE_MAX);
 
   async function verified(pass: string): Promise<Verified> {
     const name = hash('sha256', pass);
     const now = clock();
-    const known = cache.get(name);
+    const known = cache.find(name);
     if (known !== undefined && now < Math.min(known.expiresMs, known.forgetMs)) return known;
-    cache.delete(name);
+    cache.drop(name);
     const fresh = await verify(pass, issuerOf(pass, issuers), namespace, now);
-    cache.set(name, fresh);
-    if (cache.size > CACHE_MAX) cache.delete(cache.keys().next().value ?? name);
+    cache.keep(name, fresh);
     return fresh;
   }
 

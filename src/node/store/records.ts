@@ -7,6 +7,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { concatBytes, equalBytes, fromUtf8, type Id, idFromBytes, idToBytes, utf8 } from '../../protocol/base/bytes.ts';
 import { type Code, fail, HoldfastError } from '../../protocol/base/errors.ts';
+import { Recent } from '../../protocol/base/recent.ts';
 import type { Change, ChangePage, SlotRecord } from '../../protocol/quorum/record.ts';
 import { Reader, u64 } from '../../protocol/statements/field.ts';
 import type { Signed } from '../../protocol/statements/signed.ts';
@@ -77,7 +78,7 @@ class Records implements StoreWithOutbox {
   /** The highest cursor that was given to a slot. */
   #latest = 0;
   /** Cache of recently used records. A slot that is being read or written has a promise here. */
-  readonly #kept = new Map<Id, Promise<SlotRecord | undefined>>();
+  readonly #kept = new Recent<Id, Promise<SlotRecord | undefined>>(KEPT);
   readonly #members = new Map<Id, Known>();
 
   constructor(tables: Tables, sealer: Sealer, onUnreadable: OnUnreadable) {
@@ -112,12 +113,12 @@ class Records implements StoreWithOutbox {
 
   async load(slot: Id): Promise<SlotRecord | undefined> {
     this.#requireCurrent();
-    const kept = this.#kept.get(slot);
+    const kept = this.#kept.find(slot);
     if (kept !== undefined) return kept;
     const read = this.#read(slot);
-    this.#keep(slot, read);
+    this.#kept.keep(slot, read);
     // Cache only records that exist. A write that came meanwhile has replaced this promise.
-    const forget = () => this.#kept.get(slot) === read && this.#kept.delete(slot);
+    const forget = () => this.#kept.find(slot) === read && this.#kept.drop(slot);
     read.then((record) => record ?? forget(), forget);
     return read;
   }
@@ -138,11 +139,11 @@ class Records implements StoreWithOutbox {
       changed: this.#latest,
       due,
     };
-    this.#kept.delete(slot);
+    this.#kept.drop(slot);
     const queued = notice && this.outbox.add(notice);
     await this.#tables.write([{ kind: 'slot', ...row }, ...(queued ? [queued.write] : [])]);
     queued?.written();
-    this.#keep(slot, Promise.resolve(record));
+    this.#kept.keep(slot, Promise.resolve(record));
     if (isNew) counted.set(tenant, (counted.get(tenant) ?? 0) + 1);
     this.#index.setDue(slot, dueMs);
     if (this.#indexed !== undefined) this.#index.add([slot]);
@@ -155,15 +156,6 @@ class Records implements StoreWithOutbox {
 
   #recordIn({ proof, own }: SealedRecord, slot: Id): SlotRecord | undefined {
     return this.#readable(slot, () => decodeRow({ proof: this.#open('proof', slot, proof), own: this.#open('own', slot, own) }));
-  }
-
-  #keep(slot: Id, record: Promise<SlotRecord | undefined>): void {
-    this.#kept.delete(slot);
-    this.#kept.set(slot, record);
-    for (const oldest of this.#kept.keys()) {
-      if (this.#kept.size <= KEPT) break;
-      this.#kept.delete(oldest);
-    }
   }
 
   async changesAfter(cursor: number, limit: number): Promise<ChangePage> {
