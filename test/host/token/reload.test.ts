@@ -1,4 +1,5 @@
 /** SoftHSM keeps every destroyed object until C_Finalize. A node frees them from time to time, and nobody notices. */
+import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { findToken } from '../../../src/host/token/find.ts';
@@ -9,10 +10,11 @@ import { concatBytes } from '../../../src/protocol/base/bytes.ts';
 import { NEW_COUNTERS } from '../../../src/protocol/quorum/counters.ts';
 import { hash } from '../../../src/protocol/statements/signed.ts';
 import { CONTEXT, sealFor } from './sealed.ts';
-import { makeSoftHsm, SOFTHSM } from './softhsm.ts';
+import { makeSoftHsm, PIN, SOFTHSM } from './softhsm.ts';
 
 const hsm = makeSoftHsm(['node']);
 const config = { ...hsm.config('node'), deadlineMs: 120_000 };
+const outside = { folder: join(hsm.folder, 'counters'), heal: false };
 beforeAll(() => void createNodeKeys({ ...config, pages: 4 }));
 afterAll(() => hsm.remove());
 
@@ -22,7 +24,7 @@ it('does so with SoftHSM only', () => {
 
 it.each([
   ['in the token', {}],
-  ['on the disk', { outside: { folder: join(hsm.folder, 'counters'), heal: false } }],
+  ['on the disk', { outside }],
 ])('loads SoftHSM again under load, and loses no call, no count and no vote: counters %s', async (name, where) => {
   const token = await openToken({ ...config, ...where, reloadAfter: 10 });
   const module = new Module(SOFTHSM);
@@ -49,4 +51,17 @@ it.each([
   const again = await openToken({ ...config, ...where });
   for (const slot of slots) expect(await again.counters.read(slot)).toEqual({ ...NEW_COUNTERS, voted: 6 });
   await again.close();
+});
+
+// The last test: from here on the token has another PIN.
+it('stops, and tries no second time, if somebody changed the PIN before SoftHSM is loaded again', async () => {
+  const token = await openToken({ ...config, outside, reloadAfter: 1 });
+  const { sealed, publicShare } = sealFor(token, 7n);
+  execFileSync('pkcs11-tool', ['--module', SOFTHSM, '--login', '--pin', PIN, '--change-pin', '--new-pin', '654321'], { stdio: 'pipe' });
+
+  await token.evaluate(sealed, CONTEXT, concatBytes(publicShare, publicShare));
+
+  await token.died;
+  await expect(token.sign(CONTEXT)).rejects.toMatchObject({ message: expect.stringContaining('refused its PIN') });
+  await token.close();
 });
