@@ -2,10 +2,10 @@
 
 import { ownerOf } from '../../src/client/open.ts';
 import { NO_ID } from '../../src/protocol/base/bytes.ts';
+import type { Schema } from '../../src/protocol/base/schema.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
 import { requests as bodies, type PublicOperation } from '../../src/protocol/codec/bodies.ts';
 import { encodeJson } from '../../src/protocol/codec/json.ts';
-import type { CodecOf } from '../../src/protocol/codec/values.ts';
 import { addCheck } from '../../src/protocol/oprf/checked.ts';
 import { reblind } from '../../src/protocol/oprf/oprf.ts';
 import { clientKeyId } from '../../src/protocol/registration/client-key.ts';
@@ -20,7 +20,7 @@ import { BACKUP_KEY, bytesOf, CLIENT_KEY, FLEET, PLACE } from './samples.ts';
 
 const CALLER = { way: PLACE.way, clientKey: CLIENT_KEY.publicKey };
 const bodyOf = (operation: PublicOperation, own: object) =>
-  encodeJson<unknown>(bodies[operation] as CodecOf<unknown>, { ...CALLER, ...own });
+  encodeJson<unknown>(bodies[operation] as Schema<unknown>, { ...CALLER, ...own });
 
 export async function requests(): Promise<Vectors> {
   const { registration, sign } = await sampleRegistration();

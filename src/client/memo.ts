@@ -5,7 +5,7 @@
 
 import type { Id } from '../protocol/base/bytes.ts';
 import * as v from '../protocol/base/schema.ts';
-import { binary, type CodecOf, checked, confirmed, id, REGISTRATION_BYTES_MAX, signedStatement, votes } from '../protocol/codec/values.ts';
+import { binary, checked, confirmed, id, REGISTRATION_BYTES_MAX, signedStatement, votes } from '../protocol/codec/values.ts';
 import type { Memo } from '../protocol/quorum/client/effects.ts';
 import { parseRecord, spellRecord } from './record.ts';
 
@@ -31,7 +31,7 @@ export interface MemoStore {
   save(slot: Id, memo: Memo): Promise<void>;
 }
 
-const memo: CodecOf<Memo> = v.strictObject({
+const memo: v.Schema<Memo> = v.strictObject({
   deposit: v.exactOptional(
     v.strictObject({
       registration: binary(REGISTRATION_BYTES_MAX),

@@ -13,15 +13,15 @@ export interface Spent {
  * came back with other keys or older counters, or if the TLS thread crashed. An unavailable HSM does not count, because
  * the token's threads wait for it.
  *
- * @param program as in "start this node anew"
+ * @param program as in "restart this node"
  */
 export function whenSpent(tokens: readonly Pick<Token, 'died'>[], program: string, tls: { readonly died: Promise<void> }): Promise<Spent> {
   const spent = (what: string, anew: boolean) => () => ({
-    why: new HoldfastError('token-unavailable', `${what}: start this ${program} anew`),
+    why: new HoldfastError('token-unavailable', `${what}: restart this ${program}`),
     anew,
   });
   return Promise.race([
-    ...tokens.map(({ died }) => died.then(spent('the token must not be used by this process any more', false))),
-    tls.died.then(spent('the thread that ends TLS crashed', true)),
+    ...tokens.map(({ died }) => died.then(spent('this process must not use the token any more', false))),
+    tls.died.then(spent('the TLS thread crashed', true)),
   ]);
 }

@@ -15,7 +15,6 @@ import { isKnown } from './known-codes.ts';
 import {
   assertion,
   binary,
-  type CodecOf,
   cancelled,
   checked,
   confirmed,
@@ -106,7 +105,7 @@ function readRefusal({ refused, ...rest }: v.Output<typeof spelledRefusal>): Ref
   return isKnown(refused) ? { refused, ...rest } : { refused: 'unrecognised', ...rest, evidence: { ...rest.evidence, code: refused } };
 }
 
-export const refusal: CodecOf<Refusal> = v.codec(spelledRefusal, v.transform(readRefusal), (known) => known);
+export const refusal: v.Schema<Refusal> = v.codec(spelledRefusal, v.transform(readRefusal), (known) => known);
 
 /** {node, signed, signature}: one node's statement, as the node signed it. */
 export const said = v.codec(

@@ -57,10 +57,7 @@ export const NODES_MAX = 7;
 
 export const signed = v.strictObject({ signed: binary(SIGNED_BYTES_MAX), signature: binary(64) });
 
-/** A codec from JSON to the domain type T. */
-export type CodecOf<T> = v.Schema<T>;
-
-const statement: CodecOf<Signed> = v.codec(
+const statement: v.Schema<Signed> = v.codec(
   signed,
   v.transform(({ signed: bytes, signature }): Signed => ({ bytes, signature })),
   ({ bytes, signature }) => ({ signed: bytes, signature }),
@@ -68,16 +65,16 @@ const statement: CodecOf<Signed> = v.codec(
 
 export { statement as signedStatement };
 
-export const votes: CodecOf<readonly Signed[]> = v.pipe(v.array(statement), v.maxLength(NODES_MAX));
+export const votes: v.Schema<readonly Signed[]> = v.pipe(v.array(statement), v.maxLength(NODES_MAX));
 
 /** node/owners statements: as many as needed from each other fleet, at most four each. */
-export const owners: CodecOf<readonly Signed[]> = v.pipe(v.array(statement), v.maxLength(4 * NODES_MAX));
+export const owners: v.Schema<readonly Signed[]> = v.pipe(v.array(statement), v.maxLength(4 * NODES_MAX));
 
 /** The latest start and the latest used vote of each member of a fleet. */
-export const memory: CodecOf<readonly Signed[]> = v.pipe(v.array(statement), v.maxLength(2 * NODES_MAX));
+export const memory: v.Schema<readonly Signed[]> = v.pipe(v.array(statement), v.maxLength(2 * NODES_MAX));
 
 /** The answer to a hello, with what the answering member remembers. */
-export const greeting: CodecOf<Greeting> = v.codec(
+export const greeting: v.Schema<Greeting> = v.codec(
   v.strictObject({ ...signed.entries, memory }),
   v.transform(({ signed: bytes, ...rest }): Greeting => ({ bytes, ...rest })),
   ({ bytes, ...rest }) => ({ signed: bytes, ...rest }),
@@ -85,7 +82,7 @@ export const greeting: CodecOf<Greeting> = v.codec(
 
 export const wayIn = v.strictObject({ kind: v.picklist(['passcode', 'recovery-code', 'passkey']), name: binary(32) });
 
-export const assertion: CodecOf<Assertion> = v.strictObject({
+export const assertion: v.Schema<Assertion> = v.strictObject({
   offered: v.pipe(v.array(id), v.maxLength(PASSKEYS_MAX)),
   nonces: v.pipe(v.array(v.strictObject({ node: id, nonce: binary(32) })), v.maxLength(NODES_MAX)),
   authenticatorData: binary(2048),
@@ -93,19 +90,19 @@ export const assertion: CodecOf<Assertion> = v.strictObject({
   signature: binary(1024),
 });
 
-export const place: CodecOf<Place> = v.strictObject({ tenant: v.pipe(v.text(64), v.minLength(1)), account: id, way: wayIn });
+export const place: v.Schema<Place> = v.strictObject({ tenant: v.pipe(v.text(64), v.minLength(1)), account: id, way: wayIn });
 
-export const standing: CodecOf<ProvenRegistration> = v.strictObject({
+export const standing: v.Schema<ProvenRegistration> = v.strictObject({
   registration: binary(REGISTRATION_BYTES_MAX),
   votes,
   activation: statement,
 });
 
-const certified: CodecOf<Certified> = v.strictObject({ votes });
+const certified: v.Schema<Certified> = v.strictObject({ votes });
 
-export const confirmed: CodecOf<Confirmed> = v.strictObject({ confirm: statement, votes, acks: v.exactOptional(votes) });
+export const confirmed: v.Schema<Confirmed> = v.strictObject({ confirm: statement, votes, acks: v.exactOptional(votes) });
 
-export const cancelled: CodecOf<Cancelled> = v.strictObject({ by: place, cancel: statement });
+export const cancelled: v.Schema<Cancelled> = v.strictObject({ by: place, cancel: statement });
 
 export const proofParts = {
   standing: v.exactOptional(standing),
@@ -115,4 +112,4 @@ export const proofParts = {
   cancels: v.exactOptional(v.pipe(v.array(cancelled), v.maxLength(32))),
 };
 
-export const proof: CodecOf<Proof> = v.strictObject(proofParts);
+export const proof: v.Schema<Proof> = v.strictObject(proofParts);

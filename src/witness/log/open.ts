@@ -59,7 +59,9 @@ export async function openLog(config: LogConfig, around: Surroundings, parts: Pa
   const refresh = () =>
     log
       .refresh()
-      .catch((error: unknown) => trace.warn({ why: error instanceof Error ? error.message : 'unknown' }, 'cosigning anew failed'));
+      .catch((error: unknown) =>
+        trace.warn({ why: error instanceof Error ? error.message : 'unknown' }, 'could not renew the cosignature'),
+      );
   void refresh();
   parts.add(
     setInterval(() => void refresh(), config.cosignIntervalMs),
