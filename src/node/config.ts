@@ -96,7 +96,7 @@ const timing = z
     ),
     catchUpIntervalMs: told(
       ms.max(20_000).default(DEFAULT_TIMING.catchUpIntervalMs),
-      'How often to ask each other node for changes. After 20 empty answers the pause grows fourfold, up to 8 seconds.',
+      'How often to ask each other node for changes. After 20 empty answers the pause grows sixfold, up to 12 seconds.',
       'keep this node behind',
     ),
     dueIntervalMs: told(

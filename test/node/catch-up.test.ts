@@ -175,7 +175,7 @@ test('a node reads a quiet feed less often, and at the usual pace again after a 
   for (const next of ['busy', 'away', 'busy'] as const) {
     peerIs = 'quiet';
     for (let i = 0; i < 20; i += 1) expect(await turn()).toBe(INTERVAL_MS);
-    expect(await turn()).toBe(4 * INTERVAL_MS);
+    expect(await turn()).toBe(6 * INTERVAL_MS);
     peerIs = next;
     expect(await turn()).toBe(INTERVAL_MS);
   }

@@ -39,7 +39,7 @@ const DOUBLINGS_MAX = 6;
  * A feed that was empty for this many turns is read less often, because these reads are most of an idle node's work.
  * They also tell whether the peer is in reach, so the pause stays short. No answer to a client waits for them.
  */
-const QUIET = { turns: 20, intervals: 4, pauseMaxMs: 8_000 };
+const QUIET = { turns: 20, intervals: 6, pauseMaxMs: 12_000 };
 /** Maximum number of slots that are set aside. With more, this member repeats the page. */
 const ASIDE_MAX = 256;
 
