@@ -19,6 +19,7 @@ export const mayImport = {
   'protocol/quorum': [...mathematics, 'protocol/registration'],
   'protocol/codec': ['protocol/base', 'protocol/statements', 'protocol/oprf', 'protocol/registration', 'protocol/quorum'],
   'host/openssl': ['protocol/base', 'protocol/statements', 'protocol/oprf'],
+  'host/memory': [],
   'host/token': [...machines, 'host/openssl'],
   'node/store': ['protocol'],
   'host/http': ['protocol', 'host/openssl'],

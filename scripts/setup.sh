@@ -223,14 +223,14 @@ verify() {
   [[ $(node_modules/.bin/node --version) == v24.* ]] || die 'node_modules/.bin/node is not Node 24' "$again"
   node_modules/.bin/node -e 'require("pkcs11js")' 2>"$log" || { cat "$log" >&2; die 'pkcs11js does not load' "$again"; }
   [ -f /usr/lib/softhsm/libsofthsm2.so ] || die 'libsofthsm2.so is missing' 'as root: apt-get install --reinstall libsofthsm2'
-  node_modules/.bin/node -e 'for (const name of ["http/tls/provider", "openssl/proven"]) require(`./src/host/${name}.node`)' 2>"$log" ||
-    { cat "$log" >&2; die 'our addons for OpenSSL do not load' 'remove src/host/*/*.node and src/host/http/tls/*.node, and run this again'; }
+  node_modules/.bin/node -e 'for (const name of ["http/tls/provider", "memory/trim", "openssl/proven"]) require(`./src/host/${name}.node`)' 2>"$log" ||
+    { cat "$log" >&2; die 'our addons do not load' 'remove src/host/*/*.node and src/host/http/tls/*.node, and run this again'; }
 }
 
 command -v dpkg-query >/dev/null || die 'this is not Debian' 'use Debian 12, or the Dockerfile'
 install_debian_packages
 install_npm_packages
-scripts/build-provider >"$log" 2>&1 || { cat "$log" >&2; die 'building our addons for OpenSSL' 'see the compiler messages above'; }
+scripts/build-provider >"$log" 2>&1 || { cat "$log" >&2; die 'building our addons' 'see the compiler messages above'; }
 verify
 [ $package_tools = no ] || install_package_tools
 [ $scanner = no ] || install_scanner

@@ -60,14 +60,14 @@ docs/transparency.md in the repository tells what each check proves, and what it
     description: 'The holdfast command: back up and restore, run a node, a witness or a fleet, perform ceremonies, verify',
     entries: {},
     commands: { holdfast: 'src/cli/main.ts' },
-    files: ['softhsm', 'scripts/build-provider', 'src/host/http/tls/provider.c', 'src/host/openssl/proven.c'],
+    files: ['softhsm', 'scripts/build-provider', 'src/host/http/tls/provider.c', 'src/host/memory/trim.c', 'src/host/openssl/proven.c'],
     hasPages: true,
     engines: '^24.24.0 || >=26.15.0',
     versions: 'exact',
     sideEffects: true,
     readme: `The command of Holdfast: \`holdfast --help\`.
 
-Nodes and witnesses need two addons for OpenSSL: compile them once, with \`scripts/build-provider\` in the folder of this package.
+Nodes and witnesses need three small addons: compile them once, with \`scripts/build-provider\` in the folder of this package.
 
 A node in production runs a signed release by its launcher instead (docs/operations.md in the repository): npm signs nothing of ours.`,
   },

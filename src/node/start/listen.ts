@@ -6,6 +6,7 @@ import { startPeerListener } from '../../host/http/peer-listener.ts';
 import { startPublicListener } from '../../host/http/public-listener.ts';
 import { traceReadiness } from '../../host/http/readiness.ts';
 import { tlsThread } from '../../host/http/tls/thread.ts';
+import { keepTrimming } from '../../host/memory/trim.ts';
 import { whenSpent } from '../../host/token/index.ts';
 import type { Id } from '../../protocol/base/bytes.ts';
 import { tooFewDescriptors } from '../descriptors.ts';
@@ -68,6 +69,7 @@ export async function listen(node: Identified, { store, publication }: Records, 
   };
   let hearing: Hearing | undefined;
   parts.add(traceReadiness(reading, logger), (stop) => stop());
+  parts.add(keepTrimming(), (stop) => stop());
   const clients = parts.add(
     await startPublicListener(reading, { ...config.public, address: config.public, credentials: toClients, trace: logger, meter }),
     closeListener,
