@@ -1,16 +1,11 @@
-/**
- * Measures whether a token becomes slower with more slots, if the counters are outside of it. The sizes take turns, so
- * that other programs on the machine slow all of them down alike.
- */
+/** Measures whether a token becomes slower with more slots, if the counters are outside of it. The sizes take turns. */
 import { Child } from './child.ts';
 import { temporaryFolder } from './closing.ts';
 import type { Committed, Site } from './counters-process.ts';
 import type { Loaded } from './load.ts';
 import { percentile, report, round, tell } from './report.ts';
 import { confIn } from './softhsm.ts';
-
-const IN_FLIGHT = 64;
-const TURN_MS = 1000;
+import { IN_FLIGHT, inTurn, rateOf, sumOf, turns } from './turns.ts';
 
 /** @param sizes numbers of slots; the first is the reference for the others */
 export async function counters(sizes: readonly number[], durationMs: number): Promise<void> {
@@ -27,30 +22,13 @@ export async function counters(sizes: readonly number[], durationMs: number): Pr
     await filler.end();
   }
   const children = folders.map(start);
-  const inTurn = async <T>(call: string, argument: (at: number) => unknown): Promise<T[]> => {
-    const answers: T[] = [];
-    for (const [at, child] of children.entries()) answers.push(await child.call<T>(call, argument(at)));
-    return answers;
-  };
-  /** @returns the results of all turns, for each size */
-  const turns = async <T>(call: string): Promise<T[][]> => {
-    const rounds: T[][] = [];
-    const turn = { inFlight: IN_FLIGHT, durationMs: TURN_MS };
-    for (let spentMs = 0; spentMs < durationMs; spentMs += TURN_MS) rounds.push(await inTurn<T>(call, () => turn));
-    return sizes.map((_, at) => rounds.map((answers) => answers[at] as T));
-  };
-  const startSeconds = (await inTurn<number>('open', siteOf)).map(round);
+  const startSeconds = (await inTurn<number>(children, 'open', siteOf)).map(round);
   tell('commits, and then the work of recoveries');
-  const committed = (await turns<Committed>('commit')).map(totalOf);
-  await inTurn('start', () => undefined);
-  const recovered = (await turns<Loaded>('recover')).map((loads) => ({
-    perSecond: sumOf(loads, ({ done }) => done) / sumOf(loads, ({ seconds }) => seconds),
-    latenciesMs: loads.flatMap(({ latenciesMs }) => latenciesMs),
-    failed: loads.flatMap(({ failed }) => Object.keys(failed)),
-  }));
-  const residentMiB = await inTurn<number>('close', () => undefined);
-  for (const [at, { perSecond, latenciesMs, failed }] of recovered.entries()) {
-    if (failed.length > 0) throw new Error(`calls failed: ${failed.join(', ')}`);
+  const committed = (await turns<Committed>(children, 'commit', durationMs)).map(totalOf);
+  await inTurn(children, 'start');
+  const recovered = (await turns<Loaded>(children, 'recover', durationMs)).map(rateOf);
+  const residentMiB = await inTurn<number>(children, 'close');
+  for (const [at, { perSecond, latenciesMs }] of recovered.entries()) {
     report('counters', {
       slots: sizes[at],
       recoveriesPerSecond: round(perSecond),
@@ -69,8 +47,6 @@ export async function counters(sizes: readonly number[], durationMs: number): Pr
   for (const child of children) await child.end();
   for (const { remove } of folders) await remove();
 }
-
-const sumOf = <T>(items: readonly T[], measure: (item: T) => number): number => items.reduce((sum, item) => sum + measure(item), 0);
 
 function totalOf(turns: readonly Committed[]): { readonly perSecond: number; readonly calls: number } {
   const batches = sumOf(turns, (turn) => turn.batches);

@@ -32,8 +32,6 @@ export interface Filling {
 
 export interface Filled {
   readonly fillSeconds: number;
-  /** Time to prove the counters and to open the store, as when a node starts. */
-  readonly startSeconds: number;
   readonly databaseMiB: number;
 }
 
@@ -96,37 +94,44 @@ async function answer(i: number): Promise<void> {
   await token.sign(STATEMENT);
 }
 
+async function close(): Promise<void> {
+  await store.close();
+  await token.close();
+}
+
 serve({
   fill: async ({ folder, slots: wanted, pages }: Filling): Promise<Filled> => {
     slots = wanted;
     makeToken(folder, pages);
     await open(folder);
-    const fillMs = performance.now();
+    const beganMs = performance.now();
     await fill();
-    const filledMs = performance.now();
-    await store.close();
-    await token.close();
-    const startMs = performance.now();
-    await open(folder);
-    const startedMs = performance.now();
-    share = dealShare(token);
-    return {
-      fillSeconds: (filledMs - fillMs) / 1000,
-      startSeconds: (startedMs - startMs) / 1000,
-      databaseMiB: readdirSync(join(folder, 'data')).reduce((sum, name) => sum + statSync(join(folder, 'data', name)).size, 0) / 2 ** 20,
-    };
+    const fillSeconds = (performance.now() - beganMs) / 1000;
+    await close();
+    const bytes = readdirSync(join(folder, 'data')).reduce((sum, name) => sum + statSync(join(folder, 'data', name)).size, 0);
+    return { fillSeconds, databaseMiB: bytes / 2 ** 20 };
   },
-  run: async ({ inFlight, durationMs }: { inFlight: number; durationMs: number }): Promise<Loaded & { residentMiB: number }> => {
-    const any = () => Math.floor(Math.random() * slots);
+  /** @returns the seconds to prove the counters and to open the store, as when a node starts */
+  open: async ({ folder, slots: filled }: Filling): Promise<number> => {
+    slots = filled;
+    const beganMs = performance.now();
+    await open(folder);
+    const seconds = (performance.now() - beganMs) / 1000;
+    share = dealShare(token);
+    return seconds;
+  },
+  run: ({ inFlight, durationMs }: { inFlight: number; durationMs: number }): Promise<Loaded> => {
     const next = () => async () => {
-      const i = any();
+      const i = Math.floor(Math.random() * slots);
       await vote(i);
       await answer(i);
     };
-    return { ...(await load(inFlight, next, durationMs)), residentMiB: residentMiB(process.pid) };
+    return load(inFlight, next, durationMs);
   },
-  close: async () => {
-    await store.close();
-    await token.close();
+  /** @returns the resident memory in MiB */
+  close: async (): Promise<number> => {
+    const resident = residentMiB(process.pid);
+    await close();
+    return resident;
   },
 });
