@@ -3,13 +3,13 @@
  * main thread (thread.ts), through a pair of sockets for each connection. A handshake waits for the HSM that holds the
  * TLS key. On this thread, that wait blocks only other TLS work.
  */
-import { isIP, Socket } from 'node:net';
+import { isIP } from 'node:net';
 import { type ConnectionOptions, connect, createServer, type Server, type TLSSocket } from 'node:tls';
 import { parentPort } from 'node:worker_threads';
 import { assert } from '../../../protocol/base/errors.ts';
 import { boundPerAddress } from '../crowd.ts';
-import { channel } from './native.ts';
 import type { Order, Report, Shown } from './orders.ts';
+import { passOn } from './pass-on.ts';
 
 assert(parentPort !== null, 'this file runs as a worker thread');
 const port = parentPort;
@@ -90,32 +90,4 @@ function shownBy(socket: TLSSocket): Shown {
   const { remoteAddress = '', remotePort = 0 } = socket;
   const certificate = socket.getPeerX509Certificate()?.raw;
   return { address: remoteAddress, port: remotePort, ...(certificate && { certificate }) };
-}
-
-/**
- * @param done gets the descriptor of the socket on which the main thread reads and writes the plaintext
- * @param failed called if the process has no descriptors left. That must not end the other connections.
- */
-function passOn(outer: TLSSocket, done: (fd: number) => void, failed: (why: string) => void): void {
-  let pair: [number, number];
-  try {
-    pair = channel();
-  } catch (error) {
-    outer.on('error', () => undefined).destroy();
-    return failed((error as Error).message);
-  }
-  const [ours, theirs] = pair;
-  const inner = new Socket({ fd: ours, readable: true, writable: true, allowHalfOpen: true });
-  outer.pipe(inner);
-  inner.pipe(outer, { end: false });
-  // The main thread closes both directions at once.
-  inner.once('end', () => outer.destroySoon());
-  for (const [one, other] of [
-    [outer, inner],
-    [inner, outer],
-  ] as const) {
-    one.on('error', () => one.destroy());
-    one.once('close', () => other.destroy());
-  }
-  done(theirs);
 }
