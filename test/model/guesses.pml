@@ -1,8 +1,9 @@
 /*
  * How members count guesses at one passcode: vote, answer, confirm, lock, restart and rejoin, in a fleet of three with
  * one guess between two successes. spin tries every order of these steps. The network keeps every statement and
- * delivers it to whom it likes, as often as it likes. Any member may restart, and one token may be put back, with its
- * store, to what it was at any earlier time.
+ * delivers it to whom it likes, as often as it likes. That is all that a lying coordinator can do. Any member may
+ * restart, and one token may be put back, with its store, to what it was at any earlier time (PUT_BACK). Or an attacker
+ * has the token of member 2, and signs anything with it (LIAR).
  *
  * The names are those of src/protocol/quorum. models.test.ts runs this, and breaks one rule at a time (FAULT).
  * traces.test.ts takes the same steps with the real machines (REPLAY).
@@ -28,6 +29,7 @@
 #define CONFIRMS_AFTER_A_LOCK 5
 #define KEEPS_A_LOCK 6
 #define FORGETS_ITS_FIRST_START 7
+#define BELIEVES_WITHOUT_PROOF 8
 
 /* Sets of members and of epochs are bits of a byte. */
 #define HAS(set, one) (((set) >> (one)) & 1)
@@ -35,11 +37,23 @@
 #define MAX(a, b) ((a) > (b) -> (a) : (b))
 #define WHEN(condition, action) if :: condition -> action :: else fi
 
-/* There are two attempt numbers, 1 and 2, and two elements: one hides the right passcode, the other a wrong one. */
+/*
+ * There are two attempt numbers, 1 and 2. One element hides the right passcode, and the others wrong ones. Law 1 allows
+ * (n-c)/(t-c) guesses for each number, so it takes one more element than that to break it.
+ */
 #define RIGHT 1
 #define WRONG 2
-#define GUESS(attempt, element) (((attempt) - 1) * 2 + (element) - 1)
-#define VOTE(member, attempt, element) ((member) * 4 + GUESS(attempt, element))
+#define THIRD 3
+#ifdef LIAR
+#define ELEMENTS 3
+#else
+#define ELEMENTS 2
+#endif
+#ifndef GUESSES_MAX
+#define GUESSES_MAX (ELEMENTS - 1)
+#endif
+#define GUESS(attempt, element) (((attempt) - 1) * ELEMENTS + (element) - 1)
+#define VOTE(member, attempt, element) ((member) * 2 * ELEMENTS + GUESS(attempt, element))
 
 /* The commit sequence: epochs first, then the commits of each. */
 #define SEQUENCE(epoch, tried) ((epoch) * 4 + (tried))
@@ -84,8 +98,8 @@ bool quarantined[3];
 byte restarts;
 
 /* All statements that were ever signed. Votes and lock statements have a bit for each epoch of their member. */
-byte voted[12];
-byte answered[4];
+byte voted[6 * ELEMENTS];
+byte answered[2 * ELEMENTS];
 byte acknowledged[3];
 byte lockStated[6];
 
@@ -103,25 +117,25 @@ byte lockStated[6];
 #define IS_ACKNOWLEDGED(attempt) (SIZE(acknowledged[attempt]) >= QUORUM)
 
 /*
- * Law 1: one guess for each number, and the second number only after a success. A member that was put back may answer
- * twice. But that tests nothing, because it takes as many answers as the threshold.
+ * Law 1: GUESSES_MAX for each number, and the second number only after a success. A member that was put back may answer
+ * twice, and a liar answers everything. But that tests nothing, because it takes as many answers as the threshold.
  */
-#ifdef PUT_BACK
+#if defined(PUT_BACK) || defined(LIAR)
 #define IS_GUESSED(attempt, element) (SIZE(answered[GUESS(attempt, element)]) >= QUORUM)
 #else
 #define IS_GUESSED(attempt, element) (answered[GUESS(attempt, element)] != 0)
 #endif
-#define LAW_1 \
-  assert(!(IS_GUESSED(1, RIGHT) && IS_GUESSED(1, WRONG)) && !(IS_GUESSED(2, RIGHT) && IS_GUESSED(2, WRONG)) && \
-    (OPENED(1) || !(IS_GUESSED(2, RIGHT) || IS_GUESSED(2, WRONG))))
+#define GUESSES(attempt) \
+  (IS_GUESSED(attempt, RIGHT) + IS_GUESSED(attempt, WRONG) + (ELEMENTS == THIRD && IS_GUESSED(attempt, ELEMENTS)))
+#define LAW_1 assert(GUESSES(1) <= GUESSES_MAX && GUESSES(2) <= (OPENED(1) -> GUESSES_MAX : 0))
 
 /*
- * Law 8: no success that a quorum acknowledged, and a lock that denies it. If a member was put back, both may be there,
- * but only until the acknowledgements arrive.
+ * Law 8: no success that a quorum acknowledged, and a lock that denies it. If a member was put back or lies, both may be
+ * there, but only until the acknowledgements arrive.
  */
 #define IS_WRONGLY_LOCKED(member) IS_ACKNOWLEDGED(members[member].lock)
 #define IS_LAW_8 (!IS_WRONGLY_LOCKED(0) && !IS_WRONGLY_LOCKED(1) && !IS_WRONGLY_LOCKED(2))
-#ifdef PUT_BACK
+#if defined(PUT_BACK) || defined(LIAR)
 #define LAW_8 skip
 #else
 #define LAW_8 assert(IS_LAW_8)
@@ -271,6 +285,17 @@ byte lockStated[6];
 
 #define STOPS_WAITING :: d_step { told[_pid] -> DECIDE }
 
+/* The liar vouches whenever it is asked. It remembers nothing, or claims a vote, which counts only with its signature. */
+#define HAS_VOTED(epoch) HAS(voted[VOTE(_pid, 1, RIGHT)] | voted[VOTE(_pid, 1, WRONG)] | voted[VOTE(_pid, 1, THIRD)], epoch)
+#define HEARS_THE_LIAR(sequence, isProven) \
+  :: d_step { \
+    ME.asks && SIZE(newSince[_pid]) < 2 && !HAS(told[_pid], 2) && (isProven || FAULT == BELIEVES_WITHOUT_PROOF) -> \
+    heard[_pid].vote[_pid] = MAX(heard[_pid].vote[_pid], sequence); \
+    told[_pid] = told[_pid] | 4; \
+    vouching[_pid] = vouching[_pid] | 4; \
+    WHEN(SIZE(told[_pid]) == 2, DECIDE) \
+  }
+
 #define COPY(to, from) \
   to.tried = from.tried; to.cleared = from.cleared; to.guess = from.guess; to.locked = from.locked; to.lock = from.lock; to.hasAcks = from.hasAcks; \
   to.epoch = from.epoch; to.asks = from.asks; to.found = from.found; to.known = from.known; to.confirmed = from.confirmed; \
@@ -282,7 +307,17 @@ byte lockStated[6];
 #define IS_PUT_BACK :: d_step { COPY(members[0], kept); COPY(kept, blank); BEGIN(0) }
 
 #ifndef REPLAY
-active [3] proctype Node() {
+#ifdef LIAR
+#define HONEST 2
+bool hasLied;
+#else
+#define HONEST 3
+#endif
+
+active [HONEST] proctype Node() {
+#ifdef LIAR
+  hasLied;
+#endif
 end:
   do
   VOTES(1, RIGHT) ANSWERS_ANY(1, RIGHT)
@@ -291,6 +326,9 @@ end:
 #endif
 #ifndef WITHOUT_WRONG
   VOTES(1, WRONG) ANSWERS_ANY(1, WRONG)
+#ifdef LIAR
+  VOTES(1, THIRD) ANSWERS_ANY(1, THIRD)
+#endif
 #endif
 #ifndef WITHOUT_LOCKS
   LOCKS LEARNS_ANY_LOCK(0) CONFIRMS(1, true)
@@ -298,15 +336,35 @@ end:
 #if NUMBERS == 2
   VOTES(2, RIGHT) ANSWERS_ANY(2, RIGHT)
   VOTES(2, WRONG) ANSWERS_ANY(2, WRONG)
+#ifdef LIAR
+  VOTES(2, THIRD) ANSWERS_ANY(2, THIRD)
+#endif
   CONFIRMS(2, false)
 #ifndef WITHOUT_LOCKS
   LEARNS_ANY_LOCK(1) CONFIRMS(2, true)
 #endif
 #endif
-  GREETS(0) GREETS(1) GREETS(2) STOPS_WAITING
+#ifdef LIAR
+  HEARS_THE_LIAR(0, true) HEARS_THE_LIAR(SEQUENCE(0, 1), HAS_VOTED(0)) HEARS_THE_LIAR(SEQUENCE(1, 1), HAS_VOTED(1))
+#else
+  GREETS(2)
+#endif
+  GREETS(0) GREETS(1) STOPS_WAITING
   STARTS_AGAIN
   od
 }
+
+#ifdef LIAR
+/* The network delivers what it likes, so the strongest liar signs every statement at the beginning, in every epoch. */
+active proctype Liar() {
+  byte i;
+  d_step {
+    for (i : 0 .. 2 * ELEMENTS - 1) { voted[VOTE(2, 1, 1) + i] = 15; answered[i] = 4 };
+    for (i : 0 .. 1) { acknowledged[i + 1] = 4; lockStated[LOCK(2, i)] = 15 };
+    hasLied = true
+  }
+}
+#endif
 
 #ifdef PUT_BACK
 active proctype Thief() {
@@ -319,6 +377,9 @@ active proctype Thief() {
 active proctype End() {
   timeout ->
   assert(IS_LAW_8);
+#ifndef PUT_BACK
+  assert(!quarantined[0]);
+#endif
   assert(!quarantined[1] && !quarantined[2])
 }
 #endif

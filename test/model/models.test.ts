@@ -12,11 +12,13 @@ it.for([
   ['guesses, a success and a lock', 10_000, 'RESTARTS=0'],
   ['a member whose token and store are put back', 10_000, 'RESTARTS=0', 'PUT_BACK', 'WITHOUT_LOCKS'],
   ['a member that is put back after it stated a lock, or acknowledged a success', 100_000, 'RESTARTS=0', 'PUT_BACK', 'WITHOUT_WRONG'],
+  ['a lying member, with guesses, a success, a lock and a restart', 100_000, 'RESTARTS=1', 'LIAR'],
   ...(long
     ? ([
         ['a restart at any time', 100_000, 'RESTARTS=1'],
         ['a member that is put back, with guesses and locks', 100_000, 'RESTARTS=0', 'PUT_BACK'],
         ['a restart, and a member that is put back', 100_000, 'RESTARTS=1', 'PUT_BACK', 'WITHOUT_LOCKS', 'WITHOUT_SUCCESS'],
+        ['a lying member, with guesses before and after a success', 100_000, 'RESTARTS=0', 'LIAR', 'NUMBERS=2'],
       ] as const)
     : []),
 ] as const)('the laws hold in every interleaving of %s', async ([, least, ...definitions], { annotate }) => {
@@ -42,8 +44,14 @@ it.for([
   ['VOTES_BEFORE_IT_ASKED', 'RESTARTS=0', 'PUT_BACK', 'WITHOUT_LOCKS', 'WITHOUT_SUCCESS'],
   ['FORGETS_ITS_FIRST_START', 'RESTARTS=1', 'RESTARTING=1', 'PUT_BACK', 'WITHOUT_LOCKS', 'WITHOUT_SUCCESS'],
   ['KEEPS_A_LOCK', 'RESTARTS=0', 'PUT_BACK', 'WITHOUT_WRONG'],
-] as const)('a model with this fault breaks a law: %s', async ([fault, ...definitions]) => {
+  ['VOTES_TWICE', 'LIAR', 'RESTARTS=0', 'WITHOUT_LOCKS'],
+  ['BELIEVES_WITHOUT_PROOF', 'LIAR', 'RESTARTS=1', 'WITHOUT_LOCKS', 'WITHOUT_WRONG'],
+] as const)('a model with this fault breaks a law: %s, %s', async ([fault, ...definitions]) => {
   expect((await search('guesses', [`FAULT=${fault}`, ...definitions])).broken).toContain('assertion violated');
+});
+
+it('a lying member of three gets two guesses for one number, as law 1 says', async () => {
+  expect((await search('guesses', ['FAULT=0', 'RESTARTS=0', 'LIAR', 'GUESSES_MAX=1'])).broken).toContain('assertion violated');
 });
 
 it.for(['VOTES_TWICE', 'FORGETS_USED_VOTES', 'VOTES_BEFORE_IT_ASKED', 'REPLACES_ITS_EQUAL', 'COUNTS_OLD_ANSWERS'])(
