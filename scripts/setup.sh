@@ -3,8 +3,8 @@
 #
 #   scripts/setup.sh              what a node, a client and the tests need
 #   scripts/setup.sh --chromium   also the browser that passkey tests drive
-#   scripts/setup.sh --go         also Go with its packages for notes and transparency logs, and litewitness, for comparison tests
-#   scripts/setup.sh --python     also what the Python client needs, for comparison tests
+#   scripts/setup.sh --go         also Go with its packages for transparency logs, and such programs of others, for comparison tests
+#   scripts/setup.sh --python     also what the Python client needs, with ML-DSA where micromamba can install it
 #   scripts/setup.sh --postgres   also PostgreSQL's programs, for tests of stores in a database; no server is started or left
 #   scripts/setup.sh --modules    also other PKCS#11 modules, for tests of `holdfast token check`
 #   scripts/setup.sh --store      also S3-compatible stores for tests: OpenStack Swift, and MinIO where micromamba is installed
@@ -28,13 +28,14 @@ packages=(ca-certificates curl git softhsm2 opensc age zstd attr acl g++ make py
 package_tools=no
 prometheus=no
 scanner=no
-litewitness=no
+debian_14=no
+ml_dsa=no
 conda=()
 for flag in "$@"; do
   case $flag in
     --chromium) packages+=(chromium) ;;
-    --go) packages+=(golang-go golang-golang-x-mod-dev openssh-client); litewitness=yes ;;
-    --python) packages+=(python3-cryptography python3-argon2) ;;
+    --go) packages+=(golang-go golang-golang-x-mod-dev openssh-client); debian_14=yes ;;
+    --python) packages+=(python3-cryptography python3-argon2); ml_dsa=yes ;;
     --postgres) packages+=(postgresql-15) ;;
     --modules) packages+=(libnss3 p11-kit p11-kit-modules swtpm libtpm2-pkcs11-1 opencryptoki) ;;
     --store) packages+=(python3-swift); conda+=(minio-server) ;;
@@ -172,24 +173,51 @@ install_prometheus() {
   rm -r "$folder"
 }
 
-# Takes a witness that others wrote out of Debian 14's package. It runs on Debian 12, which has none. That of Debian 13
-# crashes when it stores a checkpoint. apt verifies Debian's signature, and keeps the package list in a folder of its own.
-install_litewitness() {
-  local tools=node_modules/.bin folder mirror apt
-  [ -x $tools/litewitness ] && [ -x $tools/witnessctl ] && return
-  folder=$(mktemp -d)
-  mkdir -p "$folder/lists/partial"
+# unpack_from_debian_14 FOLDER PACKAGE...: installs nothing. apt verifies Debian's signature, and keeps the package list
+# in FOLDER.
+unpack_from_debian_14() (
+  cd "$1" && shift && mkdir -p lists/partial || exit
   # shellcheck disable=SC2016
   mirror=$(apt-get indextargets --no-release-info --format '$(RELEASE) $(REPO_URI)' | awk '$1 == "bookworm" && !n++ { print $2 }')
-  echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror forky main" >"$folder/sources.list"
-  apt=(apt-get -q -o "Dir::Etc::SourceList=$folder/sources.list" -o Dir::Etc::SourceParts=/dev/null
-    -o "Dir::State::Lists=$folder/lists" -o "Dir::Cache=$folder" -o Acquire::Languages=none)
+  echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror forky main" >sources.list
+  apt=(apt-get -q -o "Dir::Etc::SourceList=$PWD/sources.list" -o Dir::Etc::SourceParts=/dev/null
+    -o "Dir::State::Lists=$PWD/lists" -o "Dir::Cache=$PWD" -o Acquire::Languages=none)
+  "${apt[@]}" update && "${apt[@]}" download "$@" || exit
+  for package in ./*.deb; do dpkg-deb -x "$package" . || exit; done
+)
+
+# Takes a witness that others wrote out of Debian 14's package. It runs on Debian 12, which has none. That of Debian 13
+# crashes when it stores a checkpoint.
+install_litewitness() {
+  local tools=node_modules/.bin folder
+  [ -x $tools/litewitness ] && [ -x $tools/witnessctl ] && return
+  folder=$(mktemp -d)
   say 'fetching litewitness from Debian 14 ...'
-  if (cd "$folder" && "${apt[@]}" update && "${apt[@]}" download 'torchwood=0.9.*' && dpkg-deb -x ./*.deb .) \
-    </dev/null >"$log" 2>&1; then
+  if unpack_from_debian_14 "$folder" 'torchwood=0.9.*' </dev/null >"$log" 2>&1; then
     install -m 0755 "$folder"/usr/bin/{litewitness,witnessctl} $tools
   else
     say 'without litewitness, because apt cannot get torchwood 0.9 of Debian 14: its tests will be skipped'
+  fi
+  rm -r "$folder"
+}
+
+# Builds programs with the libraries of torchwood and Sigsum. Debian 12 lacks them, and its Go is too old for them.
+build_with_debian_14() {
+  local sources=test/witness/interop/debian-14 built=node_modules/.debian-14 go=1.26 folder
+  diff -rq $sources $built/sources >/dev/null 2>&1 && return
+  rm -rf $built
+  folder=$(mktemp -d)
+  say 'building with torchwood and Sigsum of Debian 14 ...'
+  if {
+    unpack_from_debian_14 "$folder" golang-$go-{go,src} golang-golang-x-{crypto,mod,net,sync,text}-dev \
+      'golang-filippo-torchwood-dev=0.9.*' 'golang-sigsum-sigsum-go-dev=0.14.*' &&
+      GOROOT=$folder/usr/lib/go-$go GOPATH=$folder/usr/share/gocode GOCACHE=$folder/cache GO111MODULE=off GOFLAGS='' CGO_ENABLED=0 \
+        "$folder/usr/lib/go-$go/bin/go" build -o $built/ ./$sources/*
+  } </dev/null >"$log" 2>&1; then
+    cp -r $sources $built/sources
+  else
+    tail -n 5 "$log" >&2
+    say "without torchwood and Sigsum, because apt cannot get them or Go $go, or they do not build: their tests will be skipped"
   fi
   rm -r "$folder"
 }
@@ -209,13 +237,16 @@ install_from_conda_forge() {
   echo "$*" >$folder/installed
 }
 
-# Has a folder of its own, so that a machine that cannot get it still gets the other programs.
-install_scanner() {
-  local folder=$root/node_modules/.scanner
-  [ -x "$folder/bin/osv-scanner" ] && return
+# try_conda_forge FOLDER PROGRAM PACKAGE...: each has a folder of its own, so that a machine that cannot get it still gets
+# the other programs.
+try_conda_forge() {
+  local folder=$root/node_modules/$1 program=$2
+  shift 2
+  [ -x "$folder/bin/$program" ] && return
   rm -rf "$folder"
-  micromamba create -y -p "$folder" --override-channels -c conda-forge osv-scanner=2.2.2 </dev/null >"$log" 2>&1 ||
-    say 'without osv-scanner, because micromamba is missing or cannot install it: its tests will be skipped'
+  micromamba create -y -p "$folder" --override-channels -c conda-forge "$@" </dev/null >"$log" 2>&1 && return
+  rm -rf "$folder"
+  say "without $*, because micromamba is missing or cannot install it: its tests will be skipped"
 }
 
 verify() {
@@ -233,7 +264,9 @@ install_npm_packages
 scripts/build-provider >"$log" 2>&1 || { cat "$log" >&2; die 'building our addons' 'see the compiler messages above'; }
 verify
 [ $package_tools = no ] || install_package_tools
-[ $scanner = no ] || install_scanner
-[ $litewitness = no ] || install_litewitness
+[ $scanner = no ] || try_conda_forge .scanner osv-scanner osv-scanner=2.2.2
+[ $ml_dsa = no ] || try_conda_forge .cryptography python3 cryptography=50
+[ $debian_14 = no ] || install_litewitness
+[ $debian_14 = no ] || build_with_debian_14
 [ $prometheus = no ] || install_prometheus
 [ ${#conda[@]} = 0 ] || install_from_conda_forge "${conda[@]}"

@@ -15,9 +15,12 @@ import { consistencyProof, inclusionProof } from '../../src/protocol/tlog/merkle
 import { formatProof } from '../../src/protocol/tlog/proof.ts';
 import { parseVkey, type Vkey } from '../../src/protocol/tlog/vkey.ts';
 import { makeBundle } from '../../src/verify/trust/bundle.ts';
+import { policyOf } from '../../src/verify/trust/policy.ts';
+import { openRoot } from '../../src/verify/trust/roots.ts';
 import type { Seen } from '../../src/verify/trust/seen.ts';
 import { requireTrusted, verifyBundle } from '../../src/verify/trust/verify.ts';
 import { LogSite } from './log-site.ts';
+import { askTorchwood, hasOthers } from './others.ts';
 
 let at: LogSite;
 let folder = '';
@@ -142,3 +145,9 @@ it('Go reads a log with full and partial tiles, at every size around them, and p
     before.push(size);
   }
 }, 1_800_000);
+
+it.runIf(hasOthers)('torchwood reads every entry of the running log, under the policy of its root', () => {
+  const policy = policyOf(openRoot(readFileSync(at.site.path('keeper/roots/2.root.json'), 'utf8')), 1);
+  const log = { url: at.keeper.url, authority: readFileSync(at.site.path('ca.pem'), 'utf8') };
+  expect(askTorchwood(policy, log)).toEqual({ entries: at.world.leaves.map(({ text }) => text) });
+});

@@ -4,11 +4,13 @@ import { readFileSync } from 'node:fs';
 import { ml_dsa44 } from '@noble/post-quantum/ml-dsa.js';
 import { Agent, request } from 'undici';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { toHex } from '../../src/protocol/base/bytes.ts';
 import { cosignatureTime } from '../../src/protocol/tlog/cosignature.ts';
 import { subtreeProof, treeRoot } from '../../src/protocol/tlog/merkle.ts';
 import { formatNote, type Note, type NoteSignature, parseNote, parseSignatureLine } from '../../src/protocol/tlog/note.ts';
 import { parseVkey, type Vkey } from '../../src/protocol/tlog/vkey.ts';
 import { formatSignSubtree, newLog } from './other-log.ts';
+import { askSigsum, hasOthers } from './others.ts';
 import { addWitness, certify, makeSite, type Running, setUp, start } from './site.ts';
 
 /** Each start is a process, perhaps on a busy machine. */
@@ -67,6 +69,16 @@ it('a witness with an ML-DSA-44 key cosigns a checkpoint with both keys, and sho
     dispatcher: agent,
   });
   expect(await body.text()).toBe(formatNote(cosigned));
+});
+
+it.runIf(hasOthers)("Sigsum's client gets and verifies cosignatures, skips the line of ML-DSA-44, and reads refusals", async () => {
+  const witness = { url: running.url, authority: readFileSync(site.path('ca.pem'), 'utf8'), key: toHex(keys.ed25519.key) };
+  const ask = async (leaves: readonly string[], old: number) => askSigsum(witness, await twin.asking(leaves, old));
+  const now = { seconds: expect.closeTo(Date.now() / 1000, -4) };
+  expect(await ask(LEAVES.slice(0, 3), 0)).toEqual(now);
+  expect(await ask(LEAVES.slice(0, 9), 0)).toEqual({ knownSize: 3 });
+  expect(await ask(LEAVES.slice(0, 9).with(0, 'X'), 3)).toEqual({ refused: expect.stringContaining('422') });
+  expect(await ask(LEAVES.slice(0, 9), 3)).toEqual(now);
 });
 
 it('a witness signs a subtree of a checkpoint that it cosigned, with the time zero, also after the log grew', async () => {

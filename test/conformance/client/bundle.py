@@ -1,4 +1,12 @@
-"""Whether a fleet bundle from a stranger is to be believed: the rules of docs/transparency.md, in their order."""
+"""Whether a fleet bundle from a stranger is to be believed: the rules of docs/transparency.md, in their order.
+
+    bundle.py ROOT.JSON < BUNDLE    prints the result of each check, and exits with 0 if new keys may go to this fleet
+"""
+import json
+import sys
+import time
+from pathlib import Path
+
 from errors import Refused, check
 from fleet import one_spelling, read_entry, seconds
 from log import cosigned_at, from_base64, read_note, read_proof, root_of, signed_by
@@ -164,3 +172,8 @@ CHECKS = {
     'spread': (('fleet',), Bundle.spread),
     'simulated': (('fleet',), Bundle.simulated),
 }
+
+if __name__ == '__main__':
+    bundle = Bundle(sys.stdin.read(), Path(sys.argv[1]).read_text(), time.time())
+    print(json.dumps(bundle.results, indent=2))
+    sys.exit(not bundle.trusted)

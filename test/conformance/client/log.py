@@ -8,7 +8,14 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 from errors import Refused, check
 from statements import digest
 
-NOTE, COSIGNATURE = 1, 4
+try:
+    from cryptography.hazmat.primitives.asymmetric.mldsa import MLDSA44PublicKey
+except ImportError:  # Debian 12's package is too old.
+    MLDSA44PublicKey = None
+
+NOTE, COSIGNATURE, ML_DSA = 1, 4, 6
+# The types of cosigners that this Python can verify. Others count for nothing.
+COSIGNERS = (COSIGNATURE, ML_DSA) if MLDSA44PublicKey else (COSIGNATURE,)
 
 
 def from_base64(text):
@@ -17,11 +24,15 @@ def from_base64(text):
     return data
 
 
-def verify_ed25519(key, data, signature):
+def verify_with(algorithm, key, data, signature):
     try:
-        Ed25519PublicKey.from_public_bytes(key).verify(signature, data)
+        algorithm.from_public_bytes(key).verify(signature, data)
     except InvalidSignature:
-        raise Refused('not-signed', 'an Ed25519 signature does not verify') from None
+        raise Refused('not-signed', 'a signature does not verify') from None
+
+
+def verify_ed25519(key, data, signature):
+    verify_with(Ed25519PublicKey, key, data, signature)
 
 
 @dataclass
@@ -36,11 +47,11 @@ def kind_of(vkey):
     return from_base64(vkey.split('+', 2)[2])[0]
 
 
-def read_vkey(text, kind):
+def read_vkey(text, *kinds):
     name, key_id, spelled = text.split('+', 2)
     data = from_base64(spelled)
-    check(data[0] == kind and key_id == digest(name.encode() + b'\n' + data)[:4].hex(), 'not a vkey of this kind')
-    return Vkey(name, bytes.fromhex(key_id), kind, data[1:])
+    check(data[0] in kinds and key_id == digest(name.encode() + b'\n' + data)[:4].hex(), 'not a vkey of this kind')
+    return Vkey(name, bytes.fromhex(key_id), data[0], data[1:])
 
 
 def read_note(note):
@@ -70,14 +81,24 @@ def signed_by(note, vkey):
     return bool(lines)
 
 
+def subtree_message(cosigner, time, checkpoint):
+    """What a key of type 6 signs for a checkpoint: the subtree that starts at 0, without extension lines."""
+    origin, size, root, *_ = checkpoint.split('\n')
+    cosigner, origin = (bytes([len(one.encode())]) + one.encode() for one in (cosigner, origin))
+    return b'subtree/v1\n\0' + cosigner + time + origin + bytes(8) + int(size).to_bytes(8, 'big') + from_base64(root)
+
+
 def cosigned_at(note, vkey):
-    """Seconds since 1970, or None."""
+    """Seconds since 1970, or None. A time of zero does not count."""
     text, signatures = note
     times = []
     for line in lines_of(signatures, vkey):
         times.append(int.from_bytes(line[:8], 'big'))
-        verify_ed25519(vkey.key, f'cosignature/v1\ntime {times[-1]}\n{text}'.encode(), line[8:])
-    return max(times, default=None)
+        if vkey.kind == ML_DSA:
+            verify_with(MLDSA44PublicKey, vkey.key, subtree_message(vkey.name, line[:8], text), line[8:])
+        else:
+            verify_ed25519(vkey.key, f'cosignature/v1\ntime {times[-1]}\n{text}'.encode(), line[8:])
+    return max(times, default=0) or None
 
 
 def read_proof(text):

@@ -2,7 +2,7 @@
 import sys
 
 from errors import Refused
-from log import COSIGNATURE, NOTE, cosigned_at, read_note, read_vkey, signed_by
+from log import COSIGNERS, NOTE, cosigned_at, read_note, read_vkey, signed_by
 
 
 def holds(policy, note):
@@ -12,7 +12,7 @@ def holds(policy, note):
             case ['log', vkey, *_]:
                 logs.append(read_vkey(vkey, NOTE))
             case ['witness', name, vkey, *_]:
-                witnessed[name] = cosigned_at(note, read_vkey(vkey, COSIGNATURE)) is not None
+                witnessed[name] = cosigned_at(note, read_vkey(vkey, *COSIGNERS)) is not None
             case ['group', name, threshold, *members]:
                 needed = {'all': len(members), 'any': 1}.get(threshold) or int(threshold)
                 witnessed[name] = sum(witnessed[one] for one in members) >= needed

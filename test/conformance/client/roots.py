@@ -3,7 +3,7 @@ import json
 
 from errors import check
 from fleet import seconds
-from log import COSIGNATURE, NOTE, kind_of, read_vkey, verify_ed25519
+from log import COSIGNATURE, COSIGNERS, NOTE, kind_of, read_vkey, verify_ed25519
 from statements import digest
 
 
@@ -41,8 +41,7 @@ class Root:
         self.release = own['release']['threshold'], [read_vkey(one, NOTE) for one in own['release']['keys']]
         self.log = read_vkey(own['log'], NOTE)
         self.witness, self.operator = (read_vkey(own[side], COSIGNATURE) for side in ('witness', 'operator'))
-        # Those with ML-DSA-44 (type 6) count for nobody who cannot verify it.
-        self.third_parties = [read_vkey(one, COSIGNATURE) for one in own['thirdParties'] if kind_of(one) == COSIGNATURE]
+        self.third_parties = [read_vkey(one, *COSIGNERS) for one in own['thirdParties'] if kind_of(one) in COSIGNERS]
 
     def require_signed(self, by):
         signers = set()
