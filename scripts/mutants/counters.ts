@@ -30,6 +30,11 @@ export const ofCounters = [
       ['forgets a quarantine at the next start', 'this.#record({ quarantine: true }', 'this.#record({}'],
       ['takes its last start for what the others vouched for', 'knownSequence > 0n ? found.vouched : vouchedSequence', 'ALL_VOUCHED'],
       ['excuses a token again by an old act', 'if (entry <= this.#marks.readmitted) return;', ''],
+      [
+        'acknowledges commits that it did not write',
+        'this.#append({ first: first.sequence, commits: counted }, { sequence: last.sequence });',
+        '',
+      ],
     ],
     ['test/host/token/bank/contract.test.ts'],
   ),

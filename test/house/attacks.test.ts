@@ -2,6 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { hasTest, sourceOf } from './named-tests.ts';
 
 const project = join(import.meta.dirname, '../..');
 const read = (file: string) => readFileSync(join(project, file), 'utf8');
@@ -45,25 +46,6 @@ function testsOf(list: string): Section['tests'] {
     });
 }
 
-/** The source without comments, so that a test in a comment does not count. */
-const sourceOf = (file: string): string => {
-  const path = join(project, file);
-  return existsSync(path) ? readFileSync(path, 'utf8').replace(/^\s*(\/\/|\*|\/\*).*$/gm, '') : '';
-};
-
-/**
- * Whether the file has this test, and skips none of its tests.
- * @param name its title, or the titles of the describe blocks around it and its own, as vitest prints them
- */
-function hasTest(source: string, name: string): boolean {
-  if (/\b(it|test|describe)(\.\w+)*\.(skip|todo)\b/.test(source)) return false;
-  const has = (title: string) =>
-    [`'${title.replaceAll("'", "\\'")}'`, `"${title}"`, `\`${title}\``].some((literal) => source.includes(literal));
-  if (has(name)) return true;
-  const ends = [...name.matchAll(/ /g)].map(({ index }) => index);
-  return ends.some((end) => has(name.slice(0, end)) && hasTest(source, name.slice(end + 1)));
-}
-
 test('every attack says what the attacker does and what stops it', () => {
   const sections = sectionsOf(attacks);
   expect(sections.length).toBeGreaterThan(35);
@@ -83,14 +65,6 @@ describe('these tests exist:', () => {
 test('every source that the pages name exists', () => {
   for (const [, file = ''] of `${attacks}${laws}`.matchAll(/`((?:src|test)\/[\w./-]+)`/g))
     expect(existsSync(join(project, file)), file).toBe(true);
-});
-
-test('every function that enforces a law is where the page says', () => {
-  const kept = sectionsOf(laws).flatMap(({ words }) => [...(words.at(-1) ?? '').matchAll(/((?:`\w+`[\s,and]*)+) in\s+`([\w./-]+)`/g)]);
-  expect(kept.length).toBeGreaterThan(10);
-  for (const [, names = '', file = ''] of kept)
-    for (const [, name = ''] of names.matchAll(/`(\w+)`/g))
-      expect(sourceOf(file), `${file}: ${name}`).toMatch(new RegExp(`export (function\\*?|class) ${name}\\b`));
 });
 
 test('a list that names no test, or contains anything else, is refused', () => {

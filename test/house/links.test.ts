@@ -27,6 +27,8 @@ test.each(DOCUMENTS.map((path) => [relative(ROOT, path), path]))('every link in 
       const [file = '', anchor] = link.split('#');
       const target = file === '' ? path : join(dirname(path), file);
       if (!existsSync(target)) return true;
+      // reading.test.ts checks the links to lines.
+      if (/^L\d/.test(anchor ?? '') && path.endsWith('reading.md')) return false;
       const headings =
         anchor === undefined ? [] : [...readFileSync(target, 'utf8').matchAll(/^#+ (.*)$/gm)].map(([, one = '']) => anchorOf(one));
       return anchor !== undefined && !headings.includes(anchor);
