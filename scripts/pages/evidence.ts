@@ -15,7 +15,7 @@ export interface Site {
 }
 
 /**
- * Publishes a second entryand its evidence, so that the entry has a predecessor.
+ * Publishes a second entry and its evidence, so that the entry has a predecessor.
  * @param fleet the fleet's folder
  * @param into gets `verify.html`, and the publications in `site`
  * @returns the folder of the publication in `site`
