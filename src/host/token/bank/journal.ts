@@ -7,9 +7,7 @@
  * All objects of a run belong to one start of the token. An object that records a quarantine or a readmission is
  * never part of a run.
  */
-import { concatBytes, toHex } from '../../../protocol/base/bytes.ts';
 import type { Counters } from '../../../protocol/quorum/counters.ts';
-import { u32 } from '../../../protocol/statements/field.ts';
 import { decodeCounters, JOURNAL_ENTRY_BYTES, KEY_BYTES } from './entry.ts';
 import { DIGEST_ENTRY_BYTES, type Fields, type Whole } from './objects.ts';
 
@@ -94,19 +92,24 @@ export function longestRun<L extends Link>(links: readonly L[], entriesMax: numb
 /** Merges a run into one digest. @param run adjacent links, at least one */
 export function digestOf(run: readonly Link[]): Fields<'digest'> {
   const [head, tail] = [run[0] as Link, run.at(-1) as Link];
-  const latest = new Map<string, Uint8Array>();
-  for (const { first, entries } of run) {
-    const view = new DataView(entries.buffer, entries.byteOffset, entries.byteLength);
+  const all = Buffer.concat(run.map(({ entries }) => entries));
+  const seen = new Set<string>();
+  // Go from the newest entry to the oldest, and move the first one of each slot towards the end. A digest has thousands
+  // of entries, and commits wait meanwhile, so no entry gets a buffer of its own.
+  let [from, to] = [all.length, all.length];
+  for (const { first, entries } of run.toReversed()) {
     const ahead = Number(first - head.first);
-    for (let at = 0; at < entries.length; at += DIGEST_ENTRY_BYTES) {
-      const entry = entries.subarray(at + 4, at + DIGEST_ENTRY_BYTES);
-      const name = toHex(entry.subarray(0, KEY_BYTES));
-      // Moves the slot to the end, because entries are ordered by sequence.
-      latest.delete(name);
-      latest.set(name, concatBytes(u32.write(ahead + view.getUint32(at)), entry));
+    for (const start = from - entries.length; from > start; ) {
+      from -= DIGEST_ENTRY_BYTES;
+      const key = all.toString('latin1', from + 4, from + 4 + KEY_BYTES);
+      if (seen.has(key)) continue;
+      seen.add(key);
+      to -= DIGEST_ENTRY_BYTES;
+      all.copyWithin(to, from, from + DIGEST_ENTRY_BYTES);
+      all.writeUInt32BE(ahead + all.readUInt32BE(to), to);
     }
   }
   const { first, previous } = head;
   const { last, vouched, end } = tail;
-  return { previous, end, first, last, vouched, entries: concatBytes(...latest.values()) };
+  return { previous, end, first, last, vouched, entries: new Uint8Array(all.subarray(to)) };
 }
