@@ -50,6 +50,7 @@ export const ofSides = [
     [
       ['counts two guesses under one number', 'return this.locks.hold(slots, async () => {', 'return this.locks.hold([], async () => {'],
       ['forgets when it counted a guess', '        this.#counted.note(effect.slot, seen.get(effect.slot), effect.counters);\n', ''],
+      ['begins no delay for a guess whose commit ended late', '    this.#counted.resolve(slot, counters);\n', ''],
       ['does not notice that the last guess was counted', '        seen.set(effect.slot, effect.counters);\n', ''],
       [
         'hands out a registration that does not prove itself',

@@ -167,7 +167,10 @@ export class Driver {
       case 'load':
         return this.#view(effect.slot, seen);
       case 'commit': {
-        const sequence = await token.counters.commit(effect.slot, effect.counters);
+        const sequence = await token.counters.commit(effect.slot, effect.counters).catch((error: unknown) => {
+          this.#counted.doubt(effect.slot, seen.get(effect.slot));
+          throw error;
+        });
         this.#counted.note(effect.slot, seen.get(effect.slot), effect.counters);
         seen.set(effect.slot, effect.counters);
         return sequence;
@@ -211,6 +214,7 @@ export class Driver {
     const { counters, record } = stored === undefined ? { counters: found, record: stored } : await this.#refreshed(slot, found, stored);
     seen.set(slot, counters);
     if (record !== undefined) await this.#remind(slot, record, counters);
+    this.#counted.resolve(slot, counters);
     const sinceCountedMs = this.#counted.sinceMs(slot);
     return { counters, record, sequence: bank.sequence, membership: this.membership, sinceCountedMs, hasRoom: bank.hasRoom };
   }

@@ -1,5 +1,6 @@
 /** What a node asks itself and the others before it runs its member's machines (src/node/member-side.ts, drive.ts). */
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { fail } from '../../src/protocol/base/errors.ts';
 import { isRefusal } from '../../src/protocol/quorum/ask.ts';
 import type { ProvenRegistration } from '../../src/protocol/quorum/record.ts';
 import { accountId, type Place, RECOVERY_CODE, slotId } from '../../src/protocol/registration/slot.ts';
@@ -41,6 +42,24 @@ it('a node counts the next guess when the delay since it counted the last one is
   expect(codeOf(await vote(2))).toBe('rate-limited');
   node.bench.pass(1);
   expect(codeOf(await vote(2))).toBe('accepted');
+});
+
+it.each([
+  ['begins the delay if its token counted the guess', true, 'rate-limited'],
+  ['adds no delay if its token did not count the guess', false, 'accepted'],
+])('after a commit that failed, a node %s', async (_, isCounted, code) => {
+  const { counters } = node.body.token;
+  const { commit } = counters;
+  await guess(1);
+  node.bench.pass(GUESS_DELAY_MS);
+  vi.spyOn(counters, 'commit').mockImplementationOnce(async (...committed) => {
+    if (isCounted) await commit(...committed);
+    return fail('timeout', 'the token answers late');
+  });
+  const attempt = { votes: node.bench.guess(deal, 2, node.element(), node.others) };
+  await expect(node.member.learn({ attempt })).rejects.toMatchObject({ code: 'timeout' });
+  if (isCounted) await node.member.learn({ attempt });
+  expect(codeOf(await vote(isCounted ? 3 : 2))).toBe(code);
 });
 
 it("a node refuses new accounts beyond a tenant's limit, and keeps serving the existing ones", async () => {
