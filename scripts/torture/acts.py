@@ -1,6 +1,8 @@
 """Reads the history of a torture run. It has one JSON object in each line, in the order of `at`, in milliseconds.
 
     person     person, coolingOffMs           so long must somebody wait who has only this person's login
+               delaysMs                       the delays after one wrong guess, after two, and so on
+               drains                         so many passcodes must a thief guess to their end after `final`
     begin      person, device, act, passcode  somebody begins to do something, with a number
     end        outcome, and what came with it the same number: what the device was told
     guess      person, device, generation, attempt     a device sends a new guess at the passcode
@@ -18,8 +20,8 @@
     final                                     everything has healed; what follows must work
 
 Acts: deposit (a key under a passcode), recover (one guess), remove, finish (what was interrupted), object (to what a
-thief announced), add passkey, open passkey, move (the key to a newer fleet, and open it there). Devices whose name ends
-with "thief" have the person's login, and no key.
+thief announced), add passkey, open passkey, add code, open code, guess code (a wrong recovery code), move (the key to a
+newer fleet, and open it there). Devices whose name ends with "thief" have the person's login, and no key.
 """
 import collections
 import json
@@ -37,11 +39,13 @@ class Act:
         self.may_open = False
         # Of a recovery: the generation and number of the device's last guess. An interrupted act may have sent it.
         self.guess = None
-        # The same of all new guesses that it sent in this act.
+        # When the device first sent that guess.
+        self.sent_at = None
+        # The generation and number of all new guesses that it sent in this act.
         self.sent = []
         # The generations for which it got the votes of a quorum in this act.
         self.voted = []
-        # Until then this may still take effect, because the device finishes later what was interrupted.
+        # Until then a write may still take effect, because the device finishes later what was interrupted.
         self.until = float("inf")
 
     @property
@@ -50,7 +54,7 @@ class Act:
 
     @property
     def is_settled(self):
-        return self.outcome not in UNSETTLED and self.told.get("confirmed", True)
+        return self.outcome not in UNSETTLED
 
     @property
     def is_thiefs(self):
@@ -59,6 +63,10 @@ class Act:
     @property
     def name(self):
         return f"thief's {self.act}" if self.is_thiefs else self.act
+
+    @property
+    def is_at_code(self):
+        return self.act.endswith("code")
 
     @property
     def is_answered(self):
@@ -83,9 +91,9 @@ class Act:
         return self.is_in_force or bool(self.voted)
 
     @property
-    def may_refill(self):
-        """Whether this may have given all guesses back."""
-        return self.may_write or (self.act == "recover" and self.may_open and (self.outcome == "opened" or self.outcome in UNSETTLED))
+    def may_be_success(self):
+        """Whether this guess may have given all guesses back."""
+        return self.act == "recover" and self.may_open and (self.outcome == "opened" or not self.is_settled)
 
     def __str__(self):
         return f"at {self.begin / 1000:.1f} s, {self.device} of {self.person}: {self.act} {self.passcode or ''}: {self.told}"
@@ -98,13 +106,14 @@ def read(lines):
     for line in map(json.loads, lines):
         device = (line.get("person"), line.get("device"))
         if line["line"] == "guess":
-            guesses[device] = latest[device].guess = (line["generation"], line["attempt"])
-            latest[device].sent.append(guesses[device])
+            guesses[device] = latest[device].guess, latest[device].sent_at = (line["generation"], line["attempt"]), line["at"]
+            latest[device].sent.append(latest[device].guess)
         if line["line"] == "voted":
             latest[device].voted.append(line["generation"])
         if line["line"] == "begin":
             acts[line["number"]] = latest[device] = Act(line)
-            latest[device].guess = guesses.get(device) if line["act"] == "recover" else None
+            if line["act"] == "recover" and device in guesses:
+                latest[device].guess, latest[device].sent_at = guesses[device]
         elif line["line"] == "end":
             act = acts[line["number"]]
             act.end, act.told = line["at"], {name: line[name] for name in line if name not in ("line", "at", "number")}
@@ -117,6 +126,6 @@ def read(lines):
     for act in acts:
         act.may_open = (act.person, act.passcode) in chosen
         later = [one for one in acts if (one.person, one.device) == (act.person, act.device) and one.begin > act.end and one.is_settled]
-        ending = [one.end for one in later if one.writes or not act.writes]
+        ending = [one.end for one in later if one.writes]
         act.until = act.end if act.is_settled else min(ending, default=float("inf"))
     return acts, others, final

@@ -4,7 +4,7 @@
  */
 import { closeSync, openSync, writeSync } from 'node:fs';
 
-export type Line = Readonly<Record<string, string | number | boolean | undefined>>;
+export type Line = Readonly<Record<string, string | number | boolean | readonly number[] | undefined>>;
 
 export class History {
   readonly #file: number;

@@ -2,7 +2,8 @@
 
     python3 judge.py HISTORY
 
-acts.py says what a history contains, and rules.py what each person may be told. This file judges the run as a whole.
+acts.py says what a history contains, and rules.py and guesses.py what each person may be told. This file judges the run
+as a whole.
 """
 import collections
 import datetime
@@ -21,8 +22,9 @@ FAULTS = [
 
 # What a good run has, besides faults.
 OUTCOMES = [
-    *("deposit: deposited", "recover: opened", "recover: wrong", "recover: locked"),
-    *("object: cancelled", "remove: deposited", "open passkey: opened", "move: opened"),
+    *("deposit: deposited", "recover: opened", "recover: wrong", "recover: locked", "recover: waiting"),
+    *("object: cancelled", "remove: deposited", "open passkey: opened", "open code: opened", "move: opened"),
+    *("thief's recover: waiting", "thief's recover: last-guess", "thief's guess code: wrong"),
     *("thief's deposit: waiting", "thief's deposit: deposited", "thief's remove: deposited"),
 ]
 

@@ -6,13 +6,17 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { waitingOf } from '../../src/backup/person/account.ts';
 import {
   type Deposited,
+  generateRecoveryCode,
   type Id,
   type MemoStore,
   normalisePasscode,
   PASSCODE,
   type PasskeyClient,
+  RECOVERY_CODE,
   type Recovered,
+  readRecoveryCode,
   Secret,
+  UNLIMITED_GUESSES,
 } from '../../src/client/index.ts';
 import { ownerOf } from '../../src/client/open.ts';
 import { fastVerify } from '../../src/host/openssl/verify.ts';
@@ -21,9 +25,10 @@ import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { SoftwareAuthenticator } from '../../test/client/authenticator.ts';
 import { QUICK, type TestFleet } from '../../test/e2e/fleet.ts';
 import type { Chance } from '../../test/simulation/random.ts';
+import { drain, forge, hidingLocks } from './greedy.ts';
 import type { History, Line } from './history.ts';
-import { type Act, type Habits, isThiefs, LIVES, type Life } from './lives.ts';
-import type { Scene } from './scene.ts';
+import { type Act, GREEDY, type Habits, isThiefs, LIVES, type Life } from './lives.ts';
+import { DELAYS_MS, type Scene } from './scene.ts';
 import { notingMemos } from './sent.ts';
 
 const QUORUM = 3;
@@ -35,6 +40,10 @@ const NEWER = 'newer fleet';
 const MOVED = normalisePasscode('moved');
 /** A thief's device that is first used when everything has healed. */
 const LAST_THIEF = 'last thief';
+/** The device with which the owner first uses the recovery code when everything has healed. */
+const NEW_PHONE = 'new phone';
+/** How long the greedy thief tries to use up the guesses of a healed fleet. It takes ten seconds on an idle machine. */
+const DRAIN_MS = 240_000;
 /** How often somebody tries at the end, when everything has healed. It is enough to use up all guesses. */
 const TRIES = 12;
 const TRY_AGAIN_MS = 3000;
@@ -51,6 +60,7 @@ export class Person {
   readonly #life: Life;
   readonly #options: typeof QUICK;
   readonly #key = new Secret(systemRandom(32));
+  readonly #code = newCode();
   readonly #devices = new Map<string, PasskeyClient>();
   /** What each device keeps from one login to the next. */
   readonly #memos = new Map<string, MemoStore>();
@@ -66,6 +76,8 @@ export class Person {
   readonly #stolen = new Map<string, Secret<Uint8Array>>();
   /** The newest registration that any device was told of. If it is a thief's, recoveries show that it is in force. */
   #known: { readonly generation: number; readonly note?: string } = { generation: 0 };
+  /** Whether the greedy thief has used up the guesses, and the owner has not set a new passcode since. */
+  #isDrained = false;
 
   constructor(name: string, number: number, scene: Scene, history: History) {
     this.name = name;
@@ -77,20 +89,22 @@ export class Person {
   }
 
   async begin(): Promise<void> {
-    this.#history.write({ line: 'person', person: this.name, coolingOffMs: this.#coolingOffMs });
+    const { drains = 0 } = this.#life;
+    this.#history.write({ line: 'person', person: this.name, coolingOffMs: this.#coolingOffMs, delaysMs: DELAYS_MS, drains });
     await this.#logIn();
     // Deposit first, or a thief could register the account before its owner.
     while ((await this.#deposit('phone'))?.kind !== 'deposited') await sleep(TRY_AGAIN_MS);
     while ((await this.#addPasskey('phone'))?.kind !== 'deposited') await sleep(TRY_AGAIN_MS);
+    while ((await this.#addCode('phone'))?.kind !== 'deposited') await sleep(TRY_AGAIN_MS);
   }
 
   async #logIn(): Promise<void> {
     const { fleet, newer, both, network, web } = this.#scene;
-    const fetch = network.ofDevices(web.fetch);
-    const devices = [...Object.keys(this.#life.devices), NEWER, ...(this.#isCareless ? [LAST_THIEF] : [])];
+    const devices = [...Object.keys(this.#life.devices), NEWER, NEW_PHONE, ...(this.#isCareless ? [LAST_THIEF] : [])];
     for (const [first, device] of devices.entries()) {
       const isNoted = (slot: Id) => device !== NEWER && slot === this.#client(device).slot(PASSCODE);
       const memos = this.#memos.get(device) ?? notingMemos(isNoted, (line) => this.#history.write({ ...line, person: this.name, device }));
+      const fetch = network.ofDevices(device === GREEDY ? hidingLocks(web.fetch) : web.fetch);
       const there = device === NEWER && { entry: both, fleet: idOf(newer) };
       this.#memos.set(device, memos);
       this.#devices.set(device, await fleet.device(this.name, first, { ...there, memos, fetch, verify, patienceMs: PATIENCE_MS }));
@@ -111,21 +125,36 @@ export class Person {
   async live(chance: Chance, stop: AbortSignal): Promise<void> {
     const loop = async ([device, habits]: [string, Habits]): Promise<void> => {
       while (!stop.aborted) {
-        const done = await this.#act(device, chance.weighted(habits));
+        const done = await this.#act(device, chance.weighted(habits), stop);
         await sleep(chance.below(2 * (done === undefined ? TRY_AGAIN_MS : PAUSE_MS)));
       }
     };
     await Promise.all([this.#stayLoggedIn(stop), ...Object.entries(this.#life.devices).map(loop)]);
   }
 
-  /** Finishes what was interrupted, gets the key back with the passkey and the passcode, and sets a new passcode. */
+  /** Finishes what was interrupted, gets the key back through each way in, and sets a new passcode. */
   async settle(): Promise<void> {
     await this.#logIn();
     for (const device of Object.keys(this.#life.devices)) await this.#finish(device);
     await until('opened', () => this.#openByPasskey('phone'));
     await this.#recoverAtLast();
     await until('deposited', () => this.#deposit('phone'));
+    if (this.#life.drains !== undefined) await this.#loseGuesses(this.#life.drains);
+    await until('opened', () => this.#tryCode(NEW_PHONE, 'open code'));
     if (this.#isCareless) await this.#loseAccount();
+  }
+
+  /**
+   * The thief uses up one passcode after the other, and then guesses more often at the recovery code than a passcode
+   * would allow. This makes sure that every run tries the limit and the delays, however the faults fell.
+   */
+  async #loseGuesses(passcodes: number): Promise<void> {
+    for (let drained = 0; drained < passcodes; drained += 1) {
+      await this.#logIn();
+      if (drained > 0) await until('deposited', () => this.#deposit('phone'));
+      await this.#drain(AbortSignal.timeout(DRAIN_MS));
+    }
+    for (let tries = 0; tries < TRIES; tries += 1) await this.#tryCode(GREEDY, 'guess code');
   }
 
   /**
@@ -146,20 +175,30 @@ export class Person {
   async #recoverAtLast(): Promise<void> {
     for (let tries = 0; tries < TRIES; tries += 1) {
       for (const passcode of new Set([this.#passcode, ...this.#passcodes.toReversed().slice(0, 3)])) {
-        const { kind = '' } = (await this.#recover('phone', passcode)) ?? {};
-        if (['opened', 'nothing', 'locked'].includes(kind)) return;
+        const got = await this.#recover('phone', passcode);
+        if (['opened', 'nothing', 'locked'].includes(got?.kind ?? '')) return;
+        // Another passcode would split the votes of a guess that only some nodes have counted so far.
+        if (got?.kind !== 'wrong') break;
+        await sleep(got.waitMs);
       }
       await sleep(TRY_AGAIN_MS);
     }
   }
 
   /** @returns undefined after an error */
-  #act(device: string, act: Act): Promise<object | undefined> {
+  #act(device: string, act: Act, stop: AbortSignal): Promise<object | undefined> {
     switch (act) {
       case 'recover':
         return this.#recover(device, this.#passcode);
       case 'mistype':
         return this.#recover(device, 'mistyped');
+      case 'drain':
+        return this.#isDrained ? Promise.resolve(NOTHING) : this.#drain(stop);
+      case 'open code':
+      case 'guess code':
+        return this.#tryCode(device, act);
+      case 'renew':
+        return this.#isDrained ? this.#deposit(device) : Promise.resolve(NOTHING);
       case 'deposit':
         return this.#deposit(device);
       case 'announce':
@@ -195,19 +234,37 @@ export class Person {
     return this.#devices.get(device) ?? fail('alarm', 'nobody has this device', { device });
   }
 
-  #recover(device: string, passcode: string): Promise<Recovered | undefined> {
-    return this.#history.during(
-      { person: this.name, device, act: 'recover', passcode },
-      () => this.#client(device).recover(PASSCODE, normalisePasscode(passcode)),
-      (got) => ({
-        ...(got.kind === 'opened' && {
-          right: this.#isKey(got.opened.secret, this.#stolen.get(passcode)),
-          confirmed: got.confirmed,
-          generation: got.registration.generation,
-        }),
-        ...(got.kind === 'wrong' && { sure: got.sure, left: got.guessesLeft }),
-      }),
-    );
+  #recover(device: string, passcode: string, isForged = false): Promise<Recovered | undefined> {
+    const [client, memos, input] = [this.#client(device), this.#memos.get(device), normalisePasscode(passcode)];
+    const recover = async () => {
+      if (isForged && memos) await forge(client, memos, input);
+      return client.recover(PASSCODE, input);
+    };
+    const begun = { person: this.name, device, act: 'recover', passcode };
+    return this.#history.during(begun, recover, (got) => this.#recovered(got, this.#stolen.get(passcode)));
+  }
+
+  async #drain(stop: AbortSignal): Promise<object> {
+    this.#isDrained = await drain((isForged) => this.#recover(GREEDY, 'mistyped', isForged), stop);
+    return NOTHING;
+  }
+
+  #addCode(device: string): Promise<Told | undefined> {
+    const options = { kdf: { kind: 'none' }, policy: { ...this.#options.policy, guesses: UNLIMITED_GUESSES } } as const;
+    const add = () => this.#client(device).deposit(RECOVERY_CODE, this.#key, this.#code, options);
+    return this.#history.during({ person: this.name, device, act: 'add code' }, add);
+  }
+
+  #tryCode(device: string, act: 'open code' | 'guess code'): Promise<Told | undefined> {
+    const recover = () => this.#client(device).recover(RECOVERY_CODE, act === 'open code' ? this.#code : newCode());
+    return this.#history.during({ person: this.name, device, act }, recover, (got) => this.#recovered(got));
+  }
+
+  #recovered(got: Recovered, key = this.#key): Line {
+    if (got.kind === 'wrong') return { sure: got.sure, left: got.guessesLeft };
+    if (got.kind === 'waiting') return { waitMs: got.waitMs };
+    if (got.kind !== 'opened') return {};
+    return { right: this.#isKey(got.opened.secret, key), confirmed: got.confirmed, generation: got.registration.generation };
   }
 
   #deposit(device: string): Promise<Deposited | undefined> {
@@ -301,6 +358,7 @@ export class Person {
     if (done.kind === 'refused') return { why: done.refusals.map(({ refusal }) => refusal.refused).join(' ') };
     if (done.kind !== 'deposited') return {};
     if (done.generation > this.#known.generation) this.#known = done;
+    this.#isDrained = false;
     return { generation: done.generation, passcode: done.note };
   };
 
@@ -316,6 +374,8 @@ interface Told {
 async function until(kind: string, act: () => Promise<Told | undefined>): Promise<void> {
   for (let tries = 0; tries < TRIES && (await act())?.kind !== kind; tries += 1) await sleep(TRY_AGAIN_MS);
 }
+
+const newCode = () => readRecoveryCode(generateRecoveryCode(systemRandom).reveal());
 
 const idOf = ({ entry }: TestFleet): Id => (entry.fleets[0] ?? fail('alarm', 'this fleet has no entry')).fleet.id;
 

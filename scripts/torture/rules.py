@@ -1,9 +1,11 @@
 """The rules for the acts of one person. Each yields what is wrong. They follow from the laws in docs/design.md."""
-GUESSES = 10
+import guesses
+from guesses import GUESSES
+
 # An operation waits for nodes for 45 seconds at most, and no act takes more than three.
 ACT_MS = 3 * 45_000
-# While nodes are down, one recovery gives up a number twice at most ("Attempt").
-NUMBERS_PER_RECOVERY = 3
+# A device that has tried the recovery code many times waits so long for the next try ("Choosing numbers").
+CODE_PACE_MS = 10_000
 # With a cooling-off time up to this, the end of a run shows that an announced change comes into force.
 SHORT_MS = 60_000
 
@@ -11,66 +13,58 @@ SHORT_MS = 60_000
 def findings(acts, lines, final):
     """`lines` are the other lines about this person, by kind."""
     wait_ms = min((line["coolingOffMs"] for line in lines["person"]), default=float("inf"))
-    for rule in (too_many_guesses, numbers_misused, false_outcomes, false_guesses_left, locked_and_opened, two_in_one_generation):
+    yield from impossible_outcomes(acts)
+    yield from owners_delayed(acts)
+    yield from code_fails([act for act in acts if act.is_at_code], lines["told"], final)
+    acts = [act for act in acts if not act.is_at_code]
+    yield from guesses.findings(acts, lines, final)
+    for rule in (false_outcomes, locked_and_opened, two_in_one_generation):
         yield from rule(acts)
     yield from erased_after_success(acts, lines["told"])
     yield from thief_wins(acts, lines, wait_ms)
     yield from thief_never_wins(acts, wait_ms, final)
-    yield from owners_delayed(acts)
     yield from lost_for_good(acts, final)
     yield from never_told(acts, lines)
     yield from told_falsely(lines)
 
 
-def too_many_guesses(acts):
-    """Between two moments at which guesses may have been given back, at most ten are answered."""
-    refills = [act for act in acts if act.may_refill]
-    # A device that is not sure repeats the same guess.
-    wrong = [act for act in acts if act.is_answered and act.outcome == "wrong"]
-    for begin in [0] + [act.until for act in refills]:
-        end = min((act.begin for act in refills if act.until > begin), default=float("inf"))
-        answered = [act for act in wrong if act.begin >= begin and act.end <= end]
-        if len(answered) > GUESSES:
-            yield f"{len(answered)} wrong guesses were answered in a row, the last one {answered[-1]}"
-    # An act that stays unsettled leaves no such moment. But it gives the guesses back only once.
-    for i, first in enumerate(wrong):
-        for count, last in enumerate(wrong[i:], 1):
-            end = max(act.end for act in wrong[i : i + count])
-            between = sum(act.begin <= end and act.until >= first.begin for act in refills)
-            if between > 0 and count > GUESSES * (1 + between):
-                yield f"{count} wrong guesses were answered around {between} refills, the last one {last}"
-                return
-            if between > 3:
-                break
-    for opened in (act for act in acts if act.act == "recover" and act.outcome == "opened"):
-        begin = max((act.until for act in refills if act is not opened and act.begin < opened.end), default=0)
-        before = [act for act in wrong if begin <= act.begin and act.end <= opened.begin]
-        if len(before) >= GUESSES:
-            yield f"a guess was answered after {len(before)} wrong ones: {opened}"
-
-
-def numbers_misused(acts):
-    """A number belongs to one guess. A recovery that has the account to itself uses up few numbers."""
-    tries = [act for act in acts if act.act == "recover"]
-    answered, sent = set(), set()
-    for act in tries:
-        if act.is_answered and (act.guess is None or act.guess in answered):
-            yield f"a guess was answered without a number of its own: {act}"
-        if act.is_answered:
-            answered.add(act.guess)
-        new = set(act.sent) - sent
-        sent |= new
-        if len(new) > NUMBERS_PER_RECOVERY and not any(one is not act and one.begin <= act.end and act.begin <= one.end for one in acts):
-            yield f"one recovery used up {len(new)} numbers: {act}"
-
-
-def false_outcomes(acts):
-    """Nobody is told what is not so."""
+def impossible_outcomes(acts):
+    """Whatever the way in, only the deposited key comes out, and each error has a known cause."""
     for act in acts:
         if act.outcome == "opened" and not act.told["right"]:
             yield f"another key came out: {act}"
         if act.told.get("code") in ("alarm", "unknown"):
             yield f"a device met what must be impossible: {act}"
+
+
+def code_fails(acts, told, final):
+    """The recovery code opens, whatever happens to the passcode and however often a thief guesses. No other code does.
+
+    Each person adds one code before the first fault, and nobody replaces it. A device waits only after 64 requests of
+    its own. One act sends fewer: it has 16 rounds, and asks a further node only after three seconds of silence.
+    """
+    for act in acts:
+        is_called_wrong = act.act == "open code" and act.outcome == "wrong" and act.told["sure"]
+        if is_called_wrong or act.outcome in ("nothing", "locked", "last-guess"):
+            yield f"the recovery code opens nothing: {act}"
+        if act.act == "guess code" and act.outcome == "opened":
+            yield f"a recovery code opened that nobody set: {act}"
+        has_tried = any(one.device == act.device and one.begin < act.begin for one in acts)
+        if act.outcome == "waiting" and act.act != "add code" and act.told["waitMs"] > CODE_PACE_MS * has_tried:
+            yield f"a device had to wait at the recovery code: {act}"
+    successes = [act for act in acts if act.act == "open code" and act.outcome == "opened" and act.told["confirmed"]]
+    if acts and not any(act.act == "open code" and act.outcome == "opened" and act.begin >= final for act in acts):
+        yield "the recovery code opens nothing any more"
+    # Guesses at a code may share a number, so their events cannot be counted.
+    heard = {line["event"] for line in told if line["way"] == "recovery-code"}
+    for event in ("registered", "guess", "success"):
+        if successes and event not in heard:
+            yield f"the account service never heard of the recovery code: {event}"
+
+
+def false_outcomes(acts):
+    """Nobody is told what is not so."""
+    for act in acts:
         if act.act == "move":
             if act.outcome in ("wrong", "locked", "nothing"):
                 yield f"a key that was moved does not open: {act}"
@@ -89,29 +83,6 @@ def false_outcomes(acts):
             yield f"a passkey opens nothing: {act}"
         if act.outcome in ("locked", "last-guess") and possible_guesses(acts, act) < GUESSES:
             yield f"{act.outcome} after {possible_guesses(acts, act)} guesses: {act}"
-
-
-def false_guesses_left(acts):
-    """The figure is ten, less the numbers after a success (docs/client-protocol.md). It is never too high.
-
-    A device may hear only three nodes, and one of them may have missed the latest success. Then the figure counts from
-    an earlier one, and is too low. That must be the exception.
-    """
-    too_low, figures = 0, 0
-    for act in (act for act in acts if act.act == "recover" and act.outcome == "wrong" and act.guess):
-        generation, attempt = act.guess
-        before = [one for one in acts if one.act == "recover" and one.begin <= act.end]
-        highest = max(number for one in before for its, number in one.sent if its == generation)
-        opened = [one for one in before if one.may_refill and one.guess and one.guess[0] == generation]
-        cleared = [0] + [one.guess[1] for one in opened]
-        possible = {max(0, success + GUESSES - tried) for success in cleared for tried in range(max(attempt, success), highest + 1)}
-        if act.told["left"] not in possible:
-            yield f"the guesses left are none of {sorted(possible)}: {act}"
-        known = [one.guess[1] for one in opened if one.is_success and one.end < act.begin]
-        figures += bool(known)
-        too_low += bool(known) and act.told["left"] < max(known) + GUESSES - highest
-    if too_low == figures > GUESSES / 2:
-        yield f"all {figures} figures of guesses left that followed a success were too low"
 
 
 def has_passkey(acts, during):
@@ -221,9 +192,9 @@ def lost_for_good(acts, final):
 
 
 def owners_delayed(acts):
-    """Whoever has the backup key waits for nobody, and hears in time how each act ended."""
+    """Whoever has the backup key waits for nobody, and hears in time how each act ended. Only guesses have delays."""
     for act in acts:
-        if not act.is_thiefs and act.outcome == "waiting":
+        if not act.is_thiefs and act.outcome == "waiting" and act.act not in ("recover", "open code"):
             yield f"the owner had to wait: {act}"
         if not act.is_thiefs and act.told and act.end - act.begin > ACT_MS:
             yield f"the owner heard nothing for {(act.end - act.begin) // 1000} s: {act}"
@@ -242,7 +213,7 @@ def never_told(acts, lines):
             yield f"the account service never heard of the guess: {act}"
         if act.is_success and act.guess:
             # A node does not record a success if it has a later one, which another device may have confirmed first.
-            later = [one.guess for one in acts if one.may_refill and one.guess and one.begin <= act.end and one.guess > act.guess]
+            later = [one.guess for one in acts if one.may_be_success and one.guess and one.begin <= act.end and one.guess > act.guess]
             if not any(("success", *guess) in heard for guess in [act.guess, *later] if guess[0] == act.guess[0]):
                 yield f"the account service never heard of the success: {act}"
         if act.outcome == "locked":
@@ -265,9 +236,9 @@ def never_told(acts, lines):
 
 def told_falsely(lines):
     """The account service hears of no guess that nobody made, and of no change that had no quorum."""
-    guesses = {(line["generation"], line["attempt"]) for line in lines["guess"]}
+    sent = {(line["generation"], line["attempt"]) for line in lines["guess"]}
     voted = {(line["generation"], 0) for line in lines["voted"]}
-    possible = {"guess": guesses, "success": guesses, "registered": voted, "replaced": voted, "deleted": voted}
+    possible = {"guess": sent, "success": sent, "registered": voted, "replaced": voted, "deleted": voted}
     told = {(line["event"], line["generation"], line["attempt"]) for line in lines["told"] if line["way"] == "passcode"}
     for event, generation, attempt in sorted(told):
         if event in possible and (generation, attempt) not in possible[event]:

@@ -23,6 +23,11 @@ const ANSWER_MS = 10_000;
 const NODES = [1, 2, 3, 4, 5] as const;
 /** The first commit that reads today's configuration and stores. */
 const EARLIER = '0633bed';
+/**
+ * The delays between guesses (law 9). Owners who mistype meet the short ones. The long one exceeds the time of a guess
+ * by so much that the judge notices if it is cut by half.
+ */
+export const DELAYS_MS = [0, 500, 500, 500, 500, 500, 2000] as const;
 
 export interface Scene {
   readonly fleet: TestFleet;
@@ -79,7 +84,7 @@ export async function setScene(chance: Chance, people: readonly string[]): Promi
       const shim = new Shim(join(folder, name));
       shims.set(node, shim);
       return {
-        ...withTenant(config, { eventsUrl: events.url, guessDelaysMs: [] }),
+        ...withTenant(config, { eventsUrl: events.url, guessDelaysMs: [...DELAYS_MS] }),
         token: { ...(config['token'] as object), module: shim.module },
         peers: network.through(name, config['peers'] as Record<string, string>),
         ...(node === onDatabase && { database: place }),

@@ -6,11 +6,13 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 
 const JUDGE = join(import.meta.dirname, '../../scripts/torture/judge.py');
+const CODE_EVENTS = ['registered', 'guess', 'success'];
 
-export type Line = Readonly<Record<string, string | number | boolean>>;
+export type Line = Readonly<Record<string, string | number | boolean | readonly number[]>>;
 /**
  * Besides what the device is told, an outcome may say how many new `numbers` a guess takes, the `digest` of a
- * registration, and the generation for which the device got votes (`voted`).
+ * registration, the generation for which the device got votes (`voted`), and how long the act took (`tookMs`).
+ * A `forged` guess is sent although none is left.
  */
 export type Act = readonly [device: string, act: string, passcode: string, outcome: Line];
 
@@ -26,6 +28,8 @@ export interface Around {
   readonly anew?: Act;
   readonly ending?: readonly Act[];
   readonly coolingOffMs?: number;
+  readonly delaysMs?: readonly number[];
+  readonly drains?: number;
   readonly brokenAt?: number;
   readonly happened?: boolean;
   readonly without?: (line: Line) => boolean;
@@ -35,9 +39,9 @@ export interface Around {
 /** Somebody does one thing after the other, each in 100 ms, and gets in at the end. */
 export function judge(acts: readonly Act[], around: Around = {}) {
   const { last = RECOVER, anew = phone('deposit', 'last', deposited(9, 'last')), ending = [], more = [] } = around;
-  const { coolingOffMs = 3_600_000, brokenAt = 0, happened = true, without = () => false } = around;
+  const { coolingOffMs = 3_600_000, delaysMs = [], drains = 0, brokenAt = 0, happened = true, without = () => false } = around;
   const account = new Account();
-  account.write({ line: 'person', coolingOffMs });
+  account.write({ line: 'person', coolingOffMs, delaysMs, drains });
   for (const act of [['tablet', 'open passkey', '', opened] as const, ...acts]) account.play(act);
   account.write({ line: 'final' });
   for (const act of [last, anew, ...ending]) account.play(act);
@@ -74,14 +78,19 @@ class Account {
     if (act === 'deposit' || act === 'remove') this.#register(device, act, outcome);
     if (outcome['outcome'] === 'cancelled') this.#tell('cancelled', { ...outcome, id: `cancelled ${outcome['digest']}` });
     if (act.endsWith('passkey')) this.#tell(act === 'add passkey' ? 'registered' : 'success', { way: 'passkey' });
+    if (act.endsWith('code')) for (const event of CODE_EVENTS) this.#tell(event, { way: 'recovery-code' });
+    this.#at += Number(outcome['tookMs'] ?? 50);
     const left = Math.max(0, this.#counters.cleared + 10 - this.#counters.tried);
-    if (outcome['outcome'] !== 'unheard') this.write({ line: 'end', at: this.#at + 50, number, left, ...outcome });
-    this.#at += 100;
+    if (outcome['outcome'] !== 'unheard') this.write({ line: 'end', number, left, ...outcome });
+    this.#at += 50;
   }
 
-  #recover(device: string, { outcome, numbers = 1 }: Line): void {
+  #recover(device: string, { outcome, numbers = 1, forged }: Line): void {
     const counters = this.#counters;
     if (outcome === 'locked') this.#tell('locked', { attempt: counters.tried });
+    // The nodes refuse these, and count nothing.
+    if (outcome === 'waiting' || forged)
+      this.write({ line: 'guess', device, generation: counters.generation, attempt: counters.tried + 1 });
     if (!['opened', 'wrong', 'unheard'].includes(`${outcome}`)) return;
     for (let taken = 0; taken < Number(numbers); taken += 1) {
       counters.tried += 1;

@@ -22,7 +22,9 @@ const passkeyOpens = (ms = 10): Around => ({
 const times = (count: number, ...acts: readonly Act[]) => Array.from({ length: count }, () => acts).flat();
 const guess = (changed: Line = {}) => thief('recover', 'mistyped', { ...wrong, ...changed });
 const guesses = (count: number) => times(count, guess());
-const unheard = (count: number) => times(count, guess({ outcome: 'unheard' }));
+/** The owner hears nothing of ten guesses, and later continues the last one. */
+const UNHEARD = times(10, phone('recover', 'one', { outcome: 'unheard' }));
+const RESUMED = phone('recover', 'one', { ...opened, numbers: 0 });
 /** Nobody tells the account service of these events. */
 const untold = (event: string, like: Line = {}): Around => ({
   without: (line) => Object.entries({ event, ...like }).every(([name, value]) => line[name] === value),
@@ -30,6 +32,16 @@ const untold = (event: string, like: Line = {}): Around => ({
 const told = (event: string, generation: number, attempt: number): Around => ({
   more: [{ line: 'told', id: 'planted', person: 'ada', way: 'passcode', event, generation, attempt }],
 });
+
+/** The first guess after a wrong one is free, the second waits a little, and all further ones wait long. */
+const DELAYS = { delaysMs: [0, 100, 1000] };
+const pause = (tookMs: number) => phone('object', '', { outcome: 'nothing', tookMs });
+const waits = (waitMs: number) => phone('recover', 'one', { outcome: 'waiting', waitMs });
+const FORGED = guess({ outcome: 'last-guess', forged: true });
+
+const atCode = (act: string, outcome: Line): Act => ['new phone', act, '', outcome];
+const CODE = phone('add code', '', { outcome: 'deposited' });
+const CODE_OPENS = { ending: [atCode('open code', opened)] };
 
 const announces = (generation: number, digest: string) => thief('deposit', "thief's", { outcome: 'waiting', generation, digest });
 const objects = (generation: number, digest: string) => phone('object', '', { outcome: 'cancelled', generation, digest });
@@ -58,7 +70,7 @@ it('the judge finds nothing in a good history, and says what was not tried', () 
 it('the judge reports nothing if a correct fleet could have produced the history', () => {
   expect(judge([DEPOSIT, INTERRUPTED, phone('recover', 'one', wrong)], { last: phone('recover', 'two', second) }).findings).toEqual([]);
   const unconfirmed = phone('recover', 'one', { ...opened, confirmed: false });
-  expect(judge([DEPOSIT, unconfirmed, ...guesses(11)]).findings).toEqual([]);
+  expect(judge([DEPOSIT, unconfirmed, ...guesses(10)], { last: LOCKED }).findings).toEqual([]);
   expect(judge([DEPOSIT, ...guesses(10)], { last: LAST_GUESS }).findings).toEqual([]);
   // Split votes use up a number, and a node that missed a success makes a figure too low.
   expect(judge([DEPOSIT, ...guesses(8), guess({ numbers: 2 })], { last: LAST_GUESS }).findings).toEqual([]);
@@ -69,9 +81,97 @@ it('the judge reports nothing if a correct fleet could have produced the history
   expect(judge([DEPOSIT], { more }).findings).toEqual([]);
 });
 
+it.each<[string, readonly Act[], Around]>([
+  ['a refused eleventh guess', [DEPOSIT], { drains: 1, ending: [...guesses(10), FORGED] }],
+  [
+    'an eleventh number after a success that nobody heard of',
+    [DEPOSIT, phone('recover', 'one', { outcome: 'unheard' }), ...guesses(9)],
+    {},
+  ],
+  ['a guess right after the delay', [DEPOSIT, ...guesses(3), waits(1000), pause(700)], DELAYS],
+  ['a guess that was slow instead of waiting', [DEPOSIT, ...guesses(2), guess({ tookMs: 900 })], DELAYS],
+  [
+    'no delay after a success that was not confirmed',
+    [DEPOSIT, ...guesses(2), phone('recover', 'one', { ...opened, confirmed: false })],
+    DELAYS,
+  ],
+  [
+    'a long wait after a success that was not confirmed',
+    [DEPOSIT, ...guesses(2), phone('recover', 'one', { ...opened, confirmed: false }), waits(1000)],
+    DELAYS,
+  ],
+  ['a delay that begins again while nodes may restart', [DEPOSIT, ...guesses(3), pause(5000), waits(1000)], DELAYS],
+  ['a delay that runs out', [DEPOSIT], { ...DELAYS, ending: [...guesses(3), pause(400), waits(500)] }],
+  [
+    'a wait at the recovery code after earlier tries',
+    [DEPOSIT, CODE, atCode('guess code', wrong), atCode('open code', { outcome: 'waiting', waitMs: 10_000 })],
+    CODE_OPENS,
+  ],
+])('the judge accepts %s', (_what, acts, around) => {
+  expect(judge(acts, around).findings).toEqual([]);
+});
+
 it.each<[string, readonly Act[], RegExp, Around?]>([
-  ['an eleventh guess', [DEPOSIT, ...guesses(11)], /11 wrong guesses were answered/, { last: LOCKED }],
+  ['an eleventh guess', [DEPOSIT, ...guesses(11)], /answered after 10 wrong ones/, { last: LOCKED }],
   ['an eleventh guess that opens', [DEPOSIT, ...guesses(10), RECOVER], /answered after 10 wrong ones/],
+  ['an eleventh guess after a success', [DEPOSIT, RECOVER, ...guesses(11)], /answered after 10 wrong ones/, { last: LOCKED }],
+  [
+    'an eleventh guess after a deposit that may yet come into force',
+    [DEPOSIT, phone('deposit', 'two', { outcome: 'unheard' }), ...guesses(11)],
+    /answered after 10 wrong ones/,
+    { last: LOCKED },
+  ],
+  [
+    'an eleventh guess that one node counts',
+    [DEPOSIT, ...guesses(10), FORGED],
+    /a node counted a guess after 10/,
+    { last: LOCKED, ...told('guess', 1, 11) },
+  ],
+  ['a node that locks after nine guesses', [DEPOSIT, ...guesses(9)], /stated a lock after 9/, told('locked', 1, 9)],
+  [
+    'a run in which nobody asks for an eleventh guess',
+    [DEPOSIT],
+    /only 0 of 1 passcodes/,
+    { drains: 1, ending: [...guesses(10), LAST_GUESS] },
+  ],
+  ['a guess without its delay', [DEPOSIT, ...guesses(3)], /after 3 wrong guesses, the next was answered within 150 ms/, DELAYS],
+  ['a guess just before its delay is over', [DEPOSIT, ...guesses(3), pause(790)], /answered within 990 ms/, DELAYS],
+  [
+    'a guess without its delay after one that nobody heard of',
+    [DEPOSIT, ...guesses(2), guess({ outcome: 'unheard' })],
+    /after 3 wrong guesses, the next was answered within 250/,
+    DELAYS,
+  ],
+  ['a wait that is longer than the delay', [DEPOSIT, ...guesses(2), waits(101)], /should have been 100 ms at most/, DELAYS],
+  ['a wait that outlasts a success', [DEPOSIT, ...guesses(2), RECOVER, waits(50)], /should have been 0 ms at most/, DELAYS],
+  [
+    'a delay that does not run out',
+    [DEPOSIT],
+    /should have been 502 ms at most/,
+    { ...DELAYS, ending: [...guesses(3), pause(400), waits(1000)] },
+  ],
+  ['a recovery code that is called wrong', [DEPOSIT, CODE, atCode('open code', wrong)], /recovery code opens nothing: /, CODE_OPENS],
+  [
+    'a recovery code that is locked',
+    [DEPOSIT, CODE, atCode('open code', { outcome: 'locked' })],
+    /recovery code opens nothing: /,
+    CODE_OPENS,
+  ],
+  ['a recovery code that stays out', [DEPOSIT, CODE], /recovery code opens nothing any more/],
+  ['a recovery code that nobody set', [DEPOSIT, CODE, thief('guess code', '', opened)], /code opened that nobody set/, CODE_OPENS],
+  ['a recovery code that opens another key', [DEPOSIT, CODE, atCode('open code', { ...opened, right: false })], /another key/, CODE_OPENS],
+  [
+    "an owner who waits for a thief's guesses at the code",
+    [DEPOSIT, CODE, thief('guess code', '', wrong), atCode('open code', { outcome: 'waiting', waitMs: 1 })],
+    /had to wait at the recovery code/,
+    CODE_OPENS,
+  ],
+  [
+    'a use of the recovery code that nobody was told',
+    [DEPOSIT, CODE],
+    /never heard of the recovery code: success/,
+    { ...CODE_OPENS, ...untold('success', { way: 'recovery-code' }) },
+  ],
   [
     'a passcode that was replaced',
     [DEPOSIT, phone('deposit', 'two', deposited(2, 'two')), RECOVER],
@@ -109,7 +209,7 @@ it.each<[string, readonly Act[], RegExp, Around?]>([
   ['a guess too few that is left', [DEPOSIT, guess({ left: 8 })], /guesses left are none of \[9\]/],
   ['guesses left that ignore successes', [DEPOSIT, ...times(10, RECOVER), ...times(6, guess({ left: 0 }))], /all 6 figures/],
   ['two guesses under one number', [DEPOSIT, guess(), guess({ numbers: 0 })], /without a number of its own/],
-  ['a recovery that wastes numbers', [DEPOSIT, guess({ numbers: 4 })], /used up 4 numbers/],
+  ['a recovery that wastes numbers', [DEPOSIT, phone('recover', 'mistyped', { ...wrong, numbers: 4 })], /used up 4 numbers/],
   ['an erasure after the last guess was right', [DEPOSIT, ...guesses(9)], /erased in spite of this success/, told('erased', 1, 10)],
   ['a thief who does not wait long enough', [DEPOSIT, announces(2, 'a'), wins(2, 'a')], /got a quorum after 1\d\d ms/, ROBBED],
   [
@@ -161,11 +261,11 @@ it.each<[string, readonly Act[], RegExp, Around?]>([
   ['a passcode that nobody set', [DEPOSIT, phone('recover', 'two', opened)], /a passcode opened that nobody set/],
   ['a right passcode that is called wrong', [DEPOSIT, phone('recover', 'one', wrong)], /the right passcode was called wrong/],
   ['a deposit that is gone', [DEPOSIT, phone('recover', 'one', { outcome: 'nothing' })], /an acknowledged deposit was not there/],
-  ['a lock before the last guess', [DEPOSIT, ...guesses(5)], /locked after 5 guesses/, { last: LOCKED }],
-  ['a lock that opens', [DEPOSIT, ...unheard(10), LOCKED], /opened after it was locked/],
+  ['a lock before the last guess', [DEPOSIT, ...times(5, RECOVER), ...guesses(5)], /locked after 5 guesses/, { last: LOCKED }],
+  ['a lock that opens', [DEPOSIT, ...UNHEARD, LOCKED], /opened after it was locked/, { last: RESUMED }],
   [
     'a lock that opens, and is replaced later',
-    [DEPOSIT, ...unheard(10), LOCKED, RECOVER, phone('deposit', 'two', deposited(2, 'two'))],
+    [DEPOSIT, ...UNHEARD, LOCKED, RESUMED, phone('deposit', 'two', deposited(2, 'two'))],
     /opened after it was locked/,
     { last: phone('recover', 'two', second) },
   ],
@@ -185,7 +285,11 @@ it.each<[string, readonly Act[], RegExp, Around?]>([
   ],
   ['an alarm at a device', [DEPOSIT, phone('recover', 'one', { outcome: 'error', code: 'alarm' })], /must be impossible/],
   ['a fleet that serves nobody under faults', [DEPOSIT], /while things were broken/, { brokenAt: 60 }],
-  ['guesses that are never sure', [DEPOSIT, ...times(11, guess({ sure: false }))], /none could be counted/],
+  [
+    'guesses that are never sure',
+    [DEPOSIT, guess({ sure: false }), ...times(10, guess({ sure: false, numbers: 0 }))],
+    /none could be counted/,
+  ],
   ['two registrations in one generation', [DEPOSIT, ['laptop', 'deposit', 'two', deposited(1, 'two')]], /generation 1 stands twice/],
   ['a thief who replaces the key', [DEPOSIT, wins(2, 'a')], /a thief with the login got a quorum/, { last: ROBBED.last }],
   ['an owner who waits', [DEPOSIT, phone('deposit', 'two', { outcome: 'waiting' })], /the owner had to wait/],
@@ -208,9 +312,10 @@ it.each<[string, readonly Act[], RegExp, Around?]>([
   ['an error without a code', [DEPOSIT, phone('recover', 'one', { outcome: 'error', code: 'unknown' })], /must be impossible/],
   ['a fault that did not take effect', [DEPOSIT], /while things were broken/, { happened: false }],
   [
-    'guesses without end after a success that was not confirmed',
-    [DEPOSIT, phone('recover', 'one', { ...opened, confirmed: false }), ...guesses(21)],
-    /21 wrong guesses were answered around 1 refills/,
+    'an eleventh guess after a success that was not confirmed',
+    [DEPOSIT, phone('recover', 'one', { ...opened, confirmed: false }), ...guesses(11)],
+    /answered after 10 wrong ones/,
+    { last: LOCKED },
   ],
   [
     'a passkey that opens another key',
