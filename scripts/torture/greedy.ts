@@ -16,11 +16,17 @@ const REFUSALS = 2;
 
 /**
  * @param guess makes one wrong guess; with `isForged`, under a number that `forge` chose
- * @returns true when the nodes have refused forged numbers; false at `stop`
+ * @param sparing if set, the thief stops when only so many guesses are left
+ * @returns whether the nodes have refused forged numbers
  */
-export async function drain(guess: (isForged: boolean) => Promise<Recovered | undefined>, stop: AbortSignal): Promise<boolean> {
+export async function drain(
+  guess: (isForged: boolean) => Promise<Recovered | undefined>,
+  stop: AbortSignal,
+  sparing = -1,
+): Promise<boolean> {
   for (let isForged = false, refusals = 0; !stop.aborted; ) {
     const got = await guess(isForged);
+    if (got?.kind === 'wrong' && got.guessesLeft <= sparing) return false;
     if (got?.kind === 'last-guess' && isForged) refusals += 1;
     if (refusals === REFUSALS) return true;
     if (got?.kind === 'last-guess') isForged = true;

@@ -60,7 +60,8 @@ def too_many_guesses(tries, told):
 
 def never_drained(tries, people, final):
     """A run in which nobody asked for an eleventh guess says nothing of the limit. A healed fleet has time for it."""
-    asked = {guess[0] for act in tries if act.begin >= final for guess in act.sent if guess[1] > GUESSES}
+    successes = [act for act in tries if act.is_success]
+    asked = {guess[0] for act in tries if act.begin >= final for guess in act.sent if wrong_before(guess, successes) >= GUESSES}
     for line in people:
         if len(asked) < line["drains"]:
             yield f"when everything had healed, a thief guessed only {len(asked)} of {line['drains']} passcodes to their end"

@@ -61,7 +61,7 @@ export const MACHINES: Troubles = {
       for (const node of nodes) if (!changed.includes(node)) isWell(node);
       for (const node of changed) {
         await scene.fleet.stop(node);
-        await noting(history, node, scene.fleet.startFrom(scene.earlier ?? '', node).catch(asTold));
+        await noting(history, node, startEarlier(scene, node));
       }
       return async () => {
         for (const node of changed) {
@@ -123,7 +123,12 @@ async function hasWrongClock({ scene, node }: { scene: Scene; node: number }): P
   return date !== undefined && Math.abs(Date.parse(date) - Date.now()) > WRONG_MS;
 }
 
-/** Reads the code of an error that a command wrote. */
-function asTold({ stderr }: { stderr: string }): never {
-  throw Object.assign(new Error(stderr), { code: /^error: ([\w-]+)/m.exec(stderr)?.[1] });
+/** @throws with the code of the error that the earlier release's command wrote */
+function startEarlier({ fleet, earlier = '' }: Scene, node: number): Promise<unknown> {
+  return fleet.startFrom(earlier, node).catch(({ stderr }: { stderr: string }) => {
+    const code = /^error: ([\w-]+)/m.exec(stderr)?.[1];
+    // On a busy machine that command takes a process that has no arguments yet for one that ended. Wait for it here.
+    if (code === 'configuration' && fleet.whyEnded(node) === undefined) return fleet.start(node);
+    throw Object.assign(new Error(stderr), { code });
+  });
 }

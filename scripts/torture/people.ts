@@ -44,6 +44,8 @@ const LAST_THIEF = 'last thief';
 const NEW_PHONE = 'new phone';
 /** How long the greedy thief tries to use up the guesses of a healed fleet. It takes ten seconds on an idle machine. */
 const DRAIN_MS = 240_000;
+/** With so many guesses left, the longest delay has begun. */
+const SPARED = 3;
 /** How often somebody tries at the end, when everything has healed. It is enough to use up all guesses. */
 const TRIES = 12;
 const TRY_AGAIN_MS = 3000;
@@ -145,10 +147,13 @@ export class Person {
   }
 
   /**
-   * The thief uses up one passcode after the other, and then guesses more often at the recovery code than a passcode
-   * would allow. This makes sure that every run tries the limit and the delays, however the faults fell.
+   * The owner gets in while the thief's guesses cause the longest delay. Then the thief uses up one passcode after the
+   * other, and guesses more often at the recovery code than a passcode would allow. So every run tries the limit and
+   * the delays, after a success and after a deposit, however the faults fell.
    */
   async #loseGuesses(passcodes: number): Promise<void> {
+    await this.#drain(AbortSignal.timeout(DRAIN_MS), SPARED);
+    await until('opened', () => this.#recover('phone', this.#passcode));
     for (let drained = 0; drained < passcodes; drained += 1) {
       await this.#logIn();
       if (drained > 0) await until('deposited', () => this.#deposit('phone'));
@@ -244,8 +249,8 @@ export class Person {
     return this.#history.during(begun, recover, (got) => this.#recovered(got, this.#stolen.get(passcode)));
   }
 
-  async #drain(stop: AbortSignal): Promise<object> {
-    this.#isDrained = await drain((isForged) => this.#recover(GREEDY, 'mistyped', isForged), stop);
+  async #drain(stop: AbortSignal, sparing?: number): Promise<object> {
+    this.#isDrained = await drain((isForged) => this.#recover(GREEDY, 'mistyped', isForged), stop, sparing);
     return NOTHING;
   }
 

@@ -40,8 +40,8 @@ def impossible_outcomes(acts):
 def code_fails(acts, told, final):
     """The recovery code opens, whatever happens to the passcode and however often a thief guesses. No other code does.
 
-    Each person adds one code before the first fault, and nobody replaces it. A device waits only after 64 requests of
-    its own. One act sends fewer: it has 16 rounds, and asks a further node only after three seconds of silence.
+    Each person adds one code before the first fault, and nobody replaces it. A device waits only after 64 guesses of
+    its own. After `final` nobody else guesses at the same time, so a repeat counts once, and a first act makes 16 at most.
     """
     for act in acts:
         is_called_wrong = act.act == "open code" and act.outcome == "wrong" and act.told["sure"]
@@ -49,8 +49,8 @@ def code_fails(acts, told, final):
             yield f"the recovery code opens nothing: {act}"
         if act.act == "guess code" and act.outcome == "opened":
             yield f"a recovery code opened that nobody set: {act}"
-        has_tried = any(one.device == act.device and one.begin < act.begin for one in acts)
-        if act.outcome == "waiting" and act.act != "add code" and act.told["waitMs"] > CODE_PACE_MS * has_tried:
+        may_wait = act.begin < final or any(one.device == act.device and one.begin < act.begin for one in acts)
+        if act.outcome == "waiting" and act.act != "add code" and act.told["waitMs"] > (CODE_PACE_MS if may_wait else 0):
             yield f"a device had to wait at the recovery code: {act}"
     successes = [act for act in acts if act.act == "open code" and act.outcome == "opened" and act.told["confirmed"]]
     if acts and not any(act.act == "open code" and act.outcome == "opened" and act.begin >= final for act in acts):

@@ -104,8 +104,8 @@ it.each<[string, readonly Act[], Around]>([
   ['a delay that runs out', [DEPOSIT], { ...DELAYS, ending: [...guesses(3), pause(400), waits(500)] }],
   [
     'a wait at the recovery code after earlier tries',
-    [DEPOSIT, CODE, atCode('guess code', wrong), atCode('open code', { outcome: 'waiting', waitMs: 10_000 })],
-    CODE_OPENS,
+    [DEPOSIT, CODE],
+    { ending: [atCode('guess code', wrong), atCode('open code', { outcome: 'waiting', waitMs: 10_000 }), ...CODE_OPENS.ending] },
   ],
 ])('the judge accepts %s', (_what, acts, around) => {
   expect(judge(acts, around).findings).toEqual([]);
@@ -132,7 +132,7 @@ it.each<[string, readonly Act[], RegExp, Around?]>([
     'a run in which nobody asks for an eleventh guess',
     [DEPOSIT],
     /only 0 of 1 passcodes/,
-    { drains: 1, ending: [...guesses(10), LAST_GUESS] },
+    { drains: 1, ending: [phone('recover', 'last', { ...opened, generation: 9 }), ...guesses(10), LAST_GUESS] },
   ],
   ['a guess without its delay', [DEPOSIT, ...guesses(3)], /after 3 wrong guesses, the next was answered within 150 ms/, DELAYS],
   ['a guess just before its delay is over', [DEPOSIT, ...guesses(3), pause(790)], /answered within 990 ms/, DELAYS],
@@ -157,14 +157,20 @@ it.each<[string, readonly Act[], RegExp, Around?]>([
     /recovery code opens nothing: /,
     CODE_OPENS,
   ],
+  [
+    'a long wait at the recovery code',
+    [DEPOSIT, CODE, atCode('open code', { outcome: 'waiting', waitMs: 10_001 })],
+    /had to wait at/,
+    CODE_OPENS,
+  ],
   ['a recovery code that stays out', [DEPOSIT, CODE], /recovery code opens nothing any more/],
   ['a recovery code that nobody set', [DEPOSIT, CODE, thief('guess code', '', opened)], /code opened that nobody set/, CODE_OPENS],
   ['a recovery code that opens another key', [DEPOSIT, CODE, atCode('open code', { ...opened, right: false })], /another key/, CODE_OPENS],
   [
     "an owner who waits for a thief's guesses at the code",
-    [DEPOSIT, CODE, thief('guess code', '', wrong), atCode('open code', { outcome: 'waiting', waitMs: 1 })],
+    [DEPOSIT, CODE],
     /had to wait at the recovery code/,
-    CODE_OPENS,
+    { ending: [thief('guess code', '', wrong), atCode('open code', { outcome: 'waiting', waitMs: 1 }), ...CODE_OPENS.ending] },
   ],
   [
     'a use of the recovery code that nobody was told',
