@@ -8,6 +8,7 @@
 import { cpus } from 'node:os';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { helpIfAsked } from '../help.ts';
 import { backup } from './backup.ts';
 import { built } from './built.ts';
 import { closeAll } from './closing.ts';
@@ -23,6 +24,7 @@ import { results, round, tell } from './report.ts';
 import { slots } from './slots.ts';
 import { tokenCeiling } from './token-ceiling.ts';
 
+helpIfAsked(import.meta.filename);
 const { values } = parseArgs({
   options: {
     quick: { type: 'boolean', default: false },

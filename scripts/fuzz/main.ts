@@ -15,6 +15,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { asBytes } from '../../test/fuzz/parser.ts';
+import { helpIfAsked } from '../help.ts';
 import { bundleTargets } from './bundle.ts';
 import { dictionaryOf, keepSome } from './corpus.ts';
 import { targets } from './targets.ts';
@@ -22,6 +23,7 @@ import { targets } from './targets.ts';
 const ROOT = join(import.meta.dirname, '../..');
 const INPUT_BYTES_MAX = 16_384;
 
+helpIfAsked(import.meta.filename);
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: { seconds: { type: 'string', default: '60' }, inputs: { type: 'string' }, keep: { type: 'boolean', default: false } },

@@ -12,6 +12,7 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { helpIfAsked } from '../help.ts';
 import type { Mutant } from './mutant.ts';
 import { table } from './table.ts';
 import { Copy, type Outcome, runsFor } from './tests.ts';
@@ -24,6 +25,7 @@ type Verdict =
 const ROOT = join(import.meta.dirname, '../..');
 const COPIED = ['src', 'test', 'scripts', 'docs', 'softhsm', 'package.json', 'package-lock.json', 'tsconfig.json', 'vitest.config.ts'];
 
+helpIfAsked(import.meta.filename);
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {

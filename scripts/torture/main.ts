@@ -13,6 +13,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { Chance } from '../../test/simulation/random.ts';
+import { helpIfAsked } from '../help.ts';
 import { PYTHON } from './event-service.ts';
 import { HANDS } from './hands.ts';
 import { History } from './history.ts';
@@ -30,6 +31,7 @@ const LONG_MINUTES = 10;
 const LOOK_MS = 1000;
 const WAITING = /^holdfast_notices_waiting\S* [1-9]/m;
 
+helpIfAsked(import.meta.filename);
 const { values } = parseArgs({
   options: {
     minutes: { type: 'string', default: '3' },
