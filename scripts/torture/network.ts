@@ -70,7 +70,7 @@ export class Network {
       if (isLost && this.#chance.happens(0.5)) throw new Error('this request was lost');
       const answer = await fetch(url, init);
       if (!isLost) return answer;
-      await answer.arrayBuffer();
+      await new Response(answer.body).arrayBuffer();
       throw new Error('this answer was lost');
     };
   }

@@ -15,7 +15,12 @@ import { newRequestId, REQUEST_ID_HEADER, traceparentOf } from '../protocol/code
 import { agreedAmong } from '../protocol/quorum/client/agreed.ts';
 import type { WayIn } from '../protocol/registration/slot.ts';
 
-export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
+/** The parts of a `Response` that clients read. */
+export interface Answer extends Pick<Response, 'ok' | 'status' | 'body'> {
+  readonly headers: Iterable<[string, string]>;
+}
+
+export type Fetch = (url: string, init: RequestInit) => Promise<Answer>;
 
 /** The fleet bundle that the client has. A node that serves another one sends it along. */
 export interface BundleExchange {

@@ -28,6 +28,11 @@ export interface Passkey extends Pick<PasskeyCredential, 'name' | 'relyingParty'
   readonly registration: Registration;
 }
 
+/** Reads the passkey from the registration in force at its way in. */
+export function passkeyOf(way: WayIn, registration: Registration): Passkey {
+  return { way, registration, ...decodeCredential(registration.core.credential) };
+}
+
 /** A passkey to add. */
 export interface NewPasskey extends Pick<DepositOptions, 'authority' | 'owner'> {
   /** The person's name for it, such as "blue YubiKey": at most 64 bytes, and no other passkey's. Nodes can read it. */
@@ -169,7 +174,7 @@ export class PasskeyClient extends VaultClient {
   async #passkeyAt(way: WayIn): Promise<Passkey | undefined> {
     const { registration } = await this.status(way);
     if (registration === undefined || registration.core.tombstone) return undefined;
-    return { way, registration, ...decodeCredential(registration.core.credential) };
+    return passkeyOf(way, registration);
   }
 
   async #hasOtherWay(): Promise<boolean> {

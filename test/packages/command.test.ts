@@ -86,7 +86,7 @@ describe('with its addons compiled, the package', () => {
     expect(readFileSync(join(project, 'back/file')).equals(content)).toBe(true);
     expect(onDevice(['status'])).toMatchObject({
       stdout: expect.stringContaining('10 guesses left'),
-      packages: ['commander', 'holdfast', 'undici'],
+      packages: ['commander', 'holdfast'],
     });
   });
 

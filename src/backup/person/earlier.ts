@@ -2,14 +2,12 @@
  * Ways in from before a new backup key. A new passcode does not replace them: they open the earlier backups, and
  * whoever has one still controls the account (docs/design.md, "Accounts that change hands").
  */
-import type { VaultClient } from '../../client/vault-client.ts';
 import type { WayKind } from '../../protocol/registration/slot.ts';
-import { opensKeyOf, waysInForce } from './account.ts';
+import { type InForce, opensKeyOf } from './account.ts';
 import type { Say } from './say.ts';
 
-/** Warns of a recovery code and of passkeys that open another backup key than the passcode. @throws `no-quorum` */
-export async function warnOfEarlierKey(client: VaultClient, say: Say): Promise<void> {
-  const [passcode, ...others] = await waysInForce(client);
+/** Warns of a recovery code and of passkeys that open another backup key than the passcode. */
+export function warnOfEarlierKey([passcode, ...others]: readonly InForce[], say: Say): void {
   if (passcode?.way.kind !== 'passcode') return;
   const earlier = others.filter(({ registration }) => !opensKeyOf(registration, passcode.registration.core.ownerKey));
   const has = (kind: WayKind) => earlier.some(({ way }) => way.kind === kind);

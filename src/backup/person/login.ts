@@ -4,9 +4,11 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import * as oauth from 'oauth4webapi';
-import type { Fetch } from '../../client/fleet-http.ts';
+import type { Answer, Fetch } from '../../client/fleet-http.ts';
 import { type ClientKey, clientKeyOf, generateClientKey } from '../../client/key.ts';
+import { fromUtf8 } from '../../protocol/base/bytes.ts';
 import { fail, HoldfastError } from '../../protocol/base/errors.ts';
+import { readAtMost } from '../../protocol/base/read-at-most.ts';
 import * as v from '../../protocol/base/schema.ts';
 import { examine } from '../../protocol/base/schema-parse.ts';
 import { Secret } from '../../protocol/base/secret.ts';
@@ -23,6 +25,8 @@ export interface Entrance {
 }
 
 const LOGIN_LIMIT_MS = 10_000;
+/** Much more than a pass. */
+const REPLY_BYTES_MAX = 1 << 20;
 /** A pass with less time left could expire in the middle of a guess. */
 const SPARE_MS = 120_000;
 /** A smaller difference is unlikely to be the cause of a refusal. */
@@ -38,15 +42,18 @@ export async function logIn(home: DeviceHome, { accounts, user }: Profile, fetch
     method: 'POST',
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify({ user, clientKey: clientKeyJwk(clientKey.publicKey) }),
+    redirect: 'error',
     signal: AbortSignal.timeout(LOGIN_LIMIT_MS),
   }).catch((error: unknown) => fail('account-service-away', `${accounts} cannot be reached: ${whyFetchFailed(error)}`, {}, error));
   if (response.status >= 500) return fail('account-service-away', `${accounts} does not work`, { status: response.status });
   if (!response.ok) return fail('pass-refused', `the account service refused the login of ${user}`, { status: response.status });
   // The answer may be something else, such as the login page of a hotel's network.
-  const reply = examine(loginReply, await response.json().catch(() => undefined));
+  const reply = examine(loginReply, await jsonOf(response).catch(() => undefined));
   if (!reply.success) return fail('pass-refused', `the server at ${accounts} is not an account service`);
   return { clientKey, pass: new Secret(reply.output.pass) };
 }
+
+const jsonOf = async (answer: Answer): Promise<unknown> => JSON.parse(fromUtf8(await readAtMost(answer, REPLY_BYTES_MAX)));
 
 /**
  * Uses the login that this device keeps. One command at a time renews it: most providers accept a refresh token only

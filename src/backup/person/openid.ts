@@ -6,7 +6,7 @@
  * These functions store nothing. They trust the provider only for a person's identity.
  */
 import * as oauth from 'oauth4webapi';
-import type { Fetch } from '../../client/fleet-http.ts';
+import type { Answer, Fetch } from '../../client/fleet-http.ts';
 
 /** The OpenID provider at which users sign in. */
 export interface Provider {
@@ -77,9 +77,11 @@ function reaching({ issuer, fetch }: Provider) {
     signal: () => AbortSignal.timeout(LIMIT_MS),
     // Allow plain HTTP only for a development provider on this machine.
     [oauth.allowInsecureRequests]: protocol === 'http:' && ['127.0.0.1', 'localhost'].includes(hostname),
-    ...(fetch && { [oauth.customFetch]: (url: string, init: object) => fetch(url, init) }),
+    ...(fetch && { [oauth.customFetch]: async (url: string, init: object) => responseOf(await fetch(url, init)) }),
   };
 }
+
+const responseOf = ({ body, status, headers }: Answer): Response => new Response(body, { status, headers: [...headers] });
 
 export async function discover(provider: Provider): Promise<oauth.AuthorizationServer> {
   const issuer = new URL(provider.issuer);

@@ -12,7 +12,7 @@ import { ALL_WAYS, PASSCODE } from '../../protocol/registration/slot.ts';
 import type { Signed } from '../../protocol/statements/signed.ts';
 import type { Deposit } from '../archive/header.ts';
 import { type BackupKey, recipientOf } from '../archive/key.ts';
-import { inForce, opensKeyOf } from './account.ts';
+import { inForce, opensKeyOf, waysInForce } from './account.ts';
 import { expectDeposited, makeNote } from './deposited.ts';
 import { warnOfEarlierKey } from './earlier.ts';
 import { actFor } from './freed.ts';
@@ -79,7 +79,7 @@ export async function setPasscode(
     await home.save(await backingUp(profile, key, backup));
     // The new key is in force, so a failure here must not end the command as if the deposit had failed.
     const untold = () => say('the nodes did not say whether other ways in still open the earlier key: see holdfast status');
-    if (anew) await warnOfEarlierKey(client, say).catch(untold);
+    if (anew) await waysInForce(client).then((ways) => warnOfEarlierKey(ways, say), untold);
     if (profile.key && given === undefined) say('this device still keeps your earlier key: restore uses it for the backups made so far');
     return backup;
   };

@@ -1,5 +1,6 @@
 /** Reports the state of this device's account (account.ts). */
-import { type AccountStatus, tellAccount } from './account.ts';
+import { passkeyOf } from '../../client/passkeys.ts';
+import { type AccountStatus, tellAccount, waysInForce } from './account.ts';
 import { warnOfEarlierKey } from './earlier.ts';
 import type { DeviceHome } from './home.ts';
 import type { Say } from './say.ts';
@@ -10,7 +11,9 @@ export type { AccountStatus };
 /** @throws `no-quorum` */
 export function tellStatus(home: DeviceHome, say: Say): Promise<AccountStatus> {
   return visit(home, say, async (session) => {
-    await warnOfEarlierKey(session.client, say);
-    return tellAccount(session, session.client.passkeys());
+    const ways = await waysInForce(session.client);
+    warnOfEarlierKey(ways, say);
+    const passkeys = ways.flatMap(({ way, registration }) => (way.kind === 'passkey' ? passkeyOf(way, registration) : []));
+    return tellAccount(session, Promise.resolve(passkeys));
   });
 }

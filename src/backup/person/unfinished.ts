@@ -12,9 +12,11 @@ import { inForce } from './account.ts';
 import { recipientOfNote } from './deposited.ts';
 import type { DeviceHome, Profile } from './home.ts';
 import { describeSeconds, nameOf } from './names.ts';
-import { inUse, ownerOfScalar } from './owner.ts';
 import type { Say } from './say.ts';
 import { type DeviceSession, depositAt } from './session.ts';
+
+/** Few visits find unfinished business, and this module loads the code of age. */
+const loadOwner = () => import('./owner.ts');
 
 /** @returns the updated profile */
 export async function finishBusiness(home: DeviceHome, profile: Profile, session: DeviceSession, say: Say): Promise<Profile> {
@@ -27,6 +29,7 @@ export async function finishBusiness(home: DeviceHome, profile: Profile, session
   const recipient = recipientOfNote(outcome.note);
   if (recipient === profile.backup?.recipient) return profile;
   const { backup: _, ...rest } = profile;
+  const { inUse } = await loadOwner();
   const now = recipient === undefined ? rest : inUse(profile, { backup: depositAt(session, recipient) });
   await home.save(now);
   say(`finished an earlier change: ${recipient === undefined ? 'the backup key is deleted' : IN_FORCE}`);
@@ -44,6 +47,7 @@ async function settle(home: DeviceHome, profile: Profile, client: VaultClient, s
   const { begun = [], ...rest } = profile;
   const here = begun.filter(({ backup }) => backup.fleet === client.fleet);
   if (here.length === 0) return undefined;
+  const { inUse, ownerOfScalar } = await loadOwner();
   const standing = await trying(say, () => inForce(client, PASSCODE));
   const found = standing && here.find(({ owner }) => equalBytes(standing.core.ownerKey, ownerOfScalar(owner).publicKey));
   if (found === undefined) return undefined;

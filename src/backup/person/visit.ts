@@ -1,7 +1,6 @@
 /** Visits a fleet: gets its keys, logs in, finishes earlier operations, does the work, and closes all connections. */
 import { readFile } from 'node:fs/promises';
 import type { Fetch } from '../../client/fleet-http.ts';
-import { fetchWith } from '../../client/node/index.ts';
 import type { Id } from '../../protocol/base/bytes.ts';
 import { fail } from '../../protocol/base/errors.ts';
 import { type FleetKeys, readFleetKeys } from './fleet-keys.ts';
@@ -10,6 +9,7 @@ import { signIn } from './login.ts';
 import type { Say } from './say.ts';
 import { type DeviceSession, openSession } from './session.ts';
 import { finishBusiness } from './unfinished.ts';
+import { openWeb } from './web.ts';
 
 export interface Visit extends DeviceSession {
   readonly profile: Profile;
@@ -46,7 +46,7 @@ export async function withFleetKeys<T>(
 }
 
 async function withWeb<T>({ caFile }: Published, work: (fetch: Fetch) => Promise<T>): Promise<T> {
-  const web = fetchWith(caFile === undefined ? undefined : await readFile(caFile, 'utf8'));
+  const web = openWeb(caFile === undefined ? undefined : await readFile(caFile, 'utf8'));
   try {
     return await work(web.fetch);
   } finally {

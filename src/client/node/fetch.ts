@@ -1,9 +1,8 @@
 /** A `fetch` that trusts your own certification authority, for fleets whose certificates the system does not trust. */
-import type { Fetch } from '../fleet-http.ts';
 
 /** A `fetch` with its own connections. */
 export interface Web {
-  readonly fetch: Fetch;
+  readonly fetch: (url: string, init: RequestInit) => Promise<Response>;
   /**
    * Closes all connections.
    * @throws nothing
