@@ -105,7 +105,7 @@ export async function writeSmall(fd: number, chunks: AsyncIterable<Uint8Array>):
 }
 
 /** Writes all bytes. A disk that becomes full accepts a partial write, and reports the error only on the next one. */
-async function writeAll(file: FileHandle, bytes: Uint8Array, position: number): Promise<void> {
+export async function writeAll(file: FileHandle, bytes: Uint8Array, position: number): Promise<void> {
   for (let at = 0; at < bytes.length; ) at += (await file.write(bytes, at, bytes.length - at, position + at)).bytesWritten;
 }
 

@@ -4,11 +4,11 @@ import { dirname, join } from 'node:path';
 import { fail } from '../../protocol/base/errors.ts';
 import { type Clock, type Random, systemClock, systemRandom } from '../../protocol/base/ports.ts';
 import { isAbandoned, ownName } from './aside.ts';
-import { nameDisk, readChunks, writeChunks } from './disk.ts';
+import { writeDirect } from './direct.ts';
+import { nameDisk, readChunks } from './disk.ts';
 import { counting } from './progress.ts';
 import type { Stored, Target } from './target.ts';
 
-const FLUSH_BYTES = 1 << 26;
 const PARTIAL = '.partial';
 
 /**
@@ -27,7 +27,7 @@ export function folderTarget(folder: string, random: Random = systemRandom, cloc
       try {
         const file = await open(partial, 'wx', 0o600);
         try {
-          await writeChunks(file, counting(stored)(bytes), { flushBytes: FLUSH_BYTES });
+          await writeDirect(file, counting(stored)(bytes));
           await file.sync();
         } finally {
           await file.close();
