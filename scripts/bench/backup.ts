@@ -1,6 +1,7 @@
 /**
  * Measures how fast a backup is made and restored, compared with Debian's `age` and with the plain cipher of
- * node:crypto, on the same file.
+ * node:crypto, on the same file. It runs the built program: from the sources, the cipher's thread would first strip
+ * their types.
  */
 import { execFile } from 'node:child_process';
 import { createCipheriv, randomBytes } from 'node:crypto';
@@ -8,11 +9,10 @@ import { createReadStream, createWriteStream, mkdirSync, rmSync, writeFileSync }
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { promisify } from 'node:util';
-import { archive } from '../../src/backup/archive/archive.ts';
 import { ARCHIVE_FILE } from '../../src/backup/archive/header.ts';
 import { x25519IdentityOf, x25519RecipientOf } from '../../src/backup/archive/key.ts';
-import { restore } from '../../src/backup/archive/restore.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
+import { buildProgram } from './built.ts';
 import { temporaryFolder } from './closing.ts';
 import { report, round, tell } from './report.ts';
 
@@ -61,11 +61,24 @@ async function fastest<Name extends string>(output: string, works: Readonly<Reco
   return bestMs;
 }
 
+async function loadProgram(folder: string) {
+  mkdirSync(folder);
+  buildProgram(folder);
+  const load = <T>(name: string): Promise<T> => import(join(folder, `src/backup/archive/${name}.js`));
+  return {
+    ...(await load<typeof import('../../src/backup/archive/archive.ts')>('archive')),
+    ...(await load<typeof import('../../src/backup/archive/folder.ts')>('folder')),
+    ...(await load<typeof import('../../src/backup/archive/restore.ts')>('restore')),
+    ...(await load<typeof import('../../src/backup/archive/versions.ts')>('versions')),
+  };
+}
+
 export async function backup(sizeMiB: number): Promise<void> {
-  tell(`a backup of ${sizeMiB} MiB`);
   const { folder, remove } = temporaryFolder();
   const at = (...path: string[]) => join(folder, ...path);
   try {
+    const { archive, folderTarget, restore, writeVersion } = await loadProgram(at('program'));
+    tell(`a backup of ${sizeMiB} MiB`);
     mkdirSync(at('source'));
     const block = randomBytes(MIB);
     for (let i = 0; i < sizeMiB; i += 1) writeFileSync(at('source', 'file'), block, { flag: 'a' });
@@ -78,8 +91,12 @@ export async function backup(sizeMiB: number): Promise<void> {
     const none = { count: 0, first: [] };
     const record = { device: '', folder, files, bytes, archive: { bytes, sha256, header }, leftOut: none, changed: none, notKept: {} };
     const age = (to: string) => run('age', ['-r', recipient, '-o', to, file]);
+    const maker = { device: '00000000', recordKey: undefined };
+    // Otherwise the first turns would share the disk with the writing of the source.
+    await run('sync', [file]);
     const ms = await fastest(at('output'), {
       holdfast: (to) => archive(at('source'), recipient, to, nothing),
+      verified: (to) => writeVersion(at('source'), folderTarget(to), { recipient }, maker, nothing),
       age,
       ageSynced: (to) => age(to).then(() => run('sync', [to])),
       bareCipher: (to) => bareCipher(file, to),
@@ -95,6 +112,7 @@ export async function backup(sizeMiB: number): Promise<void> {
       ofAge: round(ms.age / ms.holdfast),
       // A backup counts as made only when it is on the disk, so compare it with an `age` that syncs as well.
       ofAgeSynced: round(ms.ageSynced / ms.holdfast),
+      verifiedOfAge: round(ms.age / ms.verified),
       ofBareCipher: round(ms.bareCipher / ms.holdfast),
       restoreOfAge: round(ms.ageRestore / ms.holdfastRestore),
       recordedRestoreOfAge: round(ms.ageRestore / ms.recordedRestore),

@@ -1,6 +1,7 @@
 /**
  * Measures what a node of a release costs when idle and under load, and how long the command takes to
- * start. It builds the program as releases have it. Other benches run the sources, where each node takes more memory.
+ * start. It builds the program as releases have it. Other benches of nodes run the sources, where each node takes
+ * more memory.
  */
 import { execFileSync } from 'node:child_process';
 import { symlinkSync } from 'node:fs';
@@ -14,22 +15,25 @@ import { DevelopmentFleet } from './development-fleet.ts';
 import { moduleAt } from './distant.ts';
 import { type FleetLoad, peopleOf } from './fleet-recoveries.ts';
 import { type Loaded, requireAllDone } from './load.ts';
-import { percentile, report, round, tell } from './report.ts';
+import { report, round, tell } from './report.ts';
+import { startsAlone, startsWithFleet } from './starts.ts';
 
 const PROJECT = join(import.meta.dirname, '../..');
-const STARTS = 9;
+
+/** @param folder an empty folder */
+export function buildProgram(folder: string): void {
+  tell('building the program');
+  for (const plan of packages) if (plan.name === 'holdfast') buildPackage(plan, folder);
+  symlinkSync(join(PROJECT, 'node_modules'), join(folder, 'node_modules'));
+}
 
 /** @param restMs how long the nodes idle before the measurement, and again during it */
 export async function built(how: FleetLoad, restMs: number): Promise<void> {
-  tell('building the program');
   const { folder, remove } = temporaryFolder();
-  for (const plan of packages) if (plan.name === 'holdfast') buildPackage(plan, folder);
-  symlinkSync(join(PROJECT, 'node_modules'), join(folder, 'node_modules'));
+  buildProgram(folder);
   execFileSync(join(PROJECT, 'scripts/build-provider'), [folder]);
   const main = join(folder, 'src/cli/main.js');
-  const nothing = cpuMsOf(folder, '-e', '0');
-  const [helpMs, statusMs] = [cpuMsOf(folder, main, '--help'), cpuMsOf(folder, main, 'status')];
-  report('command', { nothingMs: nothing, helpMs, statusMs, helpOfNode: round(helpMs / nothing), statusOfNode: round(statusMs / nothing) });
+  startsAlone(main, folder);
 
   const at = await DevelopmentFleet.make(how.nodes, moduleAt(how.deviceMs));
   try {
@@ -55,6 +59,7 @@ export async function built(how: FleetLoad, restMs: number): Promise<void> {
     const [halfwayMiB, loadedMiB] = [await loadedForHalf(), await loadedForHalf()];
     report('node', { nodes: how.nodes, idleMiB, idleCpuPercent: cpuPercent, recoveries, halfwayMiB, loadedMiB });
     await clients.end();
+    startsWithFleet(main, folder, at);
   } finally {
     await at.remove();
     await remove();
@@ -62,19 +67,3 @@ export async function built(how: FleetLoad, restMs: number): Promise<void> {
 }
 
 const most = (values: readonly number[]): number => Math.max(...values);
-
-/** @returns the CPU time of Node with these arguments, in a home without a device: the median of several runs */
-function cpuMsOf(home: string, ...args: readonly string[]): number {
-  const once = (): number => {
-    const times = execFileSync('bash', ['-c', '"$0" "$@" >/dev/null 2>&1; times', process.execPath, ...args], {
-      encoding: 'utf8',
-      env: { PATH: process.env['PATH'], HOME: home },
-    });
-    const ofChildren = times.split('\n')[1] ?? '';
-    return [...ofChildren.matchAll(/(\d+)m([\d.]+)s/g)].reduce(
-      (sum, [, minutes, seconds]) => sum + 60_000 * Number(minutes) + 1000 * Number(seconds),
-      0,
-    );
-  };
-  return percentile(Array.from({ length: STARTS }, once), 0.5);
-}

@@ -60,7 +60,8 @@ const GOALS: readonly Goal[] = [
   { measure: 'the same under load', bench: 'node', figure: 'loadedMiB', before: 470, goal: 180 },
   { measure: 'CPU of an idle node, % of a core', bench: 'node', figure: 'idleCpuPercent', before: 3, goal: 0.2 },
   { measure: 'CPU of `holdfast --help` by `node -e 0`', bench: 'command', figure: 'helpOfNode', before: 12, goal: 3 },
-  { measure: 'the same for `holdfast status`', bench: 'command', figure: 'statusOfNode', before: 12, goal: 3 },
+  { measure: 'the same for `holdfast status`, not set up', bench: 'command', figure: 'statusOfNode', before: 12, goal: 3 },
+  { measure: 'the same with a fleet', bench: 'command-with-fleet', figure: 'statusOfNode', before: 23, goal: 3 },
   { measure: "certified guesses by etcd's writes", bench: 'etcd', figure: 'ofEtcd', where: { nodes: 3 }, before: 0.045, goal: 0.15 },
   {
     measure: 'a million slots by ten thousand',
@@ -72,7 +73,9 @@ const GOALS: readonly Goal[] = [
   },
   { measure: 'backup by `age`', bench: 'backup', figure: 'ofAge', before: 0.68, goal: 1 },
   { measure: 'the same, both on the disk', bench: 'backup', figure: 'ofAgeSynced', before: 1.01, goal: 1 },
+  { measure: 'backup and reading it back, by `age`', bench: 'backup', figure: 'verifiedOfAge', goal: 1 },
   { measure: 'restore by `age`', bench: 'backup', figure: 'restoreOfAge', before: 0.85, goal: 1 },
+  { measure: 'the same, checked against its record', bench: 'backup', figure: 'recordedRestoreOfAge', goal: 1 },
 ];
 
 /** @param results of this run @returns a line for each goal that the run measured; the latest result counts */
