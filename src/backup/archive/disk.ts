@@ -77,10 +77,15 @@ export async function writeChunks(
  * Reads a whole file. It reuses its memory, because allocating takes as long as reading. Each chunk is valid only
  * until the next one is requested.
  * @param from the first byte to read
+ * @param room returns memory for one chunk
  */
-export async function* readChunks(file: FileHandle, from = 0): AsyncGenerator<Uint8Array> {
-  const memory = [0, 1].map(() => Buffer.allocUnsafeSlow(READ_BYTES));
-  const readFrom = (position: number) => file.read(memory.reverse()[0] as Buffer, 0, READ_BYTES, position);
+export async function* readChunks(
+  file: FileHandle,
+  from = 0,
+  room = (): Uint8Array => Buffer.allocUnsafeSlow(READ_BYTES),
+): AsyncGenerator<Uint8Array> {
+  const memory = [room(), room()];
+  const readFrom = (position: number) => file.read(memory.reverse()[0] as Uint8Array, { position });
   let reading = readFrom(from);
   for (let at = from; ; ) {
     const { buffer, bytesRead } = await reading;

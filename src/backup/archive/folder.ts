@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { fail } from '../../protocol/base/errors.ts';
 import { type Clock, type Random, systemClock, systemRandom } from '../../protocol/base/ports.ts';
 import { isAbandoned, ownName } from './aside.ts';
-import { writeDirect } from './direct.ts';
+import { readDirect, writeDirect } from './direct.ts';
 import { nameDisk, readChunks } from './disk.ts';
 import { counting } from './progress.ts';
 import type { Stored, Target } from './target.ts';
@@ -44,13 +44,13 @@ export function folderTarget(folder: string, random: Random = systemRandom, cloc
       if (top !== folder) await syncFolder(top);
     },
 
-    async *read(name, from) {
+    async *read(name, from, uncached) {
       const file = await open(join(folder, name)).catch((error: NodeJS.ErrnoException) => {
         if (error.code === 'ENOENT') return fail('path', `${join(folder, name)} is missing`);
         throw error;
       });
       try {
-        yield* readChunks(file, from);
+        yield* (uncached ? readDirect : readChunks)(file, from);
       } finally {
         await file.close();
       }

@@ -21,8 +21,13 @@ export interface Target {
    * @param once refuses to replace an object, as far as the store can
    */
   write(name: string, bytes: AsyncIterable<Uint8Array>, stored?: (bytes: number) => void, once?: 'once'): Promise<void>;
-  /** @param from the first byte to read. Each chunk is valid only until the next one is requested. @throws `path` */
-  read(name: string, from?: number): AsyncIterable<Uint8Array>;
+  /**
+   * Each chunk is valid only until the next one is requested.
+   * @param from the first byte to read
+   * @param uncached avoids the cache of this device, as far as its system can
+   * @throws `path`
+   */
+  read(name: string, from?: number, uncached?: 'uncached'): AsyncIterable<Uint8Array>;
   /** @returns undefined if there is no such object */
   look(name: string): Promise<Stored | undefined>;
   /**

@@ -70,7 +70,7 @@ export async function writeVersion(
 async function readBack(at: Target, { bytes, sha256 }: Archived, progress: () => void): Promise<void> {
   const digest = createHash('sha256');
   let got = 0;
-  for await (const chunk of at.read(ARCHIVE_FILE)) {
+  for await (const chunk of at.read(ARCHIVE_FILE, 0, 'uncached')) {
     digest.update(chunk);
     got += chunk.length;
     progress();

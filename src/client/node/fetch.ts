@@ -2,6 +2,7 @@
 
 /** A `fetch` with its own connections. */
 export interface Web {
+  /** Makes a request, as the global `fetch` does. */
   readonly fetch: (url: string, init: RequestInit) => Promise<Response>;
   /**
    * Closes all connections.

@@ -15,10 +15,10 @@ const root = mkdtempSync(join(tmpdir(), 'holdfast-direct-'));
 const bytes = randomBytes(3 * DIRECT_BYTES + 1000);
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
-async function writeAndRead(folder: string): Promise<void> {
+async function writeAndRead(folder: string, from = 0): Promise<void> {
   const target = folderTarget(folder);
   await target.write('name', inPieces(bytes, 700_001));
-  expect((await all(target.read('name'))).equals(bytes)).toBe(true);
+  expect((await all(target.read('name', from, 'uncached'))).equals(bytes.subarray(from))).toBe(true);
 }
 
 function mounted({ skip, onTestFinished }: TestContext, ...how: readonly string[]): string {
@@ -32,8 +32,10 @@ it('a backup is read back from the disk, and not from memory', async ({ skip }) 
   skip(statfsSync(root).type !== EXT4, 'other file systems may have no disk, or ignore O_DIRECT');
   const before = process.resourceUsage().fsRead;
   await writeAndRead(root);
-  expect(512 * (process.resourceUsage().fsRead - before)).toBeGreaterThanOrEqual(3 * DIRECT_BYTES);
+  expect(512 * (process.resourceUsage().fsRead - before)).toBeGreaterThanOrEqual(bytes.length);
 });
+
+it('a read that O_DIRECT refuses goes through the cache', () => writeAndRead(root, 1));
 
 it('a file system that refuses O_DIRECT still takes a backup', (context) => writeAndRead(mounted(context, '-t', 'ramfs')));
 

@@ -155,6 +155,7 @@ describe(
       expect(await device.json(['passkey', 'list'])).toEqual([
         { name: 'blue key', relyingParty: 'vault.example', origins: ['https://vault.example'] },
       ]);
+      expect(await device.json(['status'])).toMatchObject({ passkeys: ['blue key'] });
       expect(await device.json(['passkey', 'remove', 'blue key'])).toEqual({ removed: 'blue key' });
       expect(await device.json(['passkey', 'list'])).toEqual([]);
       // Another device, whose owner key is not the account's: the passcode removes the passkey at once.
