@@ -60,6 +60,6 @@ export function hidingLocks(fetch: Fetch): Fetch {
   return async (url, init) => {
     const answer = await fetch(url, init);
     if (!url.endsWith('/status')) return answer;
-    return Response.json({ ...((await answer.json()) as object), lock: undefined }, { status: answer.status });
+    return Response.json({ ...((await new Response(answer.body).json()) as object), lock: undefined }, { status: answer.status });
   };
 }
