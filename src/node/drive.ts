@@ -24,7 +24,7 @@ import type { Verify } from '../protocol/statements/signed.ts';
 import { verifyAssertion } from './assertion.ts';
 import { type Attention, attentionOf } from './attention.ts';
 import { DevicePace } from './device-pace.ts';
-import { guessMarks } from './guess-mark.ts';
+import { markOf } from './guess-mark.ts';
 import { LastCounted } from './last-counted.ts';
 import type { Machines } from './machines.ts';
 import { Nonces } from './nonces.ts';
@@ -93,7 +93,6 @@ export class Driver {
   readonly #counted: LastCounted;
   readonly #pace: DevicePace;
   readonly #nonces: Nonces;
-  readonly #markOf: ReturnType<typeof guessMarks>;
   readonly #now: () => Moment;
   readonly #began: Moment;
   /** Slots that the store lists as due for a lock, as far as this process knows. */
@@ -109,7 +108,6 @@ export class Driver {
     this.#counted = new LastCounted(Math.max(parts.lockDelayMs, ...parts.rulesOf().guessDelaysMs), parts.monotonicMs);
     this.#pace = new DevicePace(parts.monotonicMs);
     this.#nonces = new Nonces(parts.monotonicMs);
-    this.#markOf = guessMarks(parts.token.tag);
   }
 
   /**
@@ -176,7 +174,7 @@ export class Driver {
         return sequence;
       }
       case 'mark':
-        return this.#markOf(effect.slot, effect.element);
+        return markOf(effect.slot, effect.element, token.tag);
       case 'save':
         await this.#save(effect, seen);
         return undefined;

@@ -1,23 +1,16 @@
 /**
- * The mark of a guess in the token's counters:
+ * The mark of a guess in the token's counters: the first 8 bytes of HMAC-SHA256(tag secret, "holdfast/v1/token/guess"
+ * | 32 slot | 32 hash of the element), as u64.
  *
- *   key  = HMAC-SHA256(tag secret, "holdfast/v1/token/guess")
- *   mark = the first 8 bytes of HMAC-SHA256(key, 32 slot | 32 hash of the element), as u64
- *
- * The key stays in memory, so that a vote waits for one call of the token less. It only has to be unknown to clients.
- * Whoever can read it can also call the token.
+ * The token computes each mark, although a key in memory would save that call. (Attack: somebody with one image of the
+ * memory finds two guesses with the same mark in 2^32 trials, and this member votes for both under one number.)
  */
-import { createHmac, createSecretKey, type KeyObject } from 'node:crypto';
-import { type Id, utf8 } from '../protocol/base/bytes.ts';
+import { concatBytes, type Id, idToBytes, utf8 } from '../protocol/base/bytes.ts';
 import type { Tag } from './store/sealer.ts';
 
 const LABEL = utf8('holdfast/v1/token/guess');
 
-/** @returns a function that marks guesses, and asks the token for the key until it has got it once */
-export function guessMarks(tag: Tag): (slot: Id, element: Id) => Promise<bigint> {
-  let key: KeyObject | undefined;
-  return async (slot, element) => {
-    key ??= createSecretKey(await tag(LABEL));
-    return createHmac('sha256', key).update(slot, 'hex').update(element, 'hex').digest().readBigUInt64BE();
-  };
+export async function markOf(slot: Id, element: Id, tag: Tag): Promise<bigint> {
+  const mac = await tag(concatBytes(LABEL, idToBytes(slot), idToBytes(element)));
+  return new DataView(mac.buffer, mac.byteOffset, 8).getBigUint64(0);
 }
