@@ -1,16 +1,21 @@
 /**
  * Writes a backup and reads it back past the system's cache (O_DIRECT in open(2)), for folder.ts. Filling the cache
  * takes as much CPU time as encrypting and hashing together, and what is read back from it says nothing about the disk.
- * Where the system or the file system refuses O_DIRECT, both functions go through the cache.
+ * They do so only on the usual file systems of Linux for local disks, and go through the cache elsewhere.
  */
 import { constants } from 'node:fs';
-import { type FileHandle, open } from 'node:fs/promises';
+import { type FileHandle, open, statfs } from 'node:fs/promises';
 import { blocks } from './blocks.ts';
 import { readChunks, writeAll, writeChunks } from './disk.ts';
 
 /** A multiple of the block size of any disk. */
 export const DIRECT_BYTES = 1 << 22;
 const FLUSH_BYTES = 1 << 26;
+/**
+ * The types of ext4, XFS, Btrfs and F2FS (statfs(2)). Others may accept O_DIRECT and still lose data: `rclone mount`
+ * takes each open handle of a file for an upload of its own.
+ */
+const LOCAL = [0xef53, 0x58465342, 0x9123683e, 0xf2f52010];
 
 /**
  * Writes one block while the next one is filled. The caller must still sync the file.
@@ -30,7 +35,6 @@ export async function writeDirect(file: FileHandle, chunks: AsyncIterable<Uint8A
   let position = 0;
   try {
     for await (const { bytes } of blocks(chunks, DIRECT_BYTES, () => memory.reverse()[0] as Uint8Array)) {
-      // One write at a time, because some network file systems take a file only in order.
       await writing;
       writing = write(bytes, position);
       // It is awaited later. This prevents an unhandled rejection until then.
@@ -60,8 +64,14 @@ export async function* readDirect(file: FileHandle, from = 0): AsyncGenerator<Ui
   }
 }
 
-/** Only Linux has this path. (Attack on the file's own name: somebody puts a link to another file in its place.) */
-const reopen = (file: FileHandle, flags: number) => open(`/proc/self/fd/${file.fd}`, flags | constants.O_DIRECT).catch(() => undefined);
+/** @returns a second handle of the file, with O_DIRECT; undefined if there can be none */
+function reopen(file: FileHandle, flags: number): Promise<FileHandle | undefined> {
+  // Only Linux has this path. (Attack on the file's own name: somebody puts a link to another file in its place.)
+  const path = `/proc/self/fd/${file.fd}`;
+  return statfs(path)
+    .then(({ type }) => (LOCAL.includes(type) ? open(path, flags | constants.O_DIRECT) : undefined))
+    .catch(() => undefined);
+}
 
 const isUnaligned = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === 'EINVAL';
 

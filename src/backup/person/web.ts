@@ -15,6 +15,8 @@ const http = process.getBuiltinModule('node:http');
 const PROXIES = ['https_proxy', 'HTTPS_PROXY', 'http_proxy', 'HTTP_PROXY'];
 /** An idle connection is closed after this time, before the server closes it under the next request. */
 const IDLE_MS = 4_000;
+/** Some firewalls refuse requests without them. */
+const USUAL = { 'user-agent': 'holdfast', accept: '*/*' };
 /** RFC 9110, section 15.4. */
 const REDIRECTS = [301, 302, 303, 307, 308];
 
@@ -35,7 +37,7 @@ export function openWeb(ca?: string): { readonly fetch: Fetch; close(): Promise<
 function ask(url: string, { method, headers, body, signal }: RequestInit, agent: Agent): Promise<Answer> {
   signal?.throwIfAborted();
   return new Promise((resolve, reject) => {
-    const asked = http.request(url, { method, headers: headers as Record<string, string>, agent });
+    const asked = http.request(url, { method, headers: { ...USUAL, ...(headers as Record<string, string>) }, agent });
     let answer: IncomingMessage | undefined;
     const abort = () => {
       (answer ?? asked).destroy(signal?.reason);

@@ -1,7 +1,7 @@
 /** A backup in a folder goes past the system's cache where it can. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { mkdtempSync, readdirSync, rmSync, statfsSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readlinkSync, rmSync, statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, type TestContext } from 'vitest';
@@ -23,9 +23,13 @@ async function writeAndRead(folder: string, from = 0): Promise<void> {
 
 function mounted({ skip, onTestFinished }: TestContext, ...how: readonly string[]): string {
   const folder = mkdtempSync(join(root, 'mounted-'));
-  skip(spawnSync('mount', [...how, 'none', folder]).status !== 0, 'this user may not mount');
+  skip(spawnSync('mount', [...how, folder]).status !== 0, 'this user may not mount');
   onTestFinished(() => void execFileSync('umount', [folder]));
   return folder;
+}
+
+function opensIn(folder: string, fd: string): boolean {
+  return existsSync(`/proc/self/fd/${fd}`) && readlinkSync(`/proc/self/fd/${fd}`).startsWith(folder);
 }
 
 it('a backup is read back from the disk, and not from memory', async ({ skip }) => {
@@ -37,10 +41,20 @@ it('a backup is read back from the disk, and not from memory', async ({ skip }) 
 
 it('a read that O_DIRECT refuses goes through the cache', () => writeAndRead(root, 1));
 
-it('a file system that refuses O_DIRECT still takes a backup', (context) => writeAndRead(mounted(context, '-t', 'ramfs')));
+it('a backup has one handle on other file systems, because some upload the file once for each handle', async (context) => {
+  const folder = mounted(context, '-t', 'tmpfs', 'none');
+  const handles: string[] = [];
+  await folderTarget(folder).write('name', inPieces(bytes, DIRECT_BYTES), () => {
+    handles.push(...readdirSync('/proc/self/fd').filter((fd) => opensIn(folder, fd)));
+  });
+  expect(new Set(handles).size).toBe(1);
+  await writeAndRead(folder);
+});
 
-it.for([1.5, 3])('a disk that is full after %d blocks fails the backup, and keeps nothing of it', async (blocks, context) => {
-  const folder = mounted(context, '-t', 'tmpfs', '-o', `size=${blocks * DIRECT_BYTES}`);
+it.for([1.5, 3])('a disk of %d blocks fails a larger backup, and keeps nothing of it', async (blocks, context) => {
+  const image = join(root, `disk-${blocks}`);
+  context.skip(spawnSync('mkfs.ext4', [image, `${(blocks * DIRECT_BYTES) / 1024}k`]).status !== 0, 'mkfs.ext4 is missing');
+  const folder = join(mounted(context, '-o', 'loop', image), 'backups');
   await expect(writeAndRead(folder)).rejects.toMatchObject({ code: 'ENOSPC' });
   expect(readdirSync(folder)).toEqual([]);
 });

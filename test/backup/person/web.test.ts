@@ -9,6 +9,7 @@ import { readAtMost } from '../../../src/protocol/base/read-at-most.ts';
 import { whyFetchFailed } from '../../../src/protocol/base/why-fetch-failed.ts';
 
 const answers: Readonly<Record<string, (response: ServerResponse) => unknown>> = {
+  '/agent': (response) => response.end(response.req.headers['user-agent']),
   '/silent': () => undefined,
   '/stalls': (response) => response.write('begun'),
   '/cut': (response) => response.write('begun', () => response.destroy()),
@@ -43,6 +44,10 @@ it.each(['/silent', '/stalls'])('a request to a server that is %s ends with the 
 
 it('an answer that is cut short is an error', async () => {
   expect(await read(`${origin}/cut`)).toBe('aborted');
+});
+
+it('a command names itself, as firewalls expect', async () => {
+  expect(await read(`${origin}/agent`)).toBe('holdfast');
 });
 
 it('a command follows no redirect', async () => {
