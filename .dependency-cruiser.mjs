@@ -20,7 +20,7 @@ export const mayImport = {
   'protocol/codec': ['protocol/base', 'protocol/statements', 'protocol/oprf', 'protocol/registration', 'protocol/quorum'],
   'host/openssl': ['protocol/base', 'protocol/statements', 'protocol/oprf'],
   'host/memory': [],
-  'host/token': [...machines, 'host/openssl'],
+  'host/token': [...machines, 'host/openssl', 'host/memory'],
   'node/store': ['protocol'],
   'host/http': ['protocol', 'host/openssl'],
   'backup/archive': ['protocol/base', 'protocol/registration'],

@@ -8,6 +8,7 @@ import { parentPort } from 'node:worker_threads';
 import type { Id } from '../../protocol/base/bytes.ts';
 import { assert, fail, HoldfastError } from '../../protocol/base/errors.ts';
 import { Secret } from '../../protocol/base/secret.ts';
+import { collectAfter } from '../memory/collect.ts';
 import type { Bank } from './bank/bank.ts';
 import { TokenShelf } from './bank/shelf.ts';
 import {
@@ -46,9 +47,11 @@ let open: Open | undefined;
 const owner = randomBytes(16);
 /** The last acknowledged sequence. It survives reconnections. */
 let knownSequence = 0n;
+const worked = collectAfter(1024);
 
 port.on('message', (order: Order) => {
   port.postMessage(follow(order));
+  worked();
   setImmediate(fold);
 });
 
