@@ -3,13 +3,18 @@
  *
  * node dropping-program.ts PATH ARGUMENTS...
  */
-import { createRequire } from 'node:module';
-
-// An import would fix the package's exports before they are changed.
-const undici = createRequire(import.meta.url)('undici') as { -readonly [K in keyof Undici]: Undici[K] };
-type Undici = typeof import('undici');
+import { once } from 'node:events';
+import http from 'node:http';
+import type { AddressInfo } from 'node:net';
 
 const [path = ''] = process.argv.splice(2, 1);
-const { fetch, Response } = undici;
-undici.fetch = (url, init) => (`${url}`.endsWith(path) ? Promise.resolve(Response.json({ said: [], refused: [] })) : fetch(url, init));
+const coordinator = http.createServer((_, response) => response.end(JSON.stringify({ said: [], refused: [] }))).unref();
+await once(coordinator.listen(0, '127.0.0.1'), 'listening');
+const { port } = coordinator.address() as AddressInfo;
+
+// Behind a proxy the command would not call `http.request`.
+for (const name of Object.keys(process.env)) if (/_proxy$/i.test(name)) delete process.env[name];
+const { request } = http;
+http.request = ((url: string, options: http.RequestOptions) =>
+  url.endsWith(path) ? request(`http://127.0.0.1:${port}`, { ...options, agent: false }) : request(url, options)) as typeof request;
 await import('../../src/cli/main.ts');
