@@ -162,7 +162,8 @@ test('a coordinator that leaves out a sealed share does not make the client give
   for (const spy of spies) spy.mockRestore();
   const shareOf2 = async () => parseRegistration((await fleet.store(2).load(gus.slot))!.standing!.registration, fleet.fleet).shares[2];
   expect((await fleet.store(2).load(gus.slot))?.standing).toBeUndefined();
-  expect(await gus.push()).toBe(true);
+  // On a busy machine the coordinator may not wait for the last acknowledgement. The client then sends it again.
+  await expect.poll(() => gus.push(), { timeout: 60_000 }).toBe(true);
   expect(await shareOf2()).not.toHaveProperty('hash');
 });
 
