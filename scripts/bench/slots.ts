@@ -16,10 +16,9 @@ const [PAGES, PAGES_OF_MANY, SLOTS_BY_DEFAULT] = [16, 80, 200_000];
 /** @param sizes numbers of slots; the first is the reference for the others, and all use the same number of pages */
 export async function slots(sizes: readonly number[], durationMs: number): Promise<void> {
   const pages = Math.max(...sizes) > SLOTS_BY_DEFAULT ? PAGES_OF_MANY : PAGES;
-  const sites = sizes.map((size) => ({ ...temporaryFolder(), slots: size }));
-  const start = ({ folder }: { readonly folder: string }) =>
-    Child.start(new URL('./slots-process.ts', import.meta.url), { SOFTHSM2_CONF: confIn(folder) });
-  const fillings = sites.map(({ folder, slots }): Filling => ({ folder, slots, pages }));
+  const folders = sizes.map(() => temporaryFolder());
+  const start = ({ folder }: Filling) => Child.start(new URL('./slots-process.ts', import.meta.url), { SOFTHSM2_CONF: confIn(folder) });
+  const fillings = folders.map(({ folder }, at): Filling => ({ folder, slots: sizes[at] ?? 0, pages }));
   const filled: Filled[] = [];
   for (const filling of fillings) {
     tell(`filling ${filling.slots} slots`);
@@ -51,5 +50,5 @@ export async function slots(sizes: readonly number[], durationMs: number): Promi
     });
   }
   for (const child of children) await child.end();
-  for (const { remove } of sites) await remove();
+  for (const { remove } of folders) await remove();
 }
