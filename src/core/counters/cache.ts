@@ -5,6 +5,7 @@
  * they are read again.
  */
 import type { Id } from '../../protocol/base/bytes.ts';
+import { LruCache } from '../../protocol/base/lru-cache.ts';
 import type { Counters } from '../../protocol/quorum/counters.ts';
 
 /** Maximum number of slots in the cache. */
@@ -19,39 +20,34 @@ interface Entry {
 }
 
 export class CounterCache {
-  readonly #slots = new Map<Id, Entry>();
+  readonly #slots = new LruCache<Id, Entry>(CACHED_MAX);
 
   get(slot: Id): Counters | undefined {
-    return this.#slots.get(slot)?.counters;
+    return this.#slots.find(slot)?.counters;
   }
 
   async reading(slot: Id, read: () => Promise<Counters>): Promise<Counters> {
-    const entry = this.#slots.get(slot) ?? this.#begin(slot);
+    const entry = this.#slots.find(slot) ?? this.#begin(slot);
     const counters = await read();
     entry.counters = counters;
     return counters;
   }
 
   async writing<T>(slot: Id, counters: Counters, commit: () => Promise<T>): Promise<T> {
-    this.#slots.delete(slot);
     const entry = this.#begin(slot);
     try {
       const result = await commit();
       entry.counters = counters;
       return result;
     } catch (error) {
-      if (this.#slots.get(slot) === entry) this.#slots.delete(slot);
+      if (this.#slots.find(slot) === entry) this.#slots.drop(slot);
       throw error;
     }
   }
 
   #begin(slot: Id): Entry {
     const entry: Entry = {};
-    this.#slots.set(slot, entry);
-    for (const oldest of this.#slots.keys()) {
-      if (this.#slots.size <= CACHED_MAX) break;
-      this.#slots.delete(oldest);
-    }
+    this.#slots.keep(slot, entry);
     return entry;
   }
 }

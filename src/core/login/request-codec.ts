@@ -26,36 +26,10 @@ export async function authenticateCaller(
 }
 
 export function toPeerRequest(request: StatementRequest): PeerRequest {
-  switch (request.op) {
-    case 'status':
-    case 'wait':
-    case 'owners':
-    case 'nonce':
-      return { op: request.op, ...encodeCaller(request) };
-    case 'register-vote': {
-      const { op, registration, approval, owners, freed, copies } = request;
-      const shown = {
-        ...(approval && { approval }),
-        ...(owners && { owners }),
-        ...(freed && { freed }),
-        ...(copies && { copies }),
-      };
-      return { op, ...encodeCaller(request), registration: registration.bytes, ...shown };
-    }
-    case 'attempt-vote':
-      return { op: request.op, ...encodeCaller(request), element: request.element, shown: request.shown };
-    case 'answer':
-      return { op: request.op, ...encodeCaller(request), element: request.element, votes: request.votes };
-    case 'assert':
-      return {
-        op: request.op,
-        ...encodeCaller(request),
-        element: request.element,
-        assertion: request.assertion,
-      };
-    default:
-      return request;
-  }
+  if (!('caller' in request)) return request;
+  const { caller: _, ...rest } = request;
+  const json = { ...rest, ...encodeCaller(request) };
+  return json.op === 'register-vote' ? { ...json, registration: json.registration.bytes } : json;
 }
 
 /** @throws `pass-refused`, and what `parseRegistration` throws */
@@ -64,45 +38,10 @@ export async function authenticateRequest(
   fleet: Fleet,
   passes: Passes,
 ): Promise<StatementRequest> {
-  switch (json.op) {
-    case 'status':
-    case 'wait':
-    case 'owners':
-    case 'nonce':
-      return { op: json.op, ...(await authenticateCaller(json, passes)) };
-    case 'register-vote': {
-      const { op, registration, approval, owners, freed, copies } = json;
-      const authorised = await authenticateCaller(json, passes);
-      const shown = {
-        ...(approval && { approval }),
-        ...(owners && { owners }),
-        ...(freed && { freed }),
-        ...(copies && { copies }),
-      };
-      return { op, ...authorised, registration: parseRegistration(registration, fleet), ...shown };
-    }
-    case 'attempt-vote':
-      return {
-        op: json.op,
-        ...(await authenticateCaller(json, passes)),
-        element: json.element,
-        shown: json.shown,
-      };
-    case 'answer':
-      return {
-        op: json.op,
-        ...(await authenticateCaller(json, passes)),
-        element: json.element,
-        votes: json.votes,
-      };
-    case 'assert':
-      return {
-        op: json.op,
-        ...(await authenticateCaller(json, passes)),
-        element: json.element,
-        assertion: json.assertion,
-      };
-    default:
-      return json;
-  }
+  if (!('pass' in json)) return json;
+  const { pass, way, clientKey, ...rest } = json;
+  const request = { ...rest, caller: await passes.check(pass, way, clientKey) };
+  return request.op === 'register-vote'
+    ? { ...request, registration: parseRegistration(request.registration, fleet) }
+    : request;
 }
