@@ -88,6 +88,7 @@ docs/spec/transparency.md in the repository tells what each check proves, and wh
       'scripts/build-provider',
       'src/platform/tls/provider.c',
       'src/platform/openssl/proven.c',
+      'src/core/pkcs11/attributes.c',
     ],
     hasPages: true,
     engines: '^24.24.0 || >=26.15.0',

@@ -129,7 +129,7 @@ export class Pkcs11Storage extends TokenStorage {
       // Only a node that heals discards an unreadable object, and only one that is certainly a counter
       // object.
       if (unreadable !== undefined) return isOurLabel(this.#session.read(handle, P11.CKA_LABEL));
-      return equalBytes(this.#session.read(handle, this.format.attribute), value);
+      return equalBytes(this.#session.read(handle, this.format.attribute, value.length), value);
     } catch (error) {
       if (error instanceof HsmError && error.returned === P11.CKR_OBJECT_HANDLE_INVALID) return false;
       throw error;

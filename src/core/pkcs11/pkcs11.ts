@@ -5,11 +5,12 @@
  *
  * Calls block. Only worker threads and ceremonies may make them, never the thread that serves HTTP.
  */
-import pkcs11js from 'pkcs11js';
+import type pkcs11js from 'pkcs11js';
 import { fail } from '../../protocol/base/errors.ts';
 import type { Secret } from '../../protocol/base/secret.ts';
 import { type Handle, P11, type TokenInfo } from './constants.ts';
 import { HsmError } from './failure.ts';
+import { Library } from './library.ts';
 import { Session } from './session.ts';
 import { requireTokenFiles } from './softhsm-access.ts';
 
@@ -49,9 +50,8 @@ export class Module {
   constructor(path: string, initString?: string, hook?: CallHook) {
     this.#hook = hook;
     this.isSoftHsm = /softhsm[^/]*$/.test(path);
-    this.#library = new pkcs11js.PKCS11();
     try {
-      this.#library.load(path);
+      this.#library = new Library(path);
     } catch (cause) {
       fail('configuration', 'the PKCS#11 module does not load', { module: path }, cause);
     }

@@ -81,7 +81,7 @@ export function sharedX(session: Session, suite: ReadoutSuite, key: Handle, poin
     [P11.CKA_EXTRACTABLE]: true,
   };
   const value = using(session, session.derive(agreement(suite, point), key, template), (product) =>
-    by === 'read' ? session.read(product, P11.CKA_VALUE) : wrapOut(session, suite, product),
+    by === 'read' ? session.read(product, P11.CKA_VALUE, 32) : wrapOut(session, suite, product),
   );
   if (value.length > 32)
     return fail('token-unsuitable', 'ECDH1_DERIVE returns more than an x coordinate', {

@@ -72,14 +72,14 @@ export class Session {
     }
   }
 
-  /** Returns the raw value of one attribute. */
-  read(object: Handle, type: number): Uint8Array {
-    return this.readAll(object, [type])[0] ?? new Uint8Array();
+  /** Returns the raw value of one attribute. @param length the expected one, which saves a call */
+  read(object: Handle, type: number, length = 0): Uint8Array {
+    return this.readAll(object, [type], [length])[0] ?? new Uint8Array();
   }
 
   /** Returns the raw values of several attributes, for as many calls to the HSM as one. */
-  readAll(object: Handle, types: readonly number[]): Uint8Array[] {
-    const template = types.map((type) => ({ type }));
+  readAll(object: Handle, types: readonly number[], lengths: readonly number[]): Uint8Array[] {
+    const template = types.map((type, i) => ({ type, value: lengths[i] ?? 0 }));
     const found = this.#call(
       'C_GetAttributeValue',
       (p11, session) => p11.C_GetAttributeValue(session, object, template),

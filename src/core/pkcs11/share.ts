@@ -221,7 +221,11 @@ function chosenByClient<T>(session: Session, sealing: Handle, run: () => T, agai
 
 /** The template of an unwrap only claims a type. This checks that the key really is a P-256 key. */
 function isP256(session: Session, share: Handle): boolean {
-  const [type, params] = session.readAll(share, [P11.CKA_KEY_TYPE, P11.CKA_EC_PARAMS]);
+  const [type, params] = session.readAll(
+    share,
+    [P11.CKA_KEY_TYPE, P11.CKA_EC_PARAMS],
+    [8, P256_PARAMS.length],
+  );
   return (
     type?.[0] === P11.CKK_EC &&
     type.subarray(1).every((byte) => byte === 0) &&

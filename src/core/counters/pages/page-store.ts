@@ -27,7 +27,7 @@ import type { Proven } from './proof.ts';
  */
 export const OBJECTS_MAX = 140;
 const OTHER_OBJECTS = 12;
-/** Each step also checks the owner, which costs the token two calls. */
+/** Each step also checks the owner, which costs the token a call. */
 const DESTROYED_PER_STEP = 16;
 /** A run becomes a digest only if it has at least 1/RUNS_MAX of the journal's maximum number of objects. */
 const RUNS_MAX = 8;

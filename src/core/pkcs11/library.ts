@@ -1,0 +1,47 @@
+/**
+ * pkcs11js, with one change: it reads a value of a known length in one call to the HSM (attributes.c).
+ * pkcs11js itself always asks for the length first, which would be a sixth of all calls of a recovery.
+ */
+import { createRequire } from 'node:module';
+import pkcs11js, { type Template, type TemplateResult } from 'pkcs11js';
+import { constantName, type Handle, P11 } from './constants.ts';
+
+type Wanted = { readonly type: number; readonly length: number };
+type Read = (session: Handle, object: Handle, template: Buffer, values: Buffer) => number;
+
+const { readerOf } = createRequire(import.meta.url)('./attributes.node') as { readerOf(path: string): Read };
+
+export class Library extends pkcs11js.PKCS11 {
+  readonly #read: Read;
+
+  constructor(path: string) {
+    super();
+    this.load(path);
+    this.#read = readerOf(path);
+  }
+
+  /** @param template with the expected length as each `value`, or 0. A wrong length costs only calls */
+  override C_GetAttributeValue(session: Handle, object: Handle, template: Template): TemplateResult {
+    const wanted = template.map(({ type, value }) => ({ type, length: Number(value ?? 0) }));
+    const types = template.map(({ type }) => ({ type }));
+    const found = wanted.every(({ length }) => length > 0) && this.#readAtOnce(session, object, wanted);
+    return found || super.C_GetAttributeValue(session, object, types);
+  }
+
+  /** @returns undefined if a value is longer than expected */
+  #readAtOnce(session: Handle, object: Handle, wanted: readonly Wanted[]): TemplateResult | undefined {
+    const pairs = new BigUint64Array(wanted.flatMap(({ type, length }) => [BigInt(type), BigInt(length)]));
+    let rest = Buffer.alloc(wanted.reduce((sum, { length }) => sum + length, 0));
+    const code = this.#read(session, object, Buffer.from(pairs.buffer), rest);
+    if (code === P11.CKR_BUFFER_TOO_SMALL) return undefined;
+    if (code !== P11.CKR_OK) throw new Error(`${constantName('CKR_', code)}:${code}`);
+    const found: TemplateResult = [];
+    for (const [i, { type, length }] of wanted.entries()) {
+      const trueLength = Number(pairs[2 * i + 1]);
+      if (trueLength > length) return undefined;
+      found.push({ type, value: rest.subarray(0, trueLength) });
+      rest = rest.subarray(length);
+    }
+    return found;
+  }
+}
