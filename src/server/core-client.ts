@@ -9,7 +9,9 @@ import { systemTimer } from '../platform/timers.ts';
 import { fail } from '../protocol/base/errors.ts';
 import { Secret } from '../protocol/base/secret.ts';
 import type { ServedBundle } from '../protocol/codec/bundle-api.ts';
+import type { CoreChannel } from './core-socket.ts';
 import type { PublicationPort } from './http/ports.ts';
+import type { PeerParts } from './peers/routes.ts';
 
 type CoreCall = Call<CoreOperations>;
 type CoreHealth = Result<CoreOperations, 'health'>;
@@ -19,6 +21,7 @@ const HEALTH_MS = 5_000;
 
 export class CoreClient implements CorePort {
   readonly member: OwnMember;
+  readonly forward: PeerParts['forward'];
   readonly passes: Passes;
   readonly notices: NoticesPort;
   readonly publication: PublicationPort;
@@ -30,20 +33,20 @@ export class CoreClient implements CorePort {
 
   /** @param served and `health` are the core's first answers */
   constructor(
-    call: CoreCall,
+    channel: CoreChannel,
     tables: Pick<Tables, 'isCurrent' | 'isFull'>,
     served: ServedBundle | undefined,
     health: CoreHealth,
   ) {
+    const { call } = channel;
     this.#call = call;
     this.#tables = tables;
     this.latest = health;
     // The core answers from its cache, which is stale if a standby may have taken the store.
-    this.member = memberOver(async (op, body) =>
-      tables.isCurrent
-        ? call(op, body)
-        : fail('store-unavailable', 'the database of the store does not answer'),
-    );
+    const ifCurrent = async <T>(send: () => Promise<T>): Promise<T> =>
+      tables.isCurrent ? send() : fail('store-unavailable', 'the database of the store does not answer');
+    this.member = memberOver((op, body) => ifCurrent(() => call(op, body)));
+    this.forward = (json) => ifCurrent(() => channel.forward('ask', json));
     this.publication = publicationOver(call, served);
     this.passes = {
       check: async (pass, way, clientKey) => ({

@@ -118,7 +118,7 @@ async function assemble(
   const { self, tlsKey } = opened;
   const { entryFleet } =
     ownPartIn(entry, self) ?? fail('configuration', 'entryFile: the core has another fleet entry');
-  const core = new CoreClient(call, tables, opened.served, await call('health', undefined));
+  const core = new CoreClient(channel, tables, opened.served, await call('health', undefined));
   const healer = await healing(opened, tables, heal || opened.takesOver === true);
   if (healer !== undefined)
     logger.warn({}, 'healing: this node votes on nothing until it has the records of the others');

@@ -118,6 +118,7 @@ export async function startNetwork(server: OpenServer) {
   const forPeers = {
     credentials: toPeers,
     passes,
+    forward: core.forward,
     publication,
     ...config.peer,
     address: config.peer,

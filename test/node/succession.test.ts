@@ -18,6 +18,7 @@ import { KnownSpares, sparesTask } from '../../src/server/spares.ts';
 import { refused } from '../refusal.ts';
 import {
   credentialsOf,
+  forwardTo,
   memoryTrace,
   newFleet,
   newPair,
@@ -87,22 +88,22 @@ describe('peers', () => {
   /** Node 1 listens, and node 2 calls it. */
   async function link(listens: TlsCredentials, calls: TlsCredentials, spares?: KnownSpares) {
     const { lines, trace } = memoryTrace();
-    const listener = await startPeerListener(
-      vaultOf(fleet, one, { proofOf: async () => undefined }, { spares }),
-      {
-        address: { host: '127.0.0.1', port: 0 },
-        credentials: listens,
-        passes: passesWith((await newIssuer()).jwks, fleet.namespace),
-        publication: unpublished,
-        trace,
-        ...{
-          connectionsMax: 10,
-          strangersPerAddressMax: 10,
-          handshakeLimitMs: 20_000,
-          requestLimitMs: 20_000,
-        },
+    const vault = vaultOf(fleet, one, { proofOf: async () => undefined }, { spares });
+    const passes = passesWith((await newIssuer()).jwks, fleet.namespace);
+    const listener = await startPeerListener(vault, {
+      address: { host: '127.0.0.1', port: 0 },
+      credentials: listens,
+      passes,
+      forward: forwardTo(vault, passes),
+      publication: unpublished,
+      trace,
+      ...{
+        connectionsMax: 10,
+        strangersPerAddressMax: 10,
+        handshakeLimitMs: 20_000,
+        requestLimitMs: 20_000,
       },
-    );
+    });
     const peers = await connectPeers({
       fleet,
       self: two.id,

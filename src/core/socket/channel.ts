@@ -38,30 +38,25 @@ export interface Side<Ours extends Operations, Theirs extends Operations> {
 const RUNNING_MAX = 4096;
 /** Bounds the bodies of running calls, and also the output that the other side has not read. */
 const HELD_BYTES_MAX = 64 * 1024 * 1024;
+const MESSAGE_MAX = 1024;
 const NEWLINE = 0x0a;
 
 const id = v.int(0);
 const anything = v.custom<unknown>(() => true);
 const error = v.strictObject({
   code: v.picklist(Object.keys(codes) as Code[]),
-  message: v.text(1024),
+  message: v.text(MESSAGE_MAX),
   evidence: v.record(v.text(64), v.union([v.text(512), v.number(), v.boolean()])),
 });
 const call = v.strictObject({ id, op: v.text(32), body: anything });
 const answer = v.strictObject({ id, result: v.exactOptional(anything), error: v.exactOptional(error) });
-
-interface Pending {
-  readonly reply: v.Schema;
-  readonly resolve: (result: never) => void;
-  readonly reject: (error: unknown) => void;
-}
 
 export class Channel<Ours extends Operations, Theirs extends Operations> {
   /** Resolves when the connection has ended, with the reason if the other side broke the protocol. */
   readonly closed: Promise<string | undefined>;
   readonly #stream: Duplex;
   readonly #side: Side<Ours, Theirs>;
-  readonly #pending = new Map<number, Pending>();
+  readonly #pending = new Map<number, PromiseWithResolvers<unknown>>();
   #nextId = 0;
   /** The start of a line whose end has not arrived. */
   #partial = '';
@@ -84,21 +79,27 @@ export class Channel<Ours extends Operations, Theirs extends Operations> {
   }
 
   /** @throws the other side's error; `malformed` if its result does not fit; `Side.gone` */
-  readonly call: Call<Theirs> = (op, body) =>
-    new Promise((resolve, reject) => {
-      if (this.#stream.destroyed) return reject(this.#side.gone);
-      const { request, reply } = this.#side.theirs[op] as Operations[string];
-      const message = { id: this.#nextId++, op, body: v.encode(request, body) };
-      this.#pending.set(message.id, { reply, resolve, reject });
-      this.#send(message);
-    });
+  readonly call: Call<Theirs> = async (op, body) => {
+    const { request, reply } = this.#side.theirs[op] as Operations[string];
+    const result = await this.forward(op, JSON.stringify(v.encode(request, body)));
+    return v.decodeJson(reply, result, 'the result') as never;
+  };
+
+  /** As `call`, without the schemas. @param body exactly one JSON value */
+  forward(op: keyof Theirs & string, body: string): Promise<unknown> {
+    if (this.#stream.destroyed) return Promise.reject(this.#side.gone);
+    const [id, pending] = [this.#nextId++, Promise.withResolvers()];
+    this.#pending.set(id, pending);
+    this.#send(`{"id":${id},"op":"${op}","body":${body.replaceAll('\n', ' ')}}`);
+    return pending.promise;
+  }
 
   close(violation?: string): void {
     this.#violation ??= violation;
     this.#stream.destroy();
   }
 
-  #send(message: object): void {
+  #send(line: string): void {
     const stream = this.#stream;
     if (stream.destroyed) return;
     if (stream.writableLength > HELD_BYTES_MAX) return this.close('it does not read its messages');
@@ -106,18 +107,22 @@ export class Channel<Ours extends Operations, Theirs extends Operations> {
       stream.cork();
       setImmediate(() => stream.uncork());
     }
-    stream.write(`${JSON.stringify(message)}\n`);
+    stream.write(`${line}\n`);
   }
 
   #read(chunk: Buffer): void {
     for (let from = 0; from < chunk.length && !this.#stream.destroyed; ) {
       const found = chunk.indexOf(NEWLINE, from);
       const end = found < 0 ? chunk.length : found;
+      if (this.#partial.length + end - from > this.#side.lineBytesMax)
+        return this.close('a line is too long');
+      const isWhole = found >= 0 && this.#partial === '';
       // Latin-1 keeps the bytes, also of a character that the chunk cuts in two.
-      this.#partial += chunk.toString('latin1', from, end);
-      if (this.#partial.length > this.#side.lineBytesMax) return this.close('a line is too long');
+      if (!isWhole) this.#partial += chunk.toString('latin1', from, end);
       if (found < 0) return;
-      const line = Buffer.from(this.#partial, 'latin1').toString();
+      const line = isWhole
+        ? chunk.toString('utf8', from, end)
+        : Buffer.from(this.#partial, 'latin1').toString();
       this.#partial = '';
       from = end + 1;
       try {
@@ -135,13 +140,8 @@ export class Channel<Ours extends Operations, Theirs extends Operations> {
     const pending = this.#pending.get(id);
     if (pending === undefined) return this.close('it answers a call that nobody made');
     this.#pending.delete(id);
-    if (error !== undefined)
-      return pending.reject(new HoldfastError(error.code, error.message, error.evidence));
-    try {
-      pending.resolve(v.decodeJson(pending.reply, result, 'the result') as never);
-    } catch (malformed) {
-      pending.reject(malformed);
-    }
+    if (error === undefined) pending.resolve(result);
+    else pending.reject(new HoldfastError(error.code, error.message, error.evidence));
   }
 
   async #answer({ id, op, body }: v.Output<typeof call>, bytes: number): Promise<void> {
@@ -154,11 +154,12 @@ export class Channel<Ours extends Operations, Theirs extends Operations> {
         throw new HoldfastError('overloaded', 'too many calls run between core and server');
       const { request, reply } = ours[op] as Operations[string];
       const result = await handlers[op]?.(v.decodeJson(request, body, 'the body'));
-      this.#send({ id, result: v.encode(reply, result) });
+      this.#send(JSON.stringify({ id, result: v.encode(reply, result) }));
     } catch (thrown) {
       if (!(thrown instanceof HoldfastError)) onBug(thrown);
       const { code, message, evidence } = thrown instanceof HoldfastError ? thrown : BUG;
-      this.#send({ id, error: { code, message, evidence } });
+      // The message may quote the body, and a longer one would end the connection.
+      this.#send(JSON.stringify({ id, error: { code, message: message.slice(0, MESSAGE_MAX), evidence } }));
     } finally {
       this.#running -= 1;
       this.#runningBytes -= bytes;

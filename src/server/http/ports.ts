@@ -2,8 +2,8 @@
  * The interfaces of the vault behind the listeners. The public and the peer listener call them, and
  * server/service.ts implements them, so that this folder only knows HTTP.
  *
- * The listener checks the pass and makes the `Caller` from it. At the peer listener it uses the pass that the
- * request carries, because a member does not trust a coordinator. The core checks everything else.
+ * The public listener checks the pass and makes the `Caller` from it. A peer's request carries the pass too,
+ * because a member does not trust a coordinator. The core checks every pass again, and everything else.
  *
  * Methods reject with a coded error (base/errors.ts). A `Refusal` is a value and is sent as one. Every call
  * ends within the limits of the configuration.

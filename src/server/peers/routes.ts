@@ -1,11 +1,11 @@
 /** What a node answers to the other nodes of its fleet, whether they ask by a request or in a stream. */
 
 import type { Passes } from '../../core/login/pass.ts';
-import { authenticateCaller, authenticateRequest } from '../../core/login/request-codec.ts';
+import { authenticateCaller } from '../../core/login/request-codec.ts';
 import { type Diagnostics, errorResponse } from '../../platform/http/responses.ts';
 import type { Id } from '../../protocol/base/bytes.ts';
 import { fail } from '../../protocol/base/errors.ts';
-import type { Output } from '../../protocol/base/schema.ts';
+import { type Output, unknown } from '../../protocol/base/schema.ts';
 import { decodeText, encodeText } from '../../protocol/codec/json.ts';
 import { type PeerOperation, peerOperations } from '../../protocol/codec/peer-api.ts';
 import { decodeMessage } from '../../protocol/statements/message.ts';
@@ -16,6 +16,11 @@ import type { Answer } from './stream/client.ts';
 
 export interface PeerParts {
   readonly passes: Passes;
+  /**
+   * Passes the JSON of an `ask` on to the core, and returns that of the reply. The core checks form and pass in
+   * any case, so the server does not.
+   */
+  readonly forward: (json: string) => Promise<unknown>;
   readonly publication: Pick<PublicationPort, 'served'>;
   readonly trace: Diagnostics & { readonly debug: Diagnostics['info'] };
 }
@@ -28,15 +33,14 @@ export type PeerRoutes = (
 ) => Promise<Answer>;
 
 type Handlers = {
-  readonly [Op in PeerOperation]: (
+  readonly [Op in Exclude<PeerOperation, 'ask'>]: (
     request: Output<(typeof peerOperations)[Op]['request']>,
     peer: Id,
   ) => Promise<Output<(typeof peerOperations)[Op]['reply']>>;
 };
 
-function handlers({ fleet, member, spares }: ServicePort, { passes, publication }: PeerParts): Handlers {
+function handlers({ member, spares }: ServicePort, { passes, publication }: PeerParts): Handlers {
   return {
-    ask: async (body) => member.ask(await authenticateRequest(body, fleet, passes)),
     cancel: ({ place, cancelled }) => member.cancel(place, cancelled),
     teach: async ({ proof }) => {
       await member.teach(proof);
@@ -68,19 +72,27 @@ function handlers({ fleet, member, spares }: ServicePort, { passes, publication 
   };
 }
 
+const ANY_JSON = unknown();
+
 export function peerRoutes(port: ServicePort, parts: PeerParts): PeerRoutes {
   const handle = handlers(port, parts) as Record<
     PeerOperation,
     (request: unknown, peer: Id) => Promise<unknown>
   >;
   const checkHelloRate = limitHellos();
+  const answerTo = async (peer: Id, operation: PeerOperation, json: string): Promise<string> => {
+    if (operation === 'ask') {
+      if (Object(decodeText(ANY_JSON, json, 'the body')).op === 'hello') checkHelloRate(peer);
+      return JSON.stringify(await parts.forward(json));
+    }
+    const { request, reply } = peerOperations[operation];
+    const body = decodeText<unknown>(request, json, 'the body');
+    return encodeText<unknown>(reply, await handle[operation](body, peer));
+  };
   return async (peer, operation, json) => {
     const startMs = performance.now();
     try {
-      const { request, reply } = peerOperations[operation];
-      const body = decodeText<unknown>(request, await json, 'the body');
-      if (operation === 'ask' && (body as { readonly op: string }).op === 'hello') checkHelloRate(peer);
-      const answer = encodeText<unknown>(reply, await handle[operation](body, peer));
+      const answer = await answerTo(peer, operation, await json);
       parts.trace.debug({ operation, ms: Math.round(performance.now() - startMs) }, 'answered a peer');
       return { status: 200, json: answer };
     } catch (thrown) {

@@ -41,6 +41,7 @@ afterAll(() => traitor?.close());
 const peer = (from?: string): Promise<TLSSocket> => dialled(from, traitor.credentials.current(), 'peer');
 const head = (more: string, operation = 'changes') =>
   `POST /peer/v1/${operation} HTTP/1.1\r\nhost: node\r\ncontent-type: application/json\r\n${more}`;
+const PLACE = { tenant: 'a', account: '0'.repeat(64), way: { kind: 'passcode', name: '' } };
 const page = '{"after":0,"limit":200}';
 const whole = head(`content-length: ${page.length}\r\n\r\n${page}`);
 const said = async (bytes: string | Buffer): Promise<string> => {
@@ -92,6 +93,19 @@ describe('at the peer listener, a node of the fleet', () => {
       '',
     );
     expect(await said(Buffer.concat([Buffer.from(start), body]))).toMatch(expected);
+  });
+
+  it.each([
+    ['a second call after its body', '{}}\n{"id":7,"op":"stop","body":null'],
+    ['line breaks', '{\n"op":\n"status"\n}'],
+    ['a member with a very long name', JSON.stringify({ op: 'lock', place: PLACE, ['x'.repeat(5000)]: 1 })],
+    ['very deep nesting', '['.repeat(100_000) + ']'.repeat(100_000)],
+    ['no object', 'null'],
+  ])('cannot break the socket to the core with an ask that has %s', async (_, body) => {
+    expect(await said(head(`content-length: ${body.length}\r\n\r\n${body}`, 'ask'))).toMatch(
+      /^HTTP\/1\.1 400/,
+    );
+    await serves();
   });
 
   it('gets only its share of the connections, and the others still talk to each other', async () => {

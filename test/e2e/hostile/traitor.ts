@@ -20,7 +20,7 @@ import type { Signed } from '../../../src/protocol/statements/signed.ts';
 import { connectPeers, type Peers } from '../../../src/server/peers/client.ts';
 import { comparePeerClocks } from '../../../src/server/peers/clock-skew.ts';
 import { startPeerListener } from '../../../src/server/peers/listener.ts';
-import { memoryTrace, newPair, unpublished, vaultOf } from '../../server/http/fleet.ts';
+import { forwardTo, memoryTrace, newPair, unpublished, vaultOf } from '../../server/http/fleet.ts';
 import { issuerWith } from '../../server/http/passes.ts';
 import type { TestFleet } from '../fleet.ts';
 import { accountsFile } from '../raw.ts';
@@ -132,6 +132,7 @@ export class Traitor {
       address,
       credentials: this.credentials,
       passes,
+      forward: forwardTo(vault, passes),
       publication: unpublished,
       trace,
       ...LISTENER,

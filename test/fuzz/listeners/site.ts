@@ -7,7 +7,14 @@ import { createMetrics } from '../../../src/server/metrics.ts';
 import { startPeerListener } from '../../../src/server/peers/listener.ts';
 import { OneNode } from '../../node/one-node.ts';
 import { calm } from '../../server/http/calm.ts';
-import { credentialsOf, newFleet, type TestNode, unpublished, vaultOf } from '../../server/http/fleet.ts';
+import {
+  credentialsOf,
+  forwardTo,
+  newFleet,
+  type TestNode,
+  unpublished,
+  vaultOf,
+} from '../../server/http/fleet.ts';
 import { claims, newIssuer, passesWith } from '../../server/http/passes.ts';
 
 export type Site = Awaited<ReturnType<typeof openSite>>;
@@ -63,6 +70,7 @@ export async function openSite() {
   const forPeers = await startPeerListener(vault, {
     ...both,
     passes,
+    forward: forwardTo(vault, passes),
     publication: unpublished,
     strangersPerAddressMax: 100,
     handshakeLimitMs: LONG_MS,

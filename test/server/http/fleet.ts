@@ -1,7 +1,12 @@
 /** Fleets whose private keys the test holds, certificates of their nodes, and a vault that only answers. */
 import { generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
+import type { Passes } from '../../../src/core/login/pass.ts';
+import { authenticateRequest } from '../../../src/core/login/request-codec.ts';
 import { issueLeaf } from '../../../src/core/tls.ts';
 import type { TlsCredentials } from '../../../src/platform/tls/credentials.ts';
+import { encode } from '../../../src/protocol/base/schema.ts';
+import { decodeText } from '../../../src/protocol/codec/json.ts';
+import { peerOperations } from '../../../src/protocol/codec/peer-api.ts';
 import { makeFleet } from '../../../src/protocol/fleet/fleet.ts';
 import type { MemberPort } from '../../../src/protocol/quorum/ports.ts';
 import type { PublicationPort, ServicePort } from '../../../src/server/http/ports.ts';
@@ -61,6 +66,16 @@ export async function credentialsOf(node: Pick<TestNode, 'id' | 'identity' | 'tl
 }
 
 const absent = () => Promise.reject(new Error('not part of this test'));
+
+/** Answers what a peer listener forwards, for a vault that has no core behind a socket. */
+export function forwardTo({ fleet, member }: ServicePort, passes: Passes) {
+  const { request, reply } = peerOperations.ask;
+  return async (json: string) =>
+    encode(
+      reply,
+      await member.ask(await authenticateRequest(decodeText(request, json, 'the body'), fleet, passes)),
+    );
+}
 
 /** @param member the answers of the vault behind the listener */
 export function vaultOf(

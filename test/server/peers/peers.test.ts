@@ -18,6 +18,7 @@ import { comparePeerClocks } from '../../../src/server/peers/clock-skew.ts';
 import { startPeerListener } from '../../../src/server/peers/listener.ts';
 import {
   credentialsOf,
+  forwardTo,
   memoryTrace,
   newFleet,
   newPair,
@@ -64,6 +65,7 @@ async function serve(credentials: TlsCredentials, member = answering, publicatio
     address,
     credentials,
     passes,
+    forward: forwardTo(vault, passes),
     publication,
     ...bounds,
     trace,

@@ -20,7 +20,15 @@ import { startPeerListener } from '../../../src/server/peers/listener.ts';
 import { type Answer, StreamClient } from '../../../src/server/peers/stream/client.ts';
 import { framesOf } from '../../../src/server/peers/stream/frames.ts';
 import { StreamServer } from '../../../src/server/peers/stream/server.ts';
-import { credentialsOf, memoryTrace, newFleet, type TestNode, unpublished, vaultOf } from '../http/fleet.ts';
+import {
+  credentialsOf,
+  forwardTo,
+  memoryTrace,
+  newFleet,
+  type TestNode,
+  unpublished,
+  vaultOf,
+} from '../http/fleet.ts';
 import { newIssuer, passesWith } from '../http/passes.ts';
 
 // Whether a stream counts as silent must not depend on how busy this machine is.
@@ -91,7 +99,9 @@ async function twoNodes(answer: (word: string) => string | Promise<string>) {
     ask: async (ask: StatementRequest) =>
       statementOf(ask.op === 'lock' ? await answer(ask.place.tenant) : ''),
   };
-  const listener = await startPeerListener(vaultOf(fleet, one, member), {
+  const vault = vaultOf(fleet, one, member);
+  const listener = await startPeerListener(vault, {
+    forward: forwardTo(vault, parts.passes),
     address: { host: '127.0.0.1', port: 0 },
     ...parts,
     ...limits,
