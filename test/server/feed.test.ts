@@ -10,7 +10,7 @@ const SLOTS = Array.from({ length: 30 }, (_, i) => i.toString(16).padStart(64, '
 const summary = { attempt: 1, confirmed: 1, acks: false, rest: new Uint8Array(16) };
 const proof: Proof = { lock: [] };
 
-function reading(lacking: () => readonly Id[], fails?: 'brief' | 'proof') {
+function reading(lacking: () => readonly Id[], fails?: 'brief' | 'proof', head = 30) {
   const calls: string[] = [];
   const peer: Pick<MemberPort, 'changes' | 'proofOf'> = {
     changes: async (_after, _limit, brief) => {
@@ -21,7 +21,7 @@ function reading(lacking: () => readonly Id[], fails?: 'brief' | 'proof') {
         slot,
         ...(brief ? { proof: {}, summary } : { proof }),
       }));
-      return { changes, next: 30, head: 30 };
+      return { changes, next: 30, head };
     },
     proofOf: async () => {
       calls.push('proof');
@@ -29,10 +29,14 @@ function reading(lacking: () => readonly Id[], fails?: 'brief' | 'proof') {
     },
   };
   const read = feedReader({ lacking: async () => lacking() }, 100);
-  const proven = async () =>
-    (await read(peer as MemberPort, 0)).changes.flatMap((one) =>
-      one.summary || one.proof !== proof ? [] : one.slot,
-    );
+  const proven = async (): Promise<Id[]> => {
+    const page = await read(peer as MemberPort, 0);
+    if (page === 'later') {
+      calls.push('later');
+      return proven();
+    }
+    return page.changes.flatMap((one) => (one.summary || one.proof !== proof ? [] : one.slot));
+  };
   return { calls, proven };
 }
 
@@ -40,16 +44,35 @@ it('fetches only the proofs that the member lacks', async () => {
   const { calls, proven } = reading(() => SLOTS.slice(3, 5));
   expect(await proven()).toEqual(SLOTS.slice(3, 5));
   await proven();
-  expect(calls).toEqual(['brief', 'proof', 'proof', 'brief', 'proof', 'proof']);
+  expect(calls).toEqual(['brief', 'later', 'proof', 'proof', 'brief', 'later', 'proof', 'proof']);
+});
+
+it('fetches no proof that a conversation brings during the pause', async () => {
+  const answers = [SLOTS.slice(5), []];
+  const { calls, proven } = reading(() => answers.shift()!);
+  expect(await proven()).toEqual([]);
+  expect(calls).toEqual(['brief', 'later']);
+});
+
+it('does not pause before the end of the feed, which a healing node must reach under load', async () => {
+  const { calls, proven } = reading(() => SLOTS.slice(3, 4), undefined, 31);
+  expect(await proven()).toEqual(SLOTS.slice(3, 4));
+  expect(calls).toEqual(['brief', 'proof']);
 });
 
 it.each([
-  ['lacks many', () => SLOTS.slice(5)],
+  ['lacks everything', () => SLOTS],
   ['cannot tell what it lacks', () => fail('store-unavailable', 'no')],
 ])('reads the whole page if the member %s', async (_, lacking) => {
   const { calls, proven } = reading(lacking);
   expect(await proven()).toEqual(SLOTS);
   expect(calls).toEqual(['brief', 'whole']);
+});
+
+it('reads the whole page if the member still lacks many after the pause', async () => {
+  const { calls, proven } = reading(() => SLOTS.slice(5));
+  expect(await proven()).toEqual(SLOTS);
+  expect(calls).toEqual(['brief', 'later', 'whole']);
 });
 
 it('reads whole pages of an earlier release', async () => {

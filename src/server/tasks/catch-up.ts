@@ -153,6 +153,7 @@ export function catchUpTask(
     const page = await readPage(members.at(peer, signal), cursor).catch((error) =>
       members.unreachable(peer, error),
     );
+    if (page === 'later') return options.vary(options.intervalMs);
     emptyTurns =
       page?.changes.length === 0 && page.head === cursor && deferred.size === 0 ? emptyTurns + 1 : 0;
     if (page === undefined) return options.vary(options.intervalMs);

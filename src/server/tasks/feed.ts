@@ -13,12 +13,16 @@ const FETCHED_MAX = 10;
 /** How many whole pages to read before summaries are tried again. */
 const WHOLE_PAGES = { farBehind: 10, earlierRelease: 100 };
 
-/** @returns a function that reads one page. A change that keeps its summary has nothing new. */
+/**
+ * @returns a function that reads one page. A change that keeps its summary has nothing new. It returns 'later'
+ *   if the caller should ask for the same page again after a pause.
+ */
 export function feedReader(
   own: Pick<OwnMember, 'lacking'>,
   limit: number,
-): (peer: MemberPort, after: number) => Promise<ChangePage> {
+): (peer: MemberPort, after: number) => Promise<ChangePage | 'later'> {
   let wholePages = 0;
+  let postponed: { readonly after: number; readonly page: ChangePage } | undefined;
 
   const lackingIn = async ({ changes }: ChangePage): Promise<readonly Id[]> => {
     const summaries = new Map(
@@ -34,12 +38,17 @@ export function feedReader(
       return peer.changes(after, limit);
     };
     if (wholePages > 0) return whole(wholePages - 1);
-    const page = await peer.changes(after, limit, true).catch((error: unknown) => {
-      if (error instanceof HoldfastError && error.code === 'malformed') return undefined;
-      throw error;
-    });
+    const earlier = postponed?.after === after ? postponed.page : undefined;
+    postponed = undefined;
+    const page = earlier ?? (await peer.changes(after, limit, true).catch(unlessMalformed));
     if (page === undefined) return whole(WHOLE_PAGES.earlierRelease);
     const lacking = await lackingIn(page);
+    // A member that knows some of the latest changes is taking part, and the rest is probably on its way here.
+    const isTakingPart = lacking.length < page.changes.length && page.next >= page.head;
+    if (lacking.length > 0 && isTakingPart && earlier === undefined) {
+      postponed = { after, page };
+      return 'later';
+    }
     if (lacking.length > FETCHED_MAX) return whole(lacking.length === limit ? WHOLE_PAGES.farBehind : 0);
     const proofs = new Map<Id, Change['proof']>();
     // One at a time, because each further connection costs both tokens a signature. If the time does not
@@ -50,4 +59,9 @@ export function feedReader(
     const completed = ({ cursor, slot }: Change) => ({ cursor, slot, proof: proofs.get(slot) ?? {} });
     return { ...page, changes: page.changes.map((one) => (proofs.has(one.slot) ? completed(one) : one)) };
   };
+}
+
+function unlessMalformed(error: unknown): undefined {
+  if (!(error instanceof HoldfastError && error.code === 'malformed')) throw error;
+  return undefined;
 }
