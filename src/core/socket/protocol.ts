@@ -24,7 +24,7 @@ import type { MemberHealth, NoticeMessage } from '../ports.ts';
 import type { Write } from '../store/tables.ts';
 
 /** Raise it when an operation changes. A core refuses a server of another version. */
-export const SOCKET_VERSION = 2;
+export const SOCKET_VERSION = 3;
 /** The environment variable that names the descriptor of the socket, for a server that its core started. */
 export const SOCKET_VARIABLE = 'HOLDFAST_CORE_FD';
 /** The longest line that the core reads. It holds `ROWS_MAX` records of the largest size. */
@@ -221,7 +221,10 @@ const helloAnswer = v.oneOf([signedStatement, helloReply], (one) =>
 export const serverOperations = {
   slots: operation(list(sealed, ROWS_MAX), list(maybe(v.object(record)), ROWS_MAX)),
   latest: operation(nothing, count),
-  changes: operation(v.strictObject({ after: count, limit }), list(v.object(slotRow), ROWS_MAX)),
+  changes: operation(
+    v.strictObject({ after: count, limit }),
+    list(v.object({ name: sealed, changed: count }), SMALL_ROWS_MAX),
+  ),
   names: operation(v.strictObject({ after: sealed, limit }), list(sealed, SMALL_ROWS_MAX)),
   /** The next page of the listing. The body says whether to begin a new one. */
   due: operation(flag, list(v.object({ name: sealed, due: orNull(sealed) }), SMALL_ROWS_MAX)),

@@ -1,7 +1,7 @@
 /** The core's view of the server that is connected now: its rows and its peers. Servers come and go. */
 import { HoldfastError } from '../../protocol/base/errors.ts';
 import type { ServerPort } from '../ports.ts';
-import type { Rows, SlotRow } from '../store/tables.ts';
+import type { Rows } from '../store/tables.ts';
 import type { Call } from './channel.ts';
 import { ROWS_MAX, type ServerOperations, SMALL_ROWS_MAX } from './protocol.ts';
 
@@ -47,16 +47,7 @@ function rowsOver(call: Call<ServerOperations>): Rows {
       const starts = Array.from({ length: Math.ceil(names.length / ROWS_MAX) }, (_, i) => i * ROWS_MAX);
       return (await Promise.all(starts.map((at) => call('slots', names.slice(at, at + ROWS_MAX))))).flat();
     },
-    changes: async (after, limit) => {
-      const rows: SlotRow[] = [];
-      for (let isFull = true; isFull && rows.length < limit; ) {
-        const wanted = Math.min(ROWS_MAX, limit - rows.length);
-        const page = await call('changes', { after: rows.at(-1)?.changed ?? after, limit: wanted });
-        isFull = page.length === wanted;
-        rows.push(...page.slice(0, wanted));
-      }
-      return rows;
-    },
+    changes: async (after, limit) => (await call('changes', { after, limit })).slice(0, limit),
     due: async () => due(),
     latest: () => call('latest', undefined),
     names: (after, limit) => call('names', { after, limit }),

@@ -22,7 +22,7 @@ import { placeIn, proofOf } from './row.ts';
 import { RecordSealer } from './sealed-record.ts';
 import { Sealer, type Tag } from './sealer.ts';
 import type { OnUnreadable, RecordPage, Seen, Store } from './store.ts';
-import type { MemberRow, Rows, SealedRecord, SlotRow, Write } from './tables.ts';
+import type { ChangeRow, MemberRow, Rows, SealedRecord, SlotRow, Write } from './tables.ts';
 
 /**
  * Number of cached records, about 10 MB. A conversation loads its slot five times, and reading a row costs a
@@ -90,7 +90,7 @@ class Records implements StoreWithOutbox {
   /** Cache of recently used records. A slot that is being read has a promise here. */
   #cache = new LruCache<Id, SlotRecord | Promise<SlotRecord | undefined>>(CACHED_MAX);
   /** The latest changes by their cursors. Each peer reads them within seconds. */
-  #recent = new LruCache<number, Omit<Change, 'cursor'>>(CACHED_MAX);
+  #recent = new LruCache<number, Change>(CACHED_MAX);
   #members = new Map<Id, Known>();
 
   constructor(tables: Rows, sealer: Sealer, onUnreadable: OnUnreadable) {
@@ -183,7 +183,7 @@ class Records implements StoreWithOutbox {
     await this.#tables.write([{ kind: 'slot', ...row }, ...(queued ? [queued.write] : [])]);
     queued?.written();
     this.#cache.keep(slot, record);
-    if (!keepsProof) this.#recent.keep(row.changed, { slot, proof: proofOf(record) });
+    if (!keepsProof) this.#recent.keep(row.changed, { cursor: row.changed, slot, proof: proofOf(record) });
     if (isNew) counted.set(tenant, (counted.get(tenant) ?? 0) + 1);
     this.#index.setDue(slot, dueMs);
     if (this.#indexed !== undefined) this.#index.add([slot]);
@@ -203,8 +203,16 @@ class Records implements StoreWithOutbox {
     const head = await this.#tables.latest();
     const rows = await this.#tables.changes(cursor, limit);
     const next = rows.at(-1)?.changed ?? cursor;
+    const changes = rows.map((row) => this.#recentChange(row));
+    // Not from the cache of records, which may be older than the cursor while a write is under way.
+    const missing = rows.filter((_, i) => changes[i] === undefined);
+    const records = await this.#tables.slots(missing.map(({ name }) => name));
+    changes.push(...missing.map((row, i) => this.#storedChange(row, records[i])));
     return {
-      changes: rows.flatMap((row) => this.#change(row) ?? []),
+      // A row with only this member's own votes has nothing to tell others.
+      changes: changes
+        .flatMap((one) => (one && Object.keys(one.proof).length > 0 ? one : []))
+        .sort((a, b) => a.cursor - b.cursor),
       next,
       head: Math.max(head, next === cursor ? head : next),
     };
@@ -353,15 +361,15 @@ class Records implements StoreWithOutbox {
     return seen ? { sequence: seen.sequence, by: seen.by, cursor } : { sequence: 0n, cursor };
   }
 
-  #change(row: SlotRow): Change | undefined {
-    const { name, changed } = row;
-    const slot = this.#slotOf(name);
-    if (slot === undefined) return undefined;
+  #recentChange({ name, changed }: ChangeRow): Change | undefined {
     const recent = this.#recent.find(changed);
-    const proof =
-      recent?.slot === slot ? recent.proof : this.#readable(slot, () => this.#records.openProof(slot, row));
-    // A row with only this member's own votes has nothing to tell others.
-    return proof && Object.keys(proof).length > 0 ? { cursor: changed, slot, proof } : undefined;
+    return recent && equalBytes(this.#sealer.nameOf(recent.slot), name) ? recent : undefined;
+  }
+
+  #storedChange({ name, changed }: ChangeRow, row: SealedRecord | undefined): Change | undefined {
+    const slot = this.#slotOf(name);
+    const proof = slot && row && this.#readable(slot, () => this.#records.openProof(slot, row));
+    return slot && proof && { cursor: changed, slot, proof };
   }
 
   #slotOf(name: Uint8Array): Id | undefined {

@@ -6,7 +6,7 @@
 
 import { fail } from '../../protocol/base/errors.ts';
 import * as v from '../../protocol/base/schema.ts';
-import { history } from '../../protocol/codec/events.ts';
+import { history, slotEvent } from '../../protocol/codec/events.ts';
 import { encodeJson } from '../../protocol/codec/json.ts';
 import { id, place, point, proof, proofParts, signedStatement } from '../../protocol/codec/values.ts';
 import type { Announcement, Proof, SlotRecord } from '../../protocol/quorum/record.ts';
@@ -104,7 +104,11 @@ function encodeParts(shape: Readonly<Record<string, v.Schema>>, record: Partial<
 function encodePart(type: v.Schema, part: object): string {
   const known = encodedParts.get(part);
   if (known !== undefined) return known;
-  const text = JSON.stringify(encodeJson(type, part));
+  // An event changes one line of the history.
+  const text =
+    type === own.entries.history && Array.isArray(part)
+      ? `[${part.map((line) => encodePart(slotEvent, line)).join()}]`
+      : JSON.stringify(encodeJson(type, part));
   encodedParts.set(part, text);
   return text;
 }

@@ -110,8 +110,11 @@ export interface Tables {
 }
 
 /** What the core needs of the tables. It reaches them through the server (socket/server-link.ts). */
-export interface Rows extends Omit<Tables, 'ended' | 'isHealing' | 'keepHealing' | 'retire' | 'due'> {
+export interface Rows
+  extends Omit<Tables, 'ended' | 'isHealing' | 'keepHealing' | 'retire' | 'changes' | 'due'> {
+  changes(after: number, limit: number): Promise<readonly ChangeRow[]>;
   due(): Promise<Iterable<DueRow> | AsyncIterable<DueRow>>;
 }
 
+export type ChangeRow = Pick<SlotRow, 'name' | 'changed'>;
 type DueRow = Pick<SlotRow, 'name' | 'due'>;

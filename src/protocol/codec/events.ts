@@ -27,11 +27,12 @@ const u32 = v.int(0, 0xffff_ffff);
 /** Milliseconds since 1970, up to the largest time of a Date. */
 const time = v.int(0, 8_640_000_000_000_000);
 
-const slotEvent = { kind, generation: u32, digest: id, attempt: u32, count: u32, firstTime: time, time };
-export const history: v.Schema<readonly SlotEvent[]> = v.array(v.strictObject(slotEvent));
+const members = { kind, generation: u32, digest: id, attempt: u32, count: u32, firstTime: time, time };
+export const slotEvent: v.Schema<SlotEvent> = v.strictObject(members);
+export const history: v.Schema<readonly SlotEvent[]> = v.array(slotEvent);
 
 const accountEvents: v.Schema<readonly AccountEvent[]> = v.pipe(
-  v.array(v.strictObject({ slot: id, ...slotEvent })),
+  v.array(v.strictObject({ slot: id, ...members })),
   v.maxLength(512),
 );
 

@@ -58,7 +58,10 @@ export function appendEvent(
 ): readonly SlotEvent[] {
   const linesMax = way === 'passkey' ? PASSKEY_LINES_KEPT : LINES_KEPT;
   const isSame = (one: SlotEvent) =>
-    (['kind', 'generation', 'digest', 'attempt'] as const).every((name) => one[name] === event[name]);
+    one.attempt === event.attempt &&
+    one.kind === event.kind &&
+    one.generation === event.generation &&
+    one.digest === event.digest;
   const before = history.find(isSame);
   const line = {
     ...event,
