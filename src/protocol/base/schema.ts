@@ -29,7 +29,6 @@ export {
   transform,
   union,
   unknown,
-  variant,
 } from 'valibot';
 export { codec, encode, oneOf } from './schema-encode.ts';
 export { decodeJson, describeIssue, examine, explain, parse } from './schema-parse.ts';
@@ -72,6 +71,22 @@ export function strictObject<const E extends v.ObjectEntries>(
     return read;
   };
   return { ...strict, '~run': run };
+}
+
+/** Goes straight to the option whose literal matches. valibot would make an issue for each one before it. */
+export function variant<const K extends string, const O extends v.VariantOptions<K>>(
+  key: K,
+  options: O,
+): v.VariantSchema<K, O, undefined> {
+  const all = v.variant(key, options);
+  const literalOf = (option: O[number]): unknown => Object(Object(option).entries?.[key]).literal ?? option;
+  const byLiteral = new Map<unknown, Pick<typeof all, '~run'>>(
+    options.map((one) => [literalOf(one), one as never]),
+  );
+  return {
+    ...all,
+    '~run': (dataset, config) => (byLiteral.get(Object(dataset.value)[key]) ?? all)['~run'](dataset, config),
+  };
 }
 
 /** Drops unknown members. */

@@ -67,3 +67,17 @@ test('each kind of reply of a peer is encoded as that kind', () => {
   for (const reply of [true, refusal] as const)
     expect(around(peerOperations.cancel.reply, reply)).toEqual(reply);
 });
+
+test('a variant reads each option, and names what is wrong in the chosen one or with the choice', () => {
+  const shape = v.variant('kind', [
+    v.strictObject({ kind: v.literal('a'), size: v.int() }),
+    v.strictObject({ kind: v.literal('b') }),
+    v.strictObject({ kind: v.picklist(['c', 'd']) }),
+  ]);
+  const read = (json: unknown) => () => v.parse(shape, json);
+  for (const json of [{ kind: 'a', size: 1 }, { kind: 'b' }, { kind: 'd' }])
+    expect(read(json)()).toEqual(json);
+  expect(read({ kind: 'a', size: '1' })).toThrow('size: Invalid input: expected number');
+  expect(read({ kind: 'constructor' })).toThrow(/^kind: Invalid input: expected/);
+  for (const json of [{}, null, 'a', []]) expect(read(json)).toThrow(SyntaxError);
+});
