@@ -63,7 +63,7 @@ const usual = {
   deviceMs,
   ...scale,
   durationMs,
-  warmUpMs: quick ? 1000 : 10_000,
+  warmUpMs: quick ? 1000 : 30_000,
   ceilingMs: Math.max(1000, durationMs / 5),
 };
 
