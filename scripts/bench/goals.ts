@@ -48,7 +48,7 @@ const GOALS: readonly Goal[] = [
     measure: 'HSM calls for a recovery, five nodes',
     bench: 'hsm-calls',
     figure: 'callsEach',
-    before: 205,
+    before: 206,
     goal: '<= 154',
   },
   {
