@@ -9,15 +9,14 @@ import { constantName, type Handle, P11 } from './constants.ts';
 type Wanted = { readonly type: number; readonly length: number };
 type Read = (session: Handle, object: Handle, template: Buffer, values: Buffer) => number;
 
-const { readerOf } = createRequire(import.meta.url)('./attributes.node') as { readerOf(path: string): Read };
-
 export class Library extends pkcs11js.PKCS11 {
-  readonly #read: Read;
+  /** Not loaded with this file, because commands that open no token must work without it. */
+  readonly #addon = createRequire(import.meta.url)('./attributes.node') as { readerOf(path: string): Read };
+  #read!: Read;
 
-  constructor(path: string) {
-    super();
-    this.load(path);
-    this.#read = readerOf(path);
+  override load(path: string): void {
+    super.load(path);
+    this.#read = this.#addon.readerOf(path);
   }
 
   /** @param template with the expected length as each `value`, or 0. A wrong length costs only calls */

@@ -5,7 +5,6 @@
  *
  * Calls block. Only worker threads and ceremonies may make them, never the thread that serves HTTP.
  */
-import type pkcs11js from 'pkcs11js';
 import { fail } from '../../protocol/base/errors.ts';
 import type { Secret } from '../../protocol/base/secret.ts';
 import { type Handle, P11, type TokenInfo } from './constants.ts';
@@ -43,15 +42,16 @@ export type CallHook = (call: string, given: () => string) => void;
  * sessions.
  */
 export class Module {
-  readonly #library: pkcs11js.PKCS11;
+  readonly #library: Library;
   readonly #hook: CallHook | undefined;
   readonly isSoftHsm: boolean;
 
   constructor(path: string, initString?: string, hook?: CallHook) {
     this.#hook = hook;
     this.isSoftHsm = /softhsm[^/]*$/.test(path);
+    this.#library = new Library();
     try {
-      this.#library = new Library(path);
+      this.#library.load(path);
     } catch (cause) {
       fail('configuration', 'the PKCS#11 module does not load', { module: path }, cause);
     }
@@ -86,7 +86,7 @@ export class Module {
     }
   }
 
-  call<T>(name: string, run: (library: pkcs11js.PKCS11) => T, given: () => string = () => ''): T {
+  call<T>(name: string, run: (library: Library) => T, given: () => string = () => ''): T {
     this.#hook?.(name, given);
     try {
       return run(this.#library);
@@ -95,7 +95,7 @@ export class Module {
     }
   }
 
-  tolerate(returned: readonly number[], name: string, run: (library: pkcs11js.PKCS11) => void): void {
+  tolerate(returned: readonly number[], name: string, run: (library: Library) => void): void {
     try {
       this.call(name, run);
     } catch (error) {
