@@ -66,6 +66,10 @@ it('a folder with the name of another command needs no addon', () => {
   expect(run('backup', 'dev', '--help')).toContain('--to');
 });
 
+it('a command that opens no token needs no addon of ours', () => {
+  expect(run('verify', '--help')).toContain('Usage: holdfast verify');
+});
+
 it('a command that needs a missing addon says how to compile it', () => {
   expect(() => run('node', 'start', '--config', 'node.json')).toThrow(
     /error: configuration: the addon \w+.node is not compiled.*holdfast\/scripts\/build-provider/,

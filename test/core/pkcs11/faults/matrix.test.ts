@@ -149,12 +149,12 @@ it.each([
 });
 
 it('one invalid handle during a commit is not taken for another owner', async () => {
-  // pkcs11js asks twice for each value, and the new object is read back first.
+  // The new object is read back first.
   shim.set({
     function: 'C_GetAttributeValue',
     action: 'answer',
     value: CKR.OBJECT_HANDLE_INVALID,
-    after: 2,
+    after: 1,
     times: 1,
   });
   await expect(count()).rejects.toMatchObject({ code: 'token-unavailable' });
