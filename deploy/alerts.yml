@@ -1,5 +1,6 @@
-# Alarms for Prometheus. Copy this file, and adapt the times to your service. Each alarm names the section of
-# docs/troubleshooting.md that says what to do. test/server/http/metrics-document.test.ts checks the rules with promtool.
+# Alarms for Prometheus. Copy this file, and adapt the times to your service. Each summary names a section of
+# docs/troubleshooting.md. The descriptions say what to do: test/docs/remedies.test.ts writes them.
+# test/server/http/metrics-document.test.ts checks the rules with promtool.
 groups:
   - name: holdfast
     rules:
@@ -8,11 +9,13 @@ groups:
         for: 2m
         annotations:
           summary: '{{ $labels.instance }} does not answer. See "A node does not answer".'
+          description: 'Check its host, its log and the network, and start it again, unless the log ends with "pin-refused".'
       - alert: HoldfastNodeNotReady
         expr: holdfast_ready == 0
         for: 5m
         annotations:
-          summary: '{{ $labels.instance }} serves nobody. Its /ready says why. See "Troubleshooting".'
+          summary: '{{ $labels.instance }} serves nobody. Its /ready says why. See "A node is not ready".'
+          description: 'Run "holdfast doctor /etc/holdfast/node.json" on its host.'
       - alert: HoldfastFleetDown
         # Without any answer there is no holdfast_ready.
         expr: sum(holdfast_ready) == 0 or sum(up{job="holdfast"}) == 0
@@ -20,7 +23,8 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: 'No node is ready: nobody gets a backup key back. See "Troubleshooting".'
+          summary: 'No node is ready: nobody gets a backup key back. See "A node is not ready".'
+          description: 'Run "holdfast doctor /etc/holdfast/node.json" on its host.'
       - alert: HoldfastTrouble
         expr: holdfast_trouble == 1
         for: 15m
@@ -31,31 +35,38 @@ groups:
         for: 5m
         annotations:
           summary: 'The disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B left. See "`disk-full`".'
+          description: 'Free space on the disk. The node resumes by itself.'
       - alert: HoldfastCertificateEnds
-        expr: holdfast_certificate_ends_timestamp_seconds - time() < 7 * 86400
+        expr: holdfast_certificate_ends_timestamp_seconds - time() < 21 * 86400
         annotations:
           summary: 'People cannot reach {{ $labels.instance }} in {{ $value | humanizeDuration }}. See "`certificate-ends`".'
+          description: 'Have "tls.csr" signed again and replace "tls.pem", or run "systemctl start holdfast-certificate".'
       - alert: HoldfastDatabaseCertificateEnds
-        expr: holdfast_database_certificate_ends_timestamp_seconds - time() < 14 * 86400
+        expr: holdfast_database_certificate_ends_timestamp_seconds - time() < 21 * 86400
         annotations:
           summary: '{{ $labels.instance }} loses its database in {{ $value | humanizeDuration }}. See "The certificate of the database ends".'
+          description: 'Renew it, and reload the database: "SELECT pg_reload_conf()".'
       # Only nodes of a fleet with a transparency log report the next three. The newest date of any node counts.
       - alert: HoldfastCosignaturesEnd
         expr: max(holdfast_bundle_fresh_until_timestamp_seconds and holdfast_entry_ends_timestamp_seconds) - time() < 3 * 86400
         annotations:
-          summary: 'Registrations stop in {{ $value | humanizeDuration }}. Run: holdfast operator refresh. See "`bundle-old`".'
+          summary: 'Registrations stop in {{ $value | humanizeDuration }}. See "`bundle-old`".'
+          description: 'Run "holdfast operator refresh". A timer should do that every week.'
       - alert: HoldfastEntryEnds
         expr: max(holdfast_entry_ends_timestamp_seconds) - time() < 60 * 86400
         annotations:
-          summary: 'Registrations stop in {{ $value | humanizeDuration }}. Run: holdfast operator publish --renew. See "The fleet entry ends".'
+          summary: 'Registrations stop in {{ $value | humanizeDuration }}. See "The fleet entry ends".'
+          description: 'Run "holdfast operator publish --renew" with the custodians of the release keys.'
       - alert: HoldfastRootEnds
         expr: max(holdfast_root_ends_timestamp_seconds) - time() < 90 * 86400
         annotations:
-          summary: 'Registrations stop in {{ $value | humanizeDuration }}. Run: holdfast ceremony run next-root. See "The root expires".'
+          summary: 'Registrations stop in {{ $value | humanizeDuration }}. See "The root expires".'
+          description: 'Sign the next root: "holdfast deploy root --renew", or the ceremony "next-root".'
       - alert: HoldfastRolledBack
         expr: holdfast_membership{membership="quarantined"} == 1
         annotations:
           summary: 'The token of {{ $labels.instance }} was put back. See "The node''s membership is `quarantined`".'
+          description: 'The operator must find out who restored an old copy of the token, and then resynchronise it ("--resync"), which costs nobody a guess. Other nodes can serve meanwhile.'
       - alert: HoldfastTokensPutBack
         # The words of a node go with its process, and an attacker may restart it.
         expr: count(max_over_time(holdfast_trouble{what="start-lost"}[1d])) >= 2
@@ -63,57 +74,69 @@ groups:
           severity: page
         annotations:
           summary: 'The tokens of {{ $value }} nodes forgot a start within a day. Somebody may guess without limit. See "`start-lost`".'
+          description: 'If the power of this host failed and no other node reports this, do nothing. Otherwise find out who restored old copies of tokens.'
       - alert: HoldfastHsmFails
         expr: holdfast_hsm_failing == 1
         for: 2m
         annotations:
           summary: 'The security module of {{ $labels.instance }} answers {{ $labels.call }} with {{ $labels.returned }}. See "`token-unavailable`".'
+          description: 'The node recovers by itself once the operator has repaired its HSM, or the network path to it. Other nodes can serve meanwhile.'
       - alert: HoldfastTokenFull
         expr: holdfast_token_has_room == 0
         annotations:
           summary: 'The token of {{ $labels.instance }} takes no new accounts. See "`token-full`".'
+          description: 'The operator must move the counters of the node to its disk ("countersDir"), or free space on that disk if they are there already. Existing accounts keep working.'
       - alert: HoldfastStoreAway
         expr: holdfast_store_answers == 0
         for: 1m
         annotations:
           summary: 'The store of {{ $labels.instance }} does not answer, or its disk is full. See "`store-unavailable`".'
+          description: 'The operator must repair the database of the node, or stop the other process that uses its store. Other nodes can serve meanwhile.'
       - alert: HoldfastPeerSilent
         expr: time() - holdfast_peer_heard_timestamp_seconds > 120
         for: 5m
         annotations:
           summary: '{{ $labels.instance }} hears nothing of node {{ $labels.node }}. See "`peer-unreachable`".'
+          description: 'Check the other node. If it is healthy, check its address in "peers", the firewall, and both clocks.'
       - alert: HoldfastClockDiffers
         expr: abs(holdfast_peer_clock_ahead_seconds) > 5
         for: 10m
         annotations:
           summary: 'The clocks of {{ $labels.instance }} and {{ $labels.node }} differ. See "`clock-differs`".'
+          description: 'Set the clock of this node, and find out why its time service failed.'
       - alert: HoldfastAccountServiceAway
         expr: holdfast_account_service_up == 0
         for: 10m
         annotations:
           summary: '{{ $labels.issuer }} does not answer. See "`account-service-away`".'
+          description: 'Repair the account service, or the network path to it.'
       - alert: HoldfastNoticesWait
         expr: holdfast_notices_waiting > 0
         for: 15m
         annotations:
           summary: 'The service of {{ $labels.tenant }} takes no notices, so owners are not told. See "`notices-wait`".'
+          description: 'Repair the tenant''s service. The node keeps the notices until then.'
       - alert: HoldfastNoticesLost
         expr: increase(holdfast_notices_lost_total[1h]) > 0
         annotations:
           summary: 'The service of {{ $labels.tenant }} was never told of some events. See "`notice-lost`".'
+          description: 'Ask the tenant why its service did not accept the notice.'
       # Nodes report the following only in a fleet that has a spare.
       - alert: HoldfastKeysAtRisk
         expr: min(holdfast_backup_keys_at_risk) > 0
         for: 1h
         annotations:
           summary: '{{ $value }} backup keys cannot lose another share. See "Shares are missing".'
+          description: 'Run "holdfast operator shares". Bring back or replace the nodes that it names.'
       - alert: HoldfastNoSpare
         expr: max by (node) (holdfast_spare) == 0
         for: 1d
         annotations:
-          summary: 'If the token of {{ $labels.node }} dies, its shares are gone. See "A spare is missing or behind".'
+          summary: 'If the token of {{ $labels.node }} dies, its shares are gone. See "A spare is missing".'
+          description: 'Run "holdfast deploy spare SITE", or hold the ceremony "prepare-spare".'
       - alert: HoldfastSpareBehind
         expr: min by (node) (holdfast_spare_lacking_shares and holdfast_spare == 1) > 0
         for: 1d
         annotations:
-          summary: 'The spare of {{ $labels.node }} lacks {{ $value }} shares. See "A spare is missing or behind".'
+          summary: 'The spare of {{ $labels.node }} lacks {{ $value }} shares. See "A spare is behind".'
+          description: 'Run "holdfast operator shares". If the number does not fall, read the log of that core.'

@@ -108,8 +108,8 @@ async function asServiceUsers(file: string, release: string): Promise<Report> {
       continue;
     }
     const { findings, duties } = JSON.parse(out) as Report;
-    for (const { level, subject, message } of findings)
-      report.add(level, subject, message.replace('this user', `the user ${user}`));
+    for (const { level, subject, message, next } of findings)
+      report.add(level, subject, message.replace('this user', `the user ${user}`), next);
     report.duties.push(...duties);
   }
   return report;
@@ -119,14 +119,15 @@ const COLOURS = { ok: 'green', warning: 'yellow', error: 'red' } as const;
 const cellOf = (level: Level): Cell => ({ text: level, colour: COLOURS[level] });
 
 function show({ findings, duties, errors }: Report): void {
-  const rows = findings.flatMap(({ level, subject, message }) =>
+  const rows = findings.flatMap(({ level, subject, message, next }) => [
     // The reader of the deployment file gives each problem a line.
-    (subject === 'file' ? message.split('\n') : [message]).map((text) => [
+    ...(subject === 'file' ? message.split('\n') : [message]).map((text) => [
       cellOf(level),
       { text: subject },
       { text },
     ]),
-  );
+    ...(next === undefined ? [] : [[{ text: '' }, { text: '' }, { text: `next: ${next}` }]]),
+  ]);
   printTable(['', 'CHECK', 'RESULT'], rows);
   if (duties.length > 0) {
     print('');

@@ -4,22 +4,14 @@ import { type Certificates, readCertificates } from '../platform/certificates.ts
 import { hostOf } from './network.ts';
 import { DAY_MS, type Report } from './report.ts';
 
-/** A weekly renewal by ACME never lets a certificate come this close to its end. */
-const WARN_MS = 21 * DAY_MS;
-
 export function certificateDuty(report: Report, node: string, endsMs: number): void {
-  report.dueAt(endsMs, WARN_MS, {
-    what: `certificate of ${node}`,
-    otherwise: 'devices refuse this node',
-    command: 'have tls.csr signed again and replace tls.pem, or: systemctl start holdfast-certificate',
-  });
+  report.expiresAt(endsMs, 'tls', { what: `certificate of ${node}`, otherwise: 'devices refuse this node' });
 }
 
 export function databaseDuty(report: Report, endsMs: number): void {
-  report.dueAt(endsMs, WARN_MS, {
+  report.expiresAt(endsMs, 'database', {
     what: 'certificate of the database',
-    otherwise: 'the node serves nobody',
-    command: 'renew it, then: SELECT pg_reload_conf()',
+    otherwise: 'the node cannot connect to it',
   });
 }
 

@@ -4,22 +4,22 @@ import { learnFleet } from '../client/fleet-keys/learn.ts';
 import { fetchWith } from '../client/node/fetch.ts';
 import { fetchCounts } from '../operator/clients/shares.ts';
 import { fetchCertificate } from '../operator/clients/tls-certificate.ts';
-import { RENEWALS } from '../operator/publish/due.ts';
 import { FleetMonitor } from '../operator/status-page/monitor.ts';
 import { readAuthorities } from '../platform/certificates.ts';
 import { readJsonLine } from '../platform/files/input.ts';
 import { HttpClient } from '../platform/http/client.ts';
 import type { Address } from '../platform/http/listen.ts';
 import { fastVerify } from '../platform/openssl/verify.ts';
+import { REMEDIES, remedyFor, troubleName } from '../protocol/base/remedies.ts';
 import { parse } from '../protocol/base/schema.ts';
 import { parseReadyJson, readiness } from '../protocol/codec/client-api.ts';
-import type { Expiry, NodeOverview } from '../protocol/codec/overview.ts';
+import { type Expiry, type NodeState, stateProblem } from '../protocol/codec/overview.ts';
 import { type FleetEntry, parseEntry } from '../protocol/fleet/entry.ts';
 import { isAbsent } from '../protocol/fleet/tokens.ts';
 import { describeSpread } from '../verify/trust/spread.ts';
 import { certificateDuty, checkAuthorities } from './certificates.ts';
 import { checkClock, hostOf, isExample } from './network.ts';
-import { DAY_MS, type Report } from './report.ts';
+import type { Report } from './report.ts';
 
 const ANSWER_MS = 10_000;
 
@@ -57,8 +57,9 @@ export async function checkFleet(report: Report, pinned: Pinned, metrics: Readon
     const monitor = new FleetMonitor({ fleet, metrics, root, read, clock: Date.now });
     await monitor.poll();
     const { nodes = [], endings = [], keysFault } = monitor.overview ?? {};
-    for (const node of nodes) reportNode(report, node);
-    if (keysFault !== undefined) report.add('error', 'fleet keys', `nobody can register: ${keysFault}`);
+    for (const node of nodes) reportNode(report, node.name, node);
+    if (keysFault !== undefined)
+      report.add('error', 'fleet keys', `nobody can register: ${keysFault}`, REMEDIES['bundle-old']);
     for (const ending of endings) addDuty(report, ending);
   }
   await client.close();
@@ -88,22 +89,30 @@ async function keysOf(pinned: Pinned, ca: string | undefined): Promise<{ entry: 
   return { entry: trusted.entry, root };
 }
 
-type NodeState = Pick<NodeOverview, 'name' | 'ready' | 'silent' | 'troubles' | 'membership' | 'metricsFault'>;
-
-function reportNode(report: Report, { name, ready, silent, troubles = [], ...state }: NodeState): void {
-  const why = [...(silent === undefined ? [] : [silent || 'it does not answer']), ...troubles];
-  if (ready) report.add(why.length > 0 ? 'warning' : 'ok', name, ['ready', ...why].join('; '));
-  else report.add('error', name, `not ready: ${why.join('; ') || `its membership is ${state.membership}`}`);
-  if (state.metricsFault !== undefined) report.add('warning', name, `no metrics: ${state.metricsFault}`);
+function reportNode(report: Report, name: string, node: NodeState): void {
+  const { ready, silent, troubles = [], membership, metricsFault } = node;
+  // Metrics have a finding of their own, and catching up is no fault.
+  const problem = stateProblem({ ...node, metricsFault: undefined, behind: 0 });
+  const why = [
+    ...(silent === undefined ? [] : [silent || 'it does not answer']),
+    ...troubles,
+    ...(problem === undefined || silent !== undefined
+      ? []
+      : [problem === membership ? `its membership is ${membership}` : problem]),
+  ];
+  const next = [problem ?? '', ...troubles.map(troubleName)].flatMap((one) => remedyFor(one) ?? []);
+  const advice = [...new Set(next)].join(' ');
+  if (ready) report.add(why.length > 0 ? 'warning' : 'ok', name, ['ready', ...why].join('; '), advice);
+  else report.add('error', name, `not ready: ${why.join('; ')}`, advice);
+  if (metricsFault !== undefined)
+    report.add('warning', name, `no metrics: ${metricsFault}`, REMEDIES['metrics-unreadable']);
 }
 
 const NO_REGISTRATIONS = 'people can recover, but not register';
 
 function addDuty(report: Report, { what, node = '', atMs }: Expiry): void {
   if (what === 'tls') return certificateDuty(report, node, atMs);
-  const { warnMs, next } =
-    what === 'cosignatures' ? { warnMs: 3 * DAY_MS, next: 'holdfast operator refresh' } : RENEWALS[what];
-  report.dueAt(atMs, warnMs, { what, otherwise: NO_REGISTRATIONS, command: next });
+  report.expiresAt(atMs, what, { what, otherwise: NO_REGISTRATIONS });
 }
 
 export function spareDuty(report: Report, site: string, state: 'current' | 'none' | number): void {
@@ -113,7 +122,7 @@ export function spareDuty(report: Report, site: string, state: 'current' | 'none
       level: 'warning',
       what: `spare of ${site}: none`,
       otherwise,
-      command: `holdfast deploy spare ${site}`,
+      command: REMEDIES['spare-missing'].replace('SITE', site),
     });
   else if (state === 'current')
     report.duties.push({
@@ -127,7 +136,7 @@ export function spareDuty(report: Report, site: string, state: 'current' | 'none
       level: 'warning',
       what: `spare of ${site}: lacks ${state} shares`,
       otherwise,
-      command: 'holdfast operator shares',
+      command: REMEDIES['spare-behind'],
     });
 }
 
@@ -163,10 +172,11 @@ export async function checkRunningNode(
     .catch(() => undefined);
   await client.close();
   if (state === undefined) return false;
-  const { ready, membership, troubles = [] } = state;
+  const { ready, troubles = [] } = state;
   // That is the moment to run this command, and no mistake.
-  if (troubles[0]?.startsWith('waits-for-custodians')) report.add('warning', name, troubles[0]);
-  else reportNode(report, { name, ready, membership, troubles });
+  if (troubles[0]?.startsWith('waits-for-custodians'))
+    report.add('warning', name, troubles[0], REMEDIES['waits-for-custodians']);
+  else reportNode(report, name, state);
   if (ready) await checkSpares(report, [url]);
   return true;
 }

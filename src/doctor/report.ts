@@ -1,5 +1,6 @@
 /** What `holdfast doctor` has found: the result of each check, and what people must do by which date. */
 import { HoldfastError } from '../protocol/base/errors.ts';
+import { EXPIRIES, REMEDIES } from '../protocol/base/remedies.ts';
 
 export type Level = 'ok' | 'warning' | 'error';
 
@@ -8,6 +9,8 @@ export interface Finding {
   /** What was checked. */
   readonly subject: string;
   readonly message: string;
+  /** What to do, for a problem of a running node. */
+  readonly next?: string;
 }
 
 export interface Duty {
@@ -30,9 +33,9 @@ export class Report {
     return [...this.findings, ...this.duties].filter(({ level }) => level === 'error').length;
   }
 
-  add(level: Level, subject: string, message: string): void {
+  add(level: Level, subject: string, message: string, next?: string): void {
     const isKnown = this.findings.some((one) => one.subject === subject && one.message === message);
-    if (!isKnown) this.findings.push({ level, subject, message });
+    if (!isKnown) this.findings.push({ level, subject, message, ...(next && { next }) });
   }
 
   /**
@@ -49,6 +52,11 @@ export class Report {
       this.add('error', subject, describe(error));
       return undefined;
     }
+  }
+
+  expiresAt(dueMs: number, kind: keyof typeof EXPIRIES, duty: Pick<Duty, 'what' | 'otherwise'>): void {
+    const { problem, warnDays } = EXPIRIES[kind];
+    this.dueAt(dueMs, warnDays * DAY_MS, { ...duty, command: REMEDIES[problem] });
   }
 
   /** @param warnMs how long before `dueMs` somebody should begin */

@@ -7,6 +7,7 @@ import { type Member, requireLayout } from '../../src/ceremony/development/layou
 import type { ConfigFile } from '../../src/core/config.ts';
 import { examine } from '../../src/doctor/doctor.ts';
 import type { Report } from '../../src/doctor/report.ts';
+import { REMEDIES } from '../../src/protocol/base/remedies.ts';
 import { holdfast } from '../cli/holdfast.ts';
 import { TestFleet } from '../e2e/fleet.ts';
 import { privateAuthority } from '../private-authority.ts';
@@ -36,7 +37,7 @@ test('a healthy fleet has no error, and its duties have dates and commands', asy
     new RegExp(`certificate of node-2 +${validToDate.toISOString().slice(0, 10)} .*tls.csr`),
   );
   expect(out).toMatch(/^ok +node-3 +ready$/m);
-  expect(out).toMatch(/^warning +spare of .*none +now .* holdfast deploy spare/m);
+  expect(out).toMatch(/^warning +spare of .*none +now .*"holdfast deploy spare/m);
 });
 
 test('the host of a running node is checked without its PIN, and the node goes on', async () => {
@@ -79,6 +80,7 @@ test('all mistakes of a host are named at once', async () => {
   );
   const profile = await examine(join(fleet.folder, 'profile.json'), options);
   expect(errorsIn(profile)).toEqual([expect.stringMatching(/^node-3: not ready: .*ECONNREFUSED/)]);
+  expect(profile.findings.find(({ subject }) => subject === 'node-3')?.next).toBe(REMEDIES['node-silent']);
 });
 
 test('the probes of our Kubernetes manifest need no HSM, and one that does is named', async () => {

@@ -5,8 +5,8 @@
 import { describe, expect, test } from 'vitest';
 import { exampleOverview } from '../../scripts/pages/example-overview.ts';
 import { History, parseMetrics } from '../../src/operator/status-page/metrics.ts';
+import { REMEDIES, TROUBLES } from '../../src/protocol/base/remedies.ts';
 import type { NodeOverview, Overview } from '../../src/protocol/codec/overview.ts';
-import { TROUBLES } from '../../src/server/http/readiness.ts';
 import { assess } from '../../src/web/fleet/health.ts';
 
 const NOW_MS = Date.UTC(2026, 0, 2, 3);
@@ -99,6 +99,19 @@ describe("the fleet page's verdict:", () => {
     const ending = ['certificate-expired', 'certificate-ends', 'bundle-old'];
     for (const word of TROUBLES.filter((one) => !ending.includes(one)))
       expect(said(ill(1, { troubles: [`${word}: why`] })), word).toContain(`node-1: ${word}: why`);
+  });
+
+  test('a quarantined node is to be resynchronised, not readmitted, which would cut guesses', () => {
+    const [alert] = assess(ill(1, { membership: 'quarantined', ready: false }), NOW_MS).matters;
+    expect(alert?.next).toBe(REMEDIES.quarantined);
+    expect(alert?.next).toMatch(/resynchronise/);
+    expect(alert?.next).not.toMatch(/readmit|new fleet/);
+  });
+
+  test('a node that waits for custodians is not said to have lost its security module', () => {
+    const troubles = ['waits-for-custodians: holdfast custodian give'];
+    const waiting = ill(1, { ready: false, token: false, membership: 'starting', troubles });
+    expect(said(waiting).slice(2)).toEqual([`node-1: ${troubles[0]}`]);
   });
 
   test('exactly a quorum of nodes is a warning, and fewer is an outage', () => {

@@ -1,17 +1,15 @@
 /** What ends by itself in a published fleet, and how the operator renews it. Pure. */
 import { fail } from '../../protocol/base/errors.ts';
+import { EXPIRIES, REMEDIES } from '../../protocol/base/remedies.ts';
 import type { FleetEntry } from '../../protocol/fleet/entry.ts';
 import type { Root } from '../../verify/trust/root.ts';
 
 const DAY_MS = 24 * 3_600_000;
 
-/** `warnMs` leaves time to call the custodians, and for a root also the witness. */
-export const RENEWALS = {
-  entry: { warnMs: 60 * DAY_MS, next: 'run "holdfast operator publish --renew" with the custodians' },
-  root: { warnMs: 90 * DAY_MS, next: 'sign the next root (docs/operate/publishing.md, "New roots")' },
-} as const;
+type Renewed = 'entry' | 'root';
 
-type Renewed = keyof typeof RENEWALS;
+const warnMsOf = (what: Renewed): number => EXPIRIES[what].warnDays * DAY_MS;
+const remedyOf = (what: Renewed): string => REMEDIES[EXPIRIES[what].problem];
 
 const MEANWHILE = 'people can recover, but cannot register';
 const dayOf = (ms: number): string => new Date(ms).toISOString().slice(0, 10);
@@ -19,7 +17,7 @@ const dayOf = (ms: number): string => new Date(ms).toISOString().slice(0, 10);
 /** @throws `configuration` naming the command that renews it */
 export function requireNotEnded(what: Renewed, endMs: number, nowMs: number): void {
   if (nowMs >= endMs)
-    fail('configuration', `the ${what} ended on ${dayOf(endMs)}, so ${MEANWHILE}: ${RENEWALS[what].next}`);
+    fail('configuration', `the ${what} ended on ${dayOf(endMs)}, so ${MEANWHILE}. ${remedyOf(what)}`);
 }
 
 /** Returns a sentence for each of the two that ends soon. */
@@ -28,10 +26,10 @@ export function endingSoon(
   { expires }: Root,
   nowMs: number,
 ): string[] {
-  const warning = (what: Renewed, endMs: number, warnMs: number = RENEWALS[what].warnMs): string[] =>
+  const warning = (what: Renewed, endMs: number, warnMs: number = warnMsOf(what)): string[] =>
     endMs - nowMs > warnMs
       ? []
-      : [`the ${what} ends on ${dayOf(endMs)}, and then ${MEANWHILE}: ${RENEWALS[what].next}`];
-  const entryWarnMs = Math.min(RENEWALS.entry.warnMs, (validUntil - validFrom) / 2);
+      : [`the ${what} ends on ${dayOf(endMs)}, and then ${MEANWHILE}. ${remedyOf(what)}`];
+  const entryWarnMs = Math.min(warnMsOf('entry'), (validUntil - validFrom) / 2);
   return [...warning('entry', validUntil, entryWarnMs), ...warning('root', expires)];
 }

@@ -13,36 +13,49 @@ interface CodeEntry {
   readonly http: number;
   /** What the reader should do next. */
   readonly next: string;
+  /** What the command prints instead, if `next` addresses a program. Empty if each message says what to do. */
+  readonly forPerson?: string | undefined;
 }
 
 // The mark lets bundlers drop the registry from a page that does not read it.
-const entry = /* @__NO_SIDE_EFFECTS__ */ (http: number, next: string): CodeEntry => ({ http, next });
+const entry = /* @__NO_SIDE_EFFECTS__ */ (http: number, next: string, forPerson?: string): CodeEntry => ({
+  http,
+  next,
+  forPerson,
+});
 
 export const codes = {
-  malformed: entry(400, 'Correct the input: it does not have the documented form.'),
-  path: entry(400, 'Name another path, or make this one usable.'),
+  malformed: entry(400, 'Correct the input: it does not have the documented form.', ''),
+  path: entry(400, 'Name another path, or make this one usable.', ''),
   'weak-passcode': entry(
     400,
     'Choose another passcode: use more digits, or unrelated words. Nothing was done.',
+    'Choose more digits, or a few unrelated words.',
   ),
-  'too-large': entry(413, 'Send less: the documented bound is in the message.'),
+  'too-large': entry(413, 'Send less: the documented bound is in the message.', ''),
   'not-signed': entry(401, 'Sign the exact bytes with the key that is named.'),
   'pass-refused': entry(
     401,
     'Log in again. A program gets a fresh pass from the account service, and signs with the key that it names.',
+    'Check the user and the profile that this device was set up with (holdfast setup).',
   ),
   'account-service-away': entry(
     503,
     'Try again when the account service is back. Nothing was counted, and nothing is lost.',
   ),
-  'request-expired': entry(401, 'Check the clock of the device and sign the request again.'),
-  'wrong-fleet': entry(409, 'Use the fleet entry that this backup names: ask who runs the fleet for it.'),
+  'request-expired': entry(
+    401,
+    'Check the clock of the device and sign the request again.',
+    'Check the clock of this device, then run the command again.',
+  ),
+  'wrong-fleet': entry(409, 'Use the fleet entry that this backup names: ask who runs the fleet for it.', ''),
   'not-found': entry(
     404,
     'Nothing is registered here: register first, or check that you are logged in to the right account.',
+    '',
   ),
-  missing: entry(404, 'Provide what is missing, and try again.'),
-  'stale-generation': entry(409, 'Ask for the status and take the next generation.'),
+  missing: entry(404, 'Provide what is missing, and try again.', ''),
+  'stale-generation': entry(409, 'Ask for the status and take the next generation.', ''),
   'unknown-generation': entry(
     409,
     'This node has not caught up with that generation: send its proof, or ask again later.',
@@ -58,30 +71,41 @@ export const codes = {
   ),
   'not-certified': entry(403, 'Attach votes of a quorum for exactly these bytes.'),
   'share-refused': entry(422, 'The sealed share does not open for this registration: deal new shares.'),
-  'not-allowed': entry(403, 'Repeat this with the backup key of this account.'),
+  'not-allowed': entry(403, 'Repeat this with the backup key of this account.', ''),
   'cooling-off': entry(
     409,
     'Wait until the cooling-off time has passed, then send the same registration again.',
+    'Run the same command again after that time.',
   ),
-  'held-elsewhere': entry(409, 'Move the key from the other fleet to this one, or delete it there first.'),
+  'held-elsewhere': entry(
+    409,
+    'Move the key from the other fleet to this one, or delete it there first.',
+    '',
+  ),
   cancelled: entry(
     409,
     'The owner cancelled this registration for good. Make a new one only if the owner wants it.',
   ),
-  quarantined: entry(503, 'This node does not vote: its token may have been rolled back. Ask another node.'),
+  quarantined: entry(
+    503,
+    'The operator must find out who restored an old copy of the token, and then resynchronise it ("--resync"), which costs nobody a guess. Other nodes can serve meanwhile.',
+  ),
   'passkey-refused': entry(403, 'Ask the passkey again, or use another way in. Nothing was counted.'),
   'passkey-unsuitable': entry(
     422,
     'Use another passkey, device or browser, or another way in. Nothing was stored in the fleet.',
   ),
-  'token-full': entry(507, 'The token has no room for new accounts: the operator must add a fleet.'),
+  'token-full': entry(
+    507,
+    'The operator must move the counters of the node to its disk ("countersDir"), or free space on that disk if they are there already. Existing accounts keep working.',
+  ),
   'tenant-full': entry(
     507,
     "Your organisation may have no more accounts here: ask it, or the fleet's operator, to raise its limit.",
   ),
   'token-unavailable': entry(
     503,
-    'The security module cannot be used now: the message says why. Try again, or ask another node.',
+    'The node recovers by itself once the operator has repaired its HSM, or the network path to it. Other nodes can serve meanwhile.',
   ),
   'token-unsuitable': entry(
     500,
@@ -95,18 +119,22 @@ export const codes = {
     409,
     'Fetch the newest checkpoint, check that it contains every tree seen before, and cosign that checkpoint.',
   ),
-  'store-unavailable': entry(503, 'Ask another node: this one cannot use its store.'),
+  'store-unavailable': entry(
+    503,
+    'The operator must repair the database of the node, or stop the other process that uses its store. Other nodes can serve meanwhile.',
+  ),
   'store-damaged': entry(
     500,
-    'Restore a complete copy of the store, or start the node with --heal: it then reads its records from the others. One node at a time.',
+    'Start the node once with "--heal": it then reads its records from the others. Heal one node at a time.',
   ),
   'pin-refused': entry(
     500,
-    'Do not try this PIN again: a few wrong PINs lock the token. Find the right PIN first.',
+    'Do not try this PIN again, not even by a restart: a few wrong PINs lock the token. Find the right PIN first.',
   ),
   'rate-limited': entry(
     429,
     'Wait as long as the message, or the Retry-After header, says. Nothing was counted.',
+    '',
   ),
   overloaded: entry(503, 'Try again later.'),
   timeout: entry(504, 'Try again: this continues an unfinished guess, and does not start a new one.'),
@@ -121,6 +149,7 @@ export const codes = {
   'wrong-passcode': entry(
     403,
     'Check what you typed, or use another way in. The message says how many guesses are left, and when the next is allowed.',
+    'Check what you typed, or use another way in: a recovery code or a passkey.',
   ),
   'not-confirmed': entry(
     409,
@@ -137,7 +166,7 @@ export const codes = {
   superseded: entry(409, 'A newer version is in force: fetch it, and continue from there.'),
   'untrue-entry': entry(422, 'Correct the fleet entry: the message names the statement that is not true.'),
   unrecognised: entry(502, 'Update this program: it met an error code or a format of a later release.'),
-  configuration: entry(500, 'Correct what the message names, and run it again.'),
+  configuration: entry(500, 'Correct what the message names, and run it again.', ''),
   'release-refused': entry(
     500,
     'Do not start this release. Install it again from where it was published, and check it with "holdfast release verify".',
@@ -149,6 +178,7 @@ export const codes = {
   'other-than-before': entry(
     409,
     'Look at the folder and the disk first. If all is as it should be, run the command again with the option that the message names. Nothing was written.',
+    'Look at the folder and the disk first. Nothing was written.',
   ),
   'storage-unfaithful': entry(
     502,
@@ -157,6 +187,7 @@ export const codes = {
   system: entry(
     500,
     'The operating system refused: correct what the message names, then run the command again.',
+    '',
   ),
   alarm: entry(500, 'This must never happen. Stop, keep the evidence, and find the cause.'),
 } as const satisfies Record<string, CodeEntry>;

@@ -2,6 +2,7 @@
  * The data of the operator's page: GET /overview.json of `holdfast operator page`. It has numbers of each
  * node, and of all accounts together. Nothing in it identifies an account.
  */
+import { type Problem, troubleName } from '../base/remedies.ts';
 
 export interface Overview {
   readonly namespace: string;
@@ -42,6 +43,37 @@ export interface NodeOverview {
   readonly waiting?: number;
   /** Number of changes at other nodes that it has not learnt yet. */
   readonly behind?: number;
+}
+
+export type NodeState = {
+  readonly [K in Exclude<keyof NodeOverview, 'name' | 'region' | 'operator' | 'ready'>]?:
+    | NodeOverview[K]
+    | undefined;
+} & Pick<NodeOverview, 'ready'>;
+
+/** These troubles say themselves why a node is not ready. */
+const explainsOutage = (name: string): boolean =>
+  ['deaf', 'disk-full', 'certificate-expired'].includes(name) || name.startsWith('waits-for-');
+
+/** Returns the worst problem that the state of a node shows beside its `troubles`. */
+export function stateProblem(node: NodeState) {
+  const names = (node.troubles ?? []).map(troubleName);
+  const isExplained = !node.ready && names.some(explainsOutage);
+  // A server that has not started yet knows nothing of its token.
+  const isStarted = !names.some((name) => name.startsWith('waits-for-'));
+  const checks = [
+    ['node-silent', node.silent !== undefined],
+    ['token-unavailable', node.token === false && isStarted],
+    [undefined, isExplained],
+    ['store-unavailable', node.store === false],
+    ['quarantined', node.membership === 'quarantined'],
+    ['starting', node.membership === 'starting'],
+    ['too-few-peers', !node.ready],
+    ['metrics-unreadable', node.metricsFault !== undefined],
+    ['token-full', node.hasRoom === false],
+    ['catching-up', (node.behind ?? 0) > 0],
+  ] as const satisfies readonly (readonly [Problem | undefined, boolean])[];
+  return checks.find(([, applies]) => applies)?.[0];
 }
 
 /** Something that somebody has to renew. */

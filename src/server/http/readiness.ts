@@ -6,7 +6,9 @@
 import type { AccountServiceHealth } from '../../core/ports.ts';
 import type { Diagnostics } from '../../platform/http/responses.ts';
 import type { Clock } from '../../protocol/base/ports.ts';
+import { EXPIRIES, remedyFor, type Trouble, troubleName } from '../../protocol/base/remedies.ts';
 import type { Readiness } from '../../protocol/codec/client-api.ts';
+import { stateProblem } from '../../protocol/codec/overview.ts';
 import { weakQuorum } from '../../protocol/quorum/certificate.ts';
 import type { Obstacle } from '../../protocol/quorum/resync/list.ts';
 import { medianSkewMs, type PeerClocks, SKEW_MAX_MS } from '../peers/clock-skew.ts';
@@ -88,32 +90,7 @@ export async function readinessOf(node: NodeHealth): Promise<Readiness> {
   return { ready, token, membership, inReach, quorum, measurement, ...more };
 }
 
-/**
- * The problems that a node can report. Each has a section in docs/troubleshooting.md. The first three stop all
- * service.
- */
-export const TROUBLES = [
-  'deaf',
-  'disk-full',
-  'certificate-expired',
-  'certificate-ends',
-  'few-descriptors',
-  'peer-unreachable',
-  'start-lost',
-  'resync-waits',
-  'clock-differs',
-  'bundle-old',
-  'account-service-away',
-  'notices-wait',
-  'notice-lost',
-  // Only until the server has started (starting.ts).
-  'waits-for-core',
-  'waits-for-token',
-  'waits-for-custodians',
-  'waits-for-store',
-] as const;
-
-const tell = (what: (typeof TROUBLES)[number], words: string): string => `${what}: ${words}`;
+const tell = (what: Trouble, words: string): string => `${what}: ${words}`;
 
 /**
  * How long a node reports a lost start. The reports must overlap if somebody rolls back one token after
@@ -195,7 +172,7 @@ function clockTrouble({ clocks }: NodeHealth): readonly string[] {
 }
 
 /** Warn this long before a bundle goes stale. The operator normally renews it much earlier. */
-const SPARE_MS = 3 * 86_400_000;
+const SPARE_MS = EXPIRIES.cosignatures.warnDays * 86_400_000;
 
 function bundleTrouble({ publication: { served }, clock }: NodeHealth): readonly string[] {
   if (served === undefined || served.freshUntilMs - clock() > SPARE_MS) return [];
@@ -220,7 +197,13 @@ function tenantTroubles({ accountServices, notices }: TenantsHealth): readonly s
 
 /** Returns the kinds of problems that a node has, without names or details. */
 export function troublesIn({ troubles = [] }: Readiness): readonly string[] {
-  return [...new Set(troubles.map((one) => one.replace(/:.*/s, '')))];
+  return [...new Set(troubles.map(troubleName))];
+}
+
+/** Only the log has these: earlier releases refuse an answer of `/ready` with a member that they do not know. */
+function adviceFor(state: Readiness): readonly string[] {
+  const own = state.stopping ? undefined : stateProblem(state);
+  return [...(own === undefined ? [] : [own]), ...troublesIn(state)].flatMap((name) => remedyFor(name) ?? []);
 }
 
 const LOOK_MS = 5_000;
@@ -237,7 +220,7 @@ export function logReadiness(node: NodeHealth, log: Pick<Diagnostics, 'info' | '
     if (now === before) return;
     before = now;
     if (ready && state.troubles === undefined) log.info({}, 'ready');
-    else log.warn(why, ready ? 'ready, and something needs you' : 'not ready');
+    else log.warn({ ...why, next: adviceFor(state) }, ready ? 'ready, and something needs you' : 'not ready');
   };
   const timer = setInterval(() => void look().catch(() => undefined), LOOK_MS).unref();
   return () => clearInterval(timer);

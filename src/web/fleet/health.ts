@@ -2,21 +2,23 @@
  * Assesses the fleet's health for an operator on call: whether the fleet works, and what to do, worst
  * first.
  */
-import type { Expiry, NodeOverview, Overview } from '../../protocol/codec/overview.ts';
+import { EXPIRIES, REMEDIES, remedyFor, troubleName } from '../../protocol/base/remedies.ts';
+import {
+  type Expiry,
+  type NodeOverview,
+  type Overview,
+  stateProblem,
+} from '../../protocol/codec/overview.ts';
 import type { Tone } from '../look/element.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
-/**
- * Cosignatures last 14 days and are renewed weekly. Five days leave time to find out why a renewal failed.
- */
-const WARN_DAYS: Readonly<Record<Expiry['what'], number>> = { tls: 14, cosignatures: 5, entry: 30, root: 30 };
 /** Older numbers do not describe the present: the page, or the process behind it, lost its connection. */
 const OLD_MS = 60_000;
 
 export interface Alert {
   readonly tone: Exclude<Tone, 'good'>;
   readonly words: string;
-  /** What to do, and where docs/troubleshooting.md has more. */
+  /** What to do. */
   readonly next: string;
 }
 
@@ -38,7 +40,7 @@ export function assess(overview: Overview, nowMs: number): Assessment {
           {
             tone: 'bad',
             words: `New devices may refuse the fleet's keys. ${overview.keysFault}`,
-            next: 'Run "holdfast operator refresh".',
+            next: REMEDIES['bundle-old'],
           } as const,
         ]),
     ...overview.endings.flatMap((one) => expiryAlerts(one, nowMs)),
@@ -73,32 +75,9 @@ const RANK: readonly Tone[] = ['bad', 'warn', 'info'];
 
 export const isVoting = ({ ready, membership }: NodeOverview): boolean => ready && membership === 'voting';
 
-/** What to do about each trouble of `/ready`. Expiring certificates and cosignatures are handled below. */
-const TROUBLES: Readonly<Record<string, readonly [tone: Alert['tone'], next: string]>> = {
-  deaf: ['bad', 'Look at its security module. Else restart the node.'],
-  'disk-full': ['bad', 'Free space on its disk. The node goes on by itself.'],
-  'few-descriptors': ['warn', 'Raise its limit of open files (LimitNOFILE), or lower connectionsMax.'],
-  'peer-unreachable': ['warn', 'Look at the network between the two, and at "peers" in the configuration.'],
-  'resync-waits': ['warn', 'It votes again by itself. If that takes long, look at the nodes that it names.'],
-  'start-lost': [
-    'warn',
-    'If its power did not fail, or another node says so too, find out who put old copies of tokens back.',
-  ],
-  'clock-differs': ['warn', 'Set its clock, and see why its time service failed.'],
-  'account-service-away': [
-    'warn',
-    'Repair the account service, or the network to it. People who are logged in can continue for a day.',
-  ],
-  'notices-wait': ['warn', "Repair the tenant's service. The nodes keep the notices until then."],
-  'notice-lost': ['warn', 'Ask the tenant why its service refused it.'],
-  'waits-for-core': ['warn', 'Start its core, or read the log of the core.'],
-  'waits-for-token': ['warn', 'Correct what it names. Custodians are needed only after that.'],
-  'waits-for-custodians': ['warn', 'Call its custodians.'],
-  'waits-for-store': ['warn', 'Look at its database, or at the other host that uses it.'],
-};
-/** These say themselves why a node is not ready. */
-const UNREADY: ReadonlySet<string> = new Set(['deaf', 'disk-full', 'certificate-expired']);
-const codeOf = (trouble: string): string => trouble.replace(/:.*/s, '');
+const STOPS_SERVICE: readonly string[] = ['deaf', 'disk-full'];
+/** The page shows these with the other dates, from `endings`. */
+const OF_DATES: readonly string[] = ['certificate-expired', 'certificate-ends', 'bundle-old'];
 
 function troubleAlerts(nodes: readonly NodeOverview[]): readonly Alert[] {
   const silent = nodes
@@ -106,95 +85,57 @@ function troubleAlerts(nodes: readonly NodeOverview[]): readonly Alert[] {
     .map(({ name }) => `peer-unreachable: ${name}:`);
   const isUnreported = (trouble: string) => !silent.some((known) => trouble.startsWith(known));
   return nodes.flatMap(({ name, troubles = [] }) =>
-    troubles.filter(isUnreported).flatMap((trouble) => {
-      const [tone, next] = TROUBLES[codeOf(trouble)] ?? [];
-      return tone === undefined || next === undefined ? [] : [{ tone, words: `${name}: ${trouble}`, next }];
+    troubles.filter(isUnreported).flatMap((trouble): Alert[] => {
+      const kind = troubleName(trouble);
+      const next = remedyFor(kind);
+      if (next === undefined || OF_DATES.includes(kind)) return [];
+      return [{ tone: STOPS_SERVICE.includes(kind) ? 'bad' : 'warn', words: `${name}: ${trouble}`, next }];
     }),
   );
 }
 
+const STATES = {
+  'node-silent': ['bad', 'does not answer.'],
+  'token-unavailable': ['bad', 'cannot reach its security module.'],
+  'store-unavailable': ['bad', 'cannot reach the database of its store.'],
+  quarantined: ['bad', 'is quarantined: its token was rolled back.'],
+  starting: ['warn', 'is starting.'],
+  'too-few-peers': ['bad', 'reaches too few other nodes.'],
+  'metrics-unreadable': ['warn', 'works, but its metrics cannot be read.'],
+  'token-full': ['warn', 'takes no new accounts: its token is full.'],
+  'catching-up': ['info', 'catches up.'],
+} as const;
+
 function nodeAlerts(node: NodeOverview): readonly Alert[] {
-  const {
-    name,
-    silent,
-    membership,
-    token,
-    store,
-    ready,
-    metricsFault,
-    hasRoom,
-    behind = 0,
-    troubles = [],
-  } = node;
-  const alert = (tone: Alert['tone'], words: string, next: string): readonly Alert[] => [
-    { tone, words: `${name} ${words}`, next },
-  ];
-  if (silent !== undefined)
-    return alert(
-      'bad',
-      'does not answer.',
-      `Check that it runs, and that its address can be reached (${silent}).`,
-    );
-  if (token === false)
-    return alert(
-      'bad',
-      'cannot reach its security module.',
-      'Repair the HSM or its network. The node recovers by itself.',
-    );
-  if (!ready && troubles.some((one) => UNREADY.has(codeOf(one)))) return [];
-  if (store === false)
-    return alert(
-      'bad',
-      'cannot reach the database of its store.',
-      'Repair the database or its network. The node recovers by itself.',
-    );
-  if (membership === 'quarantined')
-    return alert(
-      'bad',
-      'is quarantined: its token was rolled back.',
-      'Find out who put an old copy back, and plan a new fleet. If this one needs the vote meanwhile, readmit the node.',
-    );
-  if (membership === 'starting')
-    return alert(
-      'warn',
-      'is starting.',
-      'It waits for other nodes to vouch for its token. Start those that are down.',
-    );
-  if (!ready) return alert('bad', 'reaches too few other nodes.', 'Look at the network between the nodes.');
-  if (metricsFault !== undefined)
-    return alert(
-      'warn',
-      'works, but its metrics cannot be read.',
-      `Look at "metrics" in its configuration, and at --metrics (${metricsFault}).`,
-    );
-  if (hasRoom === false)
-    return alert(
-      'warn',
-      'takes no new accounts: its token is full.',
-      'Add a fleet. It still serves the accounts that it has.',
-    );
-  if (behind > 0)
-    return alert('info', `catches up: ${behind} changes to go.`, 'Do nothing, unless this continues.');
-  return [];
+  const problem = stateProblem(node);
+  if (problem === undefined) return [];
+  const [tone, words] = STATES[problem];
+  const details: Partial<Record<typeof problem, string | undefined>> = {
+    'node-silent': node.silent,
+    'metrics-unreadable': node.metricsFault,
+    'catching-up': `${node.behind} changes to go`,
+  };
+  const detail = details[problem] ? ` (${details[problem]})` : '';
+  return [{ tone, words: `${node.name} ${words}`, next: `${REMEDIES[problem]}${detail}` }];
 }
 
-const EXPIRIES: Readonly<Record<Expiry['what'], readonly [what: string, next: string]>> = {
-  tls: ['TLS certificate', 'Renew it: the node takes the new file by itself.'],
-  cosignatures: ['Cosignatures of the keys', 'Run "holdfast operator refresh". It should run every week.'],
-  entry: ['Fleet entry', 'Run "holdfast operator publish --renew".'],
-  root: ['Root', 'Hold the ceremony "next-root" with the witness.'],
+const EXPIRY_NAMES: Readonly<Record<Expiry['what'], string>> = {
+  tls: 'TLS certificate',
+  cosignatures: 'Cosignatures of the keys',
+  entry: 'Fleet entry',
+  root: 'Root',
 };
 
 export const expiryName = ({ what, node }: Expiry): string =>
-  node === undefined ? EXPIRIES[what][0] : `${node}: ${EXPIRIES[what][0]}`;
+  node === undefined ? EXPIRY_NAMES[what] : `${node}: ${EXPIRY_NAMES[what]}`;
 export const daysUntil = ({ atMs }: Expiry, nowMs: number): number => Math.floor((atMs - nowMs) / DAY_MS);
 
 function expiryAlerts(expiry: Expiry, nowMs: number): readonly Alert[] {
   const days = daysUntil(expiry, nowMs);
-  const [, next] = EXPIRIES[expiry.what];
+  const { problem, warnDays } = EXPIRIES[expiry.what];
+  const next = REMEDIES[problem];
   if (days < 0) return [{ tone: 'bad', words: `${expiryName(expiry)}: expired.`, next }];
-  const soon = days < WARN_DAYS[expiry.what];
-  return soon
+  return days < warnDays
     ? [{ tone: 'warn', words: `${expiryName(expiry)}, ${days} ${days === 1 ? 'day' : 'days'} left.`, next }]
     : [];
 }

@@ -8,8 +8,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
+import { EXPIRIES, REMEDIES, TROUBLES } from '../../../src/protocol/base/remedies.ts';
 import type { Health, ServicePort } from '../../../src/server/http/ports.ts';
-import { TROUBLES } from '../../../src/server/http/readiness.ts';
 import { createMetrics, startMetricsListener } from '../../../src/server/metrics.ts';
 import { calm } from './calm.ts';
 import { newFleet } from './fleet.ts';
@@ -116,7 +116,12 @@ it('Prometheus raises an alarm when two nodes say within a day that a start was 
     input_series: [series('node-1', '1'), series('node-2', '_x10 1')],
     alert_rule_test: [
       raised('9h', []),
-      raised('10h', [{ exp_labels: { severity: 'page' }, exp_annotations: { summary } }]),
+      raised('10h', [
+        {
+          exp_labels: { severity: 'page' },
+          exp_annotations: { summary, description: REMEDIES['start-lost'] },
+        },
+      ]),
       raised('26h', []),
     ],
   };
@@ -126,11 +131,11 @@ it('Prometheus raises an alarm when two nodes say within a day that a start was 
 it('Prometheus raises an alarm ahead of each date that ends, and none for a fleet without a log', () => {
   const END_DAYS = 100;
   const dates = [
-    ['HoldfastRootEnds', 'root_ends', 90],
-    ['HoldfastEntryEnds', 'entry_ends', 60],
-    ['HoldfastDatabaseCertificateEnds', 'database_certificate_ends', 14],
-    ['HoldfastCertificateEnds', 'certificate_ends', 7],
-    ['HoldfastCosignaturesEnd', 'bundle_fresh_until', 3],
+    ['HoldfastRootEnds', 'root_ends', EXPIRIES.root.warnDays],
+    ['HoldfastEntryEnds', 'entry_ends', EXPIRIES.entry.warnDays],
+    ['HoldfastDatabaseCertificateEnds', 'database_certificate_ends', EXPIRIES.database.warnDays],
+    ['HoldfastCertificateEnds', 'certificate_ends', EXPIRIES.tls.warnDays],
+    ['HoldfastCosignaturesEnd', 'bundle_fresh_until', EXPIRIES.cosignatures.warnDays],
   ] as const;
   const series = (name: string, days: number) => ({
     series: `holdfast_${name}_timestamp_seconds`,

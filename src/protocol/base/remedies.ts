@@ -1,0 +1,80 @@
+/**
+ * What an operator does about each problem of a node or a fleet. The status page, `holdfast doctor` and a
+ * node's log show these texts, and test/docs/remedies.test.ts writes them into docs/troubleshooting.md and
+ * deploy/alerts.yml. A problem that is also an error of a node has the text of that error.
+ */
+import { codes } from './errors.ts';
+
+const RENEW_CERTIFICATE =
+  'Have "tls.csr" signed again and replace "tls.pem", or run "systemctl start holdfast-certificate".';
+
+/** The problems that `/ready` names in `troubles`. The first three stop all service. */
+const OF_TROUBLES = {
+  deaf: 'If "/ready" names a failing function of the token, repair the HSM. Otherwise restart the node.',
+  'disk-full': 'Free space on the disk. The node resumes by itself.',
+  'certificate-expired': RENEW_CERTIFICATE,
+  'certificate-ends': RENEW_CERTIFICATE,
+  'few-descriptors': 'Raise the limit of open files ("LimitNOFILE" of systemd), or lower "connectionsMax".',
+  'peer-unreachable':
+    'Check the other node. If it is healthy, check its address in "peers", the firewall, and both clocks.',
+  'start-lost':
+    'If the power of this host failed and no other node reports this, do nothing. Otherwise find out who restored old copies of tokens.',
+  'resync-waits': 'Wait: the node votes again by itself. If that takes long, check the nodes that it names.',
+  'clock-differs': 'Set the clock of this node, and find out why its time service failed.',
+  'bundle-old': 'Run "holdfast operator refresh". A timer should do that every week.',
+  'account-service-away': 'Repair the account service, or the network path to it.',
+  'notices-wait': "Repair the tenant's service. The node keeps the notices until then.",
+  'notice-lost': 'Ask the tenant why its service did not accept the notice.',
+  // Only until the server has started.
+  'waits-for-core': 'Start the core, or read its log.',
+  'waits-for-token': 'Correct what the message names. Custodians are needed only after that.',
+  'waits-for-custodians': 'Call the custodians. Each runs "holdfast custodian give" on the host.',
+  'waits-for-store': 'Check the database. On a standby, do nothing as long as another host serves.',
+} as const;
+
+export const REMEDIES = {
+  ...OF_TROUBLES,
+  'node-silent':
+    'Check its host, its log and the network, and start it again, unless the log ends with "pin-refused".',
+  'not-ready': 'Run "holdfast doctor /etc/holdfast/node.json" on its host.',
+  'too-few-peers': 'Start the nodes that are down, and check the network between the nodes.',
+  'metrics-unreadable': 'Compare "metrics" in the configuration of the node with the address in "--metrics".',
+  'catching-up': 'Do nothing, unless the number does not fall.',
+  starting: 'Start the nodes that are down: this one waits until enough others vouch for its token.',
+  quarantined: codes.quarantined.next,
+  'token-unavailable': codes['token-unavailable'].next,
+  'token-full': codes['token-full'].next,
+  'store-unavailable': codes['store-unavailable'].next,
+  'store-damaged': codes['store-damaged'].next,
+  'pin-refused': codes['pin-refused'].next,
+  'release-refused': codes['release-refused'].next,
+  'database-certificate-ends': 'Renew it, and reload the database: "SELECT pg_reload_conf()".',
+  'entry-ends': 'Run "holdfast operator publish --renew" with the custodians of the release keys.',
+  'root-ends': 'Sign the next root: "holdfast deploy root --renew", or the ceremony "next-root".',
+  'shares-missing': 'Run "holdfast operator shares". Bring back or replace the nodes that it names.',
+  'spare-missing': 'Run "holdfast deploy spare SITE", or hold the ceremony "prepare-spare".',
+  'spare-behind': 'Run "holdfast operator shares". If the number does not fall, read the log of that core.',
+} as const;
+
+export type Problem = keyof typeof REMEDIES;
+export type Trouble = keyof typeof OF_TROUBLES;
+export const TROUBLES = /* @__PURE__ */ Object.keys(OF_TROUBLES) as readonly Trouble[];
+
+/** @param trouble as `/ready` reports it: "NAME: details". A later release may report a new name. */
+export const troubleName = (trouble: string): string => trouble.replace(/:.*/s, '');
+
+/** @returns undefined for a name that this release does not know */
+export const remedyFor = (name: string): string | undefined =>
+  Object.hasOwn(REMEDIES, name) ? REMEDIES[name as Problem] : undefined;
+
+/** What ends by itself, and how many days before its end page, doctor and alerts begin to warn. */
+export const EXPIRIES = {
+  // A weekly renewal by ACME never lets a certificate come this close to its end.
+  tls: { problem: 'certificate-ends', warnDays: 21 },
+  database: { problem: 'database-certificate-ends', warnDays: 21 },
+  // They last 14 days, so a weekly renewal has failed by then.
+  cosignatures: { problem: 'bundle-old', warnDays: 3 },
+  // Time to call the custodians, and for a root also the witness.
+  entry: { problem: 'entry-ends', warnDays: 60 },
+  root: { problem: 'root-ends', warnDays: 90 },
+} as const satisfies Record<string, { problem: Problem; warnDays: number }>;

@@ -1,0 +1,78 @@
+/**
+ * The manual and the alerts give the advice that the programs give (base/remedies.ts).
+ * `vitest run test/docs/remedies.test.ts --update` writes it into them.
+ */
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { EXPIRIES, type Problem, REMEDIES } from '../../src/protocol/base/remedies.ts';
+import { ROOT, readPage } from './pages.ts';
+
+const PAGE = 'docs/troubleshooting.md';
+const ALERTS = 'deploy/alerts.yml';
+
+/** The sections whose heading does not begin with the name of their problem. */
+const HEADINGS: Partial<Record<Problem, string>> = {
+  'certificate-expired': '`certificate-ends` or `certificate-expired`',
+  'node-silent': 'A node does not answer',
+  'not-ready': 'A node is not ready',
+  'too-few-peers': 'A node reaches too few others',
+  'metrics-unreadable': 'The metrics of a node cannot be read',
+  'catching-up': 'A node catches up',
+  starting: "The node's membership is `starting`",
+  quarantined: "The node's membership is `quarantined`",
+  'database-certificate-ends': 'The certificate of the database ends',
+  'entry-ends': 'The fleet entry ends',
+  'root-ends': 'The root expires',
+  'shares-missing': 'Shares are missing',
+  'spare-missing': 'A spare is missing',
+  'spare-behind': 'A spare is behind',
+};
+const PROBLEMS = Object.keys(REMEDIES) as Problem[];
+const headingOf = (problem: Problem): string => HEADINGS[problem] ?? `\`${problem}\``;
+const sections = readPage(PAGE).split(/^(?=##+ )/m);
+const sectionOf = (problem: Problem): string | undefined =>
+  sections.find((section) => section.startsWith(`### ${headingOf(problem)}`));
+
+const ADVICE = /^\*\*Do:\*\*(?:.+\n?)*/m;
+
+function paragraph(remedy: string): string {
+  const text = `**Do:** ${remedy.replaceAll('"', '`')}`;
+  return text.replace(/(.{1,100})(?: |$)/g, '$1\n');
+}
+
+test.each(PROBLEMS)('%s has a section with advice', (problem) => {
+  expect(sectionOf(problem)).toMatch(ADVICE);
+});
+
+test('each section gives the advice of the table, and no other section gives any in that form', () => {
+  const written = sections.map((section) => {
+    const problem = PROBLEMS.find((one) => sectionOf(one) === section);
+    return section.replace(ADVICE, problem === undefined ? '' : paragraph(REMEDIES[problem]));
+  });
+  return expect(written.join('')).toMatchFileSnapshot(join(ROOT, PAGE));
+});
+
+test('each alert gives the advice of the section that it names', () => {
+  const written = readPage(ALERTS).replace(
+    /^( +)summary: .*See "(.*)"\.'\n(?: +description: .*\n)?/gm,
+    (lines: string, indent: string, named: string) => {
+      const problem = PROBLEMS.find((one) => headingOf(one) === named.replaceAll("''", "'"));
+      if (problem === undefined) throw new Error(`no problem has the section ${named}`);
+      return `${lines.split('\n')[0]}\n${indent}description: '${REMEDIES[problem].replaceAll("'", "''")}'\n`;
+    },
+  );
+  return expect(written).toMatchFileSnapshot(join(ROOT, ALERTS));
+});
+
+test.each<[keyof typeof EXPIRIES, string]>([
+  ['tls', 'certificate_ends'],
+  ['database', 'database_certificate_ends'],
+  ['cosignatures', 'bundle_fresh_until'],
+  ['entry', 'entry_ends'],
+  ['root', 'root_ends'],
+])('manual and alerts warn of the end of %s as early as the programs', (kind, name) => {
+  const { warnDays } = EXPIRIES[kind];
+  const metric = `${name}_timestamp_seconds`;
+  expect(readPage('docs/operate/doctor.md')).toContain(`| ${warnDays} days | \`${metric}\` |`);
+  expect(readPage(ALERTS)).toMatch(new RegExp(`expr: (max\\()?holdfast_${metric}.* < ${warnDays} \\* 86400`));
+});
