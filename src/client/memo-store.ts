@@ -68,7 +68,7 @@ const memo = v.strictObject({
 });
 
 /**
- * A memo of release 4dcb52e. Its deposit cannot be continued. Without votes it was never activated, and is
+ * A memo of release 0.1. Its deposit cannot be continued. Without votes it was never activated, and is
  * dropped. With votes only the activation is left, which every operation sends.
  */
 const unversioned: v.Schema<Memo> = v.pipe(

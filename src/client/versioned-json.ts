@@ -1,6 +1,6 @@
 /**
  * Versioned JSON for what the SDK keeps on a device: `{"version":1, ...}`. Later releases read what earlier
- * ones wrote, also the records without a version of release 4dcb52e. An earlier release refuses what a later
+ * ones wrote, also the records without a version of release 0.1. An earlier release refuses what a later
  * one wrote. It must not treat it as missing, because it may hold an unfinished guess or deposit.
  */
 import { fail } from '../protocol/base/errors.ts';

@@ -1,5 +1,5 @@
 /**
- * Clients of release d75d6d16 refuse a whole response if one statement in it has a chain. To them a replaced
+ * Clients of release 0.2 refuse a whole response if one statement in it has a chain. To them a replaced
  * node must look like a dead one.
  */
 import type { Envelope } from '../protocol/codec/client-api.ts';

@@ -10,7 +10,7 @@ type Path = readonly unknown[];
 const isObject = (value: unknown): value is Json =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
-/** The longest that today's schema allows. Release 4dcb52e took passes of any lifetime. */
+/** The longest that today's schema allows. Release 0.1 took passes of any lifetime. */
 const PASS_LIFE_MAX_MS = 30 * 86_400_000;
 /** Longer intervals were allowed once. They now mean the longest. */
 const CATCH_UP_INTERVAL_MAX_MS = 20_000;

@@ -1,5 +1,5 @@
 /**
- * Tells clients of release 4dcb52e to update. Their request bodies (format 1) let a login take over an
+ * Tells clients of release 0.1 to update. Their request bodies (format 1) let a login take over an
  * account, so nodes refuse them: the one exception to the promise that programs keep working.
  */
 import { toBase64url, utf8 } from '../protocol/base/bytes.ts';

@@ -104,7 +104,7 @@ const overTheAir = v.strictObject({
 const isPinned = (value: unknown): boolean => Object.hasOwn(value ?? {}, 'entryFile');
 export const publishedSchema = v.lazy((value) => (isPinned(value) ? pinned : overTheAir));
 const id = v.custom<Id>((value) => typeof value === 'string' && isId(value));
-/** For a device whose key is, or was, in a fleet of release 4dcb52e (move/v1-fleet.ts). */
+/** For a device whose key is, or was, in a fleet of release 0.1 (move/v1-fleet.ts). */
 export const v1FleetFields = {
   /** That fleet and its profile, from the setup for another one until the move is complete. */
   previous: v.exactOptional(v.strictObject({ fleet: id, profile: publishedSchema })),

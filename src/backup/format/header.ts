@@ -4,7 +4,7 @@
  *
  * `holdfast-backup.json` is one JSON object with type, fleet (id), entry (digest of the entry under which the
  * key was deposited), slot (id) and recipient. If the person keeps a 64-digit key instead, it has only type
- * and recipient. `fleetFormat` is 1 if the fleet runs release 4dcb52e. The entry of the fleet to which the
+ * and recipient. `fleetFormat` is 1 if the fleet runs release 0.1. The entry of the fleet to which the
  * key moves cannot name it.
  */
 import { type Id, isId } from '../../protocol/base/bytes.ts';

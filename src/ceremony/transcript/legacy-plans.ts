@@ -31,7 +31,7 @@ export function planAsRecorded(plan: Plan<never>, lines: readonly Line[]): Plan<
   return { ...plan, steps };
 }
 
-/** In release 4dcb52e, the operator and the custodians confirmed the opening too. */
+/** In release 0.1, the operator and the custodians confirmed the opening too. */
 function openedByEveryone(steps: Steps): Steps {
   const more = [
     { by: 'operator', statement: 'everyone who is named is in this room' },

@@ -1,5 +1,5 @@
 /**
- * Lets today's client use a fleet that still runs release 4dcb52e, far enough to leave it: status, recovery,
+ * Lets today's client use a fleet that still runs release 0.1, far enough to leave it: status, recovery,
  * objection and deletion. The client's protocol machines are today's; this file translates where the formats
  * differ. client/run-machine.ts loads it when a node shows a registration of that version. Nobody can make a client
  * fall back to it in a newer fleet, because that registration needs the votes of a quorum.

@@ -1,5 +1,5 @@
 /**
- * Recognises format version 1, that of release 4dcb52e. Only this file of the folder is in a page's first
+ * Recognises format version 1, that of release 0.1. Only this file of the folder is in a page's first
  * load.
  */
 import { startsWith, utf8 } from '../../protocol/base/bytes.ts';

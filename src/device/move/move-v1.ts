@@ -1,5 +1,5 @@
 /**
- * Moves the backup key out of a fleet of release 4dcb52e (v1-fleet.ts), in the same steps as move.ts. Its
+ * Moves the backup key out of a fleet of release 0.1 (v1-fleet.ts), in the same steps as move.ts. Its
  * registrations name no owner key and keep nothing for the holder of the backup key, so each way in must be
  * typed.
  */

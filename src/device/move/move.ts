@@ -47,7 +47,7 @@ export interface Move {
   readonly done: boolean;
   /** The way in opens an earlier backup key. It stays in the old fleet, for the backups of that time. */
   readonly otherKey?: true;
-  /** The old fleet runs release 4dcb52e (move-v1.ts). */
+  /** The old fleet runs release 0.1 (move-v1.ts). */
   readonly older?: true;
 }
 
@@ -257,7 +257,7 @@ export interface HeaderUpdate {
   readonly target: string;
   /** False if the backup has another key. It is unchanged then. */
   readonly done: boolean;
-  /** It was made in a fleet of release 4dcb52e. Such a header needs no update, and gets none. */
+  /** It was made in a fleet of release 0.1. Such a header needs no update, and gets none. */
   readonly older?: true;
 }
 

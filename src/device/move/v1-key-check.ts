@@ -1,5 +1,5 @@
 /**
- * Checks before a backup that a fleet of release 4dcb52e keeps the key of this device (v1-fleet.ts). Such a
+ * Checks before a backup that a fleet of release 0.1 keeps the key of this device (v1-fleet.ts). Such a
  * fleet is about to be shut down, so a backup is refused if it does not answer.
  */
 

@@ -129,7 +129,7 @@ export const peerOperations = {
       next: v.exactOptional(id),
     }),
   },
-  /** A page of all counters, for a member that resynchronises. Nodes of release d75d6d16 do not know it. */
+  /** A page of all counters, for a member that resynchronises. Nodes of release 0.2 do not know it. */
   counters: {
     request: v.strictObject({ hello: signedStatement, page: v.int(0, 0xffff_ffff) }),
     reply: v.oneOf([countersPage, noPage], (one) => ('obstacle' in one ? noPage : countersPage)),

@@ -15,7 +15,7 @@ export const FILE = 'holdfast.db';
 
 /** Increase it when the format of a row changes. Stores of another version are refused. */
 const VERSION = 8;
-/** That of release 4dcb52e. Its records cannot be read from other nodes either. */
+/** That of release 0.1. Its records cannot be read from other nodes either. */
 const FIRST_RELEASE = 4;
 
 /**

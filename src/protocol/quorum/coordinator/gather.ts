@@ -66,7 +66,7 @@ export interface Timeouts {
   /** How long to wait in total. */
   readonly limitMs: number;
   /**
-   * Clients of release d75d6d16 cannot verify successors. `only`: statements of successors do not count as
+   * Clients of release 0.2 cannot verify successors. `only`: statements of successors do not count as
    * enough. `preferred`: they do once enough others can no longer arrive, or after `ORIGINALS_LINGER_MS`.
    */
   readonly originals?: 'only' | 'preferred' | undefined;

@@ -93,7 +93,7 @@ export function* rejoin(
   });
   const fresh = replies.flatMap(({ node, signed }) => {
     const answer = tryVerifyFrom('node/hello-answer', signed, node, fleet, verify);
-    // Only nodes of release d75d6d16 sign the plain nonce.
+    // Only nodes of release 0.2 sign the plain nonce.
     const nonces = [answerNonce(nonce, isHelloReply(signed) ? signed.memory : []), nonce];
     if (answer?.subject !== self || !nonces.some((one) => equalBytes(answer.nonce, one))) return [];
     if (isHelloReply(signed)) helloReplies.push(signed);
