@@ -19,7 +19,7 @@ const mayImport = {
   platform: ['protocol', 'verify/trust'],
   core: [...shared, 'compat'],
   server: [...shared, 'compat', 'core'],
-  backup: ['protocol/base', 'protocol/registration', 'platform'],
+  backup: ['protocol/base', 'client', 'platform'],
   device: [...shared, 'backup', 'client'],
   release: ['protocol/base', 'protocol/tlog'],
   ceremony: [...shared, ...hsm, 'core/counters', 'deployment', 'release', 'compat'],

@@ -2,18 +2,17 @@
  * `holdfast tenant`: lets two people of a tenant erase an account, or free one that a stranger registered.
  */
 import { existsSync } from 'node:fs';
-import { Command } from 'commander';
-import { readClaim, signReset } from '../device/account/tenant-reset.ts';
+import { Command, InvalidArgumentError } from 'commander';
 import { writeAtomically } from '../platform/files/atomic-write.ts';
 import { readJsonLine, readSecret } from '../platform/files/input.ts';
 import { fromBase64url, toBase64url } from '../protocol/base/bytes.ts';
 import { fail } from '../protocol/base/errors.ts';
 import { systemClock, systemRandom } from '../protocol/base/ports.ts';
 import { Secret } from '../protocol/base/secret.ts';
+import { readClaim, signReset } from '../protocol/codec/reset-order.ts';
 import { parseEntry } from '../protocol/fleet/entry.ts';
 import { encodeScalar, SCALAR_SEED_BYTES, scalarFromSeed } from '../protocol/oprf/scalar.ts';
 import { publicKeyOf } from '../protocol/registration/unlock.ts';
-import { seconds } from './device/options.ts';
 import { print } from './report.ts';
 
 const WEEK_SECONDS = 7 * 86_400;
@@ -26,6 +25,12 @@ interface FreeOptions {
   readonly user: string;
   readonly claim: string;
   readonly within: number;
+}
+
+function seconds(text: string): number {
+  const value = Number(text);
+  if (!Number.isInteger(value) || value < 0) throw new InvalidArgumentError('expected seconds');
+  return value;
 }
 
 export function tenantCommands(): Command {

@@ -25,8 +25,14 @@ export interface ClientKey {
 /**
  * Makes a client key from a WebCrypto pair.
  * @param pair ECDSA over P-256; the private key needs the usage `sign`
+ * @returns a client key that is also the key of your login, as with DPoP (RFC 9449)
+ * @throws DOMException if the public key cannot be exported
+ * @example
+ * const pair = await crypto.subtle.generateKey({ name: 'ECDSA', namedCurve: 'P-256' }, false, ['sign']);
+ * const clientKey = await clientKeyOf(pair);
  */
-export async function clientKeyOf({ publicKey, privateKey }: CryptoKeyPair): Promise<ClientKey> {
+export async function clientKeyOf(pair: CryptoKeyPair): Promise<ClientKey> {
+  const { publicKey, privateKey } = pair;
   const uncompressed = new Uint8Array(await crypto.subtle.exportKey('raw', publicKey));
   return {
     publicKey: encodePoint(decodeUncompressed(uncompressed)),

@@ -27,6 +27,7 @@ export interface FetchResponse extends Pick<Response, 'ok' | 'status' | 'body'> 
   readonly headers: Iterable<[string, string]>;
 }
 
+/** The global `fetch`, or a replacement for it. */
 export type Fetch = (url: string, init: RequestInit) => Promise<FetchResponse>;
 
 /** The fleet bundle that the client has. A node that serves another one sends it along. */

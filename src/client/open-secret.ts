@@ -25,12 +25,26 @@ export interface ClientCrypto {
   readonly argon2id?: Argon2id;
 }
 
-/** Derives the owner key from a backup key of 32 bytes. */
+/**
+ * Derives the owner key of an account. It approves changes at once, and objects to announced ones.
+ * @param backupKey 32 bytes
+ * @returns the option `owner` of `deposit` and `remove`
+ * @throws a plain `Error` unless the key has 32 bytes
+ * @example
+ * await client.remove(RECOVERY_CODE, { owner: ownerOf(new Secret(key)) });
+ */
 export function ownerOf(backupKey: Secret<Uint8Array>): Owner {
   return ownerFrom(ownerScalar(backupKey));
 }
 
-/** Makes the owner key from its scalar of 32 bytes. */
+/**
+ * Makes the owner key on a device that keeps it, but not the backup key.
+ * @param scalar what `ownerScalar` returned
+ * @returns as `ownerOf`
+ * @throws if the bytes are no private key
+ * @example
+ * const owner = ownerFrom(ownerScalar(new Secret(key)));
+ */
 export function ownerFrom(scalar: Secret<Uint8Array>): Owner {
   return { publicKey: publicKeyOf(scalar), sign: (bytes) => signWithUnlock(scalar, bytes) };
 }

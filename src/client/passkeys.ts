@@ -20,7 +20,14 @@ import {
 } from '../protocol/registration/passkey-credential.ts';
 import { UNLIMITED_GUESSES } from '../protocol/registration/policy.ts';
 import type { Registration } from '../protocol/registration/registration.ts';
-import { PASSCODE, PASSKEYS, PASSKEYS_MAX, SINGLE_WAYS, type WayIn } from '../protocol/registration/slot.ts';
+import {
+  ALL_WAYS,
+  PASSCODE,
+  PASSKEYS,
+  PASSKEYS_MAX,
+  SINGLE_WAYS,
+  type WayIn,
+} from '../protocol/registration/slot.ts';
 import type { ClientKey } from './client-key.ts';
 import { ownerOf } from './open-secret.ts';
 import { type ClientOptions, DEFAULT_POLICY, type DepositOptions } from './options.ts';
@@ -42,8 +49,17 @@ export interface Passkey extends Pick<PasskeyCredential, 'name' | 'relyingParty'
   readonly registration: Registration;
 }
 
-/** Reads the passkey from the registration in force at its way in. */
-export function passkeyOf(way: WayIn, registration: Registration): Passkey {
+/** A way in that opens the account. */
+export interface ActiveWay {
+  /** `PASSCODE`, `RECOVERY_CODE`, or that of a passkey. */
+  readonly way: WayIn;
+  /** Its registration in force. */
+  readonly registration: Registration;
+  /** Only if it is a passkey. */
+  readonly passkey?: Passkey;
+}
+
+function passkeyOf(way: WayIn, registration: Registration): Passkey {
   return { way, registration, ...decodeCredential(registration.core.credential) };
 }
 
@@ -111,8 +127,18 @@ export class PasskeyClient extends VaultClient {
    * const names = (await client.passkeys()).map(({ name }) => name);
    */
   async passkeys(): Promise<readonly Passkey[]> {
-    const found = await Promise.all(PASSKEYS.map((way) => this.#passkeyAt(way)));
-    return found.filter((one) => one !== undefined);
+    return (await this.#activeAmong(PASSKEYS)).flatMap(({ passkey }) => passkey ?? []);
+  }
+
+  /**
+   * Lists all ways in that have a registration in force. A locked passcode is among them.
+   * @returns the passcode first, then the recovery code, then the passkeys
+   * @throws `no-quorum`
+   * @example
+   * const kinds = (await client.activeWays()).map(({ way }) => way.kind);
+   */
+  activeWays(): Promise<readonly ActiveWay[]> {
+    return this.#activeAmong(ALL_WAYS);
   }
 
   /**
@@ -224,10 +250,13 @@ export class PasskeyClient extends VaultClient {
     return done;
   }
 
-  async #passkeyAt(way: WayIn): Promise<Passkey | undefined> {
-    const { registration } = await this.status(way);
-    if (registration === undefined || registration.core.tombstone) return undefined;
-    return passkeyOf(way, registration);
+  async #activeAmong(ways: readonly WayIn[]): Promise<readonly ActiveWay[]> {
+    const registrations = await Promise.all(ways.map((way) => this.registration(way)));
+    return ways.flatMap((way, i) => {
+      const registration = registrations[i];
+      if (registration === undefined) return [];
+      return { way, registration, ...(way.kind === 'passkey' && { passkey: passkeyOf(way, registration) }) };
+    });
   }
 
   async #otherWays(): Promise<readonly { readonly registration: Registration; readonly locked: boolean }[]> {

@@ -108,6 +108,19 @@ export class VaultClient {
   }
 
   /**
+   * Asks the nodes whether a way in keeps a key.
+   * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
+   * @returns the registration in force, locked or not; undefined if there is none, or it was deleted
+   * @throws `no-quorum` if fewer than a quorum of nodes answer
+   * @example
+   * const hasCode = (await client.registration(RECOVERY_CODE)) !== undefined;
+   */
+  async registration(way: WayIn): Promise<Registration | undefined> {
+    const { registration } = await this.status(way);
+    return registration?.core.tombstone === false ? registration : undefined;
+  }
+
+  /**
    * Deposits a key under a way in. If this device has an unfinished deposit of the same way in, the client
    * finishes that one instead, and returns its `note`, unless the nodes refuse it.
    * @param way `PASSCODE` or `RECOVERY_CODE`

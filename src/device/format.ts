@@ -1,10 +1,7 @@
 /** Formats ways in, times and sizes for people. */
+import type { GuessCounts, WayIn } from '../client/index.ts';
 
-import type { MissingNodes } from '../protocol/quorum/client/missing-nodes.ts';
-import type { WayIn, WayKind } from '../protocol/registration/slot.ts';
-import type { SkippedGuesses } from './account/guesses.ts';
-
-const NAMES: Readonly<Record<WayKind, string>> = {
+const NAMES: Readonly<Record<WayIn['kind'], string>> = {
   passcode: 'passcode',
   'recovery-code': 'recovery code',
   passkey: 'passkey',
@@ -67,7 +64,7 @@ export function formatBytes(bytes: number): string {
 }
 
 /** Says in a sentence where the skipped guesses went. */
-export function describeSkipped({ count, readmitted }: SkippedGuesses): string {
+export function describeSkipped({ count, readmitted }: NonNullable<GuessCounts['guessesSkipped']>): string {
   const guesses = count === 1 ? '1 guess' : `${count} guesses`;
   return readmitted
     ? `A repair of the service (a readmission) took ${guesses} away, as a precaution.`
@@ -75,7 +72,7 @@ export function describeSkipped({ count, readmitted }: SkippedGuesses): string {
 }
 
 /** Says why the passcode is not locked, although all guesses are used. */
-export function describeUnsettled(nodes: MissingNodes | undefined): string {
+export function describeUnsettled(nodes: GuessCounts['lockAwaits']): string {
   if (nodes === undefined) return 'the nodes have not settled yet whether the last one was right';
   const are = nodes.missing === 1 ? 'is' : 'are';
   return `${nodes.missing} of ${nodes.of} nodes ${are} missing, so the others cannot settle whether the last one was right`;

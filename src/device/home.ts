@@ -10,20 +10,20 @@
  *   HOME/fleets/       the fleet keys seen under each root, with the last bundle that verified
  *   HOME/memos/FLEET/  unfinished operations (client/memo-store.ts); by fleet, because slots share their ids
  */
+
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, rename, rmdir, stat } from 'node:fs/promises';
+import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { type KnownStore, parseKnown, spellKnown } from '../client/fleet-keys/known-store.ts';
-import { readIfThere, replaceFile, stateFolder } from '../client/node/files.ts';
+import { Files } from '../platform/files/atomic-write.ts';
 import { readText } from '../platform/files/input.ts';
-import { type Id, utf8 } from '../protocol/base/bytes.ts';
+import type { Id } from '../protocol/base/bytes.ts';
 import { fail } from '../protocol/base/errors.ts';
 import * as v from '../protocol/base/schema.ts';
 import { describeIssue, examine } from '../protocol/base/schema-parse.ts';
 import { parseJsonFile } from '../protocol/base/text/json.ts';
-import { hash } from '../protocol/statements/signed.ts';
 import { isInV1Fleet } from './move/v1-fleet.ts';
 import {
   type BackupIndex,
@@ -55,18 +55,6 @@ export class DeviceHome {
 
   memosOf(fleet: Id): string {
     return join(this.path, 'memos', fleet);
-  }
-
-  /** @param root the text of the pinned root; each deployment has its own store */
-  known(root: string): KnownStore {
-    const name = join('fleets', `${hash(utf8(root))}.json`);
-    return {
-      load: async () => {
-        const text = await this.#text(name);
-        return text === undefined ? undefined : parseKnown(text);
-      },
-      save: (known) => replaceFile(join(this.path, name), spellKnown(known)),
-    };
   }
 
   /** @throws `configuration` */
@@ -170,13 +158,22 @@ export class DeviceHome {
     return text === undefined ? undefined : parseAs(schema, text, join(this.path, name));
   }
 
-  #text(name: string): Promise<string | undefined> {
-    return readIfThere(join(this.path, name));
+  async #text(name: string): Promise<string | undefined> {
+    return (await new Files(this.path).read(name))?.toString();
   }
 
-  #write(name: string, value: object): Promise<void> {
-    return replaceFile(join(this.path, name), `${JSON.stringify(value, undefined, 2)}\n`);
+  async #write(name: string, value: object): Promise<void> {
+    // A command that only reads does not wait for the SDK to load.
+    const { fileStorage } = await import('../client/node/index.ts');
+    await fileStorage(this.path).setItem(name, `${JSON.stringify(value, undefined, 2)}\n`);
   }
+}
+
+/** XDG Base Directory Specification; Apple's File System Programming Guide; Known Folders of Windows. */
+function stateFolder(): string {
+  if (process.platform === 'darwin') return join(homedir(), 'Library', 'Application Support');
+  if (process.platform === 'win32') return process.env['LOCALAPPDATA'] || join(homedir(), 'AppData', 'Local');
+  return process.env['XDG_STATE_HOME'] || join(homedir(), '.local', 'state');
 }
 
 function parseAs<T>(schema: v.Schema<T>, text: string, file: string): T {

@@ -1,7 +1,7 @@
 /** What people are told of their guesses: after a readmission, and while a lock cannot settle. */
 import { beforeEach, describe, expect, it } from 'vitest';
+import { countGuesses } from '../../src/client/count-guesses.ts';
 import type { VaultClient } from '../../src/client/vault-client.ts';
-import { countGuesses } from '../../src/device/account/guesses.ts';
 import { recoverKey } from '../../src/device/account/recovery.ts';
 import type { SeenEvent } from '../../src/protocol/quorum/client/events.ts';
 import { missingForLock } from '../../src/protocol/quorum/client/missing-nodes.ts';
@@ -45,7 +45,11 @@ describe('the count of guesses', () => {
       }),
     );
     const readmitted = isStated && { readmitted: { entry: 4, nodes: bench.fleet.nodes.map(({ id }) => id) } };
-    return countGuesses({ fleet: bench.fleet, ...readmitted }, deal.registration, status().reports, events);
+    return countGuesses(
+      { fleet: bench.fleet, ...readmitted },
+      { ...status(), registration: deal.registration },
+      events,
+    );
   }
 
   it.for([

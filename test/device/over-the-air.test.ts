@@ -12,7 +12,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { backUp } from '../../src/device/backups/backup.ts';
 import { withFleetKeys } from '../../src/device/fleet/connect.ts';
-import { whyStale } from '../../src/device/fleet/keys.ts';
+import { knownIn, whyStale } from '../../src/device/fleet/keys.ts';
 import { DeviceHome, readPublishedProfile } from '../../src/device/home.ts';
 import { MAIN } from '../cli/holdfast.ts';
 import { ownClock } from '../e2e/clock.ts';
@@ -87,7 +87,7 @@ it('a device learns the fleet from its nodes, and keeps what it saw where nobody
   );
   expect(kept).toHaveLength(1);
   expect(statSync(join(home.path, kept[0]!)).mode & 0o077).toBe(0);
-  expect((await home.known(world.roots[0]!).load())?.bundle).toBe(served);
+  expect((await knownIn(home, world.roots[0]!).load())?.bundle).toBe(served);
 });
 
 it('a device reports a bundle that does not verify, and continues with the one that it kept', async () => {

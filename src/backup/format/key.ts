@@ -14,7 +14,7 @@ import { Decrypter, identityToRecipient } from 'age-encryption';
 import { fromBase64url, toBase64url } from '../../protocol/base/bytes.ts';
 import { assert } from '../../protocol/base/errors.ts';
 import { Secret } from '../../protocol/base/secret.ts';
-import { derivedKey } from '../../protocol/registration/derived-key.ts';
+import { derivedKey } from './hashes.ts';
 
 export type BackupKey = Secret<Uint8Array>;
 

@@ -3,14 +3,8 @@ import type { Command } from 'commander';
 import { cancelAnnounced } from '../../device/account/cancel.ts';
 import { wayName } from '../../device/format.ts';
 import { print, printJson, say } from '../report.ts';
-import {
-  type CommonOptions,
-  command,
-  homeOf,
-  type UnlockOptions,
-  unlockOf,
-  withUnlockOptions,
-} from './options.ts';
+import { type CommonOptions, command, homeOf, type UnlockOptions, withUnlockOptions } from './options.ts';
+import { unlockOf } from './unlock.ts';
 
 const OUTCOMES = {
   cancelled: 'is cancelled, for good',

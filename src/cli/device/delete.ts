@@ -1,7 +1,8 @@
 /** `holdfast delete`. */
+
 import type { Command } from 'commander';
+import { parseResetOrder } from '../../client/index.ts';
 import { deleteKey } from '../../device/account/delete.ts';
-import { parseReset } from '../../device/account/tenant-reset.ts';
 import { wayName } from '../../device/format.ts';
 import type { BackupIndex, Profile } from '../../device/state.ts';
 import { readText } from '../../platform/files/input.ts';
@@ -51,7 +52,7 @@ export function deletion(): Command {
     .addOption(yesOption())
     .action(async (options: Options) => {
       const { passcodeFd, recoveryCode, recoveryCodeFd, announce, freed, ...common } = options;
-      const reset = freed === undefined ? undefined : parseReset(readText(freed, { key: '--freed' }));
+      const reset = freed === undefined ? undefined : parseResetOrder(readText(freed, { key: '--freed' }));
       const ask = {
         ...(!announce && { passcode: askFor('Passcode', passcodeFd, '--passcode-fd') }),
         ...((recoveryCode || recoveryCodeFd !== undefined) && {

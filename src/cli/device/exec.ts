@@ -7,14 +7,8 @@ import { earlierToolsKey, passwordOf, toolsKey } from '../../device/backups/tool
 import { endWaiting } from '../progress.ts';
 import { say } from '../report.ts';
 import { COMMAND_VARIABLES, HELPERS, OVERRIDING_VARIABLES, WRAPPERS } from './exec-tools.ts';
-import {
-  type CommonOptions,
-  command,
-  homeOf,
-  type UnlockOptions,
-  unlockOf,
-  withUnlockOptions,
-} from './options.ts';
+import { type CommonOptions, command, homeOf, type UnlockOptions, withUnlockOptions } from './options.ts';
+import { unlockOf } from './unlock.ts';
 
 interface Options extends CommonOptions, UnlockOptions {
   readonly repository: string;

@@ -4,17 +4,11 @@
  */
 import type { Command } from 'commander';
 import { type ExportedKey, exportKey, forgetKey, storeKeyLocally } from '../../device/account/key.ts';
-import { claimOf } from '../../device/account/tenant-reset.ts';
+import { deviceClaim } from '../../device/account/local-keys.ts';
 import { print, printJson, say } from '../report.ts';
 import { type ConfirmOptions, confirmLoss, yesOption } from './confirm.ts';
-import {
-  type CommonOptions,
-  command,
-  homeOf,
-  type UnlockOptions,
-  unlockOf,
-  withUnlockOptions,
-} from './options.ts';
+import { type CommonOptions, command, homeOf, type UnlockOptions, withUnlockOptions } from './options.ts';
+import { unlockOf } from './unlock.ts';
 
 interface Options extends CommonOptions, UnlockOptions, ConfirmOptions {
   readonly digits?: true;
@@ -74,7 +68,7 @@ function printX25519(identities: ExportedKey['x25519'], { json }: Options): void
 }
 
 async function printClaim(options: Options): Promise<void> {
-  const claim = await claimOf(homeOf(options));
+  const claim = await deviceClaim(homeOf(options));
   if (options.json) printJson({ claim });
   else print(claim);
 }

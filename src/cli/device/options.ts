@@ -1,19 +1,14 @@
 /** What the commands for people share: the folder of the device's state, secret input and progress output. */
 
 import { Command, InvalidArgumentError, Option } from 'commander';
-import type { Unlock } from '../../device/account/recovery.ts';
+import type { Policy } from '../../client/index.ts';
 import { formatBytes } from '../../device/format.ts';
 import { DeviceHome } from '../../device/home.ts';
 import type { Progress } from '../../device/ui.ts';
-import type { Policy } from '../../protocol/registration/policy.ts';
-import { PASSCODE, PASSKEYS, RECOVERY_CODE, type WayIn } from '../../protocol/registration/slot.ts';
 import { plainPath } from '../error-codes.ts';
 import { beginWaiting, stoppable, tellWaiting } from '../progress.ts';
 import { say } from '../report.ts';
 import { askFor, type Prompt } from '../secret-prompt.ts';
-
-/** Any passkey slot will do, because the person chooses the passkey in the browser. */
-const [ANY_PASSKEY] = PASSKEYS as [WayIn];
 
 export interface CommonOptions {
   readonly home?: string;
@@ -80,32 +75,6 @@ export function withSecretOptions(cmd: Command): Command {
     .addOption(secretOption('passcode', 'the passcode'))
     .option('--recovery-code', 'ask for the recovery code instead of the passcode')
     .addOption(secretOption('recovery-code', 'the recovery code'));
-}
-
-export function unlockOf({
-  passcodeFd,
-  recoveryCode,
-  recoveryCodeFd,
-  passkey,
-  ...common
-}: UnlockOptions & CommonOptions): Unlock {
-  if (passkey)
-    return {
-      way: ANY_PASSKEY,
-      ask: async () => (await import('./web-client.ts')).askWebClient(homeOf(common), 'key'),
-    };
-  return recoveryCode || recoveryCodeFd !== undefined
-    ? { way: RECOVERY_CODE, ask: askForRecoveryCode(recoveryCodeFd) }
-    : {
-        way: PASSCODE,
-        ask: askFor('Passcode', passcodeFd, '--passcode-fd'),
-        ...(passcodeFd === undefined && { localKey: () => loadLocalKey(homeOf(common)) }),
-      };
-}
-
-async function loadLocalKey(home: DeviceHome): ReturnType<NonNullable<Unlock['localKey']>> {
-  const { localKey } = await import('../../device/account/local-keys.ts');
-  return localKey(await home.load());
 }
 
 export function askForRecoveryCode(fd: number | undefined): Prompt {

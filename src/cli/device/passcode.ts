@@ -1,9 +1,9 @@
 /** `holdfast passcode set|change`. */
 
 import type { Command } from 'commander';
+import { parseResetOrder } from '../../client/index.ts';
 import { readBackupKey } from '../../device/account/key.ts';
 import { changePasscode, setPasscode } from '../../device/account/passcode.ts';
-import { parseReset } from '../../device/account/tenant-reset.ts';
 import { readText } from '../../platform/files/input.ts';
 import { print, printJson, say } from '../report.ts';
 import { askFor, askForNew } from '../secret-prompt.ts';
@@ -18,9 +18,9 @@ import {
   seconds,
   secretOption,
   type UnlockOptions,
-  unlockOf,
   withUnlockOptions,
 } from './options.ts';
+import { unlockOf } from './unlock.ts';
 
 export function passcode(): Command {
   return group('passcode', 'set or change the passcode that opens your backups', set(), change());
@@ -66,7 +66,7 @@ function set(): Command {
       const hasKey = withKey || keyFd !== undefined;
       const given = hasKey ? readBackupKey(await askFor('Backup key', keyFd, '--key-fd')()) : undefined;
       const ask = askForNew('New passcode', passcodeFd, '--passcode-fd');
-      const reset = freed === undefined ? undefined : parseReset(readText(freed, { key: '--freed' }));
+      const reset = freed === undefined ? undefined : parseResetOrder(readText(freed, { key: '--freed' }));
       const how = {
         replace: newKey || hasKey,
         confirm: confirmLoss(options),

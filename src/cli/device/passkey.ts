@@ -17,9 +17,9 @@ import {
   group,
   homeOf,
   type UnlockOptions,
-  unlockOf,
   withUnlockOptions,
 } from './options.ts';
+import { unlockOf } from './unlock.ts';
 import { askWebClient } from './web-client.ts';
 
 export function passkey(): Command {

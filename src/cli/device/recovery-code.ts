@@ -1,10 +1,9 @@
 /** `holdfast recovery-code generate|check|use`. */
 
 import type { Command } from 'commander';
+import { PASSCODE, RECOVERY_CODE, readRecoveryCode } from '../../client/index.ts';
 import { askForEarlierCode, type ReplaceOptions, withReplaceOptions } from '../../compat/cli/device.ts';
 import { makeRecoveryCode } from '../../device/account/recovery-code.ts';
-import { readRecoveryCode } from '../../protocol/registration/recovery-code.ts';
-import { PASSCODE, RECOVERY_CODE } from '../../protocol/registration/slot.ts';
 import { print, printJson, say } from '../report.ts';
 import { askFor } from '../secret-prompt.ts';
 import { type ConfirmOptions, confirmLoss, yesOption } from './confirm.ts';

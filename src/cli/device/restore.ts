@@ -22,11 +22,11 @@ import {
   progress,
   secretOption,
   type UnlockOptions,
-  unlockOf,
   warnOfProblems,
   withUnlockOptions,
 } from './options.ts';
 import { reportGaps, reportSelection } from './restore-report.ts';
+import { unlockOf } from './unlock.ts';
 import { describeVersion } from './versions.ts';
 
 interface OpenOptions extends CommonOptions, UnlockOptions {

@@ -76,8 +76,7 @@ export async function connectOn(platform: Platform, options: ConnectOptions): Pr
   if (argon2id === undefined && 'HermesInternal' in globalThis)
     fail('configuration', 'Argon2id in JavaScript takes minutes on Hermes: pass a native one as `argon2id`');
   await checkPlatform(options.argon2id);
-  const purpose = { kind: 'recover', fleet: wanted ?? 'active' } as const;
-  const { entry, learned } = await loadFleetKeys(profile, stores.known, { ...replaced, purpose });
+  const { entry, learned } = await loadFleetKeys({ ...replaced, profile, stores, fleet: wanted ?? 'active' });
   const clientKey = await stores.clientKey();
   const logIn = loginOf(options, profile, clientKey);
   const { tenant, allowSimulated = false, passkeyOrigins = [], subjectClaim = 'sub' } = profile;

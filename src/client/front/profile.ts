@@ -1,10 +1,12 @@
 /** The profile that an app connects with, and the fleet keys that it leads to. */
+
+import type { Id } from '../../protocol/base/bytes.ts';
 import { fail } from '../../protocol/base/errors.ts';
 import * as v from '../../protocol/base/schema.ts';
 import { jsonLineOf, parseJsonFile } from '../../protocol/base/text/json.ts';
 import { type FleetEntry, parseEntry } from '../../protocol/fleet/entry.ts';
-import type { KnownStore } from '../fleet-keys/known-store.ts';
 import { type LearnedFleet, type LearnOptions, learnFleet } from '../fleet-keys/learn.ts';
+import type { Stores } from './stores.ts';
 
 /** Which fleet an app trusts. It has `entry`, or `root` and `urls`. Other members are ignored. */
 export interface Profile {
@@ -57,7 +59,9 @@ export function parseProfile(profile: string | object): Profile {
   return read.success ? read.output : fail('configuration', `profile: ${v.describeIssue(read.issues[0])}`);
 }
 
+/** The keys of the fleets that a profile leads to. */
 export interface FleetKeys {
+  /** The fleet entry that the client trusts. */
   readonly entry: FleetEntry;
   /** Only if the keys came over the air: the checks, and what the keys may be used for. */
   readonly learned?: LearnedFleet | undefined;
@@ -66,15 +70,28 @@ export interface FleetKeys {
 const lineOf = (json: string | object, name: string): string =>
   typeof json === 'string' ? jsonLineOf(json, `profile: ${name}`) : JSON.stringify(json);
 
+/** Options of `loadFleetKeys`. */
+export interface FleetKeysOptions extends Pick<LearnOptions, 'fetch' | 'clock' | 'verify' | 'report'> {
+  /** Which fleet to trust. */
+  readonly profile: Profile;
+  /** Where the device keeps the fleet keys that it has seen. */
+  readonly stores: Pick<Stores, 'known'>;
+  /** The id of the fleet that the keys are for. Default: `active`, one that takes keys. */
+  readonly fleet?: Id | 'active';
+}
+
 /**
- * Takes a pinned entry as it is, or the newest bundle that verifies under the pinned root.
- * @throws `untrusted-bundle`, `no-quorum`, `configuration`
+ * Gets the fleet's keys as `connect` does, without a login: a pinned entry as it is, or the newest bundle
+ * that verifies under the pinned root.
+ * @param options the profile and the store
+ * @returns the entry, and what was checked
+ * @throws `untrusted-bundle`, `no-quorum`; `configuration` for a wrong profile
+ * @example
+ * const { entry } = await loadFleetKeys({ profile: { tenant, root, urls }, stores: { known: memoryKnown } });
  */
-export async function loadFleetKeys(
-  { entry, root, urls, thirdParties = 1, allowSimulated = false }: Profile,
-  knownOf: (root: string) => KnownStore,
-  options: Omit<LearnOptions, 'root' | 'urls' | 'policy' | 'known'>,
-): Promise<FleetKeys> {
+export async function loadFleetKeys(options: FleetKeysOptions): Promise<FleetKeys> {
+  const { profile, stores, fleet = 'active', ...replaced } = options;
+  const { entry, root, urls, thirdParties = 1, allowSimulated = false } = profile;
   if (entry !== undefined && root === undefined) return { entry: parseEntry(lineOf(entry, 'entry')) };
   if (entry !== undefined || root === undefined || !urls?.length)
     return fail(
@@ -83,6 +100,14 @@ export async function loadFleetKeys(
     );
   const line = lineOf(root, 'root');
   const policy = { thirdParties, allowSimulated };
-  const learned = await learnFleet({ ...options, root: line, urls, policy, known: knownOf(line) });
+  const purpose = { kind: 'recover', fleet } as const;
+  const learned = await learnFleet({
+    ...replaced,
+    root: line,
+    urls,
+    policy,
+    purpose,
+    known: stores.known(line),
+  });
   return { entry: learned.trusted.entry, learned };
 }

@@ -4,7 +4,7 @@ import { fail } from '../../protocol/base/errors.ts';
 import { systemRandom } from '../../protocol/base/ports.ts';
 import { Secret } from '../../protocol/base/secret.ts';
 import { withoutInvisible } from '../../protocol/base/text/decode.ts';
-import type { EntryFleet, FleetEntry } from '../../protocol/fleet/entry.ts';
+import { type EntryFleet, type FleetEntry, fleetsBeside } from '../../protocol/fleet/entry.ts';
 import type { Deposited } from '../../protocol/quorum/client/deposit.ts';
 import type { RecoveredByPasskey } from '../../protocol/quorum/client/passkey.ts';
 import { guessesLeft, type Recovered } from '../../protocol/quorum/client/recover.ts';
@@ -13,7 +13,6 @@ import { choosePasscode } from '../../protocol/registration/passcode.ts';
 import { passcodeInputs } from '../../protocol/registration/passcode-encoding.ts';
 import { UNLIMITED_GUESSES } from '../../protocol/registration/policy.ts';
 import { generateRecoveryCode, readRecoveryCode } from '../../protocol/registration/recovery-code.ts';
-import type { Registration } from '../../protocol/registration/registration.ts';
 import { PASSCODE, RECOVERY_CODE } from '../../protocol/registration/slot.ts';
 import type { LearnedFleet } from '../fleet-keys/learn.ts';
 import { ownerOf } from '../open-secret.ts';
@@ -72,6 +71,8 @@ export class Vault {
   readonly entry: FleetEntry;
   /** The fleet that the client talks to. */
   readonly fleet: EntryFleet;
+  /** The other fleets of the entry that may still keep keys: the active and the retiring ones. */
+  readonly otherFleets: readonly EntryFleet[];
   /** Only if the keys came over the air: what was checked. */
   readonly learned?: LearnedFleet;
 
@@ -80,6 +81,7 @@ export class Vault {
     this.client = client;
     this.entry = entry;
     this.fleet = fleet;
+    this.otherFleets = fleetsBeside(entry, fleet.fleet.id);
     if (learned !== undefined) this.learned = learned;
   }
 
@@ -116,7 +118,7 @@ export class Vault {
     const owner = typeof replace === 'boolean' ? ownerOf(secret) : ownerOf(secretOf(replace));
     const input = await choosePasscode(withoutInvisible(textOf(passcode)), about);
     await depositNoted(async (note) => {
-      const { core } = (await this.#passcode()) ?? {};
+      const { core } = (await this.client.registration(PASSCODE)) ?? {};
       const hasKey = core !== undefined && equalBytes(core.ownerKey, ownerOf(secret).publicKey);
       if (core !== undefined && !hasKey && replace !== true && !equalBytes(core.ownerKey, owner.publicKey))
         fail('not-allowed', 'the vault has another key, which opens the backups so far: recover that one');
@@ -146,7 +148,7 @@ export class Vault {
    * if (got.kind === 'opened') await database.put('key', got.key);
    */
   async recover(passcode: string, options?: RecoverOptions): Promise<WithKey<Recovered>> {
-    const [input] = await passcodeInputs(utf8(textOf(passcode)), () => this.#passcode());
+    const [input] = await passcodeInputs(utf8(textOf(passcode)), () => this.client.registration(PASSCODE));
     return this.#withKey(await this.client.recover(PASSCODE, input, options));
   }
 
@@ -160,7 +162,7 @@ export class Vault {
    */
   async addRecoveryCode(key: Key): Promise<string> {
     const secret = secretOf(key);
-    const { core } = (await this.#passcode()) ?? {};
+    const { core } = (await this.client.registration(PASSCODE)) ?? {};
     if (core === undefined || !equalBytes(core.ownerKey, ownerOf(secret).publicKey))
       return fail('not-allowed', 'the vault does not have this key: store it under a passcode first');
     const code = generateRecoveryCode(systemRandom).reveal();
@@ -217,11 +219,6 @@ export class Vault {
    */
   flush(): Promise<boolean> {
     return this.client.flush();
-  }
-
-  async #passcode(): Promise<Registration | undefined> {
-    const { registration } = await this.client.status(PASSCODE);
-    return registration?.core.tombstone === false ? registration : undefined;
   }
 
   #withKey<T extends Recovered | RecoveredByPasskey>(got: T): WithKey<T> {

@@ -3,19 +3,30 @@
  * the web client use it: it uses no Node API.
  */
 
-import type { Passkey } from '../../client/passkeys.ts';
-import type { VaultClient } from '../../client/vault-client.ts';
+import {
+  type ActiveWay,
+  ALL_WAYS,
+  countGuesses,
+  type GuessCounts,
+  PASSCODE,
+  type Passkey,
+  RECOVERY_CODE,
+  type Registration,
+  type SeenEvent,
+  type VaultClient,
+  type WayIn,
+} from '../../client/index.ts';
 import { equalBytes } from '../../protocol/base/bytes.ts';
 import { systemClock } from '../../protocol/base/ports.ts';
-import type { Announced } from '../../protocol/quorum/client/cancel.ts';
-import type { SeenEvent } from '../../protocol/quorum/client/events.ts';
-import { type MissingNodes, missingForLock } from '../../protocol/quorum/client/missing-nodes.ts';
-import type { Registration } from '../../protocol/registration/registration.ts';
-import type { WayKind } from '../../protocol/registration/slot.ts';
-import { ALL_WAYS, PASSCODE, RECOVERY_CODE, type WayIn } from '../../protocol/registration/slot.ts';
+import type { FleetSession } from '../fleet/session.ts';
+import { wayName } from '../format.ts';
 import type { Log } from '../ui.ts';
-import { type AccountSession, type HistoryEvent, toAccountEvents } from './events.ts';
-import { countGuesses, type GuessCounts } from './guesses.ts';
+import type { HistoryEvent } from './events.ts';
+
+/** The account's client, and what the entry says of its fleet. */
+type AccountSession = Pick<FleetSession, 'client' | 'fleet'>;
+
+type Announced = Pick<SeenEvent, 'generation' | 'digest'>;
 
 export interface PendingChange extends Announced {
   /** The way in that it would replace or add. */
@@ -28,8 +39,6 @@ export interface AccountStatus extends GuessCounts {
   /** When the next guess at the passcode is allowed, after wrong ones. */
   readonly nextGuess?: { readonly secondsLeft: number; readonly allowedAt: string };
   readonly locked: boolean;
-  /** Set if all guesses are used, and too few nodes are there to settle a lock. */
-  readonly lockAwaits?: MissingNodes;
   /** Whether a recovery code opens the key too. */
   readonly recoveryCode: boolean;
   /** The names of the passkeys that open it. */
@@ -59,7 +68,7 @@ export async function readAccountStatus(
   const [passcode, events, recoveryCode, passkeys] = await Promise.all([
     readPasscodeStatus(session, history),
     history,
-    activeRegistration(client, RECOVERY_CODE),
+    client.registration(RECOVERY_CODE),
     asked,
   ]);
   return {
@@ -71,25 +80,35 @@ export async function readAccountStatus(
   };
 }
 
-/** @returns undefined if nothing opens the account in this way @throws `no-quorum` */
-export async function activeRegistration(client: VaultClient, way: WayIn): Promise<Registration | undefined> {
-  const { registration } = await client.status(way);
-  return registration?.core.tombstone === false ? registration : undefined;
-}
-
-export interface ActiveWay {
-  readonly way: WayIn;
-  readonly registration: Registration;
-}
-
-/** Returns every way in that opens the account, the passcode first. @throws `no-quorum` */
-export async function activeWays(client: VaultClient): Promise<readonly ActiveWay[]> {
-  const found = await Promise.all(
-    ALL_WAYS.map(async (way) => ({ way, registration: await activeRegistration(client, way) })),
-  );
-  return found.flatMap(({ way, registration }) =>
-    registration === undefined ? [] : [{ way, registration }],
-  );
+/** @param events of the account, the newest first */
+function toAccountEvents(
+  { client, fleet }: AccountSession,
+  events: readonly SeenEvent[],
+  passkeys: readonly Passkey[],
+): readonly HistoryEvent[] {
+  const nodeOf = (id: string) => fleet.nodes.find((one) => one.id === id)?.name ?? id;
+  return events.map(({ seen, ...event }) => {
+    const known = ALL_WAYS.find((one) => client.slot(one) === event.slot);
+    const way = known === undefined ? event.slot : wayName(known);
+    const middle = (times: readonly number[]) =>
+      times.toSorted((a, b) => a - b)[Math.floor(times.length / 2)] ?? 0;
+    const [firstTimeMs, timeMs] = [
+      middle(seen.map((one) => one.firstTimeMs)),
+      middle(seen.map((one) => one.timeMs)),
+    ];
+    // Another passkey may have had this slot before.
+    const passkey = passkeys.find(
+      ({ registration }) => registration.slot === event.slot && registration.generation === event.generation,
+    );
+    return {
+      ...event,
+      firstTimeMs,
+      timeMs,
+      way,
+      ...(passkey && { passkey: passkey.name }),
+      nodes: seen.map(({ node }) => nodeOf(node)).sort(),
+    };
+  });
 }
 
 /** Reports whether a way in opens the backup key of this owner. It may open an earlier one of the account. */
@@ -101,7 +120,8 @@ async function readPasscodeStatus(
   { client, fleet }: AccountSession,
   history: Promise<readonly SeenEvent[]>,
 ): Promise<Omit<AccountStatus, 'recoveryCode' | 'passkeys' | 'waiting' | 'history'>> {
-  const { reports, registration, locked } = await client.status(PASSCODE);
+  const status = await client.status(PASSCODE);
+  const { reports, registration, locked } = status;
   const nodes = fleet.nodes.flatMap(({ id, name }) =>
     reports
       .filter(({ signer }) => signer === id)
@@ -114,9 +134,8 @@ async function readPasscodeStatus(
   if (registration === undefined || registration.core.tombstone) {
     return { registered: false, generation, guessesLeft: 0, guessesUsed: 0, locked: false, nodes, silent };
   }
-  const counts = countGuesses(fleet, registration, reports, await history);
+  const { lockAwaits, ...counts } = countGuesses(fleet, status, await history);
   const { guessesLeft: left, guessesUsed: used } = counts;
-  const lockAwaits = left === 0 && !locked ? missingForLock(fleet.fleet, reports) : undefined;
   const waitMs = left > 0 && (used > 0 || counts.guessesSkipped) ? await client.wait(PASSCODE) : 0;
   const allowedAt = new Date(systemClock() + waitMs).toISOString();
   const nextGuess = { secondsLeft: Math.ceil(waitMs / 1000), allowedAt };
@@ -183,7 +202,7 @@ export function warnOfEarlierKey([passcode, ...others]: readonly ActiveWay[], lo
   const earlier = others.filter(
     ({ registration }) => !opensKeyOf(registration, passcode.registration.core.ownerKey),
   );
-  const has = (kind: WayKind) => earlier.some(({ way }) => way.kind === kind);
+  const has = (kind: WayIn['kind']) => earlier.some(({ way }) => way.kind === kind);
   const warn = (what: string, next: string) =>
     log(
       `warning: ${what} from before your new key: it opens only earlier backups, and whoever has it can change this account. ${next}`,

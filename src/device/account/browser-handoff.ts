@@ -11,9 +11,9 @@
  * RECIPIENT cannot answer.
  */
 import { Decrypter, Encrypter, generateX25519Identity, identityToRecipient } from 'age-encryption';
+import { hash } from '../../backup/format/hashes.ts';
 import { fromBase64url, toBase64url, utf8 } from '../../protocol/base/bytes.ts';
 import { fingerprintWords } from '../../protocol/base/text/fingerprint.ts';
-import { hash } from '../../protocol/statements/signed.ts';
 
 export interface Handoff {
   /** Hand over the backup key, or add a passkey. */

@@ -2,15 +2,12 @@
  * The owner objects to everything that is announced for the account. With the owner key of this device it
  * needs no input. Otherwise the person opens any way in, which costs one guess, and the success restores it.
  */
-import type { VaultClient } from '../../client/vault-client.ts';
-import type { Objector } from '../../protocol/quorum/client/cancel.ts';
-import { failWithCause, type Refusals } from '../../protocol/quorum/client/refusals.ts';
-import { PASSCODE } from '../../protocol/registration/slot.ts';
+import { failWithCause, PASSCODE, type Refusals } from '../../client/index.ts';
 import { withSession } from '../fleet/connect.ts';
 import type { DeviceHome } from '../home.ts';
 import type { Log } from '../ui.ts';
 import { type PendingChange, pendingChanges } from './account.ts';
-import { objectorIn } from './local-keys.ts';
+import { authorityIn } from './local-keys.ts';
 import { recoverKey, type Unlock } from './recovery.ts';
 
 export interface Cancellation extends PendingChange {
@@ -35,7 +32,7 @@ export function cancelAnnounced(
     const waiting = await pendingChanges(client, (await client.events(PASSCODE)).events);
     list(waiting);
     if (waiting.length === 0) return [];
-    const by = (await objectorIn(profile, client)) ?? (await recoverObjector(client, unlock, log));
+    const by = (await authorityIn(profile, client)) ?? (await recoverKey(client, unlock, log)).authority;
     const done: Cancellation[] = [];
     let unfinished: Refusals | undefined;
     for (const { way, ...announced } of waiting) {
@@ -56,9 +53,4 @@ export function cancelAnnounced(
       `too few nodes accepted your objection, so ${left} announced changes are not cancelled yet: run this again`,
     );
   });
-}
-
-async function recoverObjector(client: VaultClient, unlock: Unlock, log: Log): Promise<Objector> {
-  const { registration, opened } = (await recoverKey(client, unlock, log)).authority;
-  return { registration, owner: opened.owner };
 }

@@ -1,12 +1,14 @@
 /**
  * Deletes the backup key from the fleet. Afterwards only those who have the key can open existing backups.
  */
-import type { RemoveOptions } from '../../client/options.ts';
-import type { VaultClient } from '../../client/vault-client.ts';
-import { fleetsBeside } from '../../protocol/fleet/entry.ts';
-import type { Owner } from '../../protocol/quorum/client/effects.ts';
-import { ALL_WAYS, type WayIn, type WayKind } from '../../protocol/registration/slot.ts';
-import type { Signed } from '../../protocol/statements/signed.ts';
+import {
+  ALL_WAYS,
+  type Owner,
+  type RemoveOptions,
+  type ResetOrder,
+  type VaultClient,
+  type WayIn,
+} from '../../client/index.ts';
 import { type DeviceSession, withSession } from '../fleet/connect.ts';
 import { describeSeconds, wayName } from '../format.ts';
 import type { DeviceHome } from '../home.ts';
@@ -14,10 +16,9 @@ import { deduplicate, type Log } from '../ui.ts';
 import { expectDeposited } from './deposit-outcome.ts';
 import { ownerIn } from './local-keys.ts';
 import { askEachOnce, type Prompts, promptFor, recoverKey } from './recovery.ts';
-import { resetFor } from './tenant-reset.ts';
 
 export interface Deletion {
-  readonly way: WayKind;
+  readonly way: WayIn['kind'];
   readonly done: boolean;
   /** For an announced deletion. */
   readonly secondsLeft?: number;
@@ -29,7 +30,7 @@ export interface Deletion {
  * deletes in every fleet that may hold a key, because a key left in an older fleet would keep the account
  * from starting again.
  * @param ask how to ask for each way in that the person has
- * @param freed the tenant's reset order (tenant-reset.ts), if a stranger registered the account. It takes
+ * @param freed the tenant's reset order, if a stranger registered the account. It takes
  *   effect after its waiting time, even against an objection.
  * @throws errors of recovering, before anything is deleted in that fleet
  */
@@ -37,14 +38,14 @@ export async function deleteKey(
   home: DeviceHome,
   ask: Prompts,
   rawLog: Log,
-  freed?: readonly Signed[],
+  freed?: ResetOrder,
 ): Promise<readonly Deletion[]> {
   const log = deduplicate(rawLog);
   const prompts = { ...askEachOnce(ask), ...(freed && { freed }) };
   const own = ownerIn(await home.load());
   return withSession(home, log, async (first) => {
     const deletions = [...(await deleteIn(home, first, own, prompts, log))];
-    for (const { fleet } of fleetsBeside(first.entry, first.client.fleet)) {
+    for (const { fleet } of first.otherFleets) {
       deletions.push(
         ...(await withSession(home, log, (other) => deleteIn(home, other, own, prompts, log), fleet.id)),
       );
@@ -62,10 +63,10 @@ async function deleteIn(
   home: DeviceHome,
   { client, profile }: DeviceSession,
   own: Owner | undefined,
-  ask: Prompts & { readonly freed?: readonly Signed[] },
+  ask: Prompts & { readonly freed?: ResetOrder },
   log: Log,
 ): Promise<readonly Deletion[]> {
-  const reset = ask.freed && resetFor(client.fleet, ask.freed);
+  const reset = ask.freed?.statementsFor(client.fleet);
   const held: WayIn[] = [];
   let owner = own;
   for (const way of ALL_WAYS) {

@@ -2,11 +2,10 @@
  * Turns the outcome of a deposit into words for the person. The note tells a later command what the deposit
  * was for.
  */
+import { type Deposited, failWithCause } from '../../client/index.ts';
 import { toHex } from '../../protocol/base/bytes.ts';
 import { fail } from '../../protocol/base/errors.ts';
 import { systemRandom } from '../../protocol/base/ports.ts';
-import type { Deposited } from '../../protocol/quorum/client/deposit.ts';
-import { failWithCause } from '../../protocol/quorum/client/refusals.ts';
 import { describeSeconds } from '../format.ts';
 
 /** The recipient and a random part, so that every deposit has its own note. */

@@ -7,15 +7,20 @@
 import type { Deposit } from '../../backup/format/header.ts';
 import { type BackupKey, decodeKey, x25519RecipientOf } from '../../backup/format/key.ts';
 import { type RecordKey, recordKeyOfOwner } from '../../backup/format/record.ts';
-import { ownerFrom } from '../../client/open-secret.ts';
-import type { VaultClient } from '../../client/vault-client.ts';
+import {
+  ALL_WAYS,
+  type Authority,
+  claimOf,
+  type Owner,
+  ownerFrom,
+  ownerScalar,
+  type Registration,
+  type VaultClient,
+} from '../../client/index.ts';
 import { equalBytes, fromBase64url, toBase64url } from '../../protocol/base/bytes.ts';
+import { systemRandom } from '../../protocol/base/ports.ts';
 import { Secret } from '../../protocol/base/secret.ts';
-import type { Objector } from '../../protocol/quorum/client/cancel.ts';
-import type { Owner } from '../../protocol/quorum/client/effects.ts';
-import { ownerScalar } from '../../protocol/registration/owner-key.ts';
-import type { Registration } from '../../protocol/registration/registration.ts';
-import { ALL_WAYS } from '../../protocol/registration/slot.ts';
+import type { DeviceHome } from '../home.ts';
 import type { Profile } from '../state.ts';
 
 /** Returns the profile of a device that uses this key for its backups from now on. */
@@ -85,10 +90,10 @@ export function earlierKeysIn({ earlierKeys = [] }: Profile): readonly BackupKey
 }
 
 /** @returns undefined if no active registration names this device's owner key */
-export async function objectorIn(profile: Profile, client: VaultClient): Promise<Objector | undefined> {
+export async function authorityIn(profile: Profile, client: VaultClient): Promise<Authority | undefined> {
   const owner = ownerIn(profile);
   const registration = owner && (await registrationOf(owner, client));
-  return owner && registration && { registration, owner };
+  return owner && registration && { registration, opened: { owner } };
 }
 
 /** @returns an active registration that names this owner key */
@@ -101,4 +106,15 @@ export async function registrationOf(
     if (registration !== undefined && equalBytes(registration.core.ownerKey, publicKey)) return registration;
   }
   return undefined;
+}
+
+/**
+ * Returns the claim for the tenant's staff. A device without an owner key makes one. That key has no
+ * authority until the tenant's reset order names it.
+ */
+export async function deviceClaim(home: DeviceHome): Promise<string> {
+  const profile = await home.load();
+  const owner = profile.owner ?? encodeOwner(new Secret(systemRandom(32)));
+  if (profile.owner === undefined) await home.save({ ...profile, owner });
+  return claimOf(ownerOfScalar(owner));
 }

@@ -2,26 +2,29 @@
 
 import type { Deposit } from '../../backup/format/header.ts';
 import { type BackupKey, recipientOf } from '../../backup/format/key.ts';
-import { type Input, ownerOf } from '../../client/open-secret.ts';
-import { DEFAULT_POLICY, type RemoveOptions } from '../../client/options.ts';
-import type { VaultClient } from '../../client/vault-client.ts';
+import {
+  ALL_WAYS,
+  choosePasscode,
+  DEFAULT_POLICY,
+  ownerOf,
+  PASSCODE,
+  type Policy,
+  type RemoveOptions,
+  type ResetOrder,
+  type VaultClient,
+} from '../../client/index.ts';
 import { fail } from '../../protocol/base/errors.ts';
 import { systemRandom } from '../../protocol/base/ports.ts';
 import { Secret } from '../../protocol/base/secret.ts';
-import { choosePasscode } from '../../protocol/registration/passcode.ts';
-import type { Policy } from '../../protocol/registration/policy.ts';
-import { ALL_WAYS, PASSCODE } from '../../protocol/registration/slot.ts';
-import type { Signed } from '../../protocol/statements/signed.ts';
 import { type DeviceSession, withSession } from '../fleet/connect.ts';
 import { depositAt } from '../fleet/session.ts';
 import type { DeviceHome } from '../home.ts';
 import type { Log } from '../ui.ts';
 import { CONFIRMED, type ConfirmLoss } from '../ui.ts';
-import { activeRegistration, activeWays, opensKeyOf, warnOfEarlierKey } from './account.ts';
+import { opensKeyOf, warnOfEarlierKey } from './account.ts';
 import { expectDeposited, makeNote } from './deposit-outcome.ts';
 import { ownerIn, withBackupKey, withPendingDeposit } from './local-keys.ts';
 import { type NewSecretPrompt, recoverKey, type Unlock } from './recovery.ts';
-import { resetFor } from './tenant-reset.ts';
 
 export interface ReplaceOptions {
   /**
@@ -30,10 +33,10 @@ export interface ReplaceOptions {
    */
   readonly replace?: boolean;
   /**
-   * The tenant's reset order (tenant-reset.ts). It takes effect after its waiting time, even against an
+   * The tenant's reset order. It takes effect after its waiting time, even against an
    * objection.
    */
-  readonly freed?: readonly Signed[];
+  readonly freed?: ResetOrder;
   /** A backup key that the person has. If it is the account's, the passcode is active at once. */
   readonly given?: BackupKey;
   /** Called if the account's passcode opens another key, which the fleet then forgets. */
@@ -63,7 +66,7 @@ export async function setPasscode(
     const { backup: now } = profile;
     if (given === undefined && now !== undefined && now.recipient !== known?.recipient) return now;
     // Do not replace another device's key without being asked, because it opens the existing backups.
-    const replaces = await activeRegistration(client, PASSCODE);
+    const replaces = await client.registration(PASSCODE);
     if (!replace && replaces !== undefined) {
       return fail(
         'not-allowed',
@@ -80,7 +83,7 @@ export async function setPasscode(
     const key = given ?? new Secret(systemRandom(32));
     // A new backup key has a new owner key. The previous owner key approves it, if this device has it.
     const owner = given === undefined || freed ? ownerIn(profile) : ownerOf(given);
-    const reset = freed && resetFor(client.fleet, freed);
+    const reset = freed?.statementsFor(client.fleet);
     const options = {
       policy: { ...DEFAULT_POLICY, ...policy },
       ...(owner && { owner }),
@@ -91,7 +94,7 @@ export async function setPasscode(
     // The new key is active, so a failure here must not end the command as if the deposit had failed.
     const warnUnknown = () =>
       log('the nodes did not say whether other ways in still open the earlier key: see holdfast status');
-    if (replace) await activeWays(client).then((ways) => warnOfEarlierKey(ways, log), warnUnknown);
+    if (replace) await client.activeWays().then((ways) => warnOfEarlierKey(ways, log), warnUnknown);
     if (profile.key && given === undefined)
       log('this device still keeps your earlier key: restore uses it for the backups made so far');
     return backup;
@@ -125,7 +128,7 @@ export function changePasscode(
     const { client, profile } = session;
     client.requireRegistering();
     const { key, authority } = await recoverKey(client, unlock, log);
-    const replaces = await activeRegistration(client, PASSCODE);
+    const replaces = await client.registration(PASSCODE);
     if (replaces !== undefined && !opensKeyOf(replaces, ownerOf(key).publicKey)) await confirm(OTHER_KEY);
     const input = await askNewPasscode(askNew, profile.user);
     log('depositing the backup key under the new passcode');
@@ -141,7 +144,7 @@ async function depositPasscode(
   home: DeviceHome,
   session: DeviceSession,
   key: BackupKey,
-  input: Input,
+  input: Secret<Uint8Array>,
   options: Parameters<VaultClient['deposit']>[3],
 ): Promise<Deposit> {
   const { client, profile } = session;
@@ -164,7 +167,7 @@ async function removeOthers(client: VaultClient, by: RemoveOptions): Promise<voi
 }
 
 /** @throws `weak-passcode` */
-export async function askNewPasscode(askNew: NewSecretPrompt, user: string): Promise<Input> {
+export async function askNewPasscode(askNew: NewSecretPrompt, user: string): Promise<Secret<Uint8Array>> {
   const check = (typed: string) => choosePasscode(typed, [user]);
   return check(await askNew(check));
 }

@@ -2,17 +2,16 @@
  * The passkeys that open the account. A terminal has no authenticator, so a page adds them and opens backups
  * with them.
  */
-import type { Passkey } from '../../client/passkeys.ts';
+import { PASSCODE, type Passkey } from '../../client/index.ts';
 import { fail } from '../../protocol/base/errors.ts';
 import { escapeInvisible } from '../../protocol/base/text/escape.ts';
-import { PASSCODE } from '../../protocol/registration/slot.ts';
 import { withSession } from '../fleet/connect.ts';
 import type { DeviceHome } from '../home.ts';
 import type { Log } from '../ui.ts';
 import { CONFIRMED } from '../ui.ts';
 import { opensKeyOf } from './account.ts';
 import { expectDeposited } from './deposit-outcome.ts';
-import { objectorIn } from './local-keys.ts';
+import { authorityIn } from './local-keys.ts';
 import { recoverKey, type Unlock } from './recovery.ts';
 
 /** @throws `no-quorum` */
@@ -58,9 +57,9 @@ export function removePasskey(
       ? ''
       : ' No passcode opens the same backup key: unless you have another way in, its backups are lost for good.';
     await confirm(`This passkey will no longer open your backups.${last}`);
-    const owner =
-      (await objectorIn(profile, client))?.owner ??
-      (await recoverKey(client, unlock, log)).authority.opened.owner;
+    const { owner } = (
+      (await authorityIn(profile, client)) ?? (await recoverKey(client, unlock, log)).authority
+    ).opened;
     expectDeposited(await client.remove(passkey.way, { owner }));
   });
 }

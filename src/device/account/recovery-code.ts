@@ -3,17 +3,20 @@
  * limited to ten.
  */
 
-import { ownerOf } from '../../client/open-secret.ts';
+import {
+  generateRecoveryCode,
+  ownerOf,
+  RECOVERY_CODE,
+  readRecoveryCode,
+  UNLIMITED_GUESSES,
+} from '../../client/index.ts';
 import { systemRandom } from '../../protocol/base/ports.ts';
-import { UNLIMITED_GUESSES } from '../../protocol/registration/policy.ts';
-import { generateRecoveryCode, readRecoveryCode } from '../../protocol/registration/recovery-code.ts';
-import { RECOVERY_CODE } from '../../protocol/registration/slot.ts';
 import { withSession } from '../fleet/connect.ts';
 import { depositAt } from '../fleet/session.ts';
 import type { DeviceHome } from '../home.ts';
 import type { Log } from '../ui.ts';
 import { CONFIRMED } from '../ui.ts';
-import { activeRegistration, opensKeyOf } from './account.ts';
+import { opensKeyOf } from './account.ts';
 import { expectDeposited, makeNote } from './deposit-outcome.ts';
 import { withBackupKey } from './local-keys.ts';
 import { type Prompt, recoverKey, type Unlock } from './recovery.ts';
@@ -44,7 +47,7 @@ export function makeRecoveryCode(
     client.requireRegistering();
     const { key, recipient, authority } = await recoverKey(client, unlock, log);
     if (askEarlier !== undefined) await recoverKey(client, { way: RECOVERY_CODE, ask: askEarlier }, log);
-    const earlier = await activeRegistration(client, RECOVERY_CODE);
+    const earlier = await client.registration(RECOVERY_CODE);
     if (earlier !== undefined)
       await confirm(opensKeyOf(earlier, ownerOf(key).publicKey) ? REPLACED : `${REPLACED} ${EARLIER_KEY}`);
     const code = generateRecoveryCode(systemRandom).reveal();

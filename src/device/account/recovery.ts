@@ -1,21 +1,25 @@
 /** Recovers the backup key with a way in that the person provides. It costs one guess. */
+
 import { setTimeout } from 'node:timers/promises';
 import { type BackupKey, decodeKey, recipientOf } from '../../backup/format/key.ts';
-import { type Input, ownerOf } from '../../client/open-secret.ts';
-import type { VaultClient } from '../../client/vault-client.ts';
+import {
+  type Authority,
+  failWithCause,
+  ownerOf,
+  PASSCODE,
+  passcodeInputs,
+  type Recovered,
+  readRecoveryCode,
+  type VaultClient,
+  type WayIn,
+} from '../../client/index.ts';
 import { utf8 } from '../../protocol/base/bytes.ts';
 import { fail } from '../../protocol/base/errors.ts';
 import { systemClock } from '../../protocol/base/ports.ts';
 import { Secret } from '../../protocol/base/secret.ts';
-import type { Authority } from '../../protocol/quorum/client/deposit.ts';
-import type { Recovered } from '../../protocol/quorum/client/recover.ts';
-import { failWithCause } from '../../protocol/quorum/client/refusals.ts';
-import { passcodeInputs } from '../../protocol/registration/passcode-encoding.ts';
-import { readRecoveryCode } from '../../protocol/registration/recovery-code.ts';
-import { PASSCODE, type WayIn } from '../../protocol/registration/slot.ts';
 import { describeUnsettled, describeWait, wayName } from '../format.ts';
 import type { Log } from '../ui.ts';
-import { activeRegistration, opensKeyOf } from './account.ts';
+import { opensKeyOf } from './account.ts';
 import { registrationOf } from './local-keys.ts';
 
 /** Asks the person for a secret, when it is needed. */
@@ -74,6 +78,8 @@ export interface Unlock {
   readonly localKey?: () => Promise<BackupKey | undefined>;
 }
 
+/** A passcode or a recovery code, as the client takes it. */
+type Input = Secret<Uint8Array>;
 type Opened = Extract<Recovered, { kind: 'opened' }>;
 
 export interface RecoveredKey {
@@ -129,7 +135,7 @@ async function recoveredElsewhere(client: VaultClient, key: BackupKey): Promise<
  *   is then lost.)
  */
 async function currentKey(client: VaultClient, key: BackupKey): Promise<RecoveredKey | undefined> {
-  const passcode = await activeRegistration(client, PASSCODE);
+  const passcode = await client.registration(PASSCODE);
   return passcode === undefined || opensKeyOf(passcode, ownerOf(key).publicKey)
     ? knownKey(client, key)
     : undefined;
@@ -182,9 +188,7 @@ async function recoverSettled(client: VaultClient, way: WayIn, input: Input, log
 /** Finds what is wrong with the input before it costs a guess. */
 async function inputsOf(client: VaultClient, way: WayIn, ask: Prompt): Promise<readonly [Input, ...Input[]]> {
   if (way.kind === 'recovery-code') return [readRecoveryCode(await ask())];
-  return passcodeInputs(ask.raw ? await ask.raw() : utf8(await ask()), () =>
-    activeRegistration(client, PASSCODE),
-  );
+  return passcodeInputs(ask.raw ? await ask.raw() : utf8(await ask()), () => client.registration(PASSCODE));
 }
 
 const NOT_PLAIN = 'warning: this passcode has invisible characters, or is not UTF-8';

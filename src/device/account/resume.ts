@@ -3,17 +3,14 @@
  * nodes know about, a registration, or an announced replacement. It makes no guess and asks for nothing.
  */
 
-import type { VaultClient } from '../../client/vault-client.ts';
+import { type Deposited, PASSCODE, RECOVERY_CODE, type VaultClient, type WayIn } from '../../client/index.ts';
 import { equalBytes } from '../../protocol/base/bytes.ts';
-import type { Deposited } from '../../protocol/quorum/client/deposit.ts';
-import { PASSCODE, RECOVERY_CODE, type WayIn } from '../../protocol/registration/slot.ts';
 import { isTolerable } from '../fleet/find.ts';
 import { depositAt, type FleetSession } from '../fleet/session.ts';
 import { describeSeconds, wayName } from '../format.ts';
 import type { DeviceHome } from '../home.ts';
 import type { Profile } from '../state.ts';
 import type { Log } from '../ui.ts';
-import { activeRegistration } from './account.ts';
 import { recipientOfNote } from './deposit-outcome.ts';
 
 /** Few commands find a pending operation, and this module loads the code of age. */
@@ -63,7 +60,7 @@ async function adoptPendingKey(
   const here = begun.filter(({ backup }) => backup.fleet === client.fleet);
   if (here.length === 0) return undefined;
   const { withCurrentKey, ownerOfScalar } = await loadOwner();
-  const active = await tolerating(log, () => activeRegistration(client, PASSCODE));
+  const active = await tolerating(log, () => client.registration(PASSCODE));
   const found =
     active && here.find(({ owner }) => equalBytes(active.core.ownerKey, ownerOfScalar(owner).publicKey));
   if (found === undefined) return undefined;

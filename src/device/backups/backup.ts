@@ -6,8 +6,8 @@
 
 import { checkBackupPaths } from '../../backup/create/archive.ts';
 import { type Deposit, headerFor } from '../../backup/format/header.ts';
+import type { Policy } from '../../client/index.ts';
 import { fail } from '../../protocol/base/errors.ts';
-import type { Policy } from '../../protocol/registration/policy.ts';
 import { localKey, recordKeyIn } from '../account/local-keys.ts';
 import { setPasscode } from '../account/passcode.ts';
 import type { NewSecretPrompt } from '../account/recovery.ts';

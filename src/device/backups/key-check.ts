@@ -10,7 +10,6 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { systemClock } from '../../protocol/base/ports.ts';
 import * as v from '../../protocol/base/schema.ts';
-import { fleetsBeside } from '../../protocol/fleet/entry.ts';
 import { withSession } from '../fleet/connect.ts';
 import { isTolerable } from '../fleet/find.ts';
 import { describeSeconds, shortRecipient } from '../format.ts';
@@ -69,7 +68,7 @@ function askFleets(home: DeviceHome, log: Log): Promise<KeyHealth> {
       const health = await assessKey(active);
       if (health.keeps === 'own') return health;
       // The key may be in a fleet that is being retired, until the person moves it.
-      for (const { fleet } of fleetsBeside(active.entry, active.client.fleet)) {
+      for (const { fleet } of active.otherFleets) {
         const there = await withSession(home, log, assessKey, fleet.id);
         if (there.keeps === 'own') return there;
       }

@@ -1,12 +1,9 @@
 /** Asks one fleet whether it keeps the backup key of this device, and what endangers that key. */
 
+import { countGuesses, PASSCODE, type Registration, type SeenEvent } from '../../client/index.ts';
 import { HoldfastError } from '../../protocol/base/errors.ts';
-import type { SeenEvent } from '../../protocol/quorum/client/events.ts';
-import type { Registration } from '../../protocol/registration/registration.ts';
-import { PASSCODE } from '../../protocol/registration/slot.ts';
-import { activeWays, opensKeyOf, pendingChanges } from '../account/account.ts';
+import { opensKeyOf, pendingChanges } from '../account/account.ts';
 import { pendingReset } from '../account/events.ts';
-import { countGuesses } from '../account/guesses.ts';
 import { ownerIn } from '../account/local-keys.ts';
 import type { DeviceSession } from '../fleet/connect.ts';
 import { describeSkipped, wayName } from '../format.ts';
@@ -35,10 +32,8 @@ export async function assessKey(session: DeviceSession): Promise<KeyHealth> {
   const owner = ownerIn(profile);
   // Devices of earlier releases may have no owner key to compare.
   const isOwn = (one: Registration): boolean => owner === undefined || opensKeyOf(one, owner.publicKey);
-  const [{ registration, reports, locked }, { events }] = await Promise.all([
-    client.status(PASSCODE),
-    client.events(PASSCODE),
-  ]);
+  const [status, { events }] = await Promise.all([client.status(PASSCODE), client.events(PASSCODE)]);
+  const { registration, locked } = status;
   const passcode = registration?.core.tombstone === false ? registration : undefined;
   if (passcode !== undefined && !isOwn(passcode))
     return { keeps: 'other', refusal: new HoldfastError('superseded', OTHER), risks: [] };
@@ -46,8 +41,7 @@ export async function assessKey(session: DeviceSession): Promise<KeyHealth> {
     ...(await pendingChangeRisks(session, events)),
     ...(fleet.state === 'retiring' ? [RETIRING] : []),
   ];
-  const counts =
-    passcode === undefined || locked ? undefined : countGuesses(fleet, passcode, reports, events);
+  const counts = locked ? undefined : countGuesses(fleet, status, events);
   const { guessesLeft: left = 0, guessesSkipped: skipped } = counts ?? {};
   if (passcode !== undefined && left > 0) {
     const state = skipped
@@ -58,7 +52,7 @@ export async function assessKey(session: DeviceSession): Promise<KeyHealth> {
       risks.push(`${state} The right passcode resets the count: holdfast check TARGET`);
     return { keeps: 'own', risks };
   }
-  const spare = (await activeWays(client)).find(
+  const spare = (await client.activeWays()).find(
     (one) => one.way.kind !== 'passcode' && isOwn(one.registration),
   )?.way;
   if (passcode === undefined)

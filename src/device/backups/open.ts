@@ -3,8 +3,8 @@
 import type { Deposit } from '../../backup/format/header.ts';
 import { type BackupKey, recipientsOf } from '../../backup/format/key.ts';
 import type { Version } from '../../backup/storage/versions.ts';
+import { PASSCODE } from '../../client/index.ts';
 import { fail } from '../../protocol/base/errors.ts';
-import { PASSCODE } from '../../protocol/registration/slot.ts';
 import { adoptKey } from '../account/adopt-key.ts';
 import { earlierKeysIn } from '../account/local-keys.ts';
 import { askOnce, recoverKey, type Unlock } from '../account/recovery.ts';

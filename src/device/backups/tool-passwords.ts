@@ -10,11 +10,11 @@
  * person changes them.
  */
 import { hkdfSync } from 'node:crypto';
+import { derivedKey } from '../../backup/format/hashes.ts';
 import type { BackupKey } from '../../backup/format/key.ts';
 import { fromBase64url, toBase64url, toHex, utf8 } from '../../protocol/base/bytes.ts';
 import { fail } from '../../protocol/base/errors.ts';
 import { Secret } from '../../protocol/base/secret.ts';
-import { derivedKey } from '../../protocol/registration/derived-key.ts';
 import { adoptKey } from '../account/adopt-key.ts';
 import { earlierKeysIn, localKey } from '../account/local-keys.ts';
 import { recoverKey, type Unlock } from '../account/recovery.ts';

@@ -3,8 +3,7 @@
  * closes all connections.
  */
 
-import type { Fetch } from '../../client/fleet-http.ts';
-import type { FleetKeys } from '../../client/front/profile.ts';
+import type { Fetch, FleetKeys } from '../../client/index.ts';
 import { readText } from '../../platform/files/input.ts';
 import type { Id } from '../../protocol/base/bytes.ts';
 import { fail } from '../../protocol/base/errors.ts';

@@ -5,9 +5,9 @@
  */
 
 import type { Deposit } from '../../backup/format/header.ts';
+import type { FleetEntry } from '../../client/index.ts';
 import type { Id } from '../../protocol/base/bytes.ts';
 import { fail, HoldfastError } from '../../protocol/base/errors.ts';
-import type { FleetEntry } from '../../protocol/fleet/entry.ts';
 import type { Profile } from '../state.ts';
 
 /**

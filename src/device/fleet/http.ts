@@ -1,6 +1,7 @@
 /** The part of `fetch` that a person's commands need (connect.ts): a body of text, a signal, no redirects. */
+
 import { ReadableStream } from 'node:stream/web';
-import type { Fetch, FetchResponse } from '../../client/fleet-http.ts';
+import type { Fetch, FetchResponse } from '../../client/index.ts';
 import { HttpClient } from '../../platform/http/client.ts';
 
 /** RFC 9110, section 15.4. */

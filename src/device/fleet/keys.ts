@@ -2,13 +2,23 @@
  * Gets the fleet keys that this device trusts: a pinned entry as it is, or a bundle that verifies under the
  * pinned root. It reports every bundle that does not verify or may be outdated.
  */
-import type { Fetch } from '../../client/fleet-http.ts';
-import type { LearnedFleet, RefusedBundle } from '../../client/fleet-keys/learn.ts';
-import { type FleetKeys, loadFleetKeys } from '../../client/front/profile.ts';
+import { join } from 'node:path';
+import { hash } from '../../backup/format/hashes.ts';
+import {
+  type Check,
+  type Fetch,
+  type FleetKeys,
+  type KnownStore,
+  type LearnedFleet,
+  loadFleetKeys,
+  parseKnown,
+  type RefusedBundle,
+  spellKnown,
+} from '../../client/index.ts';
+import { fileStorage } from '../../client/node/index.ts';
 import { readJsonLine } from '../../platform/files/input.ts';
 import { fastVerify } from '../../platform/openssl/verify.ts';
-import type { Id } from '../../protocol/base/bytes.ts';
-import type { Check } from '../../verify/trust/check.ts';
+import { type Id, utf8 } from '../../protocol/base/bytes.ts';
 import type { DeviceHome } from '../home.ts';
 import type { Profile } from '../state.ts';
 import type { Log } from '../ui.ts';
@@ -47,9 +57,21 @@ export async function readFleetKeys(
   fetch: Fetch,
   log: Log,
 ): Promise<FleetKeys> {
-  const { profile, ...options } = trustOf(own, fetch, log);
-  const purpose = { kind: 'recover', fleet: where } as const;
-  return warnOf(await loadFleetKeys(profile, (root) => home.known(root), { ...options, purpose }), log);
+  const stores = { known: (root: string) => knownIn(home, root) };
+  return warnOf(await loadFleetKeys({ ...trustOf(own, fetch, log), stores, fleet: where }), log);
+}
+
+/** @param root the text of the pinned root; each deployment has its own store */
+export function knownIn(home: DeviceHome, root: string): KnownStore {
+  const files = fileStorage(join(home.path, 'fleets'));
+  const name = `${hash(utf8(root))}.json`;
+  return {
+    load: async () => {
+      const text = await files.getItem(name);
+      return typeof text === 'string' ? parseKnown(text) : undefined;
+    },
+    save: async (known) => void (await files.setItem(name, spellKnown(known))),
+  };
 }
 
 export function warnOf<Keys extends FleetKeys>(keys: Keys, log: Log): Keys {

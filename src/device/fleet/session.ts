@@ -1,19 +1,17 @@
 /** Connects this device to its fleet, with the command's own login and files. */
 
 import type { Deposit } from '../../backup/format/header.ts';
-import type { Fetch } from '../../client/fleet-http.ts';
-import type { Vault } from '../../client/front/vault.ts';
+import { type Fetch, PASSCODE, type Vault } from '../../client/index.ts';
 import { connect, memoFiles } from '../../client/node/index.ts';
 import { multiplyWithOpenSsl } from '../../platform/openssl/multiply.ts';
 import type { Id } from '../../protocol/base/bytes.ts';
-import { PASSCODE } from '../../protocol/registration/slot.ts';
 import type { DeviceHome } from '../home.ts';
 import { credentialsOf } from '../login/login.ts';
 import type { Profile } from '../state.ts';
 import type { Log } from '../ui.ts';
-import { trustOf, warnOf } from './keys.ts';
+import { knownIn, trustOf, warnOf } from './keys.ts';
 
-export type FleetSession = Pick<Vault, 'client' | 'entry' | 'fleet' | 'learned'>;
+export type FleetSession = Pick<Vault, 'client' | 'entry' | 'fleet' | 'otherFleets' | 'learned'>;
 
 /** Returns the part of a backup's header that says where its key is. */
 export function depositAt({ client, entry }: FleetSession, recipient: string): Deposit {
@@ -37,7 +35,7 @@ export async function openSession(
     ...trustOf(profile, fetch, log),
     ...(fleet && { fleet }),
     login,
-    stores: { clientKey, known: (root) => home.known(root), memos: (id) => memoFiles(home.memosOf(id)) },
+    stores: { clientKey, known: (root) => knownIn(home, root), memos: (id) => memoFiles(home.memosOf(id)) },
   });
   return warnOf(vault, log);
 }

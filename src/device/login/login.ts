@@ -4,10 +4,14 @@
  * time.
  */
 
-import { clientKeyOf, generateClientKey } from '../../client/client-key.ts';
-import type { Fetch, FetchResponse } from '../../client/fleet-http.ts';
-import type { LoginRequest } from '../../client/front/connect.ts';
-import type { Stores } from '../../client/front/stores.ts';
+import {
+  clientKeyOf,
+  type Fetch,
+  type FetchResponse,
+  generateClientKey,
+  type LoginRequest,
+  type Stores,
+} from '../../client/index.ts';
 import { fromUtf8 } from '../../protocol/base/bytes.ts';
 import { fail } from '../../protocol/base/errors.ts';
 import { readAtMost, whyFetchFailed } from '../../protocol/base/fetch.ts';

@@ -5,8 +5,9 @@
  *
  * These functions store nothing. They trust the provider only for a person's identity.
  */
+
 import * as oauth from 'oauth4webapi';
-import type { Fetch, FetchResponse } from '../../client/fleet-http.ts';
+import type { Fetch, FetchResponse } from '../../client/index.ts';
 import { clientAuth } from '../../platform/http/oauth-client.ts';
 
 /** The OpenID provider at which users sign in. */

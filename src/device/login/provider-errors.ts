@@ -2,7 +2,7 @@
 import * as oauth from 'oauth4webapi';
 import { fail, HoldfastError } from '../../protocol/base/errors.ts';
 import { whyFetchFailed } from '../../protocol/base/fetch.ts';
-import { describeClock } from '../../protocol/quorum/client/refusals.ts';
+import { describeClock } from '../../protocol/base/ports.ts';
 import type { Provider } from './openid.ts';
 
 /** A smaller difference is unlikely to be the cause of a refusal. */

@@ -4,11 +4,16 @@
  */
 
 import type { BackupKey } from '../../backup/format/key.ts';
-import { ownerOf } from '../../client/open-secret.ts';
-import type { VaultClient } from '../../client/vault-client.ts';
+import {
+  type ActiveWay,
+  ownerOf,
+  PASSCODE,
+  type PasskeyClient,
+  type VaultClient,
+  type WayIn,
+} from '../../client/index.ts';
 import { fail } from '../../protocol/base/errors.ts';
-import { PASSCODE, type WayIn } from '../../protocol/registration/slot.ts';
-import { type ActiveWay, activeRegistration, activeWays, opensKeyOf } from '../account/account.ts';
+import { opensKeyOf } from '../account/account.ts';
 import { expectDeposited, makeNote } from '../account/deposit-outcome.ts';
 import { wayName } from '../format.ts';
 import type { Log } from '../ui.ts';
@@ -29,16 +34,16 @@ export interface CopyResult {
  * @throws `not-allowed` if the account has another one now
  */
 export async function copyAll(
-  source: VaultClient,
+  source: PasskeyClient,
   target: VaultClient,
   opened: KeyWithRecipient,
   log: Log,
 ): Promise<CopyResult> {
   const { publicKey } = ownerOf(opened.key);
-  const held = await activeWays(source);
+  const held = await source.activeWays();
   const isOwn = ({ registration }: ActiveWay) => opensKeyOf(registration, publicKey);
   if (held.length === 0) return { copied: [], others: [] };
-  const there = await activeRegistration(target, PASSCODE);
+  const there = await target.registration(PASSCODE);
   const passcode =
     there === undefined ? held.find(({ way }) => way === PASSCODE) : { way: PASSCODE, registration: there };
   if (!(passcode === undefined ? held.some(isOwn) : isOwn(passcode)))
@@ -62,7 +67,7 @@ export async function copyOne(
   { key, recipient }: KeyWithRecipient,
   log: Log,
 ): Promise<void> {
-  const there = await activeRegistration(target, way);
+  const there = await target.registration(way);
   if (there !== undefined) {
     if (opensKeyOf(there, ownerOf(key).publicKey)) return;
     fail(

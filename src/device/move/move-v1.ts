@@ -5,10 +5,9 @@
  */
 
 import { recipientsOf } from '../../backup/format/key.ts';
-import { ownerOf } from '../../client/open-secret.ts';
+import { ownerOf, PASSCODE, RECOVERY_CODE, type WayIn } from '../../client/index.ts';
 import { fail, HoldfastError } from '../../protocol/base/errors.ts';
-import { PASSCODE, RECOVERY_CODE, type WayIn } from '../../protocol/registration/slot.ts';
-import { activeRegistration, activeWays, opensKeyOf } from '../account/account.ts';
+import { opensKeyOf } from '../account/account.ts';
 import { expectDeposited, makeNote } from '../account/deposit-outcome.ts';
 import { withBackupKey } from '../account/local-keys.ts';
 import { askNewPasscode } from '../account/passcode.ts';
@@ -90,7 +89,7 @@ async function leavePrevious(home: DeviceHome, prompts: MovePrompts, log: Log): 
     target.client.requireRegistering();
     let hasAnswered = false;
     const fromOld = async (source: DeviceSession) => {
-      const held = await activeWays(source.client);
+      const held = await source.client.activeWays();
       hasAnswered = true;
       return moveWays(home, source, target, held, prompts, log);
     };
@@ -99,7 +98,7 @@ async function leavePrevious(home: DeviceHome, prompts: MovePrompts, log: Log): 
       if (
         hasAnswered ||
         !(error instanceof HoldfastError) ||
-        (await activeRegistration(target.client, PASSCODE)) === undefined
+        (await target.client.registration(PASSCODE)) === undefined
       )
         throw error;
       log(`warning: the old fleet does not answer, so nothing was deleted there: ${error.message}`);
@@ -136,7 +135,7 @@ async function moveWays(
   const moved: CopiedWay[] = [];
   for (const { way } of held) {
     if (way === PASSCODE && (await source.client.status(way)).locked) {
-      if (prompts.recoveryCode || (await activeRegistration(target.client, way))) continue;
+      if (prompts.recoveryCode || (await target.client.registration(way))) continue;
       fail('locked', LOCKED);
     }
     const ask = promptFor(way, prompts);
@@ -162,7 +161,7 @@ async function hasPasscodeFor(
   askNew: NewSecretPrompt,
   log: Log,
 ): Promise<boolean> {
-  const passcode = await activeRegistration(client, PASSCODE);
+  const passcode = await client.registration(PASSCODE);
   if (passcode !== undefined) return opensKeyOf(passcode, ownerOf(key).publicKey);
   log('the new fleet needs a passcode for your backup key');
   const input = await askNewPasscode(askNew, profile.user);
@@ -185,7 +184,7 @@ async function adoptMovedKey(
   const way = prompts.passcode ? PASSCODE : RECOVERY_CODE;
   const ask = promptFor(way, prompts);
   if (!isInV1Fleet(profile) || ask === undefined) return [];
-  if ((await activeRegistration(target.client, way)) === undefined)
+  if ((await target.client.registration(way)) === undefined)
     fail('not-found', 'neither the old nor the new fleet keeps a backup key for you');
   const { key, recipient } = await recoverKey(target.client, { way, ask }, log);
   if (!(await recipientsOf(key)).has(profile.backup?.recipient ?? ''))

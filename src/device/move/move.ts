@@ -9,14 +9,17 @@
 import { type BackupKey, recipientOf } from '../../backup/format/key.ts';
 import type { RecordKey } from '../../backup/format/record.ts';
 import { loadRecord, saveHeader, type Version } from '../../backup/storage/versions.ts';
-import { ownerOf } from '../../client/open-secret.ts';
-import type { VaultClient } from '../../client/vault-client.ts';
+import {
+  type ActiveWay,
+  DEFAULT_KDF,
+  ownerOf,
+  PASSCODE,
+  type VaultClient,
+  type WayIn,
+} from '../../client/index.ts';
 import type { Id } from '../../protocol/base/bytes.ts';
 import { assert, fail } from '../../protocol/base/errors.ts';
-import { retiringFleets } from '../../protocol/fleet/entry.ts';
-import { DEFAULT_KDF } from '../../protocol/registration/kdf.ts';
-import { PASSCODE, type WayIn, type WayKind } from '../../protocol/registration/slot.ts';
-import { type ActiveWay, activeRegistration, activeWays, opensKeyOf } from '../account/account.ts';
+import { opensKeyOf } from '../account/account.ts';
 import { expectDeposited, makeNote } from '../account/deposit-outcome.ts';
 import { recordKeyIn, withBackupKey } from '../account/local-keys.ts';
 import {
@@ -37,7 +40,7 @@ import { copyAll, copyOne } from './copy.ts';
 import { HOW_TO_MOVE, isInV1Fleet, namesV1Fleet } from './v1-fleet.ts';
 
 export interface Move {
-  readonly way: WayKind;
+  readonly way: WayIn['kind'];
   readonly from: Id;
   readonly to: Id;
   /**
@@ -83,7 +86,7 @@ async function fromRetiringFleets(
   move: (source: DeviceSession) => Promise<readonly Move[]>,
 ): Promise<readonly Move[]> {
   const moves: Move[] = [];
-  for (const { fleet } of retiringFleets(target.entry))
+  for (const { fleet } of target.entry.fleets.filter(({ state }) => state === 'retiring'))
     moves.push(...(await withSession(home, log, move, fleet.id)));
   return moves;
 }
@@ -95,13 +98,12 @@ async function moveFrom(
   prompts: Prompts,
   log: Log,
 ): Promise<readonly Move[]> {
-  const held = await activeWays(source.client);
+  const held = await source.client.activeWays();
   const [top] = held;
   if (top === undefined) return [];
   // An interrupted move may have moved the passcode already.
   const { core } =
-    (top.way === PASSCODE ? undefined : await activeRegistration(target.client, PASSCODE)) ??
-    top.registration;
+    (top.way === PASSCODE ? undefined : await target.client.registration(PASSCODE)) ?? top.registration;
   const moves: Move[] = [];
   const moved: CopiedWay[] = [];
   const copied = async (one: ActiveWay, first: RecoveredKey | undefined) => {
@@ -161,7 +163,7 @@ export async function copyTo(
   ask: Prompt,
   log: Log,
 ): Promise<RecoveredKey> {
-  if ((await activeRegistration(target, way)) === undefined) {
+  if ((await target.registration(way)) === undefined) {
     log(`depositing the backup key with the new fleet under the same ${wayName(way)}`);
     const note = makeNote(found.recipient);
     const { policy } = found.authority.registration.core;

@@ -6,7 +6,7 @@
 
 import { type Deposit, isHybrid } from '../../backup/format/header.ts';
 import type { Version } from '../../backup/storage/versions.ts';
-import type { Registration } from '../../protocol/registration/registration.ts';
+import type { Registration } from '../../client/index.ts';
 
 export const HOW_TO_MOVE =
   'get the profile of the new fleet from your operator, then run: holdfast setup --profile FILE, and holdfast move';

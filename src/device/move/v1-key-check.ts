@@ -3,9 +3,8 @@
  * fleet is about to be shut down, so a backup is refused if it does not answer.
  */
 
+import { countGuesses, PASSCODE, RECOVERY_CODE } from '../../client/index.ts';
 import { HoldfastError } from '../../protocol/base/errors.ts';
-import { guessesLeft } from '../../protocol/quorum/client/recover.ts';
-import { SINGLE_WAYS } from '../../protocol/registration/slot.ts';
 import type { KeyHealth } from '../backups/key-health.ts';
 import { type DeviceSession, withSession } from '../fleet/connect.ts';
 import { isTolerable } from '../fleet/find.ts';
@@ -39,17 +38,15 @@ async function assess(
   { client, fleet, profile }: DeviceSession,
   log: Log,
 ): Promise<KeyHealth | undefined> {
-  const statuses = await Promise.all(SINGLE_WAYS.map((way) => client.status(way)));
-  const held = statuses.flatMap(({ registration: one, ...status }) =>
-    one?.core.tombstone === false ? [{ ...status, one }] : [],
+  const statuses = await Promise.all([PASSCODE, RECOVERY_CODE].map((way) => client.status(way)));
+  const held = statuses.flatMap((status) =>
+    status.registration?.core.tombstone === false ? [{ ...status, one: status.registration }] : [],
   );
   if (held.some(({ one }) => !isV1Registration(one))) return undefined;
   if (held.length === 0) return refusing('not-found', GONE);
   // An account that never had a second passcode never had a second key.
   const isFirstKey = statuses[0]?.registration?.generation === 1;
-  const open = held.filter(
-    ({ one, locked, reports }) => !locked && guessesLeft(fleet.fleet, one, reports, 0) > 0,
-  );
+  const open = held.filter((status) => !status.locked && countGuesses(fleet, status, []).guessesLeft > 0);
   if (open.length === 0)
     return refusing(
       'locked',

@@ -12,3 +12,8 @@ export const systemRandom: Random = (length) => crypto.getRandomValues(new Uint8
 
 /** Formats a time as fleet entries and roots have it: 2026-01-31T12:00:00Z. */
 export const isoSeconds = (ms: number): string => `${new Date(ms).toISOString().slice(0, 19)}Z`;
+
+/** Says by how much the clock of this device is wrong. */
+export function describeClock(aheadSeconds: number): string {
+  return `the clock of this device is ${Math.abs(aheadSeconds)} s ${aheadSeconds > 0 ? 'fast' : 'slow'}`;
+}

@@ -6,6 +6,12 @@ import type { ProvenElement } from '../oprf/checked.ts';
 import { decodeMessage } from '../statements/message.ts';
 import type { SlotRecord } from './record.ts';
 
+/**
+ * Guesses that remain at each passcode after a readmission, and so the most that it can give an attacker. The
+ * owner can mistype twice.
+ */
+export const GUESSES_LEFT = 3;
+
 /** The counters of a slot. Numbers are unsigned 32-bit integers. */
 export interface Counters {
   /** Highest generation for which this member voted. */

@@ -20,8 +20,13 @@ import { encodeScalar, SCALAR_SEED_BYTES, scalarFromSeed } from '../oprf/scalar.
 const INFO = utf8('holdfast/v1/owner-key');
 
 /**
- * Derives the scalar of the owner key, 32 bytes.
+ * Derives the private part of the owner key. A device that keeps it controls the account without a passcode,
+ * and can open no backup.
  * @param backupKey 32 bytes
+ * @returns 32 bytes, for `ownerFrom`
+ * @throws a plain `Error` unless the key has 32 bytes
+ * @example
+ * const kept = ownerScalar(new Secret(key)).reveal();
  */
 export function ownerScalar(backupKey: Secret<Uint8Array>): Secret<Uint8Array> {
   assert(backupKey.reveal().length === 32, 'a backup key has 32 bytes');

@@ -45,11 +45,15 @@ function unlessRefused(read: () => string): Input[] {
 }
 
 /**
+ * Reads a passcode that comes as bytes, as from a file or a pipe. It may have invisible marks, or be in a
+ * legacy encoding.
  * @param typed the bytes as they came
  * @param registered asks the fleet, which costs no guess; called only if the bytes can be read in two ways
  * @returns what to try. For a registration without the tag that is first the form that earlier releases made
  *   of these bytes, because its owner has no other way to give it, and then the clean form.
  * @throws `malformed`, `too-large`
+ * @example
+ * const [input] = await passcodeInputs(new TextEncoder().encode(typed), () => client.registration(PASSCODE));
  */
 export async function passcodeInputs(
   typed: Uint8Array,

@@ -60,8 +60,14 @@ export async function refuseWeak(text: string, about: readonly string[]): Promis
 }
 
 /**
- * For showing how strong a passcode is while it is typed: about how many guesses an attacker needs.
- * @param about as above
+ * Estimates how strong a passcode is, for a meter beside its field. `choosePasscode` decides whether it is
+ * accepted.
+ * @param text as the person typed it
+ * @param about what an attacker may know of the person, such as the name
+ * @returns about how many guesses an attacker needs
+ * @throws nothing
+ * @example
+ * const digits = Math.log10(await guessesNeeded(typed, [name]));
  */
 export async function guessesNeeded(text: string, about: readonly string[]): Promise<number> {
   return (await estimator())(text, about).guesses;

@@ -58,7 +58,14 @@ export function generateRecoveryCode(random: Random): Secret<string> {
   return new Secret(inGroups(toText([...symbols, ...remainder(symbols)])));
 }
 
-/** Spells a code, or a part of one, in capital symbols alone, without checking it. */
+/**
+ * Spells a recovery code, or a part of one, without checking it. Use it to ask for one group of a new code.
+ * @param typed as the person typed it
+ * @returns digits and capital letters alone, as `generateRecoveryCode` writes them
+ * @throws nothing
+ * @example
+ * const isWrittenDown = canonicalCode(typed) === code.split('-')[2];
+ */
 export function canonicalCode(typed: string): string {
   return typed
     .normalize('NFKC')

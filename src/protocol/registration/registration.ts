@@ -81,6 +81,7 @@ export type Core = ReturnType<(typeof core)['read']>;
 /** A sealed share, or only its hash after the share was dropped. */
 export type Share = SealedShare | { readonly hash: Id };
 
+/** A key as the fleet keeps it under one way in. `core` has its policy and its public owner key. */
 export interface Registration {
   readonly core: Core;
   readonly shares: readonly Share[];

@@ -4,6 +4,7 @@
  */
 import type { CheckName } from './check.ts';
 
+/** For each check of the fleet keys, one sentence that tells a newcomer what it means that it passed. */
 export const CHECK_SUMMARIES: Readonly<Record<CheckName, string>> = {
   'bundle-form': 'The keys are written in the one form that is allowed.',
   roots: 'The list of who may vouch for the vault is in order.',

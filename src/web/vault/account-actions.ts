@@ -1,11 +1,8 @@
 /** What the owner of an account decides about it, with something that opens it. */
+
 import { type BackupKey, recipientOf } from '../../backup/format/key.ts';
-import { ownerOf } from '../../client/open-secret.ts';
-import type { Passkey } from '../../client/passkeys.ts';
+import { ALL_WAYS, ownerOf, type Passkey, type Registration, type WayIn } from '../../client/index.ts';
 import { copyAll } from '../../device/move/copy.ts';
-import { fleetsBeside } from '../../protocol/fleet/entry.ts';
-import type { Registration } from '../../protocol/registration/registration.ts';
-import { ALL_WAYS, type WayIn } from '../../protocol/registration/slot.ts';
 import { type Account, expectDeposited } from './account.ts';
 import { UserError } from './components/task.tsx';
 import { rememberBackup } from './remembered.ts';
@@ -41,9 +38,8 @@ const REMOVED: readonly WayIn[] = ALL_WAYS.toReversed();
  * @throws UserError unless all are gone
  */
 export async function deleteAccount(session: Session, { vault }: Account, { key }: Ownership): Promise<void> {
-  const own = vault.client.fleet;
-  for (const id of [...fleetsBeside(vault.entry, own).map(({ fleet }) => fleet.id), own]) {
-    const { client } = await session.vault(id);
+  for (const { fleet } of [...vault.otherFleets, vault.fleet]) {
+    const { client } = await session.vault(fleet.id);
     for (const way of REMOVED) {
       if (['registration', 'lost'].includes(await client.holds(way)))
         expectDeposited(await client.remove(way, { owner: ownerOf(key) }));

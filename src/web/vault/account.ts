@@ -1,24 +1,22 @@
 /** What a person does with their account in the vault: see its status, and protect a key. */
 
 import { type BackupKey, recipientOf } from '../../backup/format/key.ts';
-import { DEFAULT_POLICY } from '../../client/options.ts';
-import type { Passkey } from '../../client/passkeys.ts';
 import {
-  type AccountStatus,
-  activeWays,
-  opensKeyOf,
-  readAccountStatus,
-} from '../../device/account/account.ts';
+  DEFAULT_POLICY,
+  type Deposited,
+  PASSCODE,
+  type Passkey,
+  type Policy,
+  RECOVERY_CODE,
+  type Registration,
+  readRecoveryCode,
+  UNLIMITED_GUESSES,
+} from '../../client/index.ts';
+import { type AccountStatus, opensKeyOf, readAccountStatus } from '../../device/account/account.ts';
 import { makeNote } from '../../device/account/deposit-outcome.ts';
 import { isTolerable } from '../../device/fleet/find.ts';
 import type { Id } from '../../protocol/base/bytes.ts';
 import { Secret } from '../../protocol/base/secret.ts';
-import { retiringFleets } from '../../protocol/fleet/entry.ts';
-import type { Deposited } from '../../protocol/quorum/client/deposit.ts';
-import { type Policy, UNLIMITED_GUESSES } from '../../protocol/registration/policy.ts';
-import { readRecoveryCode } from '../../protocol/registration/recovery-code.ts';
-import type { Registration } from '../../protocol/registration/registration.ts';
-import { PASSCODE, RECOVERY_CODE } from '../../protocol/registration/slot.ts';
 import { UserError } from './components/task.tsx';
 import { resumePending } from './resume.ts';
 import type { Session, Vault } from './session.ts';
@@ -47,7 +45,9 @@ export interface Account {
  */
 export async function readAccount(session: Session): Promise<Account> {
   const active = await inFleet(session, 'active');
-  const others = retiringFleets(active.vault.entry).map(({ fleet }) => fleet.id);
+  const others = active.vault.entry.fleets
+    .filter(({ state }) => state === 'retiring')
+    .map(({ fleet }) => fleet.id);
   const { registration } = active;
   if (active.status.registered && registration !== undefined)
     return { ...active, unmoved: await fleetsWithKey(session, others, registration.core.ownerKey) };
@@ -91,7 +91,7 @@ async function fleetsWithKey(
     fleets.map(async (id) => {
       try {
         const { client } = await session.vault(id);
-        return (await activeWays(client)).some((one) => opensKeyOf(one.registration, ownerKey));
+        return (await client.activeWays()).some((one) => opensKeyOf(one.registration, ownerKey));
       } catch (error) {
         if (isTolerable(error)) return false;
         throw error;

@@ -1,12 +1,12 @@
 /** What this browser remembers for each backup key. None of it opens a backup. */
+
+import { hash } from '../../backup/format/hashes.ts';
 import type { Deposit } from '../../backup/format/header.ts';
 import { type BackupKey, recipientOf } from '../../backup/format/key.ts';
 import { type RecordKey, recordKeyOf } from '../../backup/format/record.ts';
-import { ownerOf } from '../../client/open-secret.ts';
+import { ownerOf, PASSCODE } from '../../client/index.ts';
 import { fromBase64url, toBase64url } from '../../protocol/base/bytes.ts';
 import { Secret } from '../../protocol/base/secret.ts';
-import { PASSCODE } from '../../protocol/registration/slot.ts';
-import { keyId } from '../../protocol/statements/signed.ts';
 import type { Account } from './account.ts';
 import type { Vault } from './session.ts';
 
@@ -21,7 +21,7 @@ export interface LastBackup {
 /** Each backup key has its own owner key. So nothing is found once the vault has got another backup key. */
 function nameOf(of: Account | BackupKey, item: Item): string {
   const ownerKey = of instanceof Secret ? ownerOf(of).publicKey : of.registration?.core.ownerKey;
-  return `backup-${ownerKey && keyId(ownerKey)}${item}`;
+  return `backup-${ownerKey && hash(ownerKey)}${item}`;
 }
 
 const load = (account: Account, item: Item): string | undefined =>

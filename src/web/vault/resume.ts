@@ -2,9 +2,8 @@
  * Resumes what this browser left unfinished: a success that too few nodes know, a deposit, an announcement.
  */
 
-import type { VaultClient } from '../../client/vault-client.ts';
+import { ALL_WAYS, type VaultClient } from '../../client/index.ts';
 import { isTolerable } from '../../device/fleet/find.ts';
-import { ALL_WAYS } from '../../protocol/registration/slot.ts';
 
 /**
  * What cannot be finished now stays saved, and hinders nothing else.

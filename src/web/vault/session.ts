@@ -5,7 +5,7 @@
  */
 
 import { type BrowserStores, connect, openBrowserStores } from '../../client/browser/index.ts';
-import type { Vault } from '../../client/front/vault.ts';
+import type { Vault } from '../../client/index.ts';
 import { type Login, needsRefresh, refreshLogin } from '../../device/login/openid.ts';
 import type { Id } from '../../protocol/base/bytes.ts';
 import { now } from './clock.ts';

@@ -2,8 +2,8 @@
  * A new beginning for a person who can open nothing any more: announced, and active after the waiting time
  * unless the owner objects.
  */
+import { ALL_WAYS, PASSCODE } from '../../client/index.ts';
 import { HoldfastError } from '../../protocol/base/errors.ts';
-import { ALL_WAYS, PASSCODE } from '../../protocol/registration/slot.ts';
 import { type Account, expectDeposited, makeKey } from './account.ts';
 import { rememberBackup } from './remembered.ts';
 import type { Session } from './session.ts';

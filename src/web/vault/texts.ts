@@ -2,12 +2,11 @@
  * Every text of the web client, in English. Another language is another object of this type. A person meets
  * three things: the passcode, the recovery code and passkeys. Each has one name.
  */
+import { CHECK_SUMMARIES, type Check } from '../../client/index.ts';
 import { describeEvent } from '../../device/account/events.ts';
 import { describeSeconds } from '../../device/format.ts';
 import type { HoldfastError } from '../../protocol/base/errors.ts';
 import { sentence } from '../../protocol/base/text/sentence.ts';
-import type { Check } from '../../verify/trust/check.ts';
-import { CHECK_SUMMARIES } from '../../verify/trust/check-summaries.ts';
 
 const number = new Intl.NumberFormat('en');
 const day = new Intl.DateTimeFormat('en', { dateStyle: 'medium', timeStyle: 'short' });

@@ -1,12 +1,8 @@
 /** How a readmission changes the counts of a slot (src/protocol/quorum/member/readmission.ts). */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { NEW_COUNTERS } from '../../../src/protocol/quorum/counters.ts';
-import {
-  GUESSES_LEFT,
-  raiseForReadmission,
-  skippedIn,
-} from '../../../src/protocol/quorum/member/readmission.ts';
+import { GUESSES_LEFT, NEW_COUNTERS } from '../../../src/protocol/quorum/counters.ts';
+import { raiseForReadmission, skippedIn } from '../../../src/protocol/quorum/member/readmission.ts';
 import type { SlotRecord } from '../../../src/protocol/quorum/record.ts';
 import type { Registration } from '../../../src/protocol/registration/registration.ts';
 

@@ -1,5 +1,7 @@
 /** Explains why too few nodes accepted a request: finds the cause that their refusals agree on. */
+
 import { type Code, type Evidence, fail } from '../../base/errors.ts';
+import { describeClock } from '../../base/ports.ts';
 import { nodeOf } from '../../fleet/fleet.ts';
 import { maxFaulty } from '../certificate.ts';
 import type { CallResult, Client } from './effects.ts';
@@ -96,10 +98,17 @@ export function explainRefusals({ fleet }: Pick<Client, 'fleet'>, received: Call
 const NAME = /^[a-zA-Z][a-zA-Z-]{0,23}$/;
 
 /**
+ * Turns a result of the kind `refused` or `unfinished` into an error.
+ * @param result what the client returned
  * @param state what was not done, and how the person continues it
+ * @returns never
  * @throws the reason that the nodes agree on, else `no-quorum`
+ * @example
+ * const got = await vault.recover(typed);
+ * if (got.kind === 'unfinished') failWithCause(got, 'type the same passcode again');
  */
-export function failWithCause({ refusals, agreed }: Refusals, state: string): never {
+export function failWithCause(result: Refusals, state: string): never {
+  const { refusals, agreed } = result;
   if (agreed !== undefined) return fail(agreed.code, `${agreed.message}; ${state}`, agreed.evidence);
   return fail('no-quorum', state, refusals.length === 0 ? {} : { refused: codesOf(refusals).join(', ') });
 }
@@ -119,9 +128,4 @@ function describeExpiry(code: Code, { secondsLeft }: Evidence): string | undefin
   return code === 'request-expired' && typeof secondsLeft === 'number'
     ? describeClock(secondsLeft - REQUEST_LIFETIME_SECONDS)
     : undefined;
-}
-
-/** Says by how much the clock of this device is wrong. */
-export function describeClock(aheadSeconds: number): string {
-  return `the clock of this device is ${Math.abs(aheadSeconds)} s ${aheadSeconds > 0 ? 'fast' : 'slow'}`;
 }

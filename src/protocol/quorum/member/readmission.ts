@@ -8,14 +8,8 @@
  * their numbers must stay equal.
  */
 import type { Registration } from '../../registration/registration.ts';
-import { afterCount, type Counters, isGuessable } from '../counters.ts';
+import { afterCount, type Counters, GUESSES_LEFT, isGuessable } from '../counters.ts';
 import type { SlotRecord } from '../record.ts';
-
-/**
- * Guesses that remain at each passcode after a readmission, and so the most that it can give an attacker. The
- * owner can mistype twice.
- */
-export const GUESSES_LEFT = 3;
 
 export interface Raised {
   readonly counters: Counters;

@@ -1,7 +1,7 @@
 /** Whose keys these are: one line, with the nodes and every check behind it. */
 
+import type { Check } from '../../../client/index.ts';
 import { safetyNumber } from '../../../protocol/base/text/safety-number.ts';
-import type { Check } from '../../../verify/trust/check.ts';
 import type { Tone } from '../../look/element.ts';
 import type { Vault } from '../session.ts';
 import { texts } from '../texts.ts';

@@ -1,7 +1,8 @@
 /** Asks for the passcode or the recovery code, makes one guess with it, and says what is left. */
+
 import { useEffect, useState } from 'preact/hooks';
+import type { Recovered } from '../../../client/index.ts';
 import { Secret } from '../../../protocol/base/secret.ts';
-import type { Recovered } from '../../../protocol/quorum/client/recover.ts';
 import type { Ownership } from '../account-actions.ts';
 import { texts } from '../texts.ts';
 import { useApp } from './context.ts';

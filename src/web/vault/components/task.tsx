@@ -1,8 +1,8 @@
 /** Something that takes a while and may fail: one at a time, and what went wrong in plain words. */
 
 import { useEffect, useState } from 'preact/hooks';
+import type { Refusals } from '../../../client/index.ts';
 import { HoldfastError } from '../../../protocol/base/errors.ts';
-import type { Refusals } from '../../../protocol/quorum/client/refusals.ts';
 import { isSignedOut } from '../session.ts';
 import { texts } from '../texts.ts';
 import { Notice } from './page.tsx';

@@ -1,7 +1,8 @@
 /** Adds a passkey of this device, or of a key that is plugged in. */
+
 import { useState } from 'preact/hooks';
 import type { BackupKey } from '../../../backup/format/key.ts';
-import type { Authenticators } from '../../../client/webauthn.ts';
+import type { Authenticators } from '../../../client/index.ts';
 import { withoutInvisible } from '../../../protocol/base/text/decode.ts';
 import { useApp } from '../components/context.ts';
 import { Field } from '../components/field.tsx';

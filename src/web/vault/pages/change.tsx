@@ -2,8 +2,9 @@
  * Changes an account. Each change first asks for a way into the vault, so that a stolen sign-in changes
  * nothing.
  */
+
 import { useState } from 'preact/hooks';
-import type { Passkey } from '../../../client/passkeys.ts';
+import type { Passkey } from '../../../client/index.ts';
 import { setPasscode } from '../account.ts';
 import {
   deleteAccount,

@@ -1,10 +1,9 @@
 /** Choosing a passcode: how strong it is while it is typed, and the same again against mistakes. */
 
 import { useEffect, useState } from 'preact/hooks';
+import { choosePasscode, guessesNeeded } from '../../../client/index.ts';
 import { HoldfastError } from '../../../protocol/base/errors.ts';
 import { withoutInvisible } from '../../../protocol/base/text/decode.ts';
-import { choosePasscode } from '../../../protocol/registration/passcode.ts';
-import { guessesNeeded } from '../../../protocol/registration/passcode-strength.ts';
 import { useApp } from '../components/context.ts';
 import { SecretField, useKeypad } from '../components/field.tsx';
 import { Actions, Busy, Button, Form, Page } from '../components/page.tsx';

@@ -4,12 +4,11 @@
  * A first code is in force before it is shown, so that no reload can void what is on paper. One that replaces
  * another is in force only after the check: the old one may be all that the person has.
  */
+
 import { useEffect, useState } from 'preact/hooks';
 import type { BackupKey } from '../../../backup/format/key.ts';
-import { ownerOf } from '../../../client/open-secret.ts';
+import { canonicalCode, generateRecoveryCode, ownerOf, RECOVERY_CODE } from '../../../client/index.ts';
 import { systemRandom } from '../../../protocol/base/ports.ts';
-import { canonicalCode, generateRecoveryCode } from '../../../protocol/registration/recovery-code.ts';
-import { RECOVERY_CODE } from '../../../protocol/registration/slot.ts';
 import { expectDeposited, setRecoveryCode } from '../account.ts';
 import { useApp } from '../components/context.ts';
 import { Field } from '../components/field.tsx';

@@ -1,0 +1,73 @@
+/** Explains the count of a passcode's guesses: which were made, and which a readmission took away. */
+import type { EntryFleet } from '../protocol/fleet/entry.ts';
+import type { SeenEvent } from '../protocol/quorum/client/events.ts';
+import { type MissingNodes, missingForLock } from '../protocol/quorum/client/missing-nodes.ts';
+import { guessesLeft } from '../protocol/quorum/client/recover.ts';
+import { credibleMax, type SlotStatus } from '../protocol/quorum/client/status.ts';
+import { GUESSES_LEFT } from '../protocol/quorum/counters.ts';
+
+interface SkippedGuesses {
+  readonly count: number;
+  /**
+   * True if the fleet entry states a readmission. Otherwise it may have ended, or the nodes may have lost or
+   * hidden their history.
+   */
+  readonly readmitted: boolean;
+}
+
+/** The guesses at a passcode. */
+export interface GuessCounts {
+  /** Guesses that are certainly left. */
+  readonly guessesLeft: number;
+  /** Guesses since the last success, without the skipped ones. */
+  readonly guessesUsed: number;
+  /** Guesses that are gone although no node records that somebody made them, as after a readmission. */
+  readonly guessesSkipped?: SkippedGuesses;
+  /** Set if all guesses are used, and too few nodes are there to settle a lock. */
+  readonly lockAwaits?: MissingNodes;
+}
+
+/**
+ * Counts the guesses at a passcode, for a page that shows the state of the account. It asks no node.
+ * @param at the fleet that gave the status: `vault.fleet`
+ * @param status from `VaultClient.status`
+ * @param events from `VaultClient.events`; only `guessesLeft` and `lockAwaits` are right without them
+ * @returns the guesses that are left, used and skipped; zeros if there is no passcode
+ * @throws nothing
+ * @example
+ * const { events } = await vault.client.events(PASSCODE);
+ * const { guessesUsed } = countGuesses(vault.fleet, await vault.client.status(PASSCODE), events);
+ */
+export function countGuesses(
+  at: Pick<EntryFleet, 'fleet' | 'readmitted'>,
+  status: SlotStatus,
+  events: readonly SeenEvent[],
+): GuessCounts {
+  const { fleet, readmitted } = at;
+  const { registration, reports, locked } = status;
+  if (registration === undefined || registration.core.tombstone) return { guessesLeft: 0, guessesUsed: 0 };
+  const { generation, digest, core } = registration;
+  const left = guessesLeft(fleet, registration, reports, 0);
+  const gone = core.policy.guesses - left;
+  const cleared = credibleMax(
+    reports.filter((one) => one.generation === generation).map((one) => one.cleared),
+    fleet,
+  );
+  // A status shows only numbers, and a readmission skips some. The history tells them apart. One node's line
+  // is enough to count a number as a guess: the owner must not miss a stranger's.
+  const lines = events.filter((one) => one.kind === 'guess' && one.digest === digest);
+  const skippable = Math.max(0, core.policy.guesses - GUESSES_LEFT);
+  const looksRaised = gone === skippable || lines.some(({ attempt }) => attempt === cleared + skippable + 1);
+  const numbers = Array.from({ length: Math.min(gone, skippable) }, (_, i) => cleared + 1 + i);
+  const unrecorded = numbers.filter(
+    (number) => !lines.some(({ attempt, count }) => attempt <= number && number < attempt + count),
+  );
+  const count = readmitted !== undefined || looksRaised ? unrecorded.length : 0;
+  const lockAwaits = left === 0 && !locked && missingForLock(fleet, reports);
+  return {
+    guessesLeft: left,
+    guessesUsed: gone - count,
+    ...(count > 0 && { guessesSkipped: { count, readmitted: readmitted !== undefined } }),
+    ...(lockAwaits && { lockAwaits }),
+  };
+}
