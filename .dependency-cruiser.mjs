@@ -1,86 +1,95 @@
-/** Which folder of src may import which folders and packages. `npm run check` enforces it. */
+/** Which package of src may import which. `npm run check` enforces it. */
 
-const primitives = ['protocol/base', 'protocol/statements', 'protocol/oprf', 'protocol/fleet'];
-const shared = ['protocol', 'verify/trust', 'platform'];
-const hsm = ['core/pkcs11', 'core/pin'];
-
-/** A folder that is not named here may not exist. */
-const mayImport = {
-  'protocol/base': [],
-  'protocol/statements': ['protocol/base'],
-  'protocol/oprf': ['protocol/base'],
-  'protocol/fleet': ['protocol/base', 'protocol/statements'],
-  'protocol/tlog': ['protocol/base'],
-  'protocol/registration': primitives,
-  'protocol/quorum': [...primitives, 'protocol/registration'],
-  'protocol/codec': [...primitives, 'protocol/registration', 'protocol/quorum'],
-  verify: ['protocol', 'compat'],
-  client: ['protocol', 'verify/trust', 'compat'],
-  platform: ['protocol', 'verify/trust'],
-  core: [...shared, 'compat'],
-  server: [...shared, 'compat', 'core'],
-  backup: ['protocol/base', 'client', 'platform'],
-  device: [...shared, 'backup', 'client'],
-  release: ['protocol/base', 'protocol/tlog'],
-  ceremony: [...shared, ...hsm, 'core/counters', 'deployment', 'release', 'compat'],
-  deployment: [...shared, 'core', 'ceremony', 'device', 'release', 'operator', 'witness/keys'],
-  witness: [...shared, ...hsm, 'ceremony/token', 'compat'],
-  operator: [...shared, ...hsm, 'verify', 'ceremony/transcript', 'compat'],
-  doctor: [
-    ...shared,
-    ...['core', 'server', 'client', 'device', 'release', 'ceremony', 'deployment', 'operator'],
-  ],
-  auditor: [...shared, 'verify', 'client/node', 'ceremony/transcript'],
-  exchange: ['protocol', 'platform', 'core/login'],
-  dev: [...shared, ...hsm, 'ceremony', 'operator', 'witness', 'release', 'compat'],
-  web: ['protocol', 'verify', 'client', 'backup', 'device'],
-  compat: ['protocol', 'verify', 'cli'],
-  cli: [
-    ...shared,
-    ...['verify', 'client', 'core', 'server', 'device', 'release'],
-    ...['ceremony', 'deployment', 'doctor', 'witness', 'operator', 'auditor', 'exchange', 'dev', 'compat'],
-  ],
+/** Each package, and those whose entry points it may import. A folder that is not named here may not exist. */
+const PACKAGES = {
+  protocol: [],
+  platform: ['protocol'],
+  hsm: ['protocol', 'platform'],
+  client: ['protocol'],
+  node: ['protocol', 'platform', 'hsm'],
+  transparency: ['protocol', 'platform', 'hsm', 'client'],
+  operator: ['protocol', 'platform', 'hsm', 'client', 'node', 'transparency'],
+  backup: ['protocol', 'platform', 'client'],
+  cli: ['platform', 'node', 'transparency', 'operator', 'backup'],
 };
 
-/** Packages that only these folders may import. */
-const importers = {
-  pkcs11js: ['core/pkcs11'],
-  'graphene-pk11': ['ceremony/token'],
-  'shamir-secret-sharing': ['core/pin', 'ceremony/cards'],
-  '@noble': ['backup/format', 'protocol', 'verify/trust'],
+/** The entry points of the client are those that apps get. */
+const entryPoints = (name) =>
+  name === 'client' ? '^src/client/((node|browser)/)?index[.]ts$' : `^src/${name}/exports/`;
+
+/** Within a package: which of its other folders a folder may import. */
+const PRIMITIVES = ['base', 'statements', 'oprf', 'fleet'];
+const LAYERS = {
+  protocol: {
+    base: [],
+    statements: ['base'],
+    oprf: ['base'],
+    fleet: ['base', 'statements'],
+    tlog: ['base'],
+    registration: PRIMITIVES,
+    quorum: [...PRIMITIVES, 'registration'],
+    codec: [...PRIMITIVES, 'registration', 'quorum'],
+    trust: [...PRIMITIVES, 'tlog'],
+  },
+  node: { core: [], server: ['core'], exchange: ['core/login'], release: [] },
+};
+
+/** npm packages that only these folders may import. */
+const IMPORTERS = {
+  pkcs11js: ['hsm/pkcs11'],
+  'graphene-pk11': ['hsm/provisioning'],
+  'shamir-secret-sharing': ['hsm/pin', 'operator/ceremony/cards'],
+  '@noble': ['backup/format', 'protocol'],
   '@aws-sdk': ['backup/storage/s3'],
-  pg: ['server/store'],
-  commander: ['cli', 'compat/cli'],
+  pg: ['node/server/store'],
+  commander: ['cli', '\\w+/cli', '\\w+/exports', 'platform/terminal'],
 };
 
-const folders = (names) => (names.length === 0 ? '^$' : `^src/(${names.join('|')})/`);
+const folders = (names) => `^src/(${names.join('|')})/`;
 const packages = (names) => ({ path: `(^|node_modules/)(${names.join('|')})(/|$)`, pathNot: '^src/' });
 const rule = (name, comment, from, to) => ({ name, comment, severity: 'error', from, to });
 
 const src = { path: '^src/' };
-const browser = { path: folders(['protocol', 'verify', 'client', 'web']), pathNot: '^src/client/node/' };
+const browser = {
+  path: folders(['protocol', 'client', 'platform/look', 'transparency/(audit|evidence)', '\\w+/web']),
+  pathNot: '^src/client/node/',
+};
 const launcher =
-  '^src/(release/(launch|check|permissions|node-flags|tree|note|manifest)|protocol/base/errors)[.]ts$';
-/** These two verify and decode statements of nodes, unlike the rest of their folder. */
-const successions = '^src/protocol/fleet/(spares|succession)[.]ts$';
+  '^src/(node/release/(launch|check|permissions|node-flags|tree|note|manifest)|protocol/(base|exports)/errors)[.]ts$';
 
 export default {
   forbidden: [
-    rule(
-      'imports-of-successions',
-      'spares and successions may import the codec, and what that may import',
-      { path: successions },
-      { ...src, pathNot: folders(['protocol/codec', ...mayImport['protocol/codec']]) },
-    ),
-    ...Object.entries(mayImport).map(([folder, allowed]) =>
+    ...Object.entries(PACKAGES).map(([name, allowed]) =>
       rule(
-        `imports-of-${folder.replace('/', '-')}`,
-        `src/${folder} may import ${allowed.join(', ') || 'nothing of src'}`,
-        { path: folders([folder]), pathNot: successions },
-        { ...src, pathNot: folders([folder, ...allowed]) },
+        `imports-of-${name}`,
+        `src/${name} may import the entry points of ${allowed.join(', ') || 'no other package'}`,
+        { path: folders([name]) },
+        { ...src, pathNot: [folders([name]), ...allowed.map(entryPoints)] },
       ),
     ),
-    ...Object.entries(importers).map(([name, allowed]) =>
+    rule(
+      'backup-is-an-app',
+      'of the protocol, an app has only the basic types. What else it needs belongs into the SDK',
+      { path: folders(['backup']) },
+      { path: entryPoints('protocol'), pathNot: '/(base|schema|fingerprints)[.]ts$' },
+    ),
+    rule(
+      'entry-by-name',
+      'import an entry point of another package as #package/entry, and a file of your own by its path',
+      src,
+      { path: entryPoints('\\w+'), dependencyTypesNot: ['aliased-subpath-import'] },
+    ),
+    ...Object.entries(LAYERS).flatMap(([name, layers]) =>
+      Object.entries(layers).map(([layer, allowed]) =>
+        rule(
+          `imports-of-${name}-${layer}`,
+          `of its own package, src/${name}/${layer} may import ${allowed.join(', ') || 'nothing else'}`,
+          { path: folders([`${name}/${layer}`]) },
+          { path: folders([name]), pathNot: folders([layer, ...allowed].map((one) => `${name}/${one}`)) },
+        ),
+      ),
+    ),
+    ...Object.entries(IMPORTERS).map(([name, allowed]) =>
       rule(
         `importers-of-${name.replace('@', '')}`,
         `only ${allowed.join(', ')} may import ${name}`,
@@ -88,21 +97,17 @@ export default {
         packages([name]),
       ),
     ),
-    rule(
-      'known-folder',
-      'add a new folder to mayImport',
-      { ...src, pathNot: folders(Object.keys(mayImport)) },
-      {},
-    ),
+    rule('known-package', 'add a new package to PACKAGES', { ...src, pathNot: folders(Object.keys(PACKAGES)) }, {}),
     rule(
       'no-member-rules',
       'what members share with clients and coordinators belongs in src/protocol/quorum',
       { path: folders(['client', 'protocol/quorum/client', 'protocol/quorum/coordinator']) },
-      { path: folders(['protocol/quorum/member']) },
+      { path: [folders(['protocol/quorum/member']), '^src/protocol/exports/member[.]ts$'] },
     ),
     rule('browser-no-node', 'this code runs in browsers', browser, { dependencyTypes: ['core'] }),
     rule('browser-no-node-code', 'this code runs in browsers', browser, {
-      path: folders(['client/node', 'platform']),
+      path: folders(['client/node', 'platform', 'hsm']),
+      pathNot: '^src/platform/(look/|exports/look[.]ts$)',
     }),
     rule(
       'browser-no-node-package',
@@ -118,9 +123,9 @@ export default {
     ),
     rule(
       'not-in-releases',
-      'a release has no src/dev, and none of the two commands that import it (scripts/release/stage.ts)',
-      { ...src, pathNot: '^src/(dev/|cli/(dev|accounts)[.]ts$)' },
-      { path: folders(['dev']) },
+      'a release has no src/operator/dev, and none of the two commands that import it (scripts/release/stage.ts)',
+      { ...src, pathNot: '^src/operator/(dev/|cli/(dev|accounts)[.]ts$)' },
+      { path: folders(['operator/dev']) },
     ),
     rule('no-cycles', 'no file imports itself through others', {}, { circular: true }),
     rule('resolves', 'no such file or package', {}, { couldNotResolve: true }),

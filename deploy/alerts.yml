@@ -1,6 +1,6 @@
 # Alarms for Prometheus. Copy this file, and adapt the times to your service. Each summary names a section of
 # docs/troubleshooting.md. The descriptions say what to do: test/docs/remedies.test.ts writes them.
-# test/server/http/metrics-document.test.ts checks the rules with promtool.
+# test/node/server/http/metrics-document.test.ts checks the rules with promtool.
 groups:
   - name: holdfast
     rules:

@@ -17,7 +17,7 @@ if (!/^[0-9a-f]{7,40}$/.test(commit)) {
 }
 const file = listFile(commit);
 if (existsSync(file)) {
-  console.error(`${file} is frozen. If a test misses one of its names, bring the name back in src/compat.`);
+  console.error(`${file} is frozen. If a test misses one of its names, bring the name back as an alias.`);
   process.exit(1);
 }
 

@@ -226,7 +226,7 @@ install_opencryptoki() {
 
 # Builds programs with the libraries of torchwood and Sigsum. Debian 12 lacks them, and its Go is too old for them.
 build_with_debian_14() {
-  local sources=test/witness/interop/debian-14 built=node_modules/.debian-14 go=1.26 folder
+  local sources=test/transparency/witness/interop/debian-14 built=node_modules/.debian-14 go=1.26 folder
   diff -rq $sources $built/sources >/dev/null 2>&1 && return
   rm -rf $built
   folder=$(mktemp -d)

@@ -1,4 +1,4 @@
-/** Gives each worker ports of its own, for the fleets that its tests make (src/ceremony/development/ports.ts). */
+/** Gives each worker ports of its own, for the fleets that its tests make (src/operator/ceremony/development/ports.ts). */
 import { availableParallelism } from 'node:os';
 
 const [LOWEST, BEYOND] = [20_000, 32_768];

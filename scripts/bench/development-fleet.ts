@@ -4,10 +4,10 @@
  */
 import { readdirSync, readFileSync, watch, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type FleetLayout, type Member, requireLayout } from '../../src/ceremony/development/layout.ts';
-import { createFleet } from '../../src/dev/fleet/create.ts';
-import { pidOf, start, stop } from '../../src/dev/fleet/processes.ts';
-import { startFleet, startMember, stopFleet } from '../../src/dev/fleet/start.ts';
+import { type FleetLayout, type Member, requireLayout } from '../../src/operator/ceremony/development/layout.ts';
+import { createFleet } from '../../src/operator/dev/fleet/create.ts';
+import { pidOf, start, stop } from '../../src/operator/dev/fleet/processes.ts';
+import { startFleet, startMember, stopFleet } from '../../src/operator/dev/fleet/start.ts';
 import { activeFleet, type EntryFleet, parseEntry } from '../../src/protocol/fleet/entry.ts';
 import { closing, temporaryFolder } from './cleanup.ts';
 import { sumOf } from './interleave.ts';

@@ -4,10 +4,10 @@
  * take hours.
  */
 import { randomBytes } from 'node:crypto';
-import { encodeCounters, JOURNAL_ENTRY_BYTES, KEY_BYTES } from '../../src/core/counters/entry.ts';
-import type { TokenStorage } from '../../src/core/counters/token-objects.ts';
-import type { Disk } from '../../src/core/counters/tree/disk.ts';
-import { Tree } from '../../src/core/counters/tree/tree.ts';
+import { encodeCounters, JOURNAL_ENTRY_BYTES, KEY_BYTES } from '../../src/hsm/counters/entry.ts';
+import type { TokenStorage } from '../../src/hsm/counters/token-objects.ts';
+import type { Disk } from '../../src/hsm/counters/tree/disk.ts';
+import { Tree } from '../../src/hsm/counters/tree/tree.ts';
 import { NEW_COUNTERS } from '../../src/protocol/quorum/counters.ts';
 
 /** The first two bytes of a key name its range. */

@@ -4,7 +4,7 @@
  * (token-ceiling.ts) before and after, because other programs use the machine too.
  */
 import { readFileSync } from 'node:fs';
-import { POOL_DEFAULTS } from '../../src/core/pkcs11/token.ts';
+import { POOL_DEFAULTS } from '../../src/hsm/pkcs11/token.ts';
 import { Child } from './child.ts';
 import type { ClientSetup } from './clients-process.ts';
 import { DevelopmentFleet, type Totals } from './development-fleet.ts';

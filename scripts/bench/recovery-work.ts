@@ -1,6 +1,6 @@
 /** What the tokens of a fleet do for one recovery, without store, network and protocol. */
 import { randomBytes } from 'node:crypto';
-import type { Token } from '../../src/core/pkcs11/index.ts';
+import type { Token } from '../../src/hsm/pkcs11/token.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { SOFTHSM_MODULE } from '../../src/ceremony/token/locations.ts';
+import { SOFTHSM_MODULE } from '../../src/hsm/provisioning/locations.ts';
 import { temporaryFolder } from './cleanup.ts';
 
 export interface CountingModule {

@@ -1,6 +1,6 @@
 /** Makes one node's token do the work of recoveries, without store, network and protocol. */
 import { randomBytes } from 'node:crypto';
-import { openToken, type Token } from '../../src/core/pkcs11/index.ts';
+import { openToken, type Token } from '../../src/hsm/pkcs11/token.ts';
 import { type Id, toHex } from '../../src/protocol/base/bytes.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
 import { type Counters, NEW_COUNTERS } from '../../src/protocol/quorum/counters.ts';

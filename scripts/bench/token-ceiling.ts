@@ -12,7 +12,7 @@ import { normalisePasscode, PASSCODE } from '../../src/client/index.ts';
 import { dealRegistration } from '../../src/client/make-registration.ts';
 import { nativeArgon2id } from '../../src/client/node/index.ts';
 import { blindInput } from '../../src/client/open-secret.ts';
-import { POOL_DEFAULTS } from '../../src/core/pkcs11/token.ts';
+import { POOL_DEFAULTS } from '../../src/hsm/pkcs11/token.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
 import { KDF_MIN } from '../../src/protocol/registration/kdf.ts';

@@ -1,8 +1,9 @@
 /** Fleet bundles: one that verifies, and one for each check that refuses it. */
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
-import { type Verdict, type VerifyOptions, verifyBundle } from '../../src/verify/trust/verify.ts';
+import { verifyBundle } from '../../src/protocol/trust/verify.ts';
+import { type Verdict, type VerifyOptions } from '../../src/protocol/trust/verdict.ts';
 import { cosignatureKey } from '../../test/protocol/tlog/keys.ts';
-import { DAY_MS, goodFleet, NOW_MS, rootKey, World } from '../../test/verify/trust/world.ts';
+import { DAY_MS, goodFleet, NOW_MS, rootKey, World } from '../../test/protocol/trust/world.ts';
 import { type Case, run, type Vectors } from './cases.ts';
 
 type Options = Partial<Omit<VerifyOptions, 'verify'>>;

@@ -1,7 +1,7 @@
 /** Fleet entries in their one-line form, and lines that are refused. */
 import { NO_ID } from '../../src/protocol/base/bytes.ts';
 import { makeEntry, parseEntry } from '../../src/protocol/fleet/entry.ts';
-import { goodFleet, NAMESPACE } from '../../test/verify/trust/world.ts';
+import { goodFleet, NAMESPACE } from '../../test/protocol/trust/world.ts';
 import { run, type Vectors } from './cases.ts';
 
 export async function entries(): Promise<Vectors> {

@@ -1,6 +1,6 @@
 /** Passes as nodes check them, and the slots that they give access to. */
 import { createLocalJWKSet } from 'jose';
-import { makePasses } from '../../src/core/login/pass.ts';
+import { makePasses } from '../../src/node/core/login/pass.ts';
 import { idToBytes, toBase64url, utf8 } from '../../src/protocol/base/bytes.ts';
 import { clientKeyId, clientKeyJwk } from '../../src/protocol/registration/client-key.ts';
 import { slotId } from '../../src/protocol/registration/slot.ts';

@@ -3,6 +3,7 @@
  * of what it exports, and a package.json with only the dependencies that these files need. Comments stay,
  * because people review what nodes run. The same sources give the same bytes.
  */
+import { withLinked } from './link.ts';
 import { execFileSync } from 'node:child_process';
 import {
   chmodSync,
@@ -48,7 +49,7 @@ export function buildPackage(
   pageSources = sources,
 ): string {
   const manifest = JSON.parse(readFileSync(join(sources, 'package.json'), 'utf8')) as Manifest;
-  compile(plan, folder, sources);
+  withLinked(sources, (linked) => compile(plan, folder, linked, join(sources, 'tsconfig.json')));
   const files = emitted(folder).map(finish);
   for (const { path, text } of files) writeFileSync(join(folder, 'src', path), text);
   if (plan.program !== undefined) makeCommand(join(folder, plan.program.main.replace(/\.ts$/, '.js')));
@@ -59,7 +60,7 @@ export function buildPackage(
   writeFileSync(join(folder, 'README.md'), `# ${plan.name}\n\n${plan.readme}\n`);
   const copied = ['LICENSE', ...plan.files, ...Object.values(plan.program?.bin ?? {})];
   for (const name of copied) cpSync(join(sources, name), join(folder, name), { recursive: true });
-  if (plan.program !== undefined) bundleCommands(pageSources, folder);
+  if (plan.program !== undefined) withLinked(pageSources, (linked) => bundleCommands(linked, folder));
   // `holdfast deploy` copies it to the hosts.
   if (plan.program !== undefined)
     execFileSync(join(sources, 'scripts/install-launcher'), [join(folder, 'share/launcher')]);
@@ -107,21 +108,22 @@ function makeCommand(file: string): void {
  * Compiles the entries with their declarations, the program, and then the files that run in their own thread
  * or process, which it finds in the output.
  */
-function compile({ entries, program }: PackagePlan, folder: string, sources: string): void {
+function compile({ entries, program }: PackagePlan, folder: string, sources: string, base: string): void {
   const named = Object.values(entries).flatMap((file) => [file, ...Object.values(CONDITIONAL[file] ?? {})]);
   const exported = [...new Set(named)].map((name) => join(sources, name));
-  emit(exported, folder, sources, true);
+  emit(exported, folder, sources, base, true);
   const files = new Set(program === undefined ? [] : [join(sources, program.main)]);
   for (let before = -1; before < files.size; ) {
     before = files.size;
-    if (before > 0) emit([...files], folder, sources, false);
+    if (before > 0) emit([...files], folder, sources, base, false);
     for (const { path, text } of emitted(folder))
       for (const [, name] of text.matchAll(ON_ITS_OWN))
         files.add(join(sources, 'src', dirname(path), `${name}.ts`));
   }
 }
 
-function emit(files: readonly string[], folder: string, sources: string, declaration: boolean): void {
+/** @param base the tsconfig.json to extend */
+function emit(files: readonly string[], folder: string, sources: string, base: string, declaration: boolean): void {
   const config = join(folder, 'tsconfig.json');
   const compilerOptions = {
     noEmit: false,
@@ -138,7 +140,7 @@ function emit(files: readonly string[], folder: string, sources: string, declara
   };
   writeFileSync(
     config,
-    JSON.stringify({ extends: join(sources, 'tsconfig.json'), compilerOptions, include: [], files }),
+    JSON.stringify({ extends: base, compilerOptions, include: [], files }),
   );
   try {
     execFileSync(join(BIN, 'tsc'), ['-p', config], { stdio: ['ignore', 'inherit', 'inherit'] });

@@ -10,22 +10,23 @@ import { type BuildOptions, buildSync } from 'esbuild';
 
 /** What every command but a node's core loads first. */
 const PROGRAM = 'src/cli/program.ts';
-const BUNDLED = 'src/cli/bundled';
-/** Matches where commands.ts loads a person's command. */
-const LOADED = /(?<=import\('\.\/)device\/([\w-]+)(?=\.js'\))/g;
+const BUNDLED = 'src/backup/bundled';
+const LIST = 'src/backup/exports/commands.js';
+/** Matches where the list loads a person's command. */
+const LOADED = /(?<=import\('\.\.\/)cli\/([\w-]+)(?=\.js'\))/g;
 /** Packages in CommonJS call `require` for Node's own modules. */
 const REQUIRE = 'const require = process.getBuiltinModule;';
 
 /**
- * @param project the folder with `src` and its packages
+ * @param project the folder with the linked `src` (link.ts) and its packages
  * @param folder the package, with the single modules
  * @throws if a module in the bundle needs its own path
  */
 export function bundleCommands(project: string, folder: string): void {
-  const list = join(folder, 'src/cli/commands.js');
+  const list = join(folder, LIST);
   const commands = readFileSync(list, 'utf8');
   const { outputFiles } = build(project, {
-    entryPoints: [...new Set(commands.match(LOADED))].map((name) => `src/cli/${name}.ts`),
+    entryPoints: [...new Set(commands.match(LOADED))].map((name) => `src/backup/${name}.ts`),
     external: keptOut(project),
     splitting: true,
     banner: { js: REQUIRE },

@@ -1,4 +1,5 @@
 /** Builds self-contained, single-file pages from the sources in a folder. The build is reproducible. */
+import { withLinked } from '../packages/link.ts';
 import { createHash } from 'node:crypto';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
@@ -10,30 +11,30 @@ const require = createRequire(import.meta.url);
 export function buildVerifyPage(project: string): string {
   // Load the skeleton from `project` too, not from this checkout.
   const { verifyPage } = require(
-    join(project, 'src/web/verify/skeleton.ts'),
-  ) as typeof import('../../src/web/verify/skeleton.ts');
-  return onePage(project, 'src/web/verify/main.ts', [LOOK], verifyPage);
+    join(project, 'src/transparency/web/skeleton.ts'),
+  ) as typeof import('../../src/transparency/web/skeleton.ts');
+  return onePage(project, 'src/transparency/web/main.ts', [LOOK], verifyPage);
 }
 
 /** Builds the operator's status page. */
 export function buildFleetPage(project: string): string {
   const { fleetPage } = require(
-    join(project, 'src/web/fleet/skeleton.ts'),
-  ) as typeof import('../../src/web/fleet/skeleton.ts');
+    join(project, 'src/operator/web/skeleton.ts'),
+  ) as typeof import('../../src/operator/web/skeleton.ts');
   return onePage(
     project,
-    'src/web/fleet/main.ts',
+    'src/operator/web/main.ts',
     ['node_modules/uplot/dist/uPlot.min.css', LOOK],
     fleetPage,
   );
 }
 
-const LOOK = 'src/web/look/look.css';
+const LOOK = 'src/platform/look/look.css';
 
 type Skeleton = (script: string, digest: string, style: string) => string;
 
 function onePage(project: string, entry: string, styles: readonly string[], skeleton: Skeleton): string {
-  const script = bundled(project, entry, { format: 'iife', platform: 'browser', target: 'es2022' });
+  const script = withLinked(project, (linked) => bundled(linked, entry, { format: 'iife', platform: 'browser', target: 'es2022' }));
   const digest = createHash('sha256').update(script).digest('base64');
   return skeleton(script, digest, styles.map((style) => bundled(project, style, {})).join('\n'));
 }

@@ -1,6 +1,6 @@
 /** What a person does in the web client, for tests and screenshots. */
 import type { Page } from 'playwright-core';
-import { texts } from '../../src/web/vault/texts.ts';
+import { texts } from '../../src/backup/web/texts.ts';
 
 const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
 

@@ -1,11 +1,12 @@
 /**
  * npm run vault-page -- [--out FOLDER]: builds the web client, as files that any web server serves.
- * `vault.json` beside them says which fleet and which account service it is for (src/web/vault/settings.ts).
+ * `vault.json` beside them says which fleet and which account service it is for (src/backup/web/settings.ts).
  * The build is reproducible.
  */
+import { withLinked } from '../packages/link.ts';
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { basename, join } from 'node:path';
+import { basename, join, resolve as resolvePath } from 'node:path';
 import { parseArgs } from 'node:util';
 import { buildSync } from 'esbuild';
 
@@ -24,7 +25,11 @@ const CHUNK = /^chunk-.*\.js$/;
  * @param out may be served meanwhile: each file is replaced whole, and old ones go last
  */
 export function buildVaultPage(project: string, out: string): void {
-  const room = join(project, 'src/web/vault');
+  withLinked(project, (linked) => build(linked, resolvePath(out)));
+}
+
+function build(project: string, out: string): void {
+  const room = join(project, 'src/backup/web');
   mkdirSync(out, { recursive: true });
   const { outputFiles } = buildSync({
     write: false,
@@ -39,6 +44,8 @@ export function buildVaultPage(project: string, out: string): void {
     // The word lists for checking passcodes are large, so they load on demand.
     splitting: true,
     chunkNames: 'chunk-[hash]',
+    // The hash covers the paths of sources, which must not depend on where the packages really are.
+    preserveSymlinks: true,
     external: ['*.woff2'],
     minify: true,
     legalComments: 'none',

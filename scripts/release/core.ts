@@ -5,6 +5,7 @@
  * follows static and dynamic imports, `require` in packages, worker threads and addons.
  * test/project/core.test.ts has the allow list, and a release lists these files in core.sha256.
  */
+import { withLinked } from '../packages/link.ts';
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { buildSync } from 'esbuild';
@@ -17,11 +18,11 @@ export const packageOf = (path: string): string | undefined =>
   /^.*node_modules\/(@[^/]+\/)?[^/]+/.exec(path)?.[0];
 
 /**
- * @param root a checkout, whose sources end in `ts`, or a release
+ * @param root linked sources (link.ts), which end in `ts`, or a release
  * @returns sorted paths below `root`
  */
 export function coreFiles(root: string, extension: 'ts' | 'js'): string[] {
-  const [main, core, program] = ['main', 'core', 'program'].map((name) => `src/cli/${name}.${extension}`);
+  const [main, core, program] = ['cli/main', 'node/cli/core', 'cli/program'].map((name) => `src/${name}.${extension}`);
   const entries = new Set([main, core] as string[]);
   let files: string[] = [];
   for (let before = 0; before < entries.size; ) {
@@ -66,8 +67,7 @@ export function linesIn(root: string, files: readonly string[]): number {
   return code.reduce((sum, file) => sum + readFileSync(join(root, file), 'utf8').split('\n').length - 1, 0);
 }
 
-if (import.meta.main) {
-  const root = join(import.meta.dirname, '../..');
+function report(root: string): void {
   const files = coreFiles(root, 'ts');
   const row = (name: string, some: readonly string[]) =>
     process.stdout.write(`${String(linesIn(root, some)).padStart(7)}  ${name}\n`);
@@ -79,3 +79,5 @@ if (import.meta.main) {
   row(`lines in ${ours.length} files of ours`, ours);
   row(`lines in ${new Set(theirs.map(packageOf)).size} packages`, theirs);
 }
+
+if (import.meta.main) withLinked(join(import.meta.dirname, '../..'), report);

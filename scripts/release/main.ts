@@ -10,9 +10,9 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { parseArgs } from 'node:util';
-import { collect, packRelease } from '../../src/release/archive.ts';
-import { CORE_FILE, measureCore } from '../../src/release/core-files.ts';
-import { formatManifest, measure } from '../../src/release/manifest.ts';
+import { collect, packRelease } from '../../src/node/release/archive.ts';
+import { CORE_FILE, measureCore } from '../../src/node/release/core-files.ts';
+import { formatManifest, measure } from '../../src/node/release/manifest.ts';
 import { stage } from './stage.ts';
 
 const { values } = parseArgs({

@@ -17,9 +17,9 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { CORE_FILE, formatCoreFiles } from '../../src/release/core-files.ts';
-import type { ReleaseFacts } from '../../src/release/manifest.ts';
-import { digestOf } from '../../src/release/tree.ts';
+import { CORE_FILE, formatCoreFiles } from '../../src/node/release/core-files.ts';
+import type { ReleaseFacts } from '../../src/node/release/manifest.ts';
+import { digestOf } from '../../src/node/release/tree.ts';
 import { buildPackage, packPackage } from '../packages/build.ts';
 import { packages } from '../packages/packages.ts';
 import { coreFiles } from './core.ts';
@@ -31,7 +31,7 @@ const COMMANDS = join(PROJECT, 'node_modules/.bin');
 const SOURCES = ['LICENSE', 'package.json', 'bin', 'src', 'softhsm', 'deploy'];
 const ONLY_FOR_STAGING = ['package-lock.json', '.npmrc'];
 /** Only the npm package has these. What nodes run must have no account service that lets anybody log in. */
-const ONLY_FOR_DEVELOPMENT = ['src/dev', 'src/cli/accounts.js', 'src/cli/dev.js'];
+const ONLY_FOR_DEVELOPMENT = ['src/operator/dev', 'src/operator/cli/accounts.js', 'src/operator/cli/dev.js'];
 const ADDON = 'node_modules/pkcs11js/build/Release/pkcs11.node';
 /** The package that has the program, and the program's file in it. */
 const [PROGRAM, MAIN] = ['holdfast', 'src/cli/main.js'];

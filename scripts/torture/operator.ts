@@ -11,7 +11,7 @@ import {
   MAIN,
   TRANSPARENCY_FILES,
   tokenEnvironment,
-} from '../../src/ceremony/development/layout.ts';
+} from '../../src/operator/ceremony/development/layout.ts';
 import type { Cluster } from './cluster.ts';
 import type { History } from './history.ts';
 

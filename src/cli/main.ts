@@ -6,7 +6,7 @@ const [group, verb, ...args] = process.argv.slice(2);
 
 async function runsCore(): Promise<boolean> {
   if (group !== 'node' || (verb !== 'start' && verb !== 'core')) return false;
-  const { readOptions, runCore } = await import('./core.ts');
+  const { readOptions, runCore } = await import('#node/core');
   const options = readOptions(verb, args);
   if (options !== undefined) await runCore(verb, options);
   return options !== undefined;

@@ -2,12 +2,13 @@
  * The command line of Holdfast. commands.ts lists all commands. This file prints their errors ("error: CODE:
  * what happened", and the next step) and sets the exit code (report.ts).
  */
+
 import { readFileSync } from 'node:fs';
 import { Command, CommanderError } from 'commander';
+import { loadOldFleetCommand } from '#operator/commands';
+import { EXIT, EXIT_CODES, exitCodeOf, plain, printError, say } from '#platform/output';
+import { endWaiting, Stopped } from '#platform/prompts';
 import { commands } from './commands.ts';
-import { plain } from './error-codes.ts';
-import { endWaiting, Stopped } from './progress.ts';
-import { EXIT, EXIT_CODES, exitCodeOf, printError, say } from './report.ts';
 
 const newProgram = (): Command =>
   new Command('holdfast')
@@ -38,15 +39,7 @@ async function addCommands(program: Command, words: readonly string[]): Promise<
       program.addCommand(command.summary(about).helpGroup(`${heading}:`));
     }
   const fleet =
-    requested === 'fleet'
-      ? inheriting(
-          await (await import('../compat/cli/fleet.ts')).fleet(
-            Object.assign({}, ...Object.values(commands)),
-            words,
-          ),
-          program,
-        )
-      : new Command('fleet');
+    requested === 'fleet' ? inheriting(await loadOldFleetCommand(words), program) : new Command('fleet');
   program.addCommand(fleet, { hidden: true });
 }
 

@@ -1,7 +1,6 @@
 /** Finds out before a guess whether this platform could open the key. Otherwise a right one would look wrong. */
-import { toHex } from '../protocol/base/bytes.ts';
-import { fail } from '../protocol/base/errors.ts';
-import type { Argon2id } from '../protocol/registration/hardening.ts';
+import { fail, toHex } from '#protocol/base';
+import type { Argon2id } from '#protocol/client';
 
 /** Several lanes and passes, and bytes that are not text: native libraries fail at each of these. */
 const TRIAL = { kind: 'argon2id', memoryKiB: 64, passes: 3, parallelism: 4 } as const;

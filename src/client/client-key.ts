@@ -1,9 +1,13 @@
 /** The client key. It signs every request. In WebCrypto the private key can stay unreadable. */
-import { systemRandom } from '../protocol/base/ports.ts';
-import { Secret } from '../protocol/base/secret.ts';
-import { decodeUncompressed, encodePoint } from '../protocol/oprf/point.ts';
-import { encodeScalar, randomScalar } from '../protocol/oprf/scalar.ts';
-import { publicKeyOf, signWithUnlock } from '../protocol/registration/unlock.ts';
+import { Secret, systemRandom } from '#protocol/base';
+import {
+  decodeUncompressed,
+  encodePoint,
+  encodeScalar,
+  publicKeyOf,
+  randomScalar,
+  signWithUnlock,
+} from '#protocol/formats';
 
 const ECDSA = { name: 'ECDSA', namedCurve: 'P-256' } as const;
 

@@ -1,10 +1,14 @@
 /** Explains the count of a passcode's guesses: which were made, and which a readmission took away. */
-import type { EntryFleet } from '../protocol/fleet/entry.ts';
-import type { SeenEvent } from '../protocol/quorum/client/events.ts';
-import { type MissingNodes, missingForLock } from '../protocol/quorum/client/missing-nodes.ts';
-import { guessesLeft } from '../protocol/quorum/client/recover.ts';
-import { credibleMax, type SlotStatus } from '../protocol/quorum/client/status.ts';
-import { GUESSES_LEFT } from '../protocol/quorum/counters.ts';
+
+import {
+  credibleMax,
+  guessesLeft,
+  type MissingNodes,
+  missingForLock,
+  type SeenEvent,
+  type SlotStatus,
+} from '#protocol/client';
+import { type EntryFleet, GUESSES_LEFT } from '#protocol/formats';
 
 interface SkippedGuesses {
   readonly count: number;

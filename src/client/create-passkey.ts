@@ -1,18 +1,18 @@
 /** Makes a passkey, and proves that it will open the key: nodes accept its signature, and its value is stable. */
-import { fromUtf8 } from '../protocol/base/bytes.ts';
-import { fail } from '../protocol/base/errors.ts';
-import * as v from '../protocol/base/schema.ts';
-import { Secret } from '../protocol/base/secret.ts';
-import { decodeText } from '../protocol/codec/json.ts';
-import { FLAGS_AT, faultOfAssertion, USER_VERIFIED } from '../protocol/quorum/assertion-checks.ts';
+import { fail, fromUtf8, Secret } from '#protocol/base';
+import { isSignedByPasskey, readPasskeyKey } from '#protocol/client';
+import { holdsEquation } from '#protocol/ed25519';
 import {
   decodeCredential,
+  decodeText,
   encodeCredential,
+  FLAGS_AT,
+  faultOfAssertion,
+  hash,
   type PasskeyCredential,
-} from '../protocol/registration/passkey-credential.ts';
-import { isSignedByPasskey, readPasskeyKey } from '../protocol/registration/passkey-signature.ts';
-import { hash } from '../protocol/statements/signed.ts';
-import { holdsEquation } from '../protocol/tlog/ed25519-equation.ts';
+  USER_VERIFIED,
+} from '#protocol/formats';
+import * as v from '#protocol/schema';
 import {
   type Authenticators,
   awaitCredential,

@@ -5,14 +5,9 @@
  * client asks the selected fleet first, and all others at once if the account is not there. So it asks each
  * fleet at most once, and most people's only one.
  */
-import type { Id } from '../protocol/base/bytes.ts';
-import { fail } from '../protocol/base/errors.ts';
-import type { EntryFleet } from '../protocol/fleet/entry.ts';
-import { homeOf } from '../protocol/fleet/home.ts';
-import { fetchOwners } from '../protocol/quorum/client/owners.ts';
-import { PASSCODE } from '../protocol/registration/slot.ts';
-import { verifyP256 } from '../protocol/registration/unlock.ts';
-import { decodeMessage } from '../protocol/statements/message.ts';
+import { fail, type Id } from '#protocol/base';
+import { fetchOwners, homeOf } from '#protocol/client';
+import { decodeMessage, type EntryFleet, PASSCODE, verifyP256 } from '#protocol/formats';
 import { accountIn, openSession } from './open-session.ts';
 import type { ClientOptions } from './options.ts';
 import { runMachine, type Session } from './run-machine.ts';

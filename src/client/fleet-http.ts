@@ -4,23 +4,30 @@
  * them.
  */
 
-import { fromUtf8, type Id } from '../protocol/base/bytes.ts';
-import { fail, HoldfastError } from '../protocol/base/errors.ts';
-import { readAtMost, whyFetchFailed } from '../protocol/base/fetch.ts';
-import * as v from '../protocol/base/schema.ts';
-import type { Secret } from '../protocol/base/secret.ts';
+import {
+  fail,
+  fromUtf8,
+  HoldfastError,
+  type Id,
+  readAtMost,
+  type Secret,
+  whyFetchFailed,
+} from '#protocol/base';
+import { mostCommonCause } from '#protocol/client';
 import {
   ACCEPTS_CHAINS,
   type Envelope,
+  encodeJson,
   envelope,
   errorBody,
+  newRequestId,
   type PublicOperation,
+  REQUEST_ID_HEADER,
   requests,
-} from '../protocol/codec/client-api.ts';
-import { encodeJson } from '../protocol/codec/json.ts';
-import { newRequestId, REQUEST_ID_HEADER, traceparentOf } from '../protocol/codec/request-id.ts';
-import { mostCommonCause } from '../protocol/quorum/client/refusals.ts';
-import type { WayIn } from '../protocol/registration/slot.ts';
+  traceparentOf,
+  type WayIn,
+} from '#protocol/formats';
+import * as v from '#protocol/schema';
 
 /** The parts of a `Response` that clients read. */
 export interface FetchResponse extends Pick<Response, 'ok' | 'status' | 'body'> {

@@ -5,12 +5,9 @@
  * The one request is made here and not by oauth4webapi, which needs WebCrypto keys and the streams of a
  * `Response`. React Native has neither.
  */
-import { fromUtf8, idToBytes, toBase64url, utf8 } from '../protocol/base/bytes.ts';
-import { fail } from '../protocol/base/errors.ts';
-import { readAtMost, whyFetchFailed } from '../protocol/base/fetch.ts';
-import * as v from '../protocol/base/schema.ts';
-import { newRequestId } from '../protocol/codec/request-id.ts';
-import { clientKeyId, clientKeyJwk, nonceNamesKey } from '../protocol/registration/client-key.ts';
+import { fail, fromUtf8, idToBytes, readAtMost, toBase64url, utf8, whyFetchFailed } from '#protocol/base';
+import { clientKeyId, clientKeyJwk, newRequestId, nonceNamesKey } from '#protocol/formats';
+import * as v from '#protocol/schema';
 import type { ClientKey } from './client-key.ts';
 import type { Fetch } from './fleet-http.ts';
 import { payloadOf } from './pass.ts';

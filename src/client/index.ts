@@ -3,37 +3,56 @@
  * `@holdfast/client/browser` add what only one of them has.
  * @module client
  */
-export type { Id } from '../protocol/base/bytes.ts';
-export { type Code, HoldfastError } from '../protocol/base/errors.ts';
-export { Secret } from '../protocol/base/secret.ts';
-export { claimOf, parseResetOrder, type ResetOrder } from '../protocol/codec/reset-order.ts';
-export { type FleetEntry, parseEntry } from '../protocol/fleet/entry.ts';
-export type { Objected } from '../protocol/quorum/client/cancel.ts';
-export type { Authority, Deposited } from '../protocol/quorum/client/deposit.ts';
-export type { Memo, Owner } from '../protocol/quorum/client/effects.ts';
-export type { AccountEvents, SeenEvent } from '../protocol/quorum/client/events.ts';
-export type { RecoveredByPasskey } from '../protocol/quorum/client/passkey.ts';
-export type { Recovered } from '../protocol/quorum/client/recover.ts';
-export { failWithCause, type Refusals } from '../protocol/quorum/client/refusals.ts';
-export type { SlotStatus } from '../protocol/quorum/client/status.ts';
-export { clientKeyJwk } from '../protocol/registration/client-key.ts';
-export type { Argon2id } from '../protocol/registration/hardening.ts';
-export { DEFAULT_KDF, KDF_MIN, type KdfParameters } from '../protocol/registration/kdf.ts';
-export { ownerScalar } from '../protocol/registration/owner-key.ts';
-export { choosePasscode, normalisePasscode } from '../protocol/registration/passcode.ts';
-export { passcodeInputs } from '../protocol/registration/passcode-encoding.ts';
-export { guessesNeeded } from '../protocol/registration/passcode-strength.ts';
-export { type Policy, UNLIMITED_GUESSES } from '../protocol/registration/policy.ts';
+export { type Code, HoldfastError, type Id, Secret } from '#protocol/base';
 export {
+  type AccountEvents,
+  type Argon2id,
+  type Authority,
   canonicalCode,
+  choosePasscode,
+  type Deposited,
+  failWithCause,
   generateRecoveryCode,
+  guessesNeeded,
+  type Memo,
+  normalisePasscode,
+  type Objected,
+  type Owner,
+  ownerScalar,
+  passcodeInputs,
+  type Recovered,
+  type RecoveredByPasskey,
+  type Refusals,
   readRecoveryCode,
-} from '../protocol/registration/recovery-code.ts';
-export type { Registration } from '../protocol/registration/registration.ts';
-export { ALL_WAYS, PASSCODE, RECOVERY_CODE, type WayIn } from '../protocol/registration/slot.ts';
-export type { Check, CheckResult } from '../verify/trust/check.ts';
-export { CHECK_SUMMARIES } from '../verify/trust/check-summaries.ts';
-export type { Policy as TrustPolicy, Trusted, Verdict } from '../verify/trust/verdict.ts';
+  type SeenEvent,
+  type SlotStatus,
+} from '#protocol/client';
+export {
+  ALL_WAYS,
+  claimOf,
+  clientKeyJwk,
+  DEFAULT_KDF,
+  type FleetEntry,
+  KDF_MIN,
+  type KdfParameters,
+  PASSCODE,
+  type Policy,
+  parseEntry,
+  parseResetOrder,
+  RECOVERY_CODE,
+  type Registration,
+  type ResetOrder,
+  UNLIMITED_GUESSES,
+  type WayIn,
+} from '#protocol/formats';
+export {
+  CHECK_SUMMARIES,
+  type Check,
+  type CheckResult,
+  type Policy as TrustPolicy,
+  type Trusted,
+  type Verdict,
+} from '#protocol/trust';
 export { checkPlatform } from './check-platform.ts';
 export { type ClientKey, clientKeyOf, generateClientKey } from './client-key.ts';
 export { countGuesses, type GuessCounts } from './count-guesses.ts';

@@ -2,8 +2,7 @@
  * Adapts the libraries of native apps, which take and give WebAuthn's JSON forms (Level 3, sections 5.1.8 and
  * 5.1.9, and `toJSON`): all bytes are base64url text there.
  */
-import { fromBase64url, toBase64url } from '../protocol/base/bytes.ts';
-import { fail } from '../protocol/base/errors.ts';
+import { fail, fromBase64url, toBase64url } from '#protocol/base';
 import type { Authenticators } from './webauthn.ts';
 
 /** A passkey library that speaks JSON, such as react-native-passkeys. */

@@ -2,38 +2,45 @@
  * Makes registrations and tombstones, with the client's cryptography. Only a deposit or a deletion needs
  * this, so pages load it when they make one.
  */
-import { equalBytes, type Id, idToBytes } from '../protocol/base/bytes.ts';
-import { fail } from '../protocol/base/errors.ts';
-import type { Random } from '../protocol/base/ports.ts';
-import { Secret } from '../protocol/base/secret.ts';
-import type { Fleet, FleetNode } from '../protocol/fleet/fleet.ts';
-import type { Spares } from '../protocol/fleet/spares.ts';
-import { blind, evaluate, finalize } from '../protocol/oprf/oprf.ts';
-import { decodePoint } from '../protocol/oprf/point.ts';
-import type { NewRegistration } from '../protocol/quorum/client/effects.ts';
-import { type DealtKey, deal, sealAll } from '../protocol/registration/deal.ts';
-import { copyForSpares } from '../protocol/registration/depositor-copies.ts';
-import { harden } from '../protocol/registration/hardening.ts';
-import type { KdfParameters } from '../protocol/registration/kdf.ts';
-import { openKept, sealKept } from '../protocol/registration/kept-keys.ts';
-import type { Policy } from '../protocol/registration/policy.ts';
+import { equalBytes, fail, type Id, idToBytes, type Random, Secret } from '#protocol/base';
+import {
+  blind,
+  copyForSpares,
+  type DealtKey,
+  deal,
+  evaluate,
+  finalize,
+  harden,
+  type NewRegistration,
+  openKept,
+  sealAll,
+  sealKept,
+  sealSecret,
+} from '#protocol/client';
 import {
   type Core,
+  decodePoint,
   encodeCore,
   encodeRegistration,
+  type Fleet,
+  type FleetNode,
+  type KdfParameters,
+  type Policy,
   parseRegistration,
+  publicKeyOf,
   type Registration,
+  SALT_BYTES,
+  type Sign,
+  type SlotAddress,
+  type Spares,
   shareContext,
-} from '../protocol/registration/registration.ts';
-import { sealSecret } from '../protocol/registration/secretbox.ts';
-import { SALT_BYTES } from '../protocol/registration/sizes.ts';
-import { type SlotAddress, slotId } from '../protocol/registration/slot.ts';
-import { publicKeyOf, signWithUnlock } from '../protocol/registration/unlock.ts';
-import { type Sign, tryVerify } from '../protocol/statements/signed.ts';
+  signWithUnlock,
+  slotId,
+  tryVerify,
+} from '#protocol/formats';
 import { type ClientCrypto, type Input, ownerOf, signerOf } from './open-secret.ts';
 
-export { deposit } from '../protocol/quorum/client/deposit.ts';
-export { passcodeSalt } from '../protocol/registration/passcode-encoding.ts';
+export { deposit, passcodeSalt } from '#protocol/client';
 
 export interface Deposit {
   /** The backup key, 32 bytes. */

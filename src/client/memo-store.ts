@@ -3,20 +3,20 @@
  * codecs of the API.
  */
 
-import type { Id } from '../protocol/base/bytes.ts';
-import * as v from '../protocol/base/schema.ts';
+import type { Id } from '#protocol/base';
+import type { Memo } from '#protocol/client';
 import {
   binary,
+  CHECKED_BYTES,
   confirmed,
   copies,
   id,
+  POINT,
   REGISTRATION_BYTES_MAX,
   signedStatement,
   votes,
-} from '../protocol/codec/values.ts';
-import { CHECKED_BYTES } from '../protocol/oprf/checked.ts';
-import { POINT } from '../protocol/oprf/element.ts';
-import type { Memo } from '../protocol/quorum/client/effects.ts';
+} from '#protocol/formats';
+import * as v from '#protocol/schema';
 import { parseRecord, serialiseRecord } from './versioned-json.ts';
 
 /** A store for what the client has begun and not finished. The application provides it. */

@@ -2,19 +2,31 @@
  * The client's cryptography for a guess: blinds a passcode, and opens the secret with the answers of the
  * fleet. make-registration.ts makes registrations.
  */
-import { fail } from '../protocol/base/errors.ts';
-import type { Random } from '../protocol/base/ports.ts';
-import { Secret } from '../protocol/base/secret.ts';
-import type { Fleet } from '../protocol/fleet/fleet.ts';
-import { addCheck, verifiedAnswer } from '../protocol/oprf/checked.ts';
-import { blind, finalize, reblind } from '../protocol/oprf/oprf.ts';
-import { combineElements, type PartialEvaluation } from '../protocol/oprf/sharing.ts';
-import type { Answer, Opened, OpenResult, Owner } from '../protocol/quorum/client/effects.ts';
-import { type Argon2id, harden, type WayInKeys } from '../protocol/registration/hardening.ts';
-import { ownerScalar } from '../protocol/registration/owner-key.ts';
-import type { Registration } from '../protocol/registration/registration.ts';
-import { openSecret } from '../protocol/registration/secretbox.ts';
-import { publicKeyOf, signWithUnlock } from '../protocol/registration/unlock.ts';
+import { fail, type Random, Secret } from '#protocol/base';
+import {
+  type Answer,
+  type Argon2id,
+  blind,
+  combineElements,
+  finalize,
+  harden,
+  type Opened,
+  type OpenResult,
+  type Owner,
+  openSecret,
+  ownerScalar,
+  type PartialEvaluation,
+  reblind,
+  type WayInKeys,
+} from '#protocol/client';
+import {
+  addCheck,
+  type Fleet,
+  publicKeyOf,
+  type Registration,
+  signWithUnlock,
+  verifiedAnswer,
+} from '#protocol/formats';
 
 /** The passcode, the recovery code or the value of a passkey, as the OPRF takes it. */
 export type Input = Secret<Uint8Array>;

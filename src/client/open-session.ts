@@ -2,15 +2,16 @@
  * Opens a session from the options: which fleet and account it is for, and how to reach the nodes of all
  * fleets.
  */
-import { systemClock, systemRandom } from '../protocol/base/ports.ts';
+import { systemClock, systemRandom } from '#protocol/base';
 import {
+  accountId,
   activeFleet,
   type EntryFleet,
   type FleetEntry,
   fleetById,
   fleetsBeside,
-} from '../protocol/fleet/entry.ts';
-import { accountId, type SlotAddress } from '../protocol/registration/slot.ts';
+  type SlotAddress,
+} from '#protocol/formats';
 import { type BundleExchange, FleetHttp } from './fleet-http.ts';
 import type { LearnedFleet } from './fleet-keys/learn.ts';
 import type { ClientOptions } from './options.ts';

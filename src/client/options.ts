@@ -1,14 +1,14 @@
 /** The options of a client: its fleet, its session, and how it deposits. */
-import type { Id } from '../protocol/base/bytes.ts';
-import type { Clock, Random } from '../protocol/base/ports.ts';
-import type { Secret } from '../protocol/base/secret.ts';
-import type { FleetEntry } from '../protocol/fleet/entry.ts';
-import type { Authority } from '../protocol/quorum/client/deposit.ts';
-import type { Owner } from '../protocol/quorum/client/effects.ts';
-import type { Argon2id } from '../protocol/registration/hardening.ts';
-import type { KdfParameters } from '../protocol/registration/kdf.ts';
-import { PASSCODE_GUESSES_MAX, type Policy } from '../protocol/registration/policy.ts';
-import type { Signed, Verify } from '../protocol/statements/signed.ts';
+import type { Clock, Id, Random, Secret } from '#protocol/base';
+import type { Argon2id, Authority, Owner } from '#protocol/client';
+import {
+  type FleetEntry,
+  type KdfParameters,
+  PASSCODE_GUESSES_MAX,
+  type Policy,
+  type Signed,
+  type Verify,
+} from '#protocol/formats';
 import type { ClientKey } from './client-key.ts';
 import type { Fetch } from './fleet-http.ts';
 import type { LearnedFleet } from './fleet-keys/learn.ts';

@@ -1,9 +1,6 @@
 /** The pass of a session: reads whose it is, and renews it. */
-import { fromBase64url, fromUtf8 } from '../protocol/base/bytes.ts';
-import { fail, HoldfastError } from '../protocol/base/errors.ts';
-import type { Clock } from '../protocol/base/ports.ts';
-import type { Secret } from '../protocol/base/secret.ts';
-import { canonicalIssuer } from '../protocol/registration/slot.ts';
+import { type Clock, fail, fromBase64url, fromUtf8, HoldfastError, type Secret } from '#protocol/base';
+import { canonicalIssuer } from '#protocol/formats';
 import type { SessionOptions } from './options.ts';
 
 /** How long before its end a pass is renewed, so that it lasts for the request. */

@@ -2,32 +2,23 @@
  * Passkeys as ways into an account (docs/spec/protocol.md, "Passkeys"). They have their own class, so that pages
  * without passkeys do not load this code.
  */
-import { equalBytes, idToBytes, utf8 } from '../protocol/base/bytes.ts';
-import { fail } from '../protocol/base/errors.ts';
-import type { Secret } from '../protocol/base/secret.ts';
-import { challengeOf } from '../protocol/quorum/assertion.ts';
-import type { Deposited } from '../protocol/quorum/client/deposit.ts';
-import {
-  fetchNonces,
-  type RecoveredByPasskey,
-  recoverWithAssertion,
-} from '../protocol/quorum/client/passkey.ts';
-import { clientKeyId } from '../protocol/registration/client-key.ts';
-import {
-  decodeCredential,
-  NAME_BYTES_MAX,
-  type PasskeyCredential,
-} from '../protocol/registration/passkey-credential.ts';
-import { UNLIMITED_GUESSES } from '../protocol/registration/policy.ts';
-import type { Registration } from '../protocol/registration/registration.ts';
+import { equalBytes, fail, idToBytes, type Secret, utf8 } from '#protocol/base';
+import { type Deposited, fetchNonces, type RecoveredByPasskey, recoverWithAssertion } from '#protocol/client';
 import {
   ALL_WAYS,
+  challengeOf,
+  clientKeyId,
+  decodeCredential,
+  NAME_BYTES_MAX,
   PASSCODE,
   PASSKEYS,
   PASSKEYS_MAX,
+  type PasskeyCredential,
+  type Registration,
   SINGLE_WAYS,
+  UNLIMITED_GUESSES,
   type WayIn,
-} from '../protocol/registration/slot.ts';
+} from '#protocol/formats';
 import type { ClientKey } from './client-key.ts';
 import { ownerOf } from './open-secret.ts';
 import { type ClientOptions, DEFAULT_POLICY, type DepositOptions } from './options.ts';

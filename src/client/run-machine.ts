@@ -3,35 +3,36 @@
  * the fleet.
  */
 
-import type { Version1Fleet } from '../compat/v1/client.ts';
-import { isVersion1 } from '../compat/v1/format.ts';
-import { fail, HoldfastError } from '../protocol/base/errors.ts';
-import type { Clock } from '../protocol/base/ports.ts';
-import type { Envelope } from '../protocol/codec/client-api.ts';
-import { parseEvents } from '../protocol/codec/events.ts';
-import type { Fleet } from '../protocol/fleet/fleet.ts';
-import type { Spares } from '../protocol/fleet/spares.ts';
-import { elementIn } from '../protocol/oprf/element.ts';
-import type {
-  Call,
-  CallResult,
-  Client,
-  ClientEffect,
-  ClientMachine,
-  Feed,
-  NewRegistration,
-} from '../protocol/quorum/client/effects.ts';
-import { fetchOwners } from '../protocol/quorum/client/owners.ts';
-import { REQUEST_LIFETIME_SECONDS } from '../protocol/quorum/client/refusals.ts';
-import { clientKeyId } from '../protocol/registration/client-key.ts';
-import { slotId } from '../protocol/registration/slot.ts';
-import { encodeMessage } from '../protocol/statements/message.ts';
-import type { Signed } from '../protocol/statements/signed.ts';
+import { type Clock, fail, HoldfastError } from '#protocol/base';
+import {
+  type Call,
+  type CallResult,
+  type Client,
+  type ClientEffect,
+  type ClientMachine,
+  type Feed,
+  fetchOwners,
+  type NewRegistration,
+  REQUEST_LIFETIME_SECONDS,
+} from '#protocol/client';
+import {
+  clientKeyId,
+  type Envelope,
+  elementIn,
+  encodeMessage,
+  type Fleet,
+  parseEvents,
+  type Signed,
+  type Spares,
+  slotId,
+} from '#protocol/formats';
 import type { ClientKey } from './client-key.ts';
 import type { FleetHttp } from './fleet-http.ts';
 import type { MemoStore } from './memo-store.ts';
 import { blindInput, type ClientCrypto, type Input, openRegistration, tryElement } from './open-secret.ts';
 import type { RenewedPass } from './pass.ts';
+import type { Version1Fleet } from './v1/client.ts';
+import { isVersion1 } from './v1/format.ts';
 
 /** Limit for one call to the fleet. A coordinator needs less for its calls to the other nodes. */
 const CALL_LIMIT_MS = 30_000;
@@ -50,7 +51,7 @@ export interface Session {
   readonly elsewhere: readonly Session[];
 }
 
-const loadVersion1 = () => import('../compat/v1/client.ts');
+const loadVersion1 = () => import('./v1/client.ts');
 const version1Fleets = new WeakMap<Session, Version1Fleet>();
 
 /** @returns undefined unless the session's fleet has proven a registration of format version 1 */

@@ -3,31 +3,44 @@
  * with a login. It believes only what the keys in the fleet entry have signed.
  */
 
-import { objectorOf, type WithOldNames, withOldNames } from '../compat/client.ts';
-import type { Id } from '../protocol/base/bytes.ts';
-import { fail } from '../protocol/base/errors.ts';
-import type { Secret } from '../protocol/base/secret.ts';
-import type { EntryFleet } from '../protocol/fleet/entry.ts';
-import type { Spares } from '../protocol/fleet/spares.ts';
-import { type Announced, cancel, type Objected, type Objector } from '../protocol/quorum/client/cancel.ts';
-import type { Authority, Deposited, Permission } from '../protocol/quorum/client/deposit.ts';
-import type { Client, ClientMachine, NewRegistration } from '../protocol/quorum/client/effects.ts';
-import { type AccountEvents, fetchEvents } from '../protocol/quorum/client/events.ts';
-import { fetchGuessDelay } from '../protocol/quorum/client/guess-delay.ts';
-import { type Recovered, recover } from '../protocol/quorum/client/recover.ts';
-import { pushActivation, pushConfirmation } from '../protocol/quorum/client/resend.ts';
+import { fail, type Id, type Secret } from '#protocol/base';
 import {
+  type AccountEvents,
+  type Announced,
+  type Authority,
+  type Client,
+  type ClientMachine,
+  cancel,
+  type Deposited,
+  fetchEvents,
+  fetchGuessDelay,
   fetchProvenStatus,
   fetchStatus,
   isHidden,
+  type NewRegistration,
+  type Objected,
+  type Objector,
+  type Permission,
+  pushActivation,
+  pushConfirmation,
+  type Recovered,
+  recover,
   type SlotStatus,
-} from '../protocol/quorum/client/status.ts';
-import { DEFAULT_KDF } from '../protocol/registration/kdf.ts';
-import type { Registration } from '../protocol/registration/registration.ts';
-import { ALL_WAYS, type SlotAddress, slotId, type WayIn } from '../protocol/registration/slot.ts';
-import { verifyP256 } from '../protocol/registration/unlock.ts';
-import type { Verify } from '../protocol/statements/signed.ts';
+} from '#protocol/client';
+import {
+  ALL_WAYS,
+  DEFAULT_KDF,
+  type EntryFleet,
+  type Registration,
+  type SlotAddress,
+  type Spares,
+  slotId,
+  type Verify,
+  verifyP256,
+  type WayIn,
+} from '#protocol/formats';
 import type { LearnedFleet } from './fleet-keys/learn.ts';
+import { objectorOf, type WithOldNames, withOldNames } from './old-names.ts';
 import { type Input, ownerOf } from './open-secret.ts';
 import { openSession } from './open-session.ts';
 import {

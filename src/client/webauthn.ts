@@ -6,10 +6,8 @@
  * must never leave the page. So this file takes the value out, and returns only named fields of the
  * credential. (Attack: `JSON.stringify(credential)` includes the value, and somebody sends that to a server.)
  */
-import { toBase64url, utf8 } from '../protocol/base/bytes.ts';
-import { fail, HoldfastError } from '../protocol/base/errors.ts';
-import { Secret } from '../protocol/base/secret.ts';
-import type { Assertion } from '../protocol/quorum/assertion.ts';
+import { fail, HoldfastError, Secret, toBase64url, utf8 } from '#protocol/base';
+import type { Assertion } from '#protocol/formats';
 
 /**
  * `navigator.credentials`, or functions of a native application that take the same options and give the same

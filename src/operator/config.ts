@@ -5,10 +5,10 @@
  * test compares them.
  */
 
-import { configuredLocation, locationAt, ONE_SOURCE, oneSource } from '../core/pin/token-config.ts';
-import { documented, readConfiguration, word } from '../platform/files/configuration.ts';
-import { isId, toId } from '../protocol/base/bytes.ts';
-import * as v from '../protocol/base/schema.ts';
+import { configuredLocation, locationAt, ONE_SOURCE, oneSource } from '#hsm/config';
+import { documented, readConfiguration, word } from '#platform/system';
+import { isId, toId } from '#protocol/base';
+import * as v from '#protocol/schema';
 import { VALID_DAYS_MAX } from './publish/draft.ts';
 
 const id = v.pipe(v.string(), v.check(isId, 'expected 64 lower-case hex digits'), v.transform(toId));

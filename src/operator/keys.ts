@@ -3,15 +3,12 @@
  * and the TLS key that the witness knows. Release keys are open only while they sign.
  */
 
-import { obtainPin, type PinOptions } from '../core/pin/pin.ts';
-import type { ConfiguredLocation } from '../core/pin/token-config.ts';
-import { type KeySpec, NODE_KEYS, type TokenConfig } from '../core/pkcs11/index.ts';
-import { openSigner } from '../core/pkcs11/signers.ts';
-import { readConfiguredFile } from '../platform/files/configuration.ts';
-import { tokenKey } from '../platform/tls/token-key.ts';
-import { equalBytes } from '../protocol/base/bytes.ts';
-import { fail } from '../protocol/base/errors.ts';
-import type { SignBytes, Vkey } from '../protocol/tlog/vkey.ts';
+import { type ConfiguredLocation, type KeySpec, NODE_KEYS, obtainPin, type PinOptions } from '#hsm/config';
+import { openSigner, type TokenConfig } from '#hsm/token';
+import { readConfiguredFile } from '#platform/system';
+import { tokenKey } from '#platform/tls';
+import { equalBytes, fail } from '#protocol/base';
+import type { SignBytes, Vkey } from '#protocol/trust';
 import type { WebOptions } from './clients/https.ts';
 import type { OperatorConfig } from './config.ts';
 

@@ -6,11 +6,10 @@
  * Nothing is stored between runs: after an interruption, the nodes' own answers show how far it got.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { HttpClient } from '../platform/http/client.ts';
-import { fail } from '../protocol/base/errors.ts';
-import type { EntryFleet, EntryNode } from '../protocol/fleet/entry.ts';
-import { isAbsent } from '../protocol/fleet/tokens.ts';
-import { answersToRejoin } from '../protocol/quorum/coordinator/rejoin.ts';
+import type { HttpClient } from '#platform/http';
+import { fail } from '#protocol/base';
+import { type EntryFleet, type EntryNode, isAbsent } from '#protocol/formats';
+import { answersToRejoin } from '#protocol/member';
 import { fetchReadiness } from './clients/readiness.ts';
 
 const POLL_MS = 500;

@@ -1,6 +1,6 @@
 /** Reads the certificates in a PEM file that a configuration names. */
 import { X509Certificate } from 'node:crypto';
-import { fail } from '../protocol/base/errors.ts';
+import { fail } from '#protocol/base';
 import { readConfiguredFile } from './files/configuration.ts';
 
 export type Certificates = readonly [X509Certificate, ...X509Certificate[]];

@@ -22,10 +22,10 @@ import {
   enterKey64,
   generateKey64,
   openWithKey64,
-} from '../../src/device/account/key64.ts';
-import { type BackupOptions, DEFAULT_OPTIONS } from '../../src/device/backups/preflight.ts';
-import { listSkippedVersions } from '../../src/device/backups/skipped.ts';
-import { DeviceHome } from '../../src/device/home.ts';
+} from '../../src/backup/device/account/key64.ts';
+import { type BackupOptions, DEFAULT_OPTIONS } from '../../src/backup/device/backups/preflight.ts';
+import { listSkippedVersions } from '../../src/backup/device/backups/skipped.ts';
+import { DeviceHome } from '../../src/backup/device/home.ts';
 import { Device } from '../cli/person.ts';
 
 const machine = vi.hoisted(() => ({ name: 'laptop' }));

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
 import { scanFolder } from '../../src/backup/create/scan.ts';
 import { SILENT, walk } from '../../src/backup/files/walk.ts';
-import { patternsOf } from '../../src/cli/device/backup-options.ts';
+import { patternsOf } from '../../src/backup/cli/backup-options.ts';
 
 const top = realpathSync(mkdtempSync(join(tmpdir(), 'holdfast-survey-')));
 const root = join(top, 'folder [1]');

@@ -24,13 +24,13 @@ import { folderTarget } from '../../src/backup/storage/folder.ts';
 import { openTarget } from '../../src/backup/storage/open.ts';
 import type { Target } from '../../src/backup/storage/target.ts';
 import { listVersions } from '../../src/backup/storage/versions.ts';
-import { backUpWithKey64, enterKey64, openWithKey64 } from '../../src/device/account/key64.ts';
-import { listBackups } from '../../src/device/backups/list.ts';
-import { type BackupOptions, DEFAULT_OPTIONS } from '../../src/device/backups/preflight.ts';
-import { checkBackup, restoreInto } from '../../src/device/backups/restore.ts';
-import { DeviceHome } from '../../src/device/home.ts';
+import { backUpWithKey64, enterKey64, openWithKey64 } from '../../src/backup/device/account/key64.ts';
+import { listBackups } from '../../src/backup/device/backups/list.ts';
+import { type BackupOptions, DEFAULT_OPTIONS } from '../../src/backup/device/backups/preflight.ts';
+import { checkBackup, restoreInto } from '../../src/backup/device/backups/restore.ts';
+import { DeviceHome } from '../../src/backup/device/home.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
-import { restoreWithKey64 } from '../device/restore.ts';
+import { restoreWithKey64 } from './device/restore.ts';
 import { type ObjectStore, startStore, storeInstalled } from './s3/object-store.ts';
 
 /**
@@ -266,7 +266,7 @@ describe('a version', () => {
   });
 
   it('whose backup was killed before it was read back is removed by the next one', async () => {
-    const here = (file: string) => join(import.meta.dirname, '../../src/device', file);
+    const here = (file: string) => join(import.meta.dirname, '../../src/backup/device', file);
     const program = `
       import { readdirSync } from 'node:fs';
       import { DeviceHome } from '${here('home.ts')}';

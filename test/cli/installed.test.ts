@@ -2,9 +2,9 @@ import { copyFileSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { requireInstalledModule } from '../../src/cli/ceremony/signing-key.ts';
-import { loadCards } from '../../src/cli/ceremony/smart-card.ts';
-import { SOFTHSM } from '../core/pkcs11/softhsm.ts';
+import { requireInstalledModule } from '../../src/operator/cli/ceremony/signing-key.ts';
+import { loadCards } from '../../src/operator/cli/ceremony/smart-card.ts';
+import { SOFTHSM } from '../hsm/pkcs11/softhsm.ts';
 import { refused } from '../refusal.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-installed-'));

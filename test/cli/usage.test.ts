@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { commands } from '../../src/cli/commands.ts';
-import { EXIT } from '../../src/cli/report.ts';
+import { EXIT } from '../../src/platform/terminal/report.ts';
 import { holdfast, MAIN } from './holdfast.ts';
 
 let folder = '';

@@ -8,7 +8,7 @@ import type { Known, KnownStore } from '../../src/client/fleet-keys/known-store.
 import { memoryKnown } from '../../src/client/fleet-keys/known-store.ts';
 import { type LearnOptions, learnFleet, type RefusedBundle } from '../../src/client/fleet-keys/learn.ts';
 import { fetchWith } from '../../src/client/node/index.ts';
-import { DAY_MS, goodFleet, NOW_MS, World } from '../verify/trust/world.ts';
+import { DAY_MS, goodFleet, NOW_MS, World } from '../protocol/trust/world.ts';
 import { type BundleServer, serveBundle } from './nodes.ts';
 
 let world: World;

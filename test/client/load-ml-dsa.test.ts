@@ -9,9 +9,9 @@ import { u64 } from '../../src/protocol/tlog/cosignature.ts';
 import { formatNote, parseNote } from '../../src/protocol/tlog/note.ts';
 import { formatProof, parseProof } from '../../src/protocol/tlog/proof.ts';
 import { ML_DSA_COSIGNATURE_KEY, makeVkey } from '../../src/protocol/tlog/vkey.ts';
-import { makeBundle } from '../../src/verify/trust/bundle.ts';
-import { verifyBundle } from '../../src/verify/trust/verify.ts';
-import { NOW_MS, World } from '../verify/trust/world.ts';
+import { makeBundle } from '../../src/protocol/trust/bundle.ts';
+import { verifyBundle } from '../../src/protocol/trust/verify.ts';
+import { NOW_MS, World } from '../protocol/trust/world.ts';
 
 const ML_DSA = '../../src/protocol/tlog/ml-dsa.ts';
 const { publicKey, privateKey } = generateKeyPairSync('ml-dsa-44');

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import type * as current from '../../src/client/index.ts';
 import { checkOut, INTEROPERABLE, isCommit } from '../e2e/earlier-releases.ts';
-import { goodFleet, NOW_MS, World } from '../verify/trust/world.ts';
+import { goodFleet, NOW_MS, World } from '../protocol/trust/world.ts';
 
 /** Logs an entry with this release's code, and lets a client learn the fleet from the bundle. */
 async function learn(client: typeof current, entry: current.FleetEntry): Promise<current.LearnedFleet> {

@@ -6,9 +6,9 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { memoryKnown } from '../../src/client/fleet-keys/known-store.ts';
 import { learnFleet } from '../../src/client/fleet-keys/learn.ts';
 import { algorithmsFor } from '../../src/client/fleet-keys/webcrypto.ts';
-import { requireTrusted, verifyBundleWith } from '../../src/verify/trust/verdict.ts';
-import { verifyBundle } from '../../src/verify/trust/verify.ts';
-import { DAY_MS, NOW_MS, World } from '../verify/trust/world.ts';
+import { requireTrusted, verifyBundleWith } from '../../src/protocol/trust/verdict.ts';
+import { verifyBundle } from '../../src/protocol/trust/verify.ts';
+import { DAY_MS, NOW_MS, World } from '../protocol/trust/world.ts';
 
 const world = new World();
 world.rotate({});

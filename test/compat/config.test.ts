@@ -3,12 +3,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { readConfig } from '../../src/core/config.ts';
-import { rulesOf } from '../../src/core/tenants.ts';
+import { readConfig } from '../../src/node/core/config.ts';
+import { rulesOf } from '../../src/node/core/tenants.ts';
 import { toBase64url } from '../../src/protocol/base/bytes.ts';
-import { readConfig as readWitnessConfig } from '../../src/witness/config.ts';
+import { readConfig as readWitnessConfig } from '../../src/transparency/witness/config.ts';
 import { refused } from '../refusal.ts';
-import { newClientKey } from '../server/http/passes.ts';
+import { newClientKey } from '../node/server/http/passes.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-old-config-'));
 afterAll(() => rmSync(folder, { recursive: true }));

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, expectTypeOf, test } from 'vitest';
-import type { PublicationPlace, PublicationSource } from '../../src/verify/index.ts';
+import type { PublicationPlace, PublicationSource } from '../../src/transparency/index.ts';
 import { bindConsumer, compile, TODAY } from './consumers.ts';
 import { RELEASES } from './releases.ts';
 

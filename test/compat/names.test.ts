@@ -1,15 +1,16 @@
 /**
  * Today's code has every name that a release had. The lists in names/ were taken from each release's own
- * code, and are never written again. If a name is missing here, bring it back as an alias in src/compat.
+ * code, and are never written again. If a name is missing here, bring it back as an alias.
  */
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { withOldNodeKeys, withProxyCount } from '../../src/compat/config.ts';
-import { configSchema as node } from '../../src/core/config.ts';
-import { configSchema as exchange } from '../../src/exchange/config.ts';
+import { withOldNodeKeys } from '../../src/node/core/old-config.ts';
+import { withProxyCount } from '../../src/platform/files/old-keys.ts';
+import { configSchema as node } from '../../src/node/core/config.ts';
+import { configSchema as exchange } from '../../src/node/exchange/config.ts';
 import { operatorConfigSchema as operator } from '../../src/operator/config.ts';
 import * as v from '../../src/protocol/base/schema.ts';
-import { configSchema as witness } from '../../src/witness/config.ts';
+import { configSchema as witness } from '../../src/transparency/witness/config.ts';
 import { frozenNames, type Names, namesIn, type Section } from './names/list.ts';
 import { RELEASES } from './releases.ts';
 

@@ -1,15 +1,15 @@
 /**
  * A ceremony cannot be repeated, so its transcript must verify in every later release. If a change of a plan
- * fails this test, undo it for old transcripts in src/ceremony/transcript/legacy-plans.ts. The fixtures are never made
+ * fails this test, undo it for old transcripts in src/operator/ceremony/transcript/legacy-plans.ts. The fixtures are never made
  * again.
  */
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { RehearsalPrompter } from '../../src/ceremony/run/rehearsal.ts';
-import { bytesToSign } from '../../src/ceremony/transcript/signature.ts';
-import { type Line, SIGNATURE } from '../../src/ceremony/transcript/transcript.ts';
-import { verifyTranscript } from '../../src/ceremony/transcript/verify.ts';
+import { RehearsalPrompter } from '../../src/operator/ceremony/run/rehearsal.ts';
+import { bytesToSign } from '../../src/operator/ceremony/transcript/signature.ts';
+import { type Line, SIGNATURE } from '../../src/operator/ceremony/transcript/transcript.ts';
+import { verifyTranscript } from '../../src/operator/ceremony/transcript/verify.ts';
 import { NO_ID, toBase64url, utf8 } from '../../src/protocol/base/bytes.ts';
 import { hash } from '../../src/protocol/statements/signed.ts';
 import { refused } from '../refusal.ts';

@@ -7,7 +7,7 @@
 import { execFileSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { PostgresServer } from '../server/store/postgres-server.ts';
+import { PostgresServer } from '../node/server/store/postgres-server.ts';
 import { RELEASES } from './releases.ts';
 import { NODES, PASSCODE, StoredFleet } from './stored-fleet.ts';
 

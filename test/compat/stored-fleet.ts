@@ -13,9 +13,9 @@ import {
   MAIN,
   memberOf,
   requireLayout,
-} from '../../src/ceremony/development/layout.ts';
-import { freePorts } from '../../src/ceremony/development/ports.ts';
-import { QUICK_START } from '../../src/dev/fleet/processes.ts';
+} from '../../src/operator/ceremony/development/layout.ts';
+import { freePorts } from '../../src/operator/ceremony/development/ports.ts';
+import { QUICK_START } from '../../src/operator/dev/fleet/processes.ts';
 import type { Ran } from '../cli/holdfast.ts';
 import { canReuseProcess, runInReusedProcess } from '../cli/runner.ts';
 import { ownClock } from '../e2e/clock.ts';

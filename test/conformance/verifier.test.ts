@@ -12,11 +12,11 @@ import { parseCheckpoint } from '../../src/protocol/tlog/checkpoint.ts';
 import { wholeTree } from '../../src/protocol/tlog/cosignature-format.ts';
 import { formatNote, type NoteSignature, parseNote } from '../../src/protocol/tlog/note.ts';
 import { formatProof } from '../../src/protocol/tlog/proof.ts';
-import { makeBundle } from '../../src/verify/trust/bundle.ts';
-import { isoTime } from '../../src/verify/trust/entry-rules.ts';
-import { verifyBundle } from '../../src/verify/trust/verify.ts';
-import { mlDsaKey } from '../../src/witness/keys/ml-dsa.ts';
-import { DAY_MS, World } from '../verify/trust/world.ts';
+import { makeBundle } from '../../src/protocol/trust/bundle.ts';
+import { isoTime } from '../../src/protocol/trust/entry-rules.ts';
+import { verifyBundle } from '../../src/protocol/trust/verify.ts';
+import { mlDsaKey } from '../../src/transparency/witness/keys/ml-dsa.ts';
+import { DAY_MS, World } from '../protocol/trust/world.ts';
 
 const DEBIAN = '/usr/bin/python3';
 const NEWER = join(import.meta.dirname, '../../node_modules/.cryptography/bin/python3');

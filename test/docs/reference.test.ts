@@ -6,13 +6,13 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { EXIT_CODES } from '../../src/cli/report.ts';
-import * as node from '../../src/core/config.ts';
-import { deploymentSchema } from '../../src/deployment/schema.ts';
-import * as exchange from '../../src/exchange/config.ts';
+import { EXIT_CODES } from '../../src/platform/terminal/report.ts';
+import * as node from '../../src/node/core/config.ts';
+import { deploymentSchema } from '../../src/operator/deployment/schema.ts';
+import * as exchange from '../../src/node/exchange/config.ts';
 import { operatorConfigSchema } from '../../src/operator/config.ts';
 import { codes } from '../../src/protocol/base/errors.ts';
-import * as witness from '../../src/witness/config.ts';
+import * as witness from '../../src/transparency/witness/config.ts';
 import { configurationList } from '../project/configuration.ts';
 import { codeBlocks, ROOT, readPage } from './pages.ts';
 

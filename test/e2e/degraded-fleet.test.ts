@@ -7,7 +7,7 @@ import { spawn } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import type { AccountStatus } from '../../src/device/account/status.ts';
+import type { AccountStatus } from '../../src/backup/device/account/status.ts';
 import { Device } from '../cli/person.ts';
 import { sample } from '../sweep.ts';
 import { TestFleet } from './fleet.ts';
@@ -186,7 +186,7 @@ function startLiar(node: number): Promise<unknown> {
   for (const name of ['src', 'package.json'])
     cpSync(join(project, name), join(copy, name), { recursive: true });
   symlinkSync(join(project, 'node_modules'), join(copy, 'node_modules'));
-  const file = join(copy, 'src/core/driver.ts');
+  const file = join(copy, 'src/node/core/driver.ts');
   const honest = readFileSync(file, 'utf8');
   const lying = honest.replace(/return evaluateShare\(.*\);/, 'return element;');
   expect(lying).not.toBe(honest);

@@ -6,7 +6,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { AccountStatus } from '../../src/device/account/status.ts';
+import type { AccountStatus } from '../../src/backup/device/account/status.ts';
 import { Device } from '../cli/person.ts';
 import { TestFleet, waitingForAll, withTenant } from './fleet.ts';
 

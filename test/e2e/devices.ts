@@ -8,8 +8,8 @@ import { launchBrowsers, STILL } from '../../scripts/pages/browser.ts';
 import { encrypt } from '../../src/backup/format/age.ts';
 import { type BackupKey, recipientOf } from '../../src/backup/format/key.ts';
 import { writeTar } from '../../src/backup/format/tar/write.ts';
-import type { StoreFields } from '../../src/web/vault/files/store.ts';
-import { texts } from '../../src/web/vault/texts.ts';
+import type { StoreFields } from '../../src/backup/web/files/store.ts';
+import { texts } from '../../src/backup/web/texts.ts';
 
 const BUSY_MS = 120_000;
 

@@ -4,10 +4,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { promisify } from 'node:util';
-import { encodeRow } from '../../src/core/store/row.ts';
-import { RecordSealer } from '../../src/core/store/sealed-record.ts';
-import { Sealer } from '../../src/core/store/sealer.ts';
-import type { SlotRow } from '../../src/core/store/tables.ts';
+import { encodeRow } from '../../src/node/core/store/row.ts';
+import { RecordSealer } from '../../src/node/core/store/sealed-record.ts';
+import { Sealer } from '../../src/node/core/store/sealer.ts';
+import type { SlotRow } from '../../src/node/core/store/tables.ts';
 import { type Id, toHex } from '../../src/protocol/base/bytes.ts';
 import type { SlotEvent } from '../../src/protocol/quorum/record.ts';
 

@@ -13,7 +13,7 @@ import {
   type Member,
   memberOf,
   requireLayout,
-} from '../../src/ceremony/development/layout.ts';
+} from '../../src/operator/ceremony/development/layout.ts';
 import {
   type ClientOptions,
   DEFAULT_POLICY,
@@ -26,11 +26,11 @@ import {
   Secret,
 } from '../../src/client/index.ts';
 import { fetchWith, nativeArgon2id } from '../../src/client/node/index.ts';
-import type { ConfigFile } from '../../src/core/config.ts';
-import { createFleet } from '../../src/dev/fleet/create.ts';
-import { logTail, pidOf, stop } from '../../src/dev/fleet/processes.ts';
-import { startFleet, startMember, stopFleet } from '../../src/dev/fleet/start.ts';
-import { type FleetStatus, fleetStatus } from '../../src/dev/fleet/status.ts';
+import type { ConfigFile } from '../../src/node/core/config.ts';
+import { createFleet } from '../../src/operator/dev/fleet/create.ts';
+import { logTail, pidOf, stop } from '../../src/operator/dev/fleet/processes.ts';
+import { startFleet, startMember, stopFleet } from '../../src/operator/dev/fleet/start.ts';
+import { type FleetStatus, fleetStatus } from '../../src/operator/dev/fleet/status.ts';
 import { multiplyWithOpenSsl } from '../../src/platform/openssl/multiply.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import { clientKeyJwk } from '../../src/protocol/registration/client-key.ts';

@@ -12,7 +12,7 @@ import {
   type Vault,
 } from '../../src/client/index.ts';
 import { connect, fileStorage, nativeArgon2id } from '../../src/client/node/index.ts';
-import { recoverKey } from '../../src/device/account/recovery.ts';
+import { recoverKey } from '../../src/backup/device/account/recovery.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import type { Argon2idParameters } from '../../src/protocol/registration/kdf.ts';
 import { SoftwareAuthenticator } from '../client/authenticator.ts';

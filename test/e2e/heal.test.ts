@@ -8,7 +8,7 @@ import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { inheritedEnvironment, MAIN, requireLayout } from '../../src/ceremony/development/layout.ts';
+import { inheritedEnvironment, MAIN, requireLayout } from '../../src/operator/ceremony/development/layout.ts';
 import { normalisePasscode, PASSCODE, Secret } from '../../src/client/index.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { holdfast } from '../cli/holdfast.ts';

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { PASSCODE } from '../../src/client/index.ts';
-import type { AccountStatus } from '../../src/device/account/status.ts';
+import type { AccountStatus } from '../../src/backup/device/account/status.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import type { Ran } from '../cli/holdfast.ts';
 import { Device } from '../cli/person.ts';

@@ -9,7 +9,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { memberOf, requireLayout } from '../../src/ceremony/development/layout.ts';
+import { memberOf, requireLayout } from '../../src/operator/ceremony/development/layout.ts';
 import {
   choosePasscode,
   clientKeyJwk,
@@ -22,8 +22,8 @@ import {
   VaultClient,
 } from '../../src/client/index.ts';
 import { fetchWith, nativeArgon2id, type Web } from '../../src/client/node/index.ts';
-import { stop as stopMember } from '../../src/dev/fleet/processes.ts';
-import { startMember, stopFleet } from '../../src/dev/fleet/start.ts';
+import { stop as stopMember } from '../../src/operator/dev/fleet/processes.ts';
+import { startMember, stopFleet } from '../../src/operator/dev/fleet/start.ts';
 import { ran } from '../cli/holdfast.ts';
 import { Device, type Secrets } from '../cli/person.ts';
 import { bindConsumer, runConsumer, STEPS } from '../compat/consumers.ts';

@@ -6,10 +6,10 @@
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { requireLayout } from '../../src/ceremony/development/layout.ts';
-import { SOFTHSM_MODULE } from '../../src/ceremony/token/locations.ts';
-import type { FleetStatus } from '../../src/dev/fleet/status.ts';
-import type { Report } from '../../src/verify/audit/report.ts';
+import { requireLayout } from '../../src/operator/ceremony/development/layout.ts';
+import { SOFTHSM_MODULE } from '../../src/hsm/provisioning/locations.ts';
+import type { FleetStatus } from '../../src/operator/dev/fleet/status.ts';
+import type { Report } from '../../src/transparency/audit/report.ts';
 import { holdfast, holdfastJson } from '../cli/holdfast.ts';
 import { Device, type Secrets } from '../cli/person.ts';
 import { checkOut, isCommit } from './earlier-releases.ts';

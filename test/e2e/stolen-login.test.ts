@@ -12,10 +12,10 @@ import {
   UNLIMITED_GUESSES,
 } from '../../src/client/index.ts';
 import { ownerOf } from '../../src/client/open-secret.ts';
-import { pendingAnnouncements } from '../../src/device/account/account.ts';
+import { pendingAnnouncements } from '../../src/backup/device/account/account.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { Device } from '../cli/person.ts';
-import { TwoFleets } from '../device/two-fleets.ts';
+import { TwoFleets } from '../backup/device/two-fleets.ts';
 import { QUICK, type TestFleet } from './fleet.ts';
 
 let fleets: TwoFleets;

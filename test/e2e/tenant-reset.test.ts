@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import type { AccountStatus } from '../../src/device/account/status.ts';
+import type { AccountStatus } from '../../src/backup/device/account/status.ts';
 import { holdfast } from '../cli/holdfast.ts';
 import { Device } from '../cli/person.ts';
 import { TestFleet, waitingForAll, withTenant } from './fleet.ts';

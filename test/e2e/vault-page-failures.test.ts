@@ -18,8 +18,8 @@ import {
   RECOVERY_CODE,
   Secret,
 } from '../../src/client/index.ts';
-import { texts } from '../../src/web/vault/texts.ts';
-import { TwoFleets } from '../device/two-fleets.ts';
+import { texts } from '../../src/backup/web/texts.ts';
+import { TwoFleets } from '../backup/device/two-fleets.ts';
 import { cutActivation, Devices, heading, press, strangersArchive, type } from './devices.ts';
 import { guessWrongly } from './guess.ts';
 import { giveOtherValues, SecurityKey } from './security-key.ts';

@@ -7,7 +7,7 @@ import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vite
 import { buildVaultPage } from '../../scripts/pages/vault.ts';
 import { choosePasscode, signIn, writeDown } from '../../scripts/pages/vault-steps.ts';
 import { RECOVERY_CODE, readRecoveryCode } from '../../src/client/index.ts';
-import { texts } from '../../src/web/vault/texts.ts';
+import { texts } from '../../src/backup/web/texts.ts';
 import { Device } from '../cli/person.ts';
 import { cutActivation, Devices, heading, press, type } from './devices.ts';
 import { TestFleet } from './fleet.ts';

@@ -13,11 +13,11 @@ import { buildVaultPage } from '../../scripts/pages/vault.ts';
 import { choosePasscode, protect, signIn, signInHere } from '../../scripts/pages/vault-steps.ts';
 import { parseVersionName } from '../../src/backup/storage/version-name.ts';
 import { normalisePasscode, PASSCODE, Secret } from '../../src/client/index.ts';
-import { texts } from '../../src/web/vault/texts.ts';
+import { texts } from '../../src/backup/web/texts.ts';
 import { startProxy } from '../backup/s3/location.ts';
 import { startStore, storeInstalled } from '../backup/s3/object-store.ts';
 import { Device } from '../cli/person.ts';
-import { faultsOf } from '../web/axe.ts';
+import { faultsOf } from './web/axe.ts';
 import {
   cutActivation,
   Devices,

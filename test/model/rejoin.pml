@@ -6,7 +6,7 @@
  * spin searches for an endless run in which one does not (an acceptance cycle). It assumes only weak fairness: a
  * process that can always take a step takes one. No token forgets a vote here: guesses.pml shows what happens then.
  *
- * The names are those of src/core/tasks/rejoin.ts. liveness.test.ts runs this, and breaks one rule at a time (FAULT).
+ * The names are those of src/node/core/tasks/rejoin.ts. liveness.test.ts runs this, and breaks one rule at a time (FAULT).
  */
 #ifndef FAULT
 #define FAULT 0

@@ -1,12 +1,12 @@
 /**
  * Assertions made by hand, and forged: what a node takes for the registered passkey
- * (src/core/login/passkey-assertion.ts).
+ * (src/node/core/login/passkey-assertion.ts).
  */
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { expect, it } from 'vitest';
 import { createPasskey } from '../../src/client/create-passkey.ts';
 import { getAssertion } from '../../src/client/webauthn.ts';
-import { verifyAssertion } from '../../src/core/login/passkey-assertion.ts';
+import { verifyAssertion } from '../../src/node/core/login/passkey-assertion.ts';
 import {
   decodeCredential,
   type PasskeyCredential,

@@ -1,12 +1,12 @@
 /**
  * A node judges each bundle of its peers once, and one peer's failure does not stop it from asking the next
- * (src/server/tasks/bundle.ts).
+ * (src/node/server/tasks/bundle.ts).
  */
 import { afterEach, expect, it } from 'vitest';
 import type { Loop } from '../../src/platform/loop.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import { type Code, HoldfastError } from '../../src/protocol/base/errors.ts';
-import { startBundleTask } from '../../src/server/tasks/bundle.ts';
+import { startBundleTask } from '../../src/node/server/tasks/bundle.ts';
 
 const [a, b] = ['a', 'b'].map((letter) => letter.repeat(64) as Id) as [Id, Id];
 let loop: Loop | undefined;

@@ -3,11 +3,11 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { type ConfigFile, readConfig } from '../../src/core/config.ts';
-import { readPin } from '../../src/core/pin/pin.ts';
+import { type ConfigFile, readConfig } from '../../src/node/core/config.ts';
+import { readPin } from '../../src/hsm/pin/pin.ts';
 import { toBase64url } from '../../src/protocol/base/bytes.ts';
 import { refused } from '../refusal.ts';
-import { newClientKey } from '../server/http/passes.ts';
+import { newClientKey } from './server/http/passes.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-config-'));
 afterAll(() => rmSync(folder, { recursive: true }));

@@ -6,7 +6,7 @@ import { gather } from '../../src/protocol/quorum/coordinator/gather.ts';
 import type { StatementRequest } from '../../src/protocol/quorum/member/handler.ts';
 import type { MemberPort } from '../../src/protocol/quorum/ports.ts';
 import { type Reply, refuse } from '../../src/protocol/quorum/requests.ts';
-import { type MemberAccess, runConversation } from '../../src/server/conversation.ts';
+import { type MemberAccess, runConversation } from '../../src/node/server/conversation.ts';
 
 const ids = ['a', 'b', 'c'].map((letter) => letter.repeat(64) as Id);
 const [a, b, c] = ids as [Id, Id, Id];

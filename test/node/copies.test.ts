@@ -3,16 +3,16 @@ import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { certifySpare } from '../../src/ceremony/token/certify-spare.ts';
-import { drillSpare } from '../../src/ceremony/token/drill.ts';
-import { enterEpoch } from '../../src/core/incarnation.ts';
-import { openToken } from '../../src/core/pkcs11/index.ts';
+import { openToken } from '../../src/hsm/pkcs11/token.ts';
+import { certifySpare } from '../../src/hsm/provisioning/certify-spare.ts';
+import { drillSpare } from '../../src/hsm/provisioning/drill.ts';
+import { enterEpoch } from '../../src/node/core/incarnation.ts';
+import { exportCopies, serveCopies } from '../../src/node/server/copies-export.ts';
+import { KnownSpares } from '../../src/node/server/spares.ts';
 import { servePages } from '../../src/platform/http/metrics.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
-import { type Succession, verifySuccession } from '../../src/protocol/fleet/succession.ts';
+import { type Succession, verifySuccession } from '../../src/protocol/codec/succession.ts';
 import { copiesIn } from '../../src/protocol/quorum/copies.ts';
-import { exportCopies, serveCopies } from '../../src/server/copies-export.ts';
-import { KnownSpares } from '../../src/server/spares.ts';
 import { TestFleet } from './fleet.ts';
 import { Person, POLICY } from './person.ts';
 

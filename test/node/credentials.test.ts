@@ -2,9 +2,9 @@
 
 import { X509Certificate } from 'node:crypto';
 import { afterEach, expect, it, vi } from 'vitest';
-import { issueLeaf } from '../../src/core/tls.ts';
-import { leafCredentials } from '../../src/server/peers/credentials.ts';
-import { newFleet, signWith } from '../server/http/fleet.ts';
+import { issueLeaf } from '../../src/node/core/tls.ts';
+import { leafCredentials } from '../../src/node/server/peers/credentials.ts';
+import { newFleet, signWith } from './server/http/fleet.ts';
 
 const DAY_MS = 86_400_000;
 afterEach(() => {

@@ -1,7 +1,7 @@
-/** How often one device may guess at a recovery code (src/core/device-rate-limit.ts). */
+/** How often one device may guess at a recovery code (src/node/core/device-rate-limit.ts). */
 import { expect, it } from 'vitest';
-import { DeviceRateLimit } from '../../src/core/device-rate-limit.ts';
-import { anyId } from '../server/store/records.ts';
+import { DeviceRateLimit } from '../../src/node/core/device-rate-limit.ts';
+import { anyId } from './server/store/records.ts';
 
 const [slot, thief, owner] = [anyId(), anyId(), anyId()];
 

@@ -1,7 +1,7 @@
-/** When a slot needs the attention of a node's tasks (src/core/due-slots.ts). */
+/** When a slot needs the attention of a node's tasks (src/node/core/due-slots.ts). */
 import { expect, it } from 'vitest';
-import { nextDueAction } from '../../src/core/due-slots.ts';
-import { anyId, anyRecord } from '../server/store/records.ts';
+import { nextDueAction } from '../../src/node/core/due-slots.ts';
+import { anyId, anyRecord } from './server/store/records.ts';
 
 const DAY_MS = 86_400_000;
 const now = { wallMs: 1_800_000_000_000, run: 'since the last start', steadyMs: 0 };

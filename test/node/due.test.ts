@@ -1,9 +1,9 @@
 /**
  * The task that locks slots and erases shares. What it cannot do now holds up nothing else
- * (src/core/tasks/due.ts).
+ * (src/node/core/tasks/due.ts).
  */
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { dueTask } from '../../src/core/tasks/due.ts';
+import { dueTask } from '../../src/node/core/tasks/due.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import { refuse } from '../../src/protocol/quorum/requests.ts';
 import { codeOf } from '../refusal.ts';

@@ -3,9 +3,9 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { Tables } from '../../src/core/store/tables.ts';
-import { healing } from '../../src/server/healing.ts';
-import { sqliteTables } from '../../src/server/store/sqlite.ts';
+import type { Tables } from '../../src/node/core/store/tables.ts';
+import { healing } from '../../src/node/server/healing.ts';
+import { sqliteTables } from '../../src/node/server/store/sqlite.ts';
 
 let folder = '';
 const counts = { slots: 3, quarantined: false };

@@ -1,7 +1,7 @@
 /** A core and its server in one process. They call each other directly, without a socket. */
-import { Core, type CoreParts } from '../../src/core/core.ts';
-import type { ServerPort } from '../../src/core/ports.ts';
-import { NodeService, type ServiceParts } from '../../src/server/service.ts';
+import { Core, type CoreParts } from '../../src/node/core/core.ts';
+import type { ServerPort } from '../../src/node/core/ports.ts';
+import { NodeService, type ServiceParts } from '../../src/node/server/service.ts';
 
 export type NodeParts = Omit<CoreParts, 'server'> & Omit<ServiceParts, 'core'>;
 

@@ -1,8 +1,8 @@
-/** The nonces of a node for assertions by passkeys (src/core/login/passkey-nonces.ts). */
+/** The nonces of a node for assertions by passkeys (src/node/core/login/passkey-nonces.ts). */
 import { beforeEach, expect, it } from 'vitest';
-import { PasskeyNonces } from '../../src/core/login/passkey-nonces.ts';
+import { PasskeyNonces } from '../../src/node/core/login/passkey-nonces.ts';
 import { refused } from '../refusal.ts';
-import { anyId } from '../server/store/records.ts';
+import { anyId } from './server/store/records.ts';
 
 const [account, device, element, other] = [anyId(), anyId(), anyId(), anyId()];
 let now = 5;

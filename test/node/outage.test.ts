@@ -7,10 +7,10 @@ import { Agent, request } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
-import { type FleetLayout, type Member, requireLayout } from '../../src/ceremony/development/layout.ts';
-import type { ConfigFile } from '../../src/core/config.ts';
-import { createFleet } from '../../src/dev/fleet/create.ts';
-import { Shim } from '../core/pkcs11/faults/shim.ts';
+import { type FleetLayout, type Member, requireLayout } from '../../src/operator/ceremony/development/layout.ts';
+import type { ConfigFile } from '../../src/node/core/config.ts';
+import { createFleet } from '../../src/operator/dev/fleet/create.ts';
+import { Shim } from '../hsm/pkcs11/faults/shim.ts';
 import { offline } from './offline.ts';
 import { endAll, Node, until } from './process.ts';
 

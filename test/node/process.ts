@@ -2,7 +2,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { childrenOf } from '../../scripts/bench/proc.ts';
-import { inheritedEnvironment, MAIN, type Member } from '../../src/ceremony/development/layout.ts';
+import { inheritedEnvironment, MAIN, type Member } from '../../src/operator/ceremony/development/layout.ts';
 
 const running = new Set<Node>();
 

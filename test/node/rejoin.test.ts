@@ -1,12 +1,12 @@
 /**
  * After its start a node asks the others about its own past, and makes no statements before that
- * (src/core/tasks/rejoin.ts).
+ * (src/node/core/tasks/rejoin.ts).
  */
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { ServerPort } from '../../src/core/ports.ts';
-import type { Readmission } from '../../src/core/readmission.ts';
-import { rejoinTask } from '../../src/core/tasks/rejoin.ts';
+import type { ServerPort } from '../../src/node/core/ports.ts';
+import type { Readmission } from '../../src/node/core/readmission.ts';
+import { rejoinTask } from '../../src/node/core/tasks/rejoin.ts';
 import { NO_ID } from '../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import type { Membership } from '../../src/protocol/quorum/effects.ts';

@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import type { Holding } from '../../src/protocol/quorum/ports.ts';
-import { countShares, type InventoryOf } from '../../src/server/share-counts.ts';
+import { countShares, type InventoryOf } from '../../src/node/server/share-counts.ts';
 import { TestFleet } from './fleet.ts';
 import { Person } from './person.ts';
 

@@ -3,18 +3,18 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { OwnSuccession } from '../../src/core/incarnation.ts';
-import { issueLeaf } from '../../src/core/tls.ts';
+import { OwnSuccession } from '../../src/node/core/incarnation.ts';
+import { issueLeaf } from '../../src/node/core/tls.ts';
+import { connectPeers } from '../../src/node/server/peers/client.ts';
+import { comparePeerClocks } from '../../src/node/server/peers/clock-skew.ts';
+import { startPeerListener } from '../../src/node/server/peers/listener.ts';
+import { KnownSpares, sparesTask } from '../../src/node/server/spares.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import type { TlsCredentials } from '../../src/platform/tls/credentials.ts';
 import { NO_ID } from '../../src/protocol/base/bytes.ts';
+import { encodeSuccession, successionFileName } from '../../src/protocol/codec/succession.ts';
 import type { FleetEntry } from '../../src/protocol/fleet/entry.ts';
-import { encodeSuccession, successionFileName } from '../../src/protocol/fleet/succession.ts';
 import { keyId } from '../../src/protocol/statements/signed.ts';
-import { connectPeers } from '../../src/server/peers/client.ts';
-import { comparePeerClocks } from '../../src/server/peers/clock-skew.ts';
-import { startPeerListener } from '../../src/server/peers/listener.ts';
-import { KnownSpares, sparesTask } from '../../src/server/spares.ts';
 import { refused } from '../refusal.ts';
 import {
   credentialsOf,
@@ -25,9 +25,9 @@ import {
   type TestNode,
   unpublished,
   vaultOf,
-} from '../server/http/fleet.ts';
-import { newIssuer, passesWith } from '../server/http/passes.ts';
-import { successorsOf } from '../server/http/successors.ts';
+} from './server/http/fleet.ts';
+import { newIssuer, passesWith } from './server/http/passes.ts';
+import { successorsOf } from './server/http/successors.ts';
 
 const { fleet, nodes } = newFleet();
 const [one, two, three] = nodes as [TestNode, TestNode, TestNode];

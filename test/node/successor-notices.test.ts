@@ -8,14 +8,14 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { Notices } from '../../src/dev/accounts/notices.ts';
+import { Notices } from '../../src/operator/dev/accounts/notices.ts';
 import { signedHeaders } from '../../src/platform/http/message-signatures.ts';
 import { NO_ID, toBase64url } from '../../src/protocol/base/bytes.ts';
 import { makeEntry } from '../../src/protocol/fleet/entry.ts';
 import { entryFleet } from '../protocol/fleet/entries.ts';
 import { refused } from '../refusal.ts';
-import { newFleet } from '../server/http/fleet.ts';
-import { successorsOf } from '../server/http/successors.ts';
+import { newFleet } from './server/http/fleet.ts';
+import { successorsOf } from './server/http/successors.ts';
 
 const { fleet, nodes } = newFleet();
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-notices-'));

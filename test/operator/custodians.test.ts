@@ -15,16 +15,16 @@ import {
   membersOf,
   requireLayout,
   tokenEnvironment,
-} from '../../src/ceremony/development/layout.ts';
-import { createFleet } from '../../src/dev/fleet/create.ts';
-import { start, stop } from '../../src/dev/fleet/processes.ts';
-import { fleetStatus } from '../../src/dev/fleet/status.ts';
+} from '../../src/operator/ceremony/development/layout.ts';
+import { createFleet } from '../../src/operator/dev/fleet/create.ts';
+import { start, stop } from '../../src/operator/dev/fleet/processes.ts';
+import { fleetStatus } from '../../src/operator/dev/fleet/status.ts';
 import { parseVkey } from '../../src/protocol/tlog/vkey.ts';
-import { assembleRoot, makeRoot } from '../../src/verify/trust/make-root.ts';
-import { CeremonyProcess } from '../ceremony/ceremony-process.ts';
+import { assembleRoot, makeRoot } from '../../src/protocol/trust/make-root.ts';
+import { CeremonyProcess } from './ceremony/ceremony-process.ts';
 import { holdfast, MAIN } from '../cli/holdfast.ts';
 import { end } from '../end.ts';
-import { rootKey } from '../verify/trust/world.ts';
+import { rootKey } from '../protocol/trust/world.ts';
 
 const BUSY_MS = 600_000;
 const CEREMONY = 'keys of both sides';

@@ -1,5 +1,5 @@
 /**
- * An operator's context in the world of test/verify/trust. Its log and its nodes answer in this process,
+ * An operator's context in the world of test/protocol/trust. Its log and its nodes answer in this process,
  * honestly unless a test says otherwise. The operator's state is a real folder. Every call is counted, and
  * any call can be the last.
  */
@@ -23,9 +23,9 @@ import {
   signNote,
 } from '../../src/protocol/tlog/note.ts';
 import { encodeEntries, tileBytes } from '../../src/protocol/tlog/tile.ts';
-import { openRoot } from '../../src/verify/trust/root-chain.ts';
-import { entryText, nodeStatement, parseSignedEntry, signerOf } from '../../src/verify/trust/signed-entry.ts';
-import { goodFleet, NOW_MS, signAsNode, World } from '../verify/trust/world.ts';
+import { openRoot } from '../../src/protocol/trust/root-chain.ts';
+import { entryText, nodeStatement, parseSignedEntry, signerOf } from '../../src/protocol/trust/signed-entry.ts';
+import { goodFleet, NOW_MS, signAsNode, World } from '../protocol/trust/world.ts';
 
 export class Interrupted extends Error {}
 

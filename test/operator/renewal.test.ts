@@ -8,12 +8,13 @@ import { spkiOf } from '../../src/platform/x509.ts';
 import { fromBase64url } from '../../src/protocol/base/bytes.ts';
 import { verifyP256 } from '../../src/protocol/registration/unlock.ts';
 import { hash } from '../../src/protocol/statements/signed.ts';
-import { auditBundle } from '../../src/verify/audit/bundle.ts';
-import { Replay } from '../../src/verify/audit/replay.ts';
-import { parseRoot } from '../../src/verify/trust/root.ts';
-import { requireTrusted, verifyBundle } from '../../src/verify/trust/verify.ts';
+import { auditBundle } from '../../src/transparency/audit/bundle.ts';
+import { Replay } from '../../src/transparency/audit/replay.ts';
+import { parseRoot } from '../../src/protocol/trust/root.ts';
+import { verifyBundle } from '../../src/protocol/trust/verify.ts';
+import { requireTrusted } from '../../src/protocol/trust/verdict.ts';
 import { publicKey } from '../protocol/fleet/entries.ts';
-import { DAY_MS } from '../verify/trust/world.ts';
+import { DAY_MS } from '../protocol/trust/world.ts';
 import { planned, TestOperator } from './in-process-context.ts';
 
 let at: TestOperator;

@@ -1,6 +1,6 @@
 /** Entries follow spares and replacements, and nobody but a node's own tokens can name them. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { readmissionIn } from '../../src/core/readmission.ts';
+import { readmissionIn } from '../../src/node/core/readmission.ts';
 import { mergeSuccessions } from '../../src/operator/publish/draft.ts';
 import { publish } from '../../src/operator/publish/publish.ts';
 import { type Id, NO_ID, toBase64url } from '../../src/protocol/base/bytes.ts';
@@ -12,12 +12,13 @@ import {
 } from '../../src/protocol/fleet/entry.ts';
 import { destroyedStatement } from '../../src/protocol/fleet/tokens.ts';
 import { linkStatement } from '../../src/protocol/statements/chain.ts';
-import { auditBundle } from '../../src/verify/audit/bundle.ts';
-import { checkNodeSignatures } from '../../src/verify/trust/entry-checks.ts';
-import { checkAbsent, checkSuccessions } from '../../src/verify/trust/entry-rules.ts';
-import { requireTrusted, verifyBundle } from '../../src/verify/trust/verify.ts';
+import { auditBundle } from '../../src/transparency/audit/bundle.ts';
+import { checkNodeSignatures } from '../../src/protocol/trust/entry-checks.ts';
+import { checkAbsent, checkSuccessions } from '../../src/protocol/trust/entry-rules.ts';
+import { verifyBundle } from '../../src/protocol/trust/verify.ts';
+import { requireTrusted } from '../../src/protocol/trust/verdict.ts';
 import { publicKey } from '../protocol/fleet/entries.ts';
-import { goodFleet, honestNode, signAsNode, without } from '../verify/trust/world.ts';
+import { goodFleet, honestNode, signAsNode, without } from '../protocol/trust/world.ts';
 import { ATTESTATION, planned, TestOperator } from './in-process-context.ts';
 
 const fleet = planned();

@@ -19,8 +19,8 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { requireLayout } from '../../src/ceremony/development/layout.ts';
-import type { FleetStatus } from '../../src/dev/fleet/status.ts';
+import { requireLayout } from '../../src/operator/ceremony/development/layout.ts';
+import type { FleetStatus } from '../../src/operator/dev/fleet/status.ts';
 import { install, tarball } from './installed.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-command-'));

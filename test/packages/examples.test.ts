@@ -15,7 +15,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import type * as C from '${PROJECT}/src/client/index.ts';
-import type * as V from '${PROJECT}/src/verify/index.ts';
+import type * as V from '${PROJECT}/src/transparency/index.ts';
 import type { Id, Known, Memo } from '${PROJECT}/src/client/index.ts';
 declare const line: string, text: string, old: string, mine: string, theirs: string, url: string, urls: string[];
 declare const key: Uint8Array, bytes: Uint8Array, signature: Uint8Array, backup: Uint8Array;
@@ -58,9 +58,9 @@ it('every example in a docstring compiles', async () => {
       imports.set(name, `import { ${name} } from '${entry}';`);
 
   const files = globSync('src/**/*.ts', { cwd: PROJECT }).filter((file) => examplesIn(file).length > 0);
-  expect(files).toEqual(expect.arrayContaining(['src/client/vault-client.ts', 'src/verify/trust/verify.ts']));
+  expect(files).toEqual(expect.arrayContaining(['src/client/vault-client.ts', 'src/protocol/trust/verify.ts']));
   for (const file of files) {
-    const given = file.startsWith('src/verify/') ? GIVEN_TO_VERIFY : GIVEN_TO_CLIENT;
+    const given = /^src\/(transparency|protocol\/trust)\//.test(file) ? GIVEN_TO_VERIFY : GIVEN_TO_CLIENT;
     const program = [
       ...imports.values(),
       GIVEN,

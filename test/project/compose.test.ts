@@ -17,11 +17,11 @@ import {
   type Member,
   membersOf,
   requireLayout,
-} from '../../src/ceremony/development/layout.ts';
-import { freePorts } from '../../src/ceremony/development/ports.ts';
-import { type Config, readConfig } from '../../src/core/config.ts';
-import { readAccountsConfig } from '../../src/dev/accounts/config.ts';
-import { createFleet } from '../../src/dev/fleet/create.ts';
+} from '../../src/operator/ceremony/development/layout.ts';
+import { freePorts } from '../../src/operator/ceremony/development/ports.ts';
+import { type Config, readConfig } from '../../src/node/core/config.ts';
+import { readAccountsConfig } from '../../src/operator/dev/accounts/config.ts';
+import { createFleet } from '../../src/operator/dev/fleet/create.ts';
 import { holdfast, MAIN } from '../cli/holdfast.ts';
 import { end } from '../end.ts';
 

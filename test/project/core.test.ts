@@ -3,11 +3,12 @@
  * `npm run core` prints the counts.
  * @suite quick
  */
+import { linkedCopy } from '../../scripts/packages/link.ts';
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { expect, test } from 'vitest';
+import { afterAll, expect, test } from 'vitest';
 import { coreFiles, linesIn, packageOf } from '../../scripts/release/core.ts';
 
 /** With comments and blank lines. Lower it when the core shrinks. */
@@ -26,14 +27,12 @@ const PACKAGES = [
 
 /** A path that ends in a slash allows the files of that folder, but not its subfolders. */
 const OURS = [
-  'src/cli/core.ts',
-  'src/cli/error-codes.ts',
-  'src/cli/error-text.ts',
-  'src/cli/foreground.ts',
+  'src/node/cli/core.ts',
+  'src/platform/terminal/error-codes.ts',
+  'src/platform/terminal/error-text.ts',
+  'src/hsm/foreground.ts',
   'src/cli/main.ts',
-  'src/cli/report.ts',
-  'src/compat/config.ts',
-  'src/compat/first-release.ts',
+  'src/platform/terminal/report.ts',
   'src/platform/',
   'src/platform/files/',
   'src/platform/http/message-signatures.ts',
@@ -51,10 +50,12 @@ const OURS = [
   'src/protocol/registration/',
   'src/protocol/statements/',
   'src/protocol/tlog/',
-  'src/verify/trust/',
+  'src/protocol/trust/',
 ];
 
-const root = join(import.meta.dirname, '../..');
+/** What a release runs: the sources, with each import leading to the file that has the name. */
+const root = linkedCopy(join(import.meta.dirname, '../..'));
+afterAll(() => rmSync(root, { recursive: true }));
 const files = coreFiles(root, 'ts');
 const ours = files.filter((file) => packageOf(file) === undefined);
 
@@ -63,9 +64,9 @@ test('the core loads exactly the allowed packages, with those that they load', (
   expect([...folders].map((folder) => folder.replace('node_modules/', '')).sort()).toEqual(PACKAGES);
 });
 
-test('the core loads only its own folder and the allowed files of others', () => {
+test('the core loads only its own folders and the allowed files of others', () => {
   const isAllowed = (file: string) =>
-    file.startsWith('src/core/') || [file, `${dirname(file)}/`].some((path) => OURS.includes(path));
+    /^src\/(node\/core|hsm\/(counters|pin|pkcs11))\//.test(file) || [file, `${dirname(file)}/`].some((path) => OURS.includes(path));
   expect(ours.filter((file) => !isAllowed(file))).toEqual([]);
 });
 
@@ -84,17 +85,17 @@ test('Node loads no other file for the core and its threads', () => {
   const program = `
     import { registerHooks } from 'node:module';
     registerHooks({ load: (url, context, next) => (console.log(url), next(url, context)) });
-    await import('./src/cli/core.ts');
-    await import('./src/core/main.ts');
+    await import('./src/node/cli/core.ts');
+    await import('./src/node/core/main.ts');
     // It refuses to run outside of a thread, but only after its imports.
-    await import('./src/core/pkcs11/worker.ts').catch(() => undefined);`;
-  const urls = execFileSync(process.execPath, ['--input-type=module', '--eval', program], {
+    await import('./src/hsm/pkcs11/worker.ts').catch(() => undefined);`;
+  const urls = execFileSync(process.execPath, ['--preserve-symlinks', '--input-type=module', '--eval', program], {
     cwd: root,
     encoding: 'utf8',
   });
   const loaded = (urls.match(/^file:.*/gm) ?? []).map((url) => relative(root, fileURLToPath(url)));
   expect(loaded).toEqual(
-    expect.arrayContaining(['src/core/counters/open.ts', 'node_modules/pkcs11js/index.js']),
+    expect.arrayContaining(['src/hsm/counters/open.ts', 'node_modules/pkcs11js/index.js']),
   );
   expect(loaded.filter((file) => !files.includes(file))).toEqual([]);
 });

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { EXIT } from '../../src/cli/report.ts';
+import { EXIT } from '../../src/platform/terminal/report.ts';
 
 const project = join(import.meta.dirname, '../..');
 const fileOf = (part: string) => join(project, `deploy/holdfast-${part}.service`);
@@ -16,7 +16,7 @@ test.each(['node', 'core'])('the unit does not restart a %s whose PIN was refuse
 
 test.each(UNITS)('the unit of the %s starts the launcher with options that it has', (part) => {
   const [, args] = /launch\.ts \\\n(.*)$/m.exec(unitOf(part))!;
-  const launcher = readFileSync(join(project, 'src/release/launch.ts'), 'utf8');
+  const launcher = readFileSync(join(project, 'src/node/release/launch.ts'), 'utf8');
   for (const [, option] of args!.split(' -- ')[0]!.matchAll(/--([a-z]+)/g))
     expect(launcher).toContain(`${option}: {`);
   const command = part === 'node' ? 'start' : part;

@@ -9,8 +9,8 @@ import { get } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { MAIN, type Member, requireLayout } from '../../src/ceremony/development/layout.ts';
-import { createFleet } from '../../src/dev/fleet/create.ts';
+import { MAIN, type Member, requireLayout } from '../../src/operator/ceremony/development/layout.ts';
+import { createFleet } from '../../src/operator/dev/fleet/create.ts';
 import { end } from '../end.ts';
 import { offline } from '../node/offline.ts';
 

@@ -1,7 +1,7 @@
 /**
  * Each format names its version, or refuses what it does not know. So this release refuses what another one
- * wrote, and says so. Stores: test/server/store/store.test.ts. Manifests: test/release. The custodians' desk:
- * test/core/pin.
+ * wrote, and says so. Stores: test/node/server/store/store.test.ts. Manifests: test/node/release. The custodians' desk:
+ * test/hsm/pin.
  */
 
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -9,12 +9,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, test } from 'vitest';
-import { parseTranscript } from '../../src/ceremony/transcript/transcript.ts';
-import { readConfig } from '../../src/core/config.ts';
+import { parseTranscript } from '../../src/operator/ceremony/transcript/transcript.ts';
+import { readConfig } from '../../src/node/core/config.ts';
 import { NO_ID } from '../../src/protocol/base/bytes.ts';
 import { parseEntry } from '../../src/protocol/fleet/entry.ts';
 import { decodeMessage, encodeMessage } from '../../src/protocol/statements/message.ts';
-import { prepare } from '../../src/server/store/schema.ts';
+import { prepare } from '../../src/node/server/store/schema.ts';
 import { refused } from '../refusal.ts';
 
 const golden = join(import.meta.dirname, '../protocol/fleet/golden');

@@ -1,7 +1,7 @@
 /** A node's disk. It survives every process unless it is put back or lost. */
 
-import { proofOf } from '../../src/core/store/row.ts';
-import type { Store } from '../../src/core/store/store.ts';
+import { proofOf } from '../../src/node/core/store/row.ts';
+import type { Store } from '../../src/node/core/store/store.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import type { Proof, SlotRecord } from '../../src/protocol/quorum/record.ts';
 import { decodeMessage } from '../../src/protocol/statements/message.ts';

@@ -1,4 +1,4 @@
-/** Carries out a device's call as an honest node's listener does (src/server/http). */
+/** Carries out a device's call as an honest node's listener does (src/node/server/http). */
 import { HoldfastError } from '../../src/protocol/base/errors.ts';
 import type { Call, CallResult } from '../../src/protocol/quorum/client/effects.ts';
 import type { AccountEvent } from '../../src/protocol/quorum/record.ts';

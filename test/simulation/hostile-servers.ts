@@ -2,8 +2,8 @@
  * Hostile servers at all nodes at once, before honest cores and tokens. They show any earlier row or none, drop
  * writes that they acknowledge, and lie about their peers. As coordinators they lie too (liar.ts).
  */
-import type { ServerPort } from '../../src/core/ports.ts';
-import type { Store } from '../../src/core/store/store.ts';
+import type { ServerPort } from '../../src/node/core/ports.ts';
+import type { Store } from '../../src/node/core/store/store.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import type { SlotRecord } from '../../src/protocol/quorum/record.ts';
 import type { Node } from './node.ts';

@@ -1,18 +1,18 @@
 /**
  * A simulated node: a token and a disk that survive, and a process that does not. The process is the real one
- * (src/core/core.ts and src/server/service.ts) with its tasks. Only
+ * (src/node/core/core.ts and src/node/server/service.ts) with its tasks. Only
  * token, store, peers and time are simulated.
  */
 
-import type { Core } from '../../src/core/core.ts';
-import type { LogEvent } from '../../src/core/log.ts';
-import { proofOf } from '../../src/core/store/row.ts';
+import type { Core } from '../../src/node/core/core.ts';
+import type { LogEvent } from '../../src/node/core/log.ts';
+import { proofOf } from '../../src/node/core/store/row.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import type { Fleet, FleetNode } from '../../src/protocol/fleet/fleet.ts';
 import type { Counters } from '../../src/protocol/quorum/counters.ts';
 import type { MemberPort } from '../../src/protocol/quorum/ports.ts';
 import type { Proof, SlotRecord } from '../../src/protocol/quorum/record.ts';
-import type { NodeService } from '../../src/server/service.ts';
+import type { NodeService } from '../../src/node/server/service.ts';
 import { type JoinedNode, joinNode, type NodeParts } from '../node/joined.ts';
 import { Clocks } from './clocks.ts';
 import type { SigningKey } from './cryptography.ts';

@@ -3,7 +3,7 @@
  * everything, and checks the result.
  */
 
-import type { Readmission } from '../../src/core/readmission.ts';
+import type { Readmission } from '../../src/node/core/readmission.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import { HoldfastError } from '../../src/protocol/base/errors.ts';
 import { type Fleet, makeFleet } from '../../src/protocol/fleet/fleet.ts';

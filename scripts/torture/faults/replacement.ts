@@ -3,7 +3,7 @@
  * own: earlier releases do not know spares, and a successor needs three other voters.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { prepareSpares, replaceNode } from '../../../src/dev/fleet/replace.ts';
+import { prepareSpares, replaceNode } from '../../../src/operator/dev/fleet/replace.ts';
 import { type Cluster, liveNodes, metricsOf, nameOf } from '../cluster.ts';
 import type { History } from '../history.ts';
 import { type Fault, type FaultContext, type FaultTable, recordStart, start } from './inject.ts';

@@ -1,7 +1,7 @@
 /** Faults in what nodes rely on: their tokens, disks and databases. */
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Fault } from '../../../test/core/pkcs11/faults/shim.ts';
+import type { Fault } from '../../../test/hsm/pkcs11/faults/shim.ts';
 import { liveNodes } from '../cluster.ts';
 import { type FaultTable, start } from './inject.ts';
 

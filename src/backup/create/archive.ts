@@ -6,8 +6,7 @@
  */
 import { realpath, stat } from 'node:fs/promises';
 import { hostname } from 'node:os';
-import { fail } from '../../protocol/base/errors.ts';
-import { systemClock, systemRandom } from '../../protocol/base/ports.ts';
+import { fail, systemClock, systemRandom } from '#protocol/base';
 import type { FileProblem } from '../files/walk.ts';
 import { encrypt } from '../format/age.ts';
 import { ArchiveDigest } from '../format/digest.ts';

@@ -4,7 +4,7 @@
  */
 import type { BigIntStats } from 'node:fs';
 import { homedir } from 'node:os';
-import { withoutInvisible } from '../../protocol/base/text/decode.ts';
+import { withoutInvisible } from '#protocol/base';
 import type { ExcludeOptions } from '../files/exclude.ts';
 import { matcherOf } from '../files/exclude.ts';
 import { isWithin, SILENT, walk } from '../files/walk.ts';

@@ -15,8 +15,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync, readlinkSync } from 'node:fs';
 import { chmod, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { toHex } from '../../protocol/base/bytes.ts';
-import { type Random, systemRandom } from '../../protocol/base/ports.ts';
+import { type Random, systemRandom, toHex } from '#protocol/base';
 
 const ABANDONED_MS = 24 * 3600_000;
 const UNKNOWN_MACHINE = '0'.repeat(8);

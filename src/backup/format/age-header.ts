@@ -1,6 +1,5 @@
 /** Reads and opens the header of an age file (age.ts). Browsers run this file too. */
-import { concatBytes } from '../../protocol/base/bytes.ts';
-import { fail } from '../../protocol/base/errors.ts';
+import { concatBytes, fail } from '#protocol/base';
 import { type AgeStart, parseAgeStart, verifyHeader } from './digest.ts';
 import { type BackupKey, decrypterWith } from './key.ts';
 import type { BackupRecord } from './record.ts';

@@ -7,8 +7,7 @@
  * The payload here has its own nonce, and therefore its own payload key.
  */
 import { Encrypter } from 'age-encryption';
-import { assert } from '../../protocol/base/errors.ts';
-import { type Random, systemRandom } from '../../protocol/base/ports.ts';
+import { assert, type Random, systemRandom } from '#protocol/base';
 import { readHeader, readStart, unwrapFileKey } from './age-header.ts';
 import { PAYLOAD_NONCE_BYTES } from './digest.ts';
 import type { BackupKey } from './key.ts';

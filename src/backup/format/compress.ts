@@ -8,7 +8,7 @@
  */
 import { promisify } from 'node:util';
 import { constants, zstdCompress, zstdCompressSync, zstdDecompress, zstdDecompressSync } from 'node:zlib';
-import { fail } from '../../protocol/base/errors.ts';
+import { fail } from '#protocol/base';
 import { SMALL_BYTES } from '../files/disk.ts';
 import { isCompressed } from './header.ts';
 import { blocks } from './streams.ts';

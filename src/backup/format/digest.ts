@@ -1,7 +1,6 @@
 /** Identifies an age file, so that a record can vouch for it (record.ts). Browsers run this file too. */
 import { sha256 } from '@noble/hashes/sha2.js';
-import { concatBytes, toBase64url, toHex } from '../../protocol/base/bytes.ts';
-import { assert, fail } from '../../protocol/base/errors.ts';
+import { assert, concatBytes, fail, toBase64url, toHex } from '#protocol/base';
 import type { BackupRecord } from './record.ts';
 
 export const PAYLOAD_NONCE_BYTES = 16;

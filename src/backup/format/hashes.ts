@@ -1,8 +1,7 @@
 /** SHA-256, and keys that follow from the backup key. Browsers run this file too. */
 import { hkdf } from '@noble/hashes/hkdf.js';
 import { sha256 } from '@noble/hashes/sha2.js';
-import { type Id, idFromBytes, utf8 } from '../../protocol/base/bytes.ts';
-import { Secret } from '../../protocol/base/secret.ts';
+import { type Id, idFromBytes, Secret, utf8 } from '#protocol/base';
 
 export const hash = (bytes: Uint8Array): Id => idFromBytes(sha256(bytes));
 

@@ -7,9 +7,8 @@
  * and recipient. `fleetFormat` is 1 if the fleet runs release 0.1. The entry of the fleet to which the
  * key moves cannot name it.
  */
-import { type Id, isId } from '../../protocol/base/bytes.ts';
-import { fail } from '../../protocol/base/errors.ts';
-import * as v from '../../protocol/base/schema.ts';
+import { fail, type Id, isId } from '#protocol/base';
+import * as v from '#protocol/schema';
 
 /** The backup itself. */
 export const ARCHIVE_FILE = 'backup.tar.age';

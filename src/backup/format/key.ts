@@ -11,9 +11,7 @@
  */
 import { bech32 } from '@scure/base';
 import { Decrypter, identityToRecipient } from 'age-encryption';
-import { fromBase64url, toBase64url } from '../../protocol/base/bytes.ts';
-import { assert } from '../../protocol/base/errors.ts';
-import { Secret } from '../../protocol/base/secret.ts';
+import { fromBase64url, toBase64url, assert, Secret } from '#protocol/base';
 import { derivedKey } from './hashes.ts';
 
 export type BackupKey = Secret<Uint8Array>;

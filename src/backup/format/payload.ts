@@ -11,8 +11,7 @@
  * The counter and the last-chunk flag detect chunks that were moved, repeated, omitted, added or cut off.
  */
 import { createCipheriv, createDecipheriv, hkdfSync } from 'node:crypto';
-import { assert, fail } from '../../protocol/base/errors.ts';
-import type { Random } from '../../protocol/base/ports.ts';
+import { assert, fail, type Random } from '#protocol/base';
 import { PAYLOAD_NONCE_BYTES } from './digest.ts';
 import { blocks } from './streams.ts';
 

@@ -18,11 +18,9 @@
 import { chacha20poly1305 } from '@noble/ciphers/chacha.js';
 import { hkdf } from '@noble/hashes/hkdf.js';
 import { sha256 } from '@noble/hashes/sha2.js';
-import { ownerScalar } from '../../client/index.ts';
-import { concatBytes, fromUtf8, utf8 } from '../../protocol/base/bytes.ts';
-import { type Random, systemRandom } from '../../protocol/base/ports.ts';
-import * as v from '../../protocol/base/schema.ts';
-import { Secret } from '../../protocol/base/secret.ts';
+import { ownerScalar } from '#client';
+import { concatBytes, fromUtf8, type Random, Secret, systemRandom, utf8 } from '#protocol/base';
+import * as v from '#protocol/schema';
 import type { BackupKey } from './key.ts';
 
 export const RECORD_FILE = 'record';

@@ -11,7 +11,7 @@
  */
 import { execFile } from 'node:child_process';
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
-import { fromBase64url, toBase64url } from '../../protocol/base/bytes.ts';
+import { fromBase64url, toBase64url } from '#protocol/base';
 import type { Entry } from '../format/tar/entry.ts';
 
 /** The minimum number of archive bytes between two checkpoints. */

@@ -1,5 +1,5 @@
 /** Chooses some paths of a backup to restore. */
-import { fail } from '../../protocol/base/errors.ts';
+import { fail } from '#protocol/base';
 import { JOURNALS } from '../create/sqlite.ts';
 import type { Entry } from '../format/tar/entry.ts';
 

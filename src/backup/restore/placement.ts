@@ -6,7 +6,7 @@
  */
 import { link, lstat, mkdir, open, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { fail } from '../../protocol/base/errors.ts';
+import { fail } from '#protocol/base';
 import { fsPath } from '../files/disk.ts';
 
 /** An entry that could not be restored exactly. */

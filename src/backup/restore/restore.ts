@@ -12,8 +12,7 @@
 import { access, chmod, constants, lstat, mkdir, readdir, rename, rm, stat, utimes } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { getSystemErrorMessage } from 'node:util';
-import { fail, HoldfastError } from '../../protocol/base/errors.ts';
-import { systemClock } from '../../protocol/base/ports.ts';
+import { fail, HoldfastError, systemClock } from '#protocol/base';
 import { addPathIfDiskFull, fsPath, isDiskFull } from '../files/disk.ts';
 import { isAbandoned, isLeftover, leftoverName, removeTree, tempName } from '../files/temporary.ts';
 import { SILENT, walk } from '../files/walk.ts';

@@ -12,7 +12,7 @@
 import { closeSync, openSync } from 'node:fs';
 import { open, rm, symlink } from 'node:fs/promises';
 import { dirname, relative, sep } from 'node:path';
-import { fail } from '../../protocol/base/errors.ts';
+import { fail } from '#protocol/base';
 import { writeAttributes } from '../files/attributes.ts';
 import { fsPath, SMALL_BYTES, writeChunks, writeSmall } from '../files/disk.ts';
 import { type Entry, splitPath } from '../format/tar/entry.ts';

@@ -2,8 +2,7 @@
  * Reads the plaintext of a damaged age file at any offset, for salvage.ts. Each chunk has its own tag and its
  * number in the nonce, so a chunk that opens is authentic and in its place, whatever happened to the others.
  */
-import { fromBase64url } from '../../protocol/base/bytes.ts';
-import { fail } from '../../protocol/base/errors.ts';
+import { fail, fromBase64url } from '#protocol/base';
 import { readStart, unwrapFileKey } from '../format/age-header.ts';
 import { ARCHIVE_FILE } from '../format/header.ts';
 import {

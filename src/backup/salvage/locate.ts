@@ -5,7 +5,7 @@
  * dropped.
  */
 import { buffer } from 'node:stream/consumers';
-import { HoldfastError } from '../../protocol/base/errors.ts';
+import { HoldfastError } from '#protocol/base';
 import { decompress } from '../format/compress.ts';
 import { isCompressed } from '../format/header.ts';
 import { once } from '../format/streams.ts';

@@ -3,7 +3,7 @@
  * archive twice: first to find the entries (locate.ts), then to pass on those of which every chunk opens. So
  * a restore never writes a byte that is not authentic, and never a part of a file.
  */
-import { fail } from '../../protocol/base/errors.ts';
+import { fail } from '#protocol/base';
 import { decompress } from '../format/compress.ts';
 import { END_BYTES, splitPath } from '../format/tar/entry.ts';
 import { writeEntry } from '../format/tar/write.ts';

@@ -5,7 +5,7 @@
  *
  * `tar -x` turns it into a version in a folder, which earlier releases read. Browsers run this file too.
  */
-import { fail } from '../../protocol/base/errors.ts';
+import { fail } from '#protocol/base';
 import { ARCHIVE_FILE, HEADER_FILE } from '../format/header.ts';
 import { RECORD_FILE } from '../format/record.ts';
 import { END_BYTES, paddedSize, splitPath } from '../format/tar/entry.ts';

@@ -1,8 +1,7 @@
 /** Stores backups in a folder, on a disk, a network share or a USB stick (target.ts). */
 import { mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { fail } from '../../protocol/base/errors.ts';
-import { type Clock, type Random, systemClock, systemRandom } from '../../protocol/base/ports.ts';
+import { type Clock, fail, type Random, systemClock, systemRandom } from '#protocol/base';
 import { addPathIfDiskFull, readChunks, readUncached, writeChunks } from '../files/disk.ts';
 import { isAbandoned, tempName } from '../files/temporary.ts';
 import { tap } from '../format/streams.ts';

@@ -1,7 +1,7 @@
 /** Opens the target (target.ts) that a person has named. */
 import { createReadStream, existsSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { fail } from '../../protocol/base/errors.ts';
+import { fail } from '#protocol/base';
 import { openDownload } from './download.ts';
 import { folderTarget } from './folder.ts';
 import { lazyTarget } from './lazy-target.ts';

@@ -13,8 +13,7 @@
  *
  * Browsers run this file too.
  */
-import { toHex } from '../../protocol/base/bytes.ts';
-import type { Random } from '../../protocol/base/ports.ts';
+import { type Random, toHex } from '#protocol/base';
 
 /** The name of a backup that is stored directly in the target. */
 export const UNDATED = 'undated';

@@ -1,6 +1,5 @@
 /** Completes the versions of a backup (version-name.ts), and lists them. Browsers run this file too. */
-import { concatBytes, fromUtf8, toHex, utf8 } from '../../protocol/base/bytes.ts';
-import { fail, HoldfastError } from '../../protocol/base/errors.ts';
+import { concatBytes, fail, fromUtf8, HoldfastError, toHex, utf8 } from '#protocol/base';
 import { createSha256 } from '../format/digest.ts';
 import {
   ARCHIVE_FILE,

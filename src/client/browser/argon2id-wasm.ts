@@ -1,8 +1,8 @@
 /** Argon2id by the fastest way that this browser allows. All give the same bytes. */
 import { Argon2Type, Argon2Version } from '@phi-ag/argon2';
 import { argon2id } from 'hash-wasm';
-import { assert } from '../../protocol/base/errors.ts';
-import { type Argon2id, HARDENED_BYTES, portableArgon2id } from '../../protocol/registration/hardening.ts';
+import { assert } from '#protocol/base';
+import { type Argon2id, HARDENED_BYTES, portableArgon2id } from '#protocol/client';
 
 type Given = Parameters<Argon2id>;
 

@@ -1,5 +1,5 @@
 /** The worker of argon2id.ts. It answers undefined if it fails. */
-import type { Argon2id } from '../../protocol/registration/hardening.ts';
+import type { Argon2id } from '#protocol/client';
 import { wasmArgon2id } from './argon2id-wasm.ts';
 
 globalThis.onmessage = async ({ data }: MessageEvent<Parameters<Argon2id>>) =>

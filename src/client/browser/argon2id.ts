@@ -1,5 +1,5 @@
 /** Argon2id in a worker: on the page's own thread it would stop everything for a second. */
-import type { Argon2id } from '../../protocol/registration/hardening.ts';
+import type { Argon2id } from '#protocol/client';
 
 const inWorker: Argon2id = (...given) =>
   new Promise((resolve, reject) => {

@@ -7,7 +7,7 @@
  * passcodes offline.)
  */
 
-import type { Id } from '../../protocol/base/bytes.ts';
+import type { Id } from '#protocol/base';
 import { type MemoStore, parseMemo, spellMemo } from '../memo-store.ts';
 
 const nameOf = (slot: Id): string => `guess ${slot}`;

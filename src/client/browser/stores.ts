@@ -2,7 +2,7 @@
  * The stores of a page: one IndexedDB database with the memos, what is known of the fleets, and the client
  * key. The browser never shows the private key to the page.
  */
-import type { Id } from '../../protocol/base/bytes.ts';
+import type { Id } from '#protocol/base';
 import { type ClientKey, clientKeyOf, generateClientKeyPair } from '../client-key.ts';
 import { type Known, type KnownStore, parseKnown, spellKnown } from '../fleet-keys/known-store.ts';
 import { type MemoStore, parseMemo, spellMemo } from '../memo-store.ts';

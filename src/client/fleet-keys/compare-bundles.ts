@@ -1,21 +1,24 @@
-import { HoldfastError } from '../../protocol/base/errors.ts';
-import type { FleetEntry } from '../../protocol/fleet/entry.ts';
-import { openCheckpointWith } from '../../protocol/tlog/checkpoint.ts';
-import type { Algorithms } from '../../protocol/tlog/cosignature-format.ts';
-import { parseProof } from '../../protocol/tlog/proof.ts';
-import { parseBundle } from '../../verify/trust/bundle.ts';
-import { isNewer, type Rank, rankOf } from '../../verify/trust/bundle-rank.ts';
-import type { Check } from '../../verify/trust/check.ts';
-import type { Purpose } from '../../verify/trust/entry-checks.ts';
-import { type Seen, viewOf } from '../../verify/trust/seen.ts';
-import { parseSignedEntry } from '../../verify/trust/signed-entry.ts';
+import { HoldfastError } from '#protocol/base';
+import type { FleetEntry } from '#protocol/formats';
 import {
+  type Algorithms,
+  type Check,
+  isNewer,
+  openCheckpointWith,
+  type Purpose,
+  parseBundle,
+  parseProof,
+  parseSignedEntry,
+  type Rank,
+  rankOf,
   requireTrusted,
+  type Seen,
   type Trusted,
   type Verdict,
   type VerifyOptions,
   verifyBundleWith,
-} from '../../verify/trust/verdict.ts';
+  viewOf,
+} from '#protocol/trust';
 
 /** `fleet: 'active'` means: recover from the fleet that takes registrations now. */
 export type LearnPurpose = Purpose | { readonly kind: 'recover'; readonly fleet: 'active' };

@@ -2,11 +2,9 @@
  * Fetches the fleet bundle from several nodes at once, with `GET /v1/bundle`. Returns for each node the text,
  * which has a limited size, or the reason why there is none. learn.ts verifies the texts.
  */
-import { fromUtf8 } from '../../protocol/base/bytes.ts';
-import { HoldfastError } from '../../protocol/base/errors.ts';
-import { readAtMost, whyFetchFailed } from '../../protocol/base/fetch.ts';
-import { refusalIn } from '../../protocol/codec/client-api.ts';
-import { BUNDLE_BYTES_MAX } from '../../verify/trust/bundle.ts';
+import { fromUtf8, HoldfastError, readAtMost, whyFetchFailed } from '#protocol/base';
+import { refusalIn } from '#protocol/formats';
+import { BUNDLE_BYTES_MAX } from '#protocol/trust';
 import type { Fetch } from '../fleet-http.ts';
 
 export type Fetched =

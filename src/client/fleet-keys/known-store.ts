@@ -5,8 +5,8 @@
  * forget what it saw. The client verifies the bundle again whenever it uses it.
  */
 
-import * as v from '../../protocol/base/schema.ts';
-import { formatSeen, parseSeen, type Seen } from '../../verify/trust/seen.ts';
+import * as v from '#protocol/schema';
+import { formatSeen, parseSeen, type Seen } from '#protocol/trust';
 import { parseRecord, serialiseRecord } from '../versioned-json.ts';
 
 /** What this device has seen of the fleets' keys. */

@@ -8,23 +8,22 @@
  * hold the key.
  */
 
-import type { Id } from '../../protocol/base/bytes.ts';
-import { fail } from '../../protocol/base/errors.ts';
-import { type Clock, systemClock } from '../../protocol/base/ports.ts';
-import { mostCommonCause } from '../../protocol/quorum/client/refusals.ts';
-import { verifyP256 } from '../../protocol/registration/unlock.ts';
-import type { Verify } from '../../protocol/statements/signed.ts';
-import { isNewer } from '../../verify/trust/bundle-rank.ts';
-import type { Check } from '../../verify/trust/check.ts';
-import type { Purpose } from '../../verify/trust/entry-checks.ts';
-import { findSplit, type SourcedView, type Split } from '../../verify/trust/seen.ts';
+import { type Clock, fail, type Id, systemClock } from '#protocol/base';
+import { mostCommonCause } from '#protocol/client';
+import { type Verify, verifyP256 } from '#protocol/formats';
 import {
+  type Check,
+  findSplit,
+  isNewer,
   type Policy,
+  type Purpose,
   requireTrusted,
+  type SourcedView,
+  type Split,
   type Trusted,
   type Verdict,
   type VerifyOptions,
-} from '../../verify/trust/verdict.ts';
+} from '#protocol/trust';
 import type { Fetch } from '../fleet-http.ts';
 import {
   type Candidate,

@@ -3,18 +3,14 @@
  * a page loads. While it is not loaded, no such cosignature verifies, so the client refuses a bundle that has
  * one.
  */
-import { fail, HoldfastError } from '../../protocol/base/errors.ts';
-import { mayHaveMlDsa } from '../../protocol/tlog/cosignature-format.ts';
-import type { VerifyBytes } from '../../protocol/tlog/ed25519.ts';
-import { parseNote } from '../../protocol/tlog/note.ts';
-import { parseProof } from '../../protocol/tlog/proof.ts';
-import { parseBundle } from '../../verify/trust/bundle.ts';
+import { fail, HoldfastError } from '#protocol/base';
+import { mayHaveMlDsa, parseBundle, parseNote, parseProof, type VerifyBytes } from '#protocol/trust';
 
 /** @returns what verifies the cosignatures with ML-DSA-44 in this bundle, which may come from anyone */
 export async function mlDsaFor(bundle: string): Promise<VerifyBytes> {
   if (!needsMlDsa(bundle)) return () => false;
   try {
-    return (await import('../../protocol/tlog/ml-dsa.ts')).verifyMlDsa44;
+    return (await import('#protocol/ml-dsa')).verifyMlDsa44;
   } catch (cause) {
     // Only this bundle fails. Otherwise one node could add such a line, and keep the client from the other
     // bundles.

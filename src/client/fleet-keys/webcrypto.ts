@@ -3,12 +3,14 @@
  * but it answers asynchronously, and the checks are synchronous. So a dry run of the checks only collects
  * the signatures that they ask about. WebCrypto verifies these, and the real checks look the answers up.
  */
-import { equalBytes } from '../../protocol/base/bytes.ts';
-import { alarm } from '../../protocol/base/errors.ts';
-import type { Algorithms } from '../../protocol/tlog/cosignature-format.ts';
-import type { VerifyBytes } from '../../protocol/tlog/ed25519.ts';
-import { isWellFormed } from '../../protocol/tlog/ed25519-points.ts';
-import { type VerifyOptions, verifyBundleWith } from '../../verify/trust/verdict.ts';
+import { alarm, equalBytes } from '#protocol/base';
+import {
+  type Algorithms,
+  isWellFormed,
+  type VerifyBytes,
+  type VerifyOptions,
+  verifyBundleWith,
+} from '#protocol/trust';
 import { mlDsaFor } from './load-ml-dsa.ts';
 
 type SignatureCheck = Parameters<VerifyBytes>;
@@ -71,6 +73,6 @@ export async function verifyByWebCrypto(...[key, message, signature]: SignatureC
     const imported = await subtle.importKey('raw', Uint8Array.from(key), 'Ed25519', false, ['verify']);
     return await subtle.verify('Ed25519', imported, Uint8Array.from(signature), Uint8Array.from(message));
   } catch {
-    return (await import('../../protocol/tlog/ed25519-equation.ts')).holdsEquation(key, message, signature);
+    return (await import('#protocol/ed25519')).holdsEquation(key, message, signature);
   }
 }

@@ -1,11 +1,7 @@
 /** Connects an app to its vault. client/node and client/browser add the defaults of their platforms. */
-import type { Id } from '../../protocol/base/bytes.ts';
-import { fail, HoldfastError } from '../../protocol/base/errors.ts';
-import { Secret } from '../../protocol/base/secret.ts';
-import { fleetById } from '../../protocol/fleet/entry.ts';
-import { clientKeyJwk, type PublicJwk } from '../../protocol/registration/client-key.ts';
-import type { Argon2id } from '../../protocol/registration/hardening.ts';
-import { PASSCODE, RECOVERY_CODE } from '../../protocol/registration/slot.ts';
+import { fail, HoldfastError, type Id, Secret } from '#protocol/base';
+import type { Argon2id } from '#protocol/client';
+import { clientKeyJwk, fleetById, PASSCODE, type PublicJwk, RECOVERY_CODE } from '#protocol/formats';
 import { checkPlatform } from '../check-platform.ts';
 import type { ClientKey } from '../client-key.ts';
 import { findFleet } from '../find-fleet.ts';

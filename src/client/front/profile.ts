@@ -1,10 +1,8 @@
 /** The profile that an app connects with, and the fleet keys that it leads to. */
 
-import type { Id } from '../../protocol/base/bytes.ts';
-import { fail } from '../../protocol/base/errors.ts';
-import * as v from '../../protocol/base/schema.ts';
-import { jsonLineOf, parseJsonFile } from '../../protocol/base/text/json.ts';
-import { type FleetEntry, parseEntry } from '../../protocol/fleet/entry.ts';
+import { fail, type Id, jsonLineOf, parseJsonFile } from '#protocol/base';
+import { type FleetEntry, parseEntry } from '#protocol/formats';
+import * as v from '#protocol/schema';
 import { type LearnedFleet, type LearnOptions, learnFleet } from '../fleet-keys/learn.ts';
 import type { Stores } from './stores.ts';
 

@@ -1,7 +1,6 @@
 /** What a device keeps between sessions, and how any store of texts keeps it. */
-import { fromBase64url, type Id, toBase64url, utf8 } from '../../protocol/base/bytes.ts';
-import { Secret } from '../../protocol/base/secret.ts';
-import { hash } from '../../protocol/statements/signed.ts';
+import { fromBase64url, type Id, Secret, toBase64url, utf8 } from '#protocol/base';
+import { hash } from '#protocol/formats';
 import { type ClientKey, clientKeyFrom, generateClientScalar } from '../client-key.ts';
 import { type KnownStore, parseKnown, spellKnown } from '../fleet-keys/known-store.ts';
 import { type MemoStore, parseMemo, spellMemo } from '../memo-store.ts';

@@ -1,19 +1,34 @@
 /** The vault of one person, for apps: keys and passcodes are strings, and the defaults are the safe ones. */
-import { equalBytes, idToBytes, isId, toHex, utf8 } from '../../protocol/base/bytes.ts';
-import { fail } from '../../protocol/base/errors.ts';
-import { systemRandom } from '../../protocol/base/ports.ts';
-import { Secret } from '../../protocol/base/secret.ts';
-import { withoutInvisible } from '../../protocol/base/text/decode.ts';
-import { type EntryFleet, type FleetEntry, fleetsBeside } from '../../protocol/fleet/entry.ts';
-import type { Deposited } from '../../protocol/quorum/client/deposit.ts';
-import type { RecoveredByPasskey } from '../../protocol/quorum/client/passkey.ts';
-import { guessesLeft, type Recovered } from '../../protocol/quorum/client/recover.ts';
-import { failWithCause } from '../../protocol/quorum/client/refusals.ts';
-import { choosePasscode } from '../../protocol/registration/passcode.ts';
-import { passcodeInputs } from '../../protocol/registration/passcode-encoding.ts';
-import { UNLIMITED_GUESSES } from '../../protocol/registration/policy.ts';
-import { generateRecoveryCode, readRecoveryCode } from '../../protocol/registration/recovery-code.ts';
-import { PASSCODE, RECOVERY_CODE } from '../../protocol/registration/slot.ts';
+import {
+  equalBytes,
+  fail,
+  idToBytes,
+  isId,
+  Secret,
+  systemRandom,
+  toHex,
+  utf8,
+  withoutInvisible,
+} from '#protocol/base';
+import {
+  choosePasscode,
+  type Deposited,
+  failWithCause,
+  generateRecoveryCode,
+  guessesLeft,
+  passcodeInputs,
+  type Recovered,
+  type RecoveredByPasskey,
+  readRecoveryCode,
+} from '#protocol/client';
+import {
+  type EntryFleet,
+  type FleetEntry,
+  fleetsBeside,
+  PASSCODE,
+  RECOVERY_CODE,
+  UNLIMITED_GUESSES,
+} from '#protocol/formats';
 import type { LearnedFleet } from '../fleet-keys/learn.ts';
 import { ownerOf } from '../open-secret.ts';
 import { DEFAULT_POLICY, type RecoverOptions } from '../options.ts';

@@ -1,7 +1,7 @@
 /** Node's own Argon2id, about ten times as fast as JavaScript. Node has it since version 24.7. */
 import * as crypto from 'node:crypto';
 import { promisify } from 'node:util';
-import { type Argon2id, portableArgon2id } from '../../protocol/registration/hardening.ts';
+import { type Argon2id, portableArgon2id } from '#protocol/client';
 
 // A named import of a missing function would fail to load.
 const { argon2 } = crypto as Partial<Pick<typeof crypto, 'argon2'>>;

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { rootCertificates } from 'node:tls';
-import { asConfiguration, decodeText, refuseUnreadable } from '../../protocol/base/text/decode.ts';
+import { asConfiguration, decodeText, refuseUnreadable } from '#protocol/base';
 import { type ConnectOptions, connectOn } from '../front/connect.ts';
 import { membersOf } from '../front/profile.ts';
 import { storesIn, type TextStorage } from '../front/stores.ts';

@@ -1,6 +1,6 @@
 /** Memos as files. Each write is synced and renamed, so a crash leaves the old file or the new one. */
 import { join } from 'node:path';
-import { fail, HoldfastError } from '../../protocol/base/errors.ts';
+import { fail, HoldfastError } from '#protocol/base';
 import { type MemoStore, parseMemo, spellMemo } from '../memo-store.ts';
 import { readIfThere, replaceFile } from './files.ts';
 

@@ -4,10 +4,10 @@
  *
  * It goes through the proxy that `HTTPS_PROXY` names, except to the hosts in `NO_PROXY`.
  */
-import { HttpClient } from '../../platform/http/client.ts';
-import { connectorOver } from '../../platform/tls/connector.ts';
-import { fail } from '../../protocol/base/errors.ts';
-import { refusalIn } from '../../protocol/codec/client-api.ts';
+import { HttpClient } from '#platform/http';
+import { connectorOver } from '#platform/tls';
+import { fail } from '#protocol/base';
+import { refusalIn } from '#protocol/formats';
 
 export interface WebOptions {
   /** PEM. By default the system's authorities. */

@@ -1,11 +1,16 @@
 /** The nodes of the operator's fleets, at the addresses in the entry. They sign entries and take bundles. */
 
-import { readConfiguredFile } from '../../platform/files/configuration.ts';
-import { fromUtf8 } from '../../protocol/base/bytes.ts';
-import { fail } from '../../protocol/base/errors.ts';
-import { bundleReceipt, type Candidate, candidate, nodeStatement } from '../../protocol/codec/bundle-api.ts';
-import { decodeJson, encodeJson } from '../../protocol/codec/json.ts';
-import type { Signed } from '../../protocol/statements/signed.ts';
+import { readConfiguredFile } from '#platform/system';
+import { fail, fromUtf8 } from '#protocol/base';
+import {
+  bundleReceipt,
+  type Candidate,
+  candidate,
+  decodeJson,
+  encodeJson,
+  nodeStatement,
+  type Signed,
+} from '#protocol/formats';
 import type { OperatorConfig } from '../config.ts';
 import { Web } from './https.ts';
 

@@ -1,7 +1,7 @@
 /** Asks the programs of a fleet whether they are ready. */
-import { HttpClient } from '../../platform/http/client.ts';
-import * as v from '../../protocol/base/schema.ts';
-import { parseReadyJson } from '../../protocol/codec/client-api.ts';
+import { HttpClient } from '#platform/http';
+import { parseReadyJson } from '#protocol/formats';
+import * as v from '#protocol/schema';
 
 /** Maximum time for an answer. A healthy program needs much less. */
 const READINESS_TIMEOUT_MS = 2000;

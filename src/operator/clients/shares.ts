@@ -1,7 +1,7 @@
 /** Has a node count the shares and spares of its fleet (server/share-counts.ts). */
-import { HttpClient } from '../../platform/http/client.ts';
-import { fail } from '../../protocol/base/errors.ts';
-import * as v from '../../protocol/base/schema.ts';
+import { HttpClient } from '#platform/http';
+import { fail } from '#protocol/base';
+import * as v from '#protocol/schema';
 
 /** Maximum time to count: a million slots take a few minutes. */
 const COUNT_MS = 15 * 60_000;

@@ -3,11 +3,9 @@
  * mutual TLS, with the TLS key that the witness's configuration names. publish/check-log.ts verifies what is read.
  */
 
-import { readConfiguredFile } from '../../platform/files/configuration.ts';
-import { fromUtf8 } from '../../protocol/base/bytes.ts';
-import { fail } from '../../protocol/base/errors.ts';
-import { formatNote, type Note } from '../../protocol/tlog/note.ts';
-import { type Tile, tilePath } from '../../protocol/tlog/tile.ts';
+import { readConfiguredFile } from '#platform/system';
+import { fail, fromUtf8 } from '#protocol/base';
+import { formatNote, type Note, type Tile, tilePath } from '#protocol/trust';
 import type { OperatorConfig } from '../config.ts';
 import type { LogReader } from '../publish/check-log.ts';
 import { Web, type WebOptions } from './https.ts';

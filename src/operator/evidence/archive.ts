@@ -15,14 +15,19 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { fail } from '../../protocol/base/errors.ts';
-import { type FleetEntry, parseEntry } from '../../protocol/fleet/entry.ts';
-import { hash } from '../../protocol/statements/signed.ts';
-import { changesBetween } from '../../verify/audit/changes.ts';
-import { parseList } from '../../verify/evidence/checksums.ts';
-import type { Composed } from '../../verify/evidence/compose.ts';
-import { BUNDLE_FILE, LIST_FILE } from '../../verify/evidence/publication.ts';
-import { INDEX_FILE, indexFiles, type Listed, parseIndex } from '../../verify/evidence/site-index.ts';
+import { fail } from '#protocol/base';
+import { type FleetEntry, hash, parseEntry } from '#protocol/formats';
+import {
+  BUNDLE_FILE,
+  type Composed,
+  changesBetween,
+  INDEX_FILE,
+  indexFiles,
+  LIST_FILE,
+  type Listed,
+  parseIndex,
+  parseList,
+} from '#transparency/evidence';
 
 /** Prefix of the temporary folders. */
 const STAGING_PREFIX = '.making-';

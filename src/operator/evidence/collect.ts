@@ -5,19 +5,19 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
-import { verifyTranscript } from '../../ceremony/transcript/verify.ts';
-import { readConfiguredFile } from '../../platform/files/configuration.ts';
-import { fail } from '../../protocol/base/errors.ts';
-import { isoSeconds } from '../../protocol/base/ports.ts';
-import type { FleetEntry } from '../../protocol/fleet/entry.ts';
-import { verifyP256 } from '../../protocol/registration/unlock.ts';
-import { hash } from '../../protocol/statements/signed.ts';
-import { auditBundle } from '../../verify/audit/bundle.ts';
-import { reportOf } from '../../verify/audit/report.ts';
-import type { PublicationInput } from '../../verify/evidence/compose.ts';
-import { filesNamedBy, nameOf } from '../../verify/evidence/named-files.ts';
-import type { About } from '../../verify/evidence/publication.ts';
-import { signingFleets } from '../../verify/trust/signed-entry.ts';
+import { readConfiguredFile } from '#platform/system';
+import { fail, isoSeconds } from '#protocol/base';
+import { type FleetEntry, hash, verifyP256 } from '#protocol/formats';
+import { signingFleets } from '#protocol/trust';
+import {
+  type About,
+  auditBundle,
+  filesNamedBy,
+  nameOf,
+  type PublicationInput,
+  reportOf,
+} from '#transparency/evidence';
+import { verifyTranscript } from '../ceremony/transcript/verify.ts';
 import { fetchCertificate } from '../clients/tls-certificate.ts';
 import type { OperatorConfig } from '../config.ts';
 import type { Roots } from '../publish/context.ts';

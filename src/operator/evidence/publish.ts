@@ -4,15 +4,17 @@
  */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { withFolderLock } from '../../platform/files/folder-lock.ts';
-import { fail, HoldfastError } from '../../protocol/base/errors.ts';
-import { systemClock } from '../../protocol/base/ports.ts';
-import { signList } from '../../verify/evidence/checksums-signature.ts';
-import { type Composed, compose } from '../../verify/evidence/compose.ts';
-import { folderName, LIST_NOTE_FILE } from '../../verify/evidence/publication.ts';
-import type { Listed } from '../../verify/evidence/site-index.ts';
-import { parseBundle } from '../../verify/trust/bundle.ts';
-import { parseSignedEntry } from '../../verify/trust/signed-entry.ts';
+import { withFolderLock } from '#platform/deployment';
+import { fail, HoldfastError, systemClock } from '#protocol/base';
+import { parseBundle, parseSignedEntry } from '#protocol/trust';
+import {
+  type Composed,
+  compose,
+  folderName,
+  LIST_NOTE_FILE,
+  type Listed,
+  signList,
+} from '#transparency/evidence';
 import type { OperatorConfig } from '../config.ts';
 import { openCosigningKey } from '../keys.ts';
 import { rootsIn } from '../publish/open-context.ts';

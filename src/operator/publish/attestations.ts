@@ -1,11 +1,9 @@
 /** Puts makers' attestations into a fleet. Each file goes to the token whose sealing key it contains. Pure. */
 
-import { containsKey } from '../../platform/attested-key.ts';
-import { fromBase64url } from '../../protocol/base/bytes.ts';
-import { fail } from '../../protocol/base/errors.ts';
-import type { EntryFleet } from '../../protocol/fleet/entry.ts';
-import { hash } from '../../protocol/statements/signed.ts';
-import type { RuleResult } from '../../verify/trust/entry-rules.ts';
+import { containsKey } from '#platform/deployment';
+import { fail, fromBase64url } from '#protocol/base';
+import { type EntryFleet, hash } from '#protocol/formats';
+import type { RuleResult } from '#protocol/trust';
 import type { PlannedFleet } from './draft.ts';
 
 export interface AttestationFile {

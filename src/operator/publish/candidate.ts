@@ -3,9 +3,10 @@
  * signature, so that an interrupted command continues with the same entry, and asks no release key and no
  * node twice.
  */
-import * as v from '../../protocol/base/schema.ts';
-import { type FleetEntry, parseEntry } from '../../protocol/fleet/entry.ts';
-import { formatSignatureLine, type NoteSignature, parseSignatureLine } from '../../protocol/tlog/note.ts';
+
+import { type FleetEntry, parseEntry } from '#protocol/formats';
+import * as v from '#protocol/schema';
+import { formatSignatureLine, type NoteSignature, parseSignatureLine } from '#protocol/trust';
 import type { OperatorState } from './state.ts';
 
 export interface Candidate {

@@ -4,20 +4,23 @@
  * keys, logs a fleet of their own with stolen release keys; somebody rolls back the log, or shows two trees.)
  * What is refused is kept as evidence. An accepted checkpoint is saved before it is returned.
  */
-import { alarm } from '../../protocol/base/errors.ts';
-import type { Clock } from '../../protocol/base/ports.ts';
-import { openCheckpoint, type SignedCheckpoint } from '../../protocol/tlog/checkpoint.ts';
+import { alarm, type Clock } from '#protocol/base';
 import {
   consistencyProof,
+  formatNote,
   type HashReader,
   inclusionProof,
   leafHash,
+  openCheckpoint,
+  parseEntries,
+  type SignedCheckpoint,
+  TILE_WIDTH,
+  type Tile,
+  tileReader,
+  type Vkey,
   verifyConsistency,
   verifyInclusion,
-} from '../../protocol/tlog/merkle.ts';
-import { formatNote } from '../../protocol/tlog/note.ts';
-import { parseEntries, TILE_WIDTH, type Tile, tileReader } from '../../protocol/tlog/tile.ts';
-import type { Vkey } from '../../protocol/tlog/vkey.ts';
+} from '#protocol/trust';
 import type { OperatorState } from './state.ts';
 
 /** Reads the log like anybody else. The caller verifies the results. */

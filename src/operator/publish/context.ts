@@ -2,12 +2,9 @@
  * Everything that an operator's command works with: keys, state, the witness and the nodes. open-context.ts
  * makes it from the configuration. Tests pass other witnesses and nodes, and stop a command at any step.
  */
-import type { Clock } from '../../protocol/base/ports.ts';
-import type { FleetEntry } from '../../protocol/fleet/entry.ts';
-import type { Verify } from '../../protocol/statements/signed.ts';
-import type { NoteSignature } from '../../protocol/tlog/note.ts';
-import type { SignBytes, Vkey } from '../../protocol/tlog/vkey.ts';
-import type { Root } from '../../verify/trust/root.ts';
+import type { Clock } from '#protocol/base';
+import type { FleetEntry, Verify } from '#protocol/formats';
+import type { NoteSignature, Root, SignBytes, Vkey } from '#protocol/trust';
 import type { NodesPort } from '../clients/nodes.ts';
 import type { WitnessPort } from '../clients/witness.ts';
 import type { PlannedFleet } from './draft.ts';

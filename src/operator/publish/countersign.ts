@@ -3,15 +3,19 @@
  * the cosignatures of the witness and the third parties, adds the proof, and makes every check that a client
  * will make.
  */
-import { fail } from '../../protocol/base/errors.ts';
-import { openCheckpoint } from '../../protocol/tlog/checkpoint.ts';
-import { cosign, cosignatureTime } from '../../protocol/tlog/cosignature.ts';
-import { formatProof } from '../../protocol/tlog/proof.ts';
-import type { Vkey } from '../../protocol/tlog/vkey.ts';
-import { type Bundle, makeBundle } from '../../verify/trust/bundle.ts';
-import { FRESHNESS_MS } from '../../verify/trust/log-checks.ts';
-import { parseSignedEntry } from '../../verify/trust/signed-entry.ts';
-import { requireTrusted, verifyBundle } from '../../verify/trust/verify.ts';
+import { fail } from '#protocol/base';
+import { cosign, cosignatureTime } from '#protocol/publishing';
+import {
+  type Bundle,
+  FRESHNESS_MS,
+  formatProof,
+  makeBundle,
+  openCheckpoint,
+  parseSignedEntry,
+  requireTrusted,
+  type Vkey,
+  verifyBundle,
+} from '#protocol/trust';
 import type { CheckedLog } from './check-log.ts';
 import type { OperatorContext } from './context.ts';
 

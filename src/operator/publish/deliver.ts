@@ -1,12 +1,11 @@
 /**
  * Delivers a bundle to the nodes. One node of a fleet is enough, because the others ask it
- * (src/server/tasks/bundle.ts). Nodes that cannot be reached are reported. If no node of a fleet takes the
+ * (src/node/server/tasks/bundle.ts). Nodes that cannot be reached are reported. If no node of a fleet takes the
  * bundle, that is an error.
  */
-import { fail, HoldfastError } from '../../protocol/base/errors.ts';
-import { isAbsent } from '../../protocol/fleet/tokens.ts';
-import type { Bundle } from '../../verify/trust/bundle.ts';
-import { parseSignedEntry, signingFleets } from '../../verify/trust/signed-entry.ts';
+import { fail, HoldfastError } from '#protocol/base';
+import { isAbsent } from '#protocol/formats';
+import { type Bundle, parseSignedEntry, signingFleets } from '#protocol/trust';
 import type { OperatorContext } from './context.ts';
 
 export interface DeliveryResult {

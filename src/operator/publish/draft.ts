@@ -5,16 +5,14 @@
  * (docs/spec/transparency.md, "admission policy").
  */
 
-import { type Id, NO_ID } from '../../protocol/base/bytes.ts';
-import { fail } from '../../protocol/base/errors.ts';
-import { isoSeconds } from '../../protocol/base/ports.ts';
+import { fail, type Id, isoSeconds, NO_ID } from '#protocol/base';
 import {
   type FleetEntry,
   type FleetInput,
   makeEntry,
   type PublishedSuccession,
   requireKnown,
-} from '../../protocol/fleet/entry.ts';
+} from '#protocol/formats';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;

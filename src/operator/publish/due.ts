@@ -1,8 +1,7 @@
 /** What ends by itself in a published fleet, and how the operator renews it. Pure. */
-import { fail } from '../../protocol/base/errors.ts';
-import { EXPIRIES, REMEDIES } from '../../protocol/base/remedies.ts';
-import type { FleetEntry } from '../../protocol/fleet/entry.ts';
-import type { Root } from '../../verify/trust/root.ts';
+import { EXPIRIES, fail, REMEDIES } from '#protocol/base';
+import type { FleetEntry } from '#protocol/formats';
+import type { Root } from '#protocol/trust';
 
 const DAY_MS = 24 * 3_600_000;
 

@@ -4,17 +4,13 @@
 
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { verifyTranscript } from '../../ceremony/transcript/verify.ts';
-import type { PinOptions } from '../../core/pin/pin.ts';
-import { Closers } from '../../platform/closers.ts';
-import { readConfiguredFile } from '../../platform/files/configuration.ts';
-import { newestOf, readRoots } from '../../platform/files/roots.ts';
-import { fail } from '../../protocol/base/errors.ts';
-import { type Clock, systemClock } from '../../protocol/base/ports.ts';
-import { verifyP256 } from '../../protocol/registration/unlock.ts';
-import { hash } from '../../protocol/statements/signed.ts';
-import { signNote } from '../../protocol/tlog/note.ts';
-import { entryText } from '../../verify/trust/signed-entry.ts';
+import type { PinOptions } from '#hsm/config';
+import { newestOf, readRoots } from '#platform/deployment';
+import { Closers, readConfiguredFile } from '#platform/system';
+import { type Clock, fail, systemClock } from '#protocol/base';
+import { hash, verifyP256 } from '#protocol/formats';
+import { entryText, signNote } from '#protocol/trust';
+import { verifyTranscript } from '../ceremony/transcript/verify.ts';
 import { connectNodes } from '../clients/nodes.ts';
 import { connectWitness } from '../clients/witness.ts';
 import type { OperatorConfig } from '../config.ts';

@@ -6,27 +6,24 @@
  * A command may be interrupted at every arrow. The next one continues with the same entry, and finds in the
  * log what was submitted. The operator countersigns only a log that `checkLog` has just verified.
  */
-import type { Id } from '../../protocol/base/bytes.ts';
-import { fail, HoldfastError } from '../../protocol/base/errors.ts';
-import type { EntryFleet, FleetEntry } from '../../protocol/fleet/entry.ts';
-import type { NoteSignature } from '../../protocol/tlog/note.ts';
+import { fail, HoldfastError, type Id } from '#protocol/base';
+import type { EntryFleet, FleetEntry } from '#protocol/formats';
 import {
   checkPresent,
   checkPrevious,
   checkSequence,
+  checkSpread,
   checkSuccessions,
   checkValidity,
   isoTime,
-} from '../../verify/trust/entry-rules.ts';
-import type { Root } from '../../verify/trust/root.ts';
-import {
   lastSignedBy,
   linesOf,
+  type NoteSignature,
   parseSignedEntry,
+  type Root,
   type SignedEntry,
   signingFleets,
-} from '../../verify/trust/signed-entry.ts';
-import { checkSpread } from '../../verify/trust/spread.ts';
+} from '#protocol/trust';
 import { checkAttested } from './attestations.ts';
 import { addSignatures, type Candidate, readCandidate } from './candidate.ts';
 import { type CheckedLog, checkLog } from './check-log.ts';

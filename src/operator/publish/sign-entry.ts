@@ -3,20 +3,19 @@
  * node signs only what is true about itself, so a wrong statement about a node is found here, before the
  * entry reaches the log.
  */
-import { fail, HoldfastError } from '../../protocol/base/errors.ts';
-import type { EntryFleet, EntryNode } from '../../protocol/fleet/entry.ts';
-import { isAbsent } from '../../protocol/fleet/tokens.ts';
-import type { NoteSignature } from '../../protocol/tlog/note.ts';
+import { fail, HoldfastError } from '#protocol/base';
+import { type EntryFleet, type EntryNode, isAbsent } from '#protocol/formats';
 import {
   isSignedByNode,
   linesOf,
   makeSignedEntry,
+  type NoteSignature,
   nodeSignature,
   releaseSigners,
   type SignedEntry,
   signerOf,
   signingFleets,
-} from '../../verify/trust/signed-entry.ts';
+} from '#protocol/trust';
 import { addSignatures, type Candidate } from './candidate.ts';
 import type { OperatorContext } from './context.ts';
 

@@ -11,10 +11,9 @@
  */
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { writeAtomically } from '../../platform/files/atomic-write.ts';
-import { toHex, utf8 } from '../../protocol/base/bytes.ts';
-import { leafHash } from '../../protocol/tlog/merkle.ts';
-import type { Vkey } from '../../protocol/tlog/vkey.ts';
+import { writeAtomically } from '#platform/system';
+import { toHex, utf8 } from '#protocol/base';
+import { leafHash, type Vkey } from '#protocol/trust';
 
 export class OperatorState {
   readonly folder: string;

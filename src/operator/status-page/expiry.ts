@@ -2,9 +2,10 @@
  * Says when the cosignatures, the entry and the roots of the nodes' bundle expire, so that somebody renews
  * them.
  */
-import type { Expiry } from '../../protocol/codec/overview.ts';
-import { verifyP256 } from '../../protocol/registration/unlock.ts';
-import { verifyBundle } from '../../verify/trust/verify.ts';
+
+import { verifyP256 } from '#protocol/formats';
+import type { Expiry } from '#protocol/publishing';
+import { verifyBundle } from '#protocol/trust';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 

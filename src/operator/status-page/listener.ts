@@ -6,15 +6,17 @@
  *   GET /overview.json   its data (codec/overview.ts); 503 until all nodes were asked once
  */
 import express, { type ErrorRequestHandler, type Response } from 'express';
+import type { Listener } from '#platform/http';
 import {
+  type Diagnostics,
+  errorHandler,
   type KnownClientsOptions,
+  notFoundHandler,
   requireClientKey,
   serveKnownClients,
-} from '../../platform/http/client-certificates.ts';
-import type { Listener } from '../../platform/http/listen.ts';
-import { type Diagnostics, errorHandler, notFoundHandler } from '../../platform/http/responses.ts';
-import { fail, HoldfastError } from '../../protocol/base/errors.ts';
-import type { Overview } from '../../protocol/codec/overview.ts';
+} from '#platform/server';
+import { fail, HoldfastError } from '#protocol/base';
+import type { Overview } from '#protocol/publishing';
 
 export interface OverviewListenerOptions extends KnownClientsOptions {
   /** HTML. */

@@ -2,7 +2,7 @@
  * Reads the numbers of a node from its metrics (Prometheus text format), and adds up the fleet's numbers over
  * time.
  */
-import type { Sample } from '../../protocol/codec/overview.ts';
+import type { Sample } from '#protocol/publishing';
 
 const SPAN_MS = 10 * 60_000;
 /** One day. Use Prometheus to keep more. */

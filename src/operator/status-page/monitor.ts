@@ -4,12 +4,11 @@
  *
  * Nodes do not serve this page themselves, because people need it most when a node is down.
  */
-import { withStanding } from '../../compat/fields.ts';
-import type { Clock } from '../../protocol/base/ports.ts';
-import { parse } from '../../protocol/base/schema.ts';
-import { parseReadyJson, readiness } from '../../protocol/codec/client-api.ts';
-import type { Expiry, NodeOverview, Overview } from '../../protocol/codec/overview.ts';
-import type { EntryFleet, EntryNode } from '../../protocol/fleet/entry.ts';
+
+import type { Clock } from '#protocol/base';
+import { type EntryFleet, type EntryNode, parseReadyJson, readiness, withStanding } from '#protocol/formats';
+import type { Expiry, NodeOverview, Overview } from '#protocol/publishing';
+import { parse } from '#protocol/schema';
 import { fetchCertificate } from '../clients/tls-certificate.ts';
 import { type BundleExpiries, bundleExpiries } from './expiry.ts';
 import { History, type Metrics, parseMetrics, sumOf } from './metrics.ts';

@@ -1,8 +1,7 @@
 /** Runs the operator's status page: polls the nodes of one fleet, and serves what they report. */
-import { HttpClient } from '../../platform/http/client.ts';
-import type { Address } from '../../platform/http/listen.ts';
-import { fileCredentials } from '../../platform/tls/credentials.ts';
-import { systemClock } from '../../protocol/base/ports.ts';
+import { type Address, HttpClient } from '#platform/http';
+import { fileCredentials } from '#platform/tls';
+import { systemClock } from '#protocol/base';
 import { type OverviewListenerOptions, startOverviewListener } from './listener.ts';
 import { FleetMonitor, type MonitorOptions } from './monitor.ts';
 

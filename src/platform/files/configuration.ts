@@ -4,8 +4,8 @@
  */
 import { isIP } from 'node:net';
 import { dirname, resolve } from 'node:path';
-import { fail } from '../../protocol/base/errors.ts';
-import * as v from '../../protocol/base/schema.ts';
+import { fail } from '#protocol/base';
+import * as v from '#protocol/schema';
 import { readJson, readText } from './input.ts';
 
 /**

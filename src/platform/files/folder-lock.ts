@@ -4,7 +4,7 @@
  */
 import { linkSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fail } from '../../protocol/base/errors.ts';
+import { fail } from '#protocol/base';
 
 /** @throws `overloaded` while another command holds the lock */
 export async function withFolderLock<T>(folder: string, run: () => Promise<T>): Promise<T> {

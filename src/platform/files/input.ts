@@ -20,11 +20,12 @@ import {
   type Decoding,
   decodeText,
   FILE_BYTES_MAX,
+  jsonLineOf,
+  parseJsonFile,
   refuseSize,
   refuseUnreadable,
   secretLines,
-} from '../../protocol/base/text/decode.ts';
-import { jsonLineOf, parseJsonFile } from '../../protocol/base/text/json.ts';
+} from '#protocol/base';
 
 /** A path, or an open file descriptor. */
 export type Source = string | number;

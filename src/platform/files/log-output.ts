@@ -4,7 +4,7 @@
  * and counted.
  */
 import { type Logger, type LoggerOptions, pino } from 'pino';
-import { escapeInvisibleJson } from '../../protocol/base/text/escape.ts';
+import { escapeInvisibleJson } from '#protocol/base';
 
 /** How many bytes to buffer for a slow reader. */
 const WAITING_BYTES_MAX = 1_048_576;

@@ -3,12 +3,10 @@
  * the operator an offer, and all get the same request back. Both are public.
  */
 
-import { utf8 } from '../../protocol/base/bytes.ts';
-import { fail, HoldfastError } from '../../protocol/base/errors.ts';
-import * as v from '../../protocol/base/schema.ts';
-import { hash } from '../../protocol/statements/signed.ts';
-import { NOTE_KEY, parseVkey, VKEY_LENGTH_MAX } from '../../protocol/tlog/vkey.ts';
-import { ROOT_BYTES_MAX } from '../../verify/trust/root.ts';
+import { fail, HoldfastError, utf8 } from '#protocol/base';
+import { hash } from '#protocol/formats';
+import * as v from '#protocol/schema';
+import { NOTE_KEY, parseVkey, ROOT_BYTES_MAX, VKEY_LENGTH_MAX } from '#protocol/trust';
 import { readJson } from './input.ts';
 
 function isVkey(text: string, ofLog: boolean): boolean {

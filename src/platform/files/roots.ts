@@ -5,9 +5,8 @@
  */
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { fail, HoldfastError } from '../../protocol/base/errors.ts';
-import { parseRoot, type Root } from '../../verify/trust/root.ts';
-import { openRoot, verifyNextRoot } from '../../verify/trust/root-chain.ts';
+import { fail, HoldfastError } from '#protocol/base';
+import { openRoot, parseRoot, type Root, verifyNextRoot } from '#protocol/trust';
 import { readJsonLine } from './input.ts';
 
 const FILE = /^([1-9][0-9]{0,6})\.root\.json$/;

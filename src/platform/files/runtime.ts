@@ -2,7 +2,7 @@
  * Refuses a Node.js with known flaws. Nodes, witnesses and exchanges call it before they ask for a PIN or
  * listen.
  */
-import { fail } from '../../protocol/base/errors.ts';
+import { fail } from '#protocol/base';
 
 /**
  * The security releases of 9 December 2026, which fixed how TLS authenticates peers. Node 25 was no longer

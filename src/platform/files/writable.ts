@@ -1,7 +1,7 @@
 /** Finds out in advance whether this process can use a folder that it makes if it is missing. */
 import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { fail } from '../../protocol/base/errors.ts';
+import { fail } from '#protocol/base';
 
 /** @param key the configuration key that errors name @throws `configuration` */
 export function requireWritableFolder(folder: string, key: string): void {

@@ -7,7 +7,7 @@
 import { createHash, type X509Certificate } from 'node:crypto';
 import { createServer } from 'node:http';
 import type { Express, RequestHandler } from 'express';
-import { fail } from '../../protocol/base/errors.ts';
+import { fail } from '#protocol/base';
 import type { TlsCredentials } from '../tls/credentials.ts';
 import { serveTls } from '../tls/serve.ts';
 import type { PlaintextSocket } from '../tls/thread.ts';

@@ -14,7 +14,7 @@ import express from 'express';
 import { rateLimit } from 'express-rate-limit';
 import type { Logger } from 'pino';
 import { pinoHttp } from 'pino-http';
-import { HoldfastError } from '../../protocol/base/errors.ts';
+import { HoldfastError } from '#protocol/base';
 import type { TlsCredentials } from '../tls/credentials.ts';
 import { serveTls } from '../tls/serve.ts';
 import type { Address, Listener } from './listen.ts';

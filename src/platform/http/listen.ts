@@ -1,7 +1,7 @@
 /** Opens a server without TLS, and closes it within a deadline. tls/serve.ts does the same with TLS. */
 import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { fail } from '../../protocol/base/errors.ts';
+import { fail } from '#protocol/base';
 
 export interface Address {
   readonly host: string;

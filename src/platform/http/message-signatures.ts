@@ -7,9 +7,8 @@
  * (protocol/statements/message.ts). So neither can pass for the other.
  */
 import { hash, verify } from 'node:crypto';
-import { type Id, toBase64url } from '../../protocol/base/bytes.ts';
-import { fail } from '../../protocol/base/errors.ts';
-import { keyId } from '../../protocol/statements/signed.ts';
+import { fail, type Id, toBase64url } from '#protocol/base';
+import { keyId } from '#protocol/formats';
 import { keyObject } from '../x509.ts';
 
 const ALGORITHM = 'ecdsa-p256-sha256';

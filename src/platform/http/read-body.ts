@@ -1,6 +1,6 @@
 /** Reads the body of a request to one of the small HTTP servers that do without Express. */
 import type { IncomingMessage } from 'node:http';
-import { fail } from '../../protocol/base/errors.ts';
+import { fail } from '#protocol/base';
 
 /** @returns the body as UTF-8 text @throws `too-large` before it reads more than `bytesMax` */
 export async function readBody(request: IncomingMessage, bytesMax: number): Promise<string> {

@@ -3,7 +3,7 @@
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { IncomingMessage } from 'node:http';
-import { newRequestId, REQUEST_ID_HEADER, requestIdIn } from '../../protocol/codec/request-id.ts';
+import { newRequestId, REQUEST_ID_HEADER, requestIdIn } from '#protocol/formats';
 
 const served = new AsyncLocalStorage<string>();
 

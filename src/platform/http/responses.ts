@@ -5,10 +5,9 @@
  */
 import type { IncomingMessage } from 'node:http';
 import express, { type ErrorRequestHandler, type RequestHandler } from 'express';
-import { fromUtf8 } from '../../protocol/base/bytes.ts';
-import { codes, fail, HoldfastError } from '../../protocol/base/errors.ts';
-import type { Input } from '../../protocol/base/schema.ts';
-import type { errorBody } from '../../protocol/codec/client-api.ts';
+import { codes, fail, fromUtf8, HoldfastError } from '#protocol/base';
+import type { errorBody } from '#protocol/formats';
+import type { Input } from '#protocol/schema';
 
 const TOO_LARGE = 'the body is larger than this path allows';
 

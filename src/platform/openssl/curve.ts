@@ -4,7 +4,7 @@
  * thread.
  */
 import { ECDH } from 'node:crypto';
-import { fail } from '../../protocol/base/errors.ts';
+import { fail } from '#protocol/base';
 
 /**
  * @returns 65 bytes @throws `malformed` unless `bytes` is a 33-byte compressed point other than the identity

@@ -3,19 +3,21 @@
  * 7 ms to every guess at every node.
  */
 import { createRequire } from 'node:module';
-import { isProven, type ProvenElement } from '../../protocol/oprf/checked.ts';
+import { isProven, type ProvenElement } from '#protocol/formats';
 
 interface Native {
   /** Whether `checked` is valid. Then writes z*B + y*G - c*B' to `sum`, 33 bytes. */
   commitmentIn(checked: Uint8Array, sum: Uint8Array): boolean;
 }
 
-const { commitmentIn } = createRequire(import.meta.url)('./proven.node') as Native;
+/** Loaded on first use, because a person's commands import this folder where no addon is compiled. */
+let native: Native | undefined;
 
 /** Does the same as `isProven` of src/protocol/oprf/checked.ts. */
 export function fastIsProven(checked: Uint8Array): checked is ProvenElement {
   return isProven(checked, (given) => {
     const sum = new Uint8Array(33);
-    return commitmentIn(given, sum) ? sum : undefined;
+    native ??= createRequire(import.meta.url)('./proven.node') as Native;
+    return native.commitmentIn(given, sum) ? sum : undefined;
   });
 }

@@ -4,10 +4,8 @@
  * browsers use.
  */
 import { createPublicKey, hash, type KeyObject, verify } from 'node:crypto';
-import { concatBytes, toHex } from '../../protocol/base/bytes.ts';
-import { fail } from '../../protocol/base/errors.ts';
-import { LruCache } from '../../protocol/base/lru-cache.ts';
-import type { Verify } from '../../protocol/statements/signed.ts';
+import { concatBytes, fail, LruCache, toHex } from '#protocol/base';
+import type { Verify } from '#protocol/formats';
 
 /** SubjectPublicKeyInfo of a compressed P-256 point (RFC 5480, section 2.2) without the point. */
 const SPKI = Buffer.from('3039301306072a8648ce3d020106082a8648ce3d030107032200', 'hex');

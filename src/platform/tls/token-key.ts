@@ -4,7 +4,7 @@
  * outage.
  */
 import { Socket } from 'node:net';
-import { decodePoint, encodeUncompressed } from '../../protocol/oprf/point.ts';
+import { decodePoint, encodeUncompressed } from '#protocol/formats';
 import { channel } from './native.ts';
 
 /** A handshake that waits holds up all other TLS connections of the process. */

@@ -6,7 +6,7 @@
 import { isIP } from 'node:net';
 import { type ConnectionOptions, connect, createServer, type Server, type TLSSocket } from 'node:tls';
 import { parentPort } from 'node:worker_threads';
-import { assert } from '../../protocol/base/errors.ts';
+import { assert } from '#protocol/base';
 import { limitPerAddress } from '../http/connections-per-address.ts';
 import type { RemotePeer, WorkerEvent, WorkerRequest } from './messages.ts';
 import { pipePlaintext } from './plaintext-pipe.ts';

@@ -52,12 +52,12 @@ import { decodeCredential } from './passkey-credential.ts';
 import { checkPolicy } from './policy.ts';
 import { type SealedShare, WRAPPED_BYTES } from './sealed-share.ts';
 import { BOX_BYTES, KEPT_BYTES, SALT_BYTES } from './sizes.ts';
-import { checkWayIn, place, slotId } from './slot.ts';
+import { checkWayIn, slotAddress, slotId } from './slot.ts';
 
 const core = struct({
   suite: u16,
   fleet: id,
-  place,
+  place: slotAddress,
   generation: u32,
   tombstone: flag,
   unlockKey: point,

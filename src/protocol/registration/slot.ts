@@ -65,8 +65,8 @@ export const ALL_WAYS: readonly WayIn[] = [...SINGLE_WAYS, ...PASSKEYS];
  * The address of a slot: tenant, account and way in. A tenant is the organisation whose account service
  * issues the passes.
  */
-export const place = struct({ tenant: text(64), account: id, way: wayIn });
-export type SlotAddress = ReturnType<(typeof place)['read']>;
+export const slotAddress = struct({ tenant: text(64), account: id, way: wayIn });
+export type SlotAddress = ReturnType<(typeof slotAddress)['read']>;
 
 function tagged(domain: string, body: Uint8Array): Id {
   return hash(concatBytes(domainTag(domain), body));
@@ -89,5 +89,5 @@ const slotIds = new LruCache<string, Id>(1024);
 export function slotId(address: SlotAddress): Id {
   // Only the tenant can have a space, so no two addresses have the same name.
   const name = `${address.account} ${address.way.kind} ${address.way.name.join()} ${address.tenant}`;
-  return slotIds.get(name, () => tagged('holdfast/v1/slot', place.write(address)));
+  return slotIds.get(name, () => tagged('holdfast/v1/slot', slotAddress.write(address)));
 }

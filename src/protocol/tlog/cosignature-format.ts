@@ -9,7 +9,7 @@
  *   <text of the checkpoint>
  *
  * They do not name the cosigner. So if two names shared a key, one signature would count for both.
- * src/verify/trust/root.ts refuses a list of cosigners that has a key twice.
+ * src/protocol/trust/root.ts refuses a list of cosigners that has a key twice.
  *
  * With a key of type 0x06, the ML-DSA-44 signature is of a subtree and its names. A checkpoint is the subtree
  * that starts at 0, and its extension lines are not signed:

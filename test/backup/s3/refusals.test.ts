@@ -7,8 +7,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
 import { checkBackupPaths } from '../../../src/backup/create/archive.ts';
-import { backUpWithKey64, enterKey64 } from '../../../src/device/account/key64.ts';
-import { DeviceHome } from '../../../src/device/home.ts';
+import { backUpWithKey64, enterKey64 } from '../../../src/backup/device/account/key64.ts';
+import { DeviceHome } from '../../../src/backup/device/home.ts';
 import { refused } from '../../refusal.ts';
 import { startProxy } from './location.ts';
 

@@ -2,7 +2,7 @@
  * The names that the compiler finds in a checkout: what the SDK exports, the JSON that is printed or served,
  * and routes.
  */
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { CallExpression, Node } from 'typescript/unstable/ast';
@@ -14,7 +14,7 @@ const ENTRIES = {
   client: 'src/client/index.ts',
   'client/node': 'src/client/node/index.ts',
   'client/browser': 'src/client/browser/index.ts',
-  verify: 'src/verify/index.ts',
+  verify: 'src/{transparency,verify}/index.ts',
 };
 
 /** Runs `read` on the checkout's program, which is open only meanwhile. */
@@ -41,8 +41,9 @@ export function withProject<T>(root: string, read: (project: Project) => T): T {
 
 export function sdkNames({ program, checker }: Project, root: string, expand: Expand): Set<string> {
   const roots: [string, Type][] = [];
-  for (const [entry, file] of Object.entries(ENTRIES)) {
-    if (!existsSync(join(root, file))) continue;
+  for (const [entry, pattern] of Object.entries(ENTRIES)) {
+    const [file] = globSync(pattern, { cwd: root });
+    if (file === undefined) continue;
     for (const exported of checker.getExportsOfModule(
       checker.getSymbolAtLocation(program.getSourceFile(join(root, file))!)!,
     )) {

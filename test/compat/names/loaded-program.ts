@@ -55,7 +55,7 @@ async function commands(): Promise<string[]> {
 }
 
 async function exits(): Promise<string[]> {
-  const { EXIT, exitCodeOf } = await importFile('src/cli/report.ts');
+  const { EXIT, exitCodeOf } = await importFile('src/{cli,platform/terminal}/report.ts');
   const { codes, HoldfastError } = await importFile('src/**/base/errors.ts');
   return [
     ...Object.entries(EXIT).map(([name, code]) => `${name} = ${code}`),
@@ -89,11 +89,11 @@ async function metrics(): Promise<string[]> {
       ...labelNames.map((label) => `${program} ${name}{${label}}`),
     ]);
   const address = { host: '127.0.0.1', port: 0 };
-  const ofServer = await importFile('src/{server,host/http,web}/metrics.ts');
+  const ofServer = await importFile('src/{node/server,server,host/http,web}/metrics.ts');
   const { createMetrics = ofServer.makeMeter, startMetricsListener } = ofServer;
   await startMetricsListener(createMetrics(unused), unused, address);
   const ofNode = namesOf('node');
-  await (await importFile('src/{witness/http/metrics,**/witness-metrics}.ts')).startWitnessMetrics(
+  await (await importFile('src/{**/witness/http/metrics,**/witness-metrics}.ts')).startWitnessMetrics(
     unused,
     unused,
     address,
@@ -128,7 +128,7 @@ function* namesOfSchema(schema: Schema, path: string): Generator<string> {
 
 async function configuration(): Promise<string[]> {
   const names: string[] = [];
-  for (const file of find('src/{node,core,witness,operator,exchange}/config.ts')) {
+  for (const file of find('src/{,node/,transparency/}{node,core,witness,operator,exchange}/config.ts')) {
     const { configSchema, operatorConfigSchema } = await importFile(file);
     const schema = configSchema ?? operatorConfigSchema;
     // Releases up to d75d6d16 describe their configuration with zod.

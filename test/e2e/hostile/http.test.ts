@@ -3,7 +3,7 @@ import { type ConnectionOptions, connect } from 'node:tls';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import type { Id } from '../../../src/protocol/base/bytes.ts';
-import { credentialsOf, newFleet } from '../../server/http/fleet.ts';
+import { credentialsOf, newFleet } from '../../node/server/http/fleet.ts';
 import { heardFrom, type Json, urlOf } from '../raw.ts';
 import { alice, fleet, members, refused, setUpFleet, standingOf } from './fixture.ts';
 import { checkLogs } from './log-checks.ts';

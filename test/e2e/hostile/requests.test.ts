@@ -5,7 +5,7 @@ import { RECOVERY_CODE } from '../../../src/client/index.ts';
 import { fromBase64url } from '../../../src/protocol/base/bytes.ts';
 import { slotId } from '../../../src/protocol/registration/slot.ts';
 import { hash } from '../../../src/protocol/statements/signed.ts';
-import { thumbprint } from '../../server/http/passes.ts';
+import { thumbprint } from '../../node/server/http/passes.ts';
 import { accountsFile, type Json, type Raw, verdict } from '../raw.ts';
 import {
   alice,

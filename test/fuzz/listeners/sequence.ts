@@ -5,7 +5,7 @@
  */
 import { deepStrictEqual, ok } from 'node:assert';
 import { randomUUID } from 'node:crypto';
-import { encodeCaller, toPeerRequest } from '../../../src/core/login/request-codec.ts';
+import { encodeCaller, toPeerRequest } from '../../../src/node/core/login/request-codec.ts';
 import { HoldfastError } from '../../../src/protocol/base/errors.ts';
 import {
   envelope,

@@ -1,12 +1,12 @@
 /** The node of test/node/one-node.ts behind both of its listeners, with real TLS and real passes. */
 import { pino } from 'pino';
 import { Agent, request } from 'undici';
-import { Coordinator } from '../../../src/server/coordinator.ts';
-import { startPublicListener } from '../../../src/server/http/public-listener.ts';
-import { createMetrics } from '../../../src/server/metrics.ts';
-import { startPeerListener } from '../../../src/server/peers/listener.ts';
+import { Coordinator } from '../../../src/node/server/coordinator.ts';
+import { startPublicListener } from '../../../src/node/server/http/public-listener.ts';
+import { createMetrics } from '../../../src/node/server/metrics.ts';
+import { startPeerListener } from '../../../src/node/server/peers/listener.ts';
 import { OneNode } from '../../node/one-node.ts';
-import { calm } from '../../server/http/calm.ts';
+import { calm } from '../../node/server/http/calm.ts';
 import {
   credentialsOf,
   forwardTo,
@@ -14,8 +14,8 @@ import {
   type TestNode,
   unpublished,
   vaultOf,
-} from '../../server/http/fleet.ts';
-import { claims, newIssuer, passesWith } from '../../server/http/passes.ts';
+} from '../../node/server/http/fleet.ts';
+import { claims, newIssuer, passesWith } from '../../node/server/http/passes.ts';
 
 export type Site = Awaited<ReturnType<typeof openSite>>;
 

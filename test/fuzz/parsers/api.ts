@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { parseMemo, spellMemo } from '../../../src/client/memo-store.ts';
-import { decodeRow, encodeRow } from '../../../src/core/store/row.ts';
+import { decodeRow, encodeRow } from '../../../src/node/core/store/row.ts';
 import { HoldfastError } from '../../../src/protocol/base/errors.ts';
 import type { Schema } from '../../../src/protocol/base/schema.ts';
 import { bundleReceipt, candidate, nodeStatement } from '../../../src/protocol/codec/bundle-api.ts';

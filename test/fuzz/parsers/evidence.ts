@@ -2,10 +2,10 @@
 import { readFileSync } from 'node:fs';
 import { rootCertificates } from 'node:tls';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
-import { parseList } from '../../../src/verify/evidence/checksums.ts';
-import { formatAbout, parseAbout } from '../../../src/verify/evidence/publication.ts';
-import { parseIndex } from '../../../src/verify/evidence/site-index.ts';
-import { readCertificates } from '../../../src/witness/admission/attestation.ts';
+import { parseList } from '../../../src/transparency/evidence/checksums.ts';
+import { formatAbout, parseAbout } from '../../../src/transparency/evidence/publication.ts';
+import { parseIndex } from '../../../src/transparency/evidence/site-index.ts';
+import { readCertificates } from '../../../src/transparency/witness/admission/attestation.ts';
 import { type Parser, textOf } from '../parser.ts';
 
 const list: Parser = {
@@ -18,7 +18,7 @@ const list: Parser = {
 const index: Parser = {
   spelling: 'many',
   refuses: ['malformed'],
-  seeds: () => [readFileSync(new URL('../../verify/audit/golden/index.json', import.meta.url))],
+  seeds: () => [readFileSync(new URL('../../transparency/audit/golden/index.json', import.meta.url))],
   read: (bytes) => JSON.stringify({ type: 'holdfast/evidence-index/v1', ...parseIndex(textOf(bytes)) }),
 };
 

@@ -1,6 +1,6 @@
 /** A passkey as its owner registers it, and what it signs. Anybody with a login can choose both. */
 import { createHash, createPrivateKey, createPublicKey, sign } from 'node:crypto';
-import { verifyAssertion } from '../../../src/core/login/passkey-assertion.ts';
+import { verifyAssertion } from '../../../src/node/core/login/passkey-assertion.ts';
 import { concatBytes, toBase64url, utf8 } from '../../../src/protocol/base/bytes.ts';
 import {
   decodeCredential,

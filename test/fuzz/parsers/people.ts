@@ -1,30 +1,30 @@
 /** What people type, bring on paper or write down in a ceremony, and passes. */
 
-import { cardOf, readCards } from '../../../src/ceremony/cards/print.ts';
-import { splitPin } from '../../../src/ceremony/cards/split.ts';
-import { parseTranscript, TRANSCRIPT_TYPE } from '../../../src/ceremony/transcript/transcript.ts';
+import { cardOf, readCards } from '../../../src/operator/ceremony/cards/print.ts';
+import { splitPin } from '../../../src/operator/ceremony/cards/split.ts';
+import { parseTranscript, TRANSCRIPT_TYPE } from '../../../src/operator/ceremony/transcript/transcript.ts';
 import {
   generateRecoveryCode,
   normalisePasscode,
   PASSCODE,
   readRecoveryCode,
 } from '../../../src/client/index.ts';
-import { codeOn } from '../../../src/core/pin/card.ts';
-import { type PinId, readCode } from '../../../src/core/pin/shares.ts';
+import { codeOn } from '../../../src/hsm/pin/card.ts';
+import { type PinId, readCode } from '../../../src/hsm/pin/shares.ts';
 import {
   formatLine,
   readLine,
   refusal,
   shareMessage,
   unlockState,
-} from '../../../src/core/pin/unlock-messages.ts';
-import { formatHandoff, parseHandoff } from '../../../src/device/account/browser-handoff.ts';
-import { formatKey64, parseKey64 } from '../../../src/device/account/key64.ts';
+} from '../../../src/hsm/pin/unlock-messages.ts';
+import { formatHandoff, parseHandoff } from '../../../src/backup/device/account/browser-handoff.ts';
+import { formatKey64, parseKey64 } from '../../../src/backup/device/account/key64.ts';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { HoldfastError } from '../../../src/protocol/base/errors.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
-import { formatLink, parseLink } from '../../../src/web/verify/link.ts';
-import { claims, newClientKey, newIssuer, passesWith } from '../../server/http/passes.ts';
+import { formatLink, parseLink } from '../../../src/transparency/web/link.ts';
+import { claims, newClientKey, newIssuer, passesWith } from '../../node/server/http/passes.ts';
 import { type Parser, textOf } from '../parser.ts';
 
 const random = (length: number) => Uint8Array.from({ length }, (_, i) => (i * 37 + 11) & 255);

@@ -2,12 +2,12 @@
 import { readFileSync } from 'node:fs';
 import { parseKnown, spellKnown } from '../../../src/client/fleet-keys/known-store.ts';
 import { parseEntry } from '../../../src/protocol/fleet/entry.ts';
-import { parseBundle } from '../../../src/verify/trust/bundle.ts';
-import { parseRoot } from '../../../src/verify/trust/root.ts';
-import { formatSeen, parseSeen } from '../../../src/verify/trust/seen.ts';
-import { makeSignedEntry, parseSignedEntry } from '../../../src/verify/trust/signed-entry.ts';
-import { verifyBundle } from '../../../src/verify/trust/verify.ts';
-import { World } from '../../verify/trust/world.ts';
+import { parseBundle } from '../../../src/protocol/trust/bundle.ts';
+import { parseRoot } from '../../../src/protocol/trust/root.ts';
+import { formatSeen, parseSeen } from '../../../src/protocol/trust/seen.ts';
+import { makeSignedEntry, parseSignedEntry } from '../../../src/protocol/trust/signed-entry.ts';
+import { verifyBundle } from '../../../src/protocol/trust/verify.ts';
+import { World } from '../../protocol/trust/world.ts';
 import { type Parser, textOf } from '../parser.ts';
 
 const golden = (path: string) => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');

@@ -1,6 +1,6 @@
 /** Binary formats: what is signed, deposited and kept in tokens. */
 import { readFileSync } from 'node:fs';
-import { decodeObject, encodeObject, type Fields } from '../../../src/core/counters/objects.ts';
+import { decodeObject, encodeObject, type Fields } from '../../../src/hsm/counters/objects.ts';
 import { fail, HoldfastError } from '../../../src/protocol/base/errors.ts';
 import {
   encodeCore,
@@ -55,7 +55,7 @@ const tokenObject: Parser = {
   refuses: ['malformed', 'too-large', 'token-unsuitable'],
   seeds() {
     const golden = JSON.parse(
-      readFileSync(new URL('../../core/counters/objects.golden.json', import.meta.url), 'utf8'),
+      readFileSync(new URL('../../hsm/counters/objects.golden.json', import.meta.url), 'utf8'),
     ) as Record<string, string>;
     return Object.entries(golden).flatMap(([name, hex]) =>
       name === 'slot key' ? [] : [Buffer.from(hex, 'hex').fill(0, hex.length / 2 - 32)],

@@ -3,10 +3,10 @@
  * rejoining.
  */
 
-import type { Driver, MemberParts } from '../../../src/core/driver.ts';
-import type { ServerPort } from '../../../src/core/ports.ts';
-import type { Readmission } from '../../../src/core/readmission.ts';
-import { rejoinTask } from '../../../src/core/tasks/rejoin.ts';
+import type { Driver, MemberParts } from '../../../src/node/core/driver.ts';
+import type { ServerPort } from '../../../src/node/core/ports.ts';
+import type { Readmission } from '../../../src/node/core/readmission.ts';
+import { rejoinTask } from '../../../src/node/core/tasks/rejoin.ts';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { answersToRejoin } from '../../../src/protocol/quorum/coordinator/rejoin.ts';

@@ -7,11 +7,11 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
 import { afterAll, describe, expect, it } from 'vitest';
-import { readPublishedProfile } from '../../../src/device/home.ts';
+import { readPublishedProfile } from '../../../src/platform/files/profile.ts';
 import { readJson, readJsonLine, readSecret, readText } from '../../../src/platform/files/input.ts';
-import { parseRoot } from '../../../src/verify/trust/root.ts';
-import { openRoot } from '../../../src/verify/trust/root-chain.ts';
-import { World } from '../../verify/trust/world.ts';
+import { parseRoot } from '../../../src/protocol/trust/root.ts';
+import { openRoot } from '../../../src/protocol/trust/root-chain.ts';
+import { World } from '../../protocol/trust/world.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-input-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -99,7 +99,7 @@ it('a root opens after it was indented or wrapped, and an untouched one keeps it
 });
 
 describe('a PIN on a descriptor', () => {
-  const pin = join(import.meta.dirname, '../../../src/core/pin/pin.ts');
+  const pin = join(import.meta.dirname, '../../../src/hsm/pin/pin.ts');
   const program = (fd: number) => `
     import { createServer } from 'node:net';
     import { readPinAtOnce } from '${pin}';

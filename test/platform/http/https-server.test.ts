@@ -14,7 +14,7 @@ import {
   notFoundHandler,
 } from '../../../src/platform/http/responses.ts';
 import { HoldfastError } from '../../../src/protocol/base/errors.ts';
-import { credentialsOf, newFleet } from '../../server/http/fleet.ts';
+import { credentialsOf, newFleet } from '../../node/server/http/fleet.ts';
 
 const trace = pino({ level: 'silent' });
 const agent = new Agent({ connect: { rejectUnauthorized: false } });

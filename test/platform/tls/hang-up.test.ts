@@ -9,8 +9,8 @@ import { connect } from 'node:tls';
 import { expect, test, vi } from 'vitest';
 import type { ListenOptions } from '../../../src/platform/tls/messages.ts';
 import { tlsThread } from '../../../src/platform/tls/thread.ts';
-import { anchorsOf } from '../../../src/server/peers/trust.ts';
-import { credentialsOf, newFleet } from '../../server/http/fleet.ts';
+import { anchorsOf } from '../../../src/node/server/peers/trust.ts';
+import { credentialsOf, newFleet } from '../../node/server/http/fleet.ts';
 
 const PLACES = 4;
 const host = '127.0.0.1';

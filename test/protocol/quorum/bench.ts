@@ -3,7 +3,7 @@
  * time or faults. Use it for rules that a single request shows. Rules that need schedules belong in
  * test/simulation.
  */
-import { decrease } from '../../../src/core/counters/entry.ts';
+import { decrease } from '../../../src/hsm/counters/entry.ts';
 import { type Id, idToBytes, NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import { type Fleet, makeFleet } from '../../../src/protocol/fleet/fleet.ts';

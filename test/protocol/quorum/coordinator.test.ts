@@ -3,7 +3,7 @@
  * decide through it.
  */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { proofOf } from '../../../src/core/store/row.ts';
+import { proofOf } from '../../../src/node/core/store/row.ts';
 import type { Id } from '../../../src/protocol/base/bytes.ts';
 import { coordinateAttempt } from '../../../src/protocol/quorum/coordinator/attempt.ts';
 import { coordinateConfirm } from '../../../src/protocol/quorum/coordinator/confirm.ts';

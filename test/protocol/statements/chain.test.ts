@@ -1,30 +1,30 @@
 /** Statements of successors, the succession file, and what clients and coordinators make of them. */
 import { describe, expect, test } from 'vitest';
-import { certifySpare } from '../../../src/ceremony/token/certify-spare.ts';
-import { withoutChains } from '../../../src/compat/chains.ts';
-import { packStatement, unpackStatement } from '../../../src/core/store/packed-statement.ts';
+import { certifySpare } from '../../../src/hsm/provisioning/certify-spare.ts';
+import { packStatement, unpackStatement } from '../../../src/node/core/store/packed-statement.ts';
+import { withoutChains } from '../../../src/node/server/http/old-clients.ts';
 import { concatBytes, NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { envelope } from '../../../src/protocol/codec/client-api.ts';
 import { decodeText, encodeText } from '../../../src/protocol/codec/json.ts';
-import { helloReply } from '../../../src/protocol/codec/values.ts';
-import { mergeSpares } from '../../../src/protocol/fleet/spares.ts';
 import {
   encodeSuccession,
   parseSuccession,
   verifySuccession,
-} from '../../../src/protocol/fleet/succession.ts';
+} from '../../../src/protocol/codec/succession.ts';
+import { helloReply } from '../../../src/protocol/codec/values.ts';
 import { verifyCertificate, verifyNodeStatement } from '../../../src/protocol/quorum/certificate.ts';
 import { fetchSpares } from '../../../src/protocol/quorum/client/spares.ts';
 import { fetchStatus } from '../../../src/protocol/quorum/client/status.ts';
 import { gather, type Timeouts } from '../../../src/protocol/quorum/coordinator/gather.ts';
 import { answerNonce, helloNonce } from '../../../src/protocol/quorum/rollback-evidence.ts';
+import { mergeSpares } from '../../../src/protocol/quorum/spares.ts';
 import { PASSCODE, slotId } from '../../../src/protocol/registration/slot.ts';
 import { verifyP256 as verify } from '../../../src/protocol/registration/unlock.ts';
 import { INCARNATION_MAX, LINK_BYTES } from '../../../src/protocol/statements/chain.ts';
 import { type Signed, verifySigned } from '../../../src/protocol/statements/signed.ts';
+import { newFleet, newPair } from '../../node/server/http/fleet.ts';
+import { SPARE_TOKEN, successorsOf } from '../../node/server/http/successors.ts';
 import { refusalOf, refused } from '../../refusal.ts';
-import { newFleet, newPair } from '../../server/http/fleet.ts';
-import { SPARE_TOKEN, successorsOf } from '../../server/http/successors.ts';
 
 const { fleet, nodes } = newFleet();
 const [a, b, c] = await Promise.all([2, 1, 1].map((count, i) => successorsOf(fleet, nodes[i]!, count)));

@@ -1,7 +1,7 @@
 /**
  * An entry of a backup's tar stream (POSIX.1-2001, "pax Interchange Format"). Browsers run this folder too.
  */
-import { fail } from '../../../protocol/base/errors.ts';
+import { fail } from '#protocol/base';
 
 export const BLOCK_BYTES = 512;
 /** A stream ends with two empty blocks. */

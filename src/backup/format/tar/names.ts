@@ -3,7 +3,7 @@
  * not UTF-8. Such a byte becomes a lone surrogate, U+DC80 to U+DCFF, as in Python (PEP 383). So every name
  * has one text, and comes back byte for byte. Use `fsPath` wherever a path goes to the system.
  */
-import { concatBytes, utf8 } from '../../../protocol/base/bytes.ts';
+import { concatBytes, utf8 } from '#protocol/base';
 
 const LONE = /[\udc80-\udcff]/u;
 const BYTES_MAX = 4;

@@ -1,7 +1,7 @@
 /** Reads a tar stream one entry at a time, with the tar-stream package. The stream may be an attacker's. */
 import { base64nopad } from '@scure/base';
 import { type Extract, extract, type Header } from 'tar-stream';
-import { fail, HoldfastError } from '../../../protocol/base/errors.ts';
+import { fail, HoldfastError } from '#protocol/base';
 import {
   type Attributes,
   BLOCK_BYTES,

@@ -5,8 +5,7 @@
  *
  *   map = number of extents, then offset and length of each; after a last hole an empty extent
  */
-import { concatBytes, utf8 } from '../../../protocol/base/bytes.ts';
-import { fail } from '../../../protocol/base/errors.ts';
+import { concatBytes, fail, utf8 } from '#protocol/base';
 import { paddedSize } from './entry.ts';
 
 /** The data between two holes of a file. */

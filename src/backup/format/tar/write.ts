@@ -8,8 +8,7 @@
  * too few digits for them. GNU's headers take the names that are not UTF-8.
  */
 import { base64 } from '@scure/base';
-import { concatBytes, utf8 } from '../../../protocol/base/bytes.ts';
-import { assert } from '../../../protocol/base/errors.ts';
+import { assert, concatBytes, utf8 } from '#protocol/base';
 import { once } from '../streams.ts';
 import { BLOCK_BYTES, END_BYTES, type Entry, formatPaxTime, paddedSize, XATTR_PREFIX } from './entry.ts';
 import { encodeName, isUtf8 } from './names.ts';

@@ -4,8 +4,7 @@
  * not use Node APIs.
  */
 import { S3Client, type S3ClientConfig } from '@aws-sdk/client-s3';
-import { fail } from '../../../protocol/base/errors.ts';
-import type { Secret } from '../../../protocol/base/secret.ts';
+import { fail, type Secret } from '#protocol/base';
 import { explain, isTransient, needsVirtualHost, regionIn, type S3Error, statusOf } from './errors.ts';
 
 export interface S3Keys {

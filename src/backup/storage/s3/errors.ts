@@ -1,7 +1,7 @@
 /**
  * Reads the errors of the AWS SDK: which may pass, what they say of the bucket, and what to tell the user.
  */
-import { HoldfastError } from '../../../protocol/base/errors.ts';
+import { HoldfastError } from '#protocol/base';
 
 /**
  * An error of the SDK or of the connection. Its name is the `Code` of the store's error document, if there is

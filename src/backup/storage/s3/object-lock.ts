@@ -3,7 +3,7 @@
  * each lock.
  */
 import { GetObjectLockConfigurationCommand } from '@aws-sdk/client-s3';
-import { fail } from '../../../protocol/base/errors.ts';
+import { fail } from '#protocol/base';
 import type { S3Location } from './client.ts';
 import { statusOf, unlessStatus } from './errors.ts';
 import { headObject } from './read.ts';

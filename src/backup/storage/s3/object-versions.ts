@@ -4,7 +4,7 @@
  * writes over it.) Holdfast writes each object once, so the oldest version of an object is the genuine one.
  */
 import { ListObjectVersionsCommand, type ListObjectVersionsOutput } from '@aws-sdk/client-s3';
-import { fail } from '../../../protocol/base/errors.ts';
+import { fail } from '#protocol/base';
 import type { ObjectInfo, Target } from '../target.ts';
 import type { S3Location } from './client.ts';
 import { readObject } from './read.ts';

@@ -5,7 +5,7 @@ import {
   type HeadObjectOutput,
   ListObjectsV2Command,
 } from '@aws-sdk/client-s3';
-import { fail } from '../../../protocol/base/errors.ts';
+import { fail } from '#protocol/base';
 import type { S3Location } from './client.ts';
 import { statusOf, unlessStatus } from './errors.ts';
 

@@ -11,8 +11,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { defaultProvider } from '@aws-sdk/credential-provider-node';
 import { loadSharedConfigFiles } from '@smithy/core/config';
-import { fail } from '../../../protocol/base/errors.ts';
-import { Secret } from '../../../protocol/base/secret.ts';
+import { fail, Secret } from '#protocol/base';
 import type { S3Keys, S3Settings } from './client.ts';
 import { requestHandler } from './http.ts';
 

@@ -4,7 +4,7 @@
  * only when it is needed (storage/lazy-target.ts).
  */
 import { DeleteObjectCommand, ListObjectsV2Command, type ListObjectsV2Output } from '@aws-sdk/client-s3';
-import { type Clock, systemClock } from '../../../protocol/base/ports.ts';
+import { type Clock, systemClock } from '#protocol/base';
 import type { Target } from '../target.ts';
 import type { S3Location } from './client.ts';
 import { unlessStatus } from './errors.ts';

@@ -13,7 +13,7 @@ import {
   PutObjectCommand,
   UploadPartCommand,
 } from '@aws-sdk/client-s3';
-import { assert, fail } from '../../../protocol/base/errors.ts';
+import { assert, fail } from '#protocol/base';
 import { type Block, blocks } from '../../format/streams.ts';
 import type { S3Location, SendOptions } from './client.ts';
 import { s3ErrorOf } from './errors.ts';

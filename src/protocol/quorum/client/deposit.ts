@@ -7,13 +7,13 @@
 
 import { equalBytes } from '../../base/bytes.ts';
 import { assert, fail } from '../../base/errors.ts';
-import type { Spares } from '../../fleet/spares.ts';
 import { parseRegistration, type Registration } from '../../registration/registration.ts';
 import type { Message } from '../../statements/message.ts';
 import { keyId, type Signed, signMessage } from '../../statements/signed.ts';
 import { maxFaulty, weakQuorum } from '../certificate.ts';
 import { GENERATION_STEP } from '../counters.ts';
 import type { Refusal } from '../requests.ts';
+import type { Spares } from '../spares.ts';
 import { verifiedStatements } from './calls.ts';
 import {
   type CallResult,

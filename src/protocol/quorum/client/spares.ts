@@ -1,6 +1,7 @@
 /** Finds out to which keys a deposit seals its shares, once tokens have spares or were replaced. */
-import { mergeSpares, type Spares } from '../../fleet/spares.ts';
+
 import { incarnationOf } from '../../statements/chain.ts';
+import { mergeSpares, type Spares } from '../spares.ts';
 import { type Client, type ClientMachine, switchCoordinator } from './effects.ts';
 import { fetchStatus, type SlotStatus } from './status.ts';
 

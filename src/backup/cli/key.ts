@@ -1,0 +1,92 @@
+/**
+ * `holdfast key`: prints the backup key, which no other command does, and chooses whether this device keeps
+ * it.
+ */
+import type { Command } from 'commander';
+import { print, printJson, say } from '#platform/output';
+import { type ExportedKey, exportKey, forgetKey, storeKeyLocally } from '../device/account/key.ts';
+import { deviceClaim } from '../device/account/local-keys.ts';
+import { type ConfirmOptions, confirmLoss, yesOption } from './confirm.ts';
+import { type CommonOptions, command, homeOf, type UnlockOptions, withUnlockOptions } from './options.ts';
+import { unlockOf } from './unlock.ts';
+
+interface Options extends CommonOptions, UnlockOptions, ConfirmOptions {
+  readonly digits?: true;
+  readonly x25519?: true;
+  readonly keep?: true;
+  readonly forget?: true;
+  readonly claim?: true;
+}
+
+export function key(): Command {
+  return withUnlockOptions(
+    command(
+      'key',
+      'print the backup key, for other tools',
+      'holdfast key | age -d -i - /mnt/usb/VERSION/backup.tar.age | tar x',
+    ),
+  )
+    .option('--digits', 'print 64 digits instead of an age identity')
+    .option(
+      '--x25519',
+      'print the identities for backups made with --x25519, or by earlier releases, for age before 1.3',
+    )
+    .option(
+      '--keep',
+      'keep the key on this device instead of printing it; any backup then also moves it to a newer fleet',
+    )
+    .option('--forget', 'remove what --keep stored on this device, including earlier keys')
+    .addOption(yesOption())
+    .option(
+      '--claim',
+      'print the claim that two people of your organisation need to free your account, if a stranger registered it',
+    )
+    .action(async ({ digits, x25519, keep, forget, claim, ...options }: Options) => {
+      if (claim) return printClaim(options);
+      if (forget) return forgetLocalKey(options);
+      if (keep) return keepKey(options);
+      const shown = await exportKey(homeOf(options), unlockOf(options), say);
+      say('warning: anyone who sees this key can open all your backups; no passcode protects it any more');
+      const { recipient } = shown;
+      if (x25519) return printX25519(shown.x25519, options);
+      const value = (digits ? shown.digits : shown.identity).reveal();
+      if (options.json) printJson({ [digits ? 'key64' : 'identity']: value, recipient });
+      else print(value);
+    });
+}
+
+function printX25519(identities: ExportedKey['x25519'], { json }: Options): void {
+  const lines = identities.map((one) => one.reveal());
+  if (json) printJson({ identities: lines });
+  else
+    print(
+      [
+        '# These open backups made with --x25519 or by earlier releases. They are not your backup key.',
+        ...lines,
+      ].join('\n'),
+    );
+}
+
+async function printClaim(options: Options): Promise<void> {
+  const claim = await deviceClaim(homeOf(options));
+  if (options.json) printJson({ claim });
+  else print(claim);
+}
+
+async function keepKey(options: Options): Promise<void> {
+  await storeKeyLocally(homeOf(options), unlockOf(options), say);
+  say('warning: anyone who gets the files of this device can open all your backups');
+  if (options.json) printJson({ kept: true });
+  else print('This device keeps your backup key. To undo it: holdfast key --forget.');
+}
+
+async function forgetLocalKey(options: Options): Promise<void> {
+  const there = await forgetKey(homeOf(options), confirmLoss(options));
+  if (options.json) printJson({ kept: false });
+  else
+    print(
+      there
+        ? 'This device does not keep your backup key any more.'
+        : 'This device did not keep a backup key.',
+    );
+}

@@ -1,0 +1,107 @@
+/** `holdfast passcode set|change`. */
+
+import type { Command } from 'commander';
+import { parseResetOrder } from '#client';
+import { print, printJson, say } from '#platform/output';
+import { askFor, askForNew, seconds } from '#platform/prompts';
+import { readText } from '#platform/system';
+import { readBackupKey } from '../device/account/key.ts';
+import { changePasscode, setPasscode } from '../device/account/passcode.ts';
+import { type ConfirmOptions, confirmLoss, yesOption } from './confirm.ts';
+import {
+  type CommonOptions,
+  command,
+  group,
+  homeOf,
+  type PolicyOptions,
+  policyOf,
+  secretOption,
+  type UnlockOptions,
+  withUnlockOptions,
+} from './options.ts';
+import { unlockOf } from './unlock.ts';
+
+export function passcode(): Command {
+  return group('passcode', 'set or change the passcode that opens your backups', set(), change());
+}
+
+interface SetOptions extends CommonOptions, ConfirmOptions, PolicyOptions {
+  readonly passcodeFd?: number;
+  readonly newKey?: true;
+  readonly withKey?: true;
+  readonly keyFd?: number;
+  readonly freed?: string;
+}
+
+function set(): Command {
+  return command(
+    'set',
+    'make a backup key and protect it with a passcode, without a backup yet',
+    'holdfast passcode set',
+  )
+    .addOption(secretOption('passcode', 'the new passcode'))
+    .option(
+      '--new-key',
+      'replace the backup key of this account with a new one. There is a waiting time, unless this device has used the old key. The old recovery code and passkeys stay until you replace them. If you cannot open your backups, try "holdfast passcode change --passkey" first',
+    )
+    .option(
+      '--with-key',
+      'protect a backup key that you have (an age identity or 64 digits), even if the old passcode is forgotten or locked',
+    )
+    .addOption(secretOption('key', 'the backup key'))
+    .option(
+      '--freed <file>',
+      'with --new-key, if a stranger registered your account: the file that two people of your organisation signed',
+    )
+    .option(
+      '--cooling-off <seconds>',
+      'how long a stranger who wants to replace the passcode has to wait',
+      seconds,
+    )
+    .option('--grace <seconds>', 'how long a locked key is kept before it is destroyed', seconds)
+    .addOption(yesOption())
+    .action(async (options: SetOptions) => {
+      const { passcodeFd, newKey, freed, withKey, keyFd, ...common } = options;
+      const hasKey = withKey || keyFd !== undefined;
+      const given = hasKey ? readBackupKey(await askFor('Backup key', keyFd, '--key-fd')()) : undefined;
+      const ask = askForNew('New passcode', passcodeFd, '--passcode-fd');
+      const reset = freed === undefined ? undefined : parseResetOrder(readText(freed, { key: '--freed' }));
+      const how = {
+        replace: newKey || hasKey,
+        confirm: confirmLoss(options),
+        ...(reset && { freed: reset }),
+        ...(given && { given }),
+      };
+      const { recipient } = await setPasscode(homeOf(common), ask, say, policyOf(options), how);
+      if (common.json) printJson({ recipient });
+      else
+        print(
+          'The backup key is deposited under your passcode.\nNext: holdfast backup FOLDER --to TARGET; holdfast recovery-code generate.',
+        );
+    });
+}
+
+function change(): Command {
+  return withUnlockOptions(
+    command(
+      'change',
+      'replace the passcode of your backup key; asks for the old passcode or the recovery code',
+      'holdfast passcode change',
+      'holdfast passcode change --recovery-code',
+    ),
+  )
+    .addOption(secretOption('new-passcode', 'the new passcode'))
+    .addOption(yesOption())
+    .action(async (options: CommonOptions & UnlockOptions & ConfirmOptions & { newPasscodeFd?: number }) => {
+      const askNew = askForNew('New passcode', options.newPasscodeFd, '--new-passcode-fd');
+      const { recipient } = await changePasscode(
+        homeOf(options),
+        unlockOf(options),
+        askNew,
+        say,
+        confirmLoss(options),
+      );
+      if (options.json) printJson({ recipient });
+      else print('Your passcode is changed. Backups made so far open with the new one.');
+    });
+}

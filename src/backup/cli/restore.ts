@@ -1,0 +1,173 @@
+/** `holdfast restore` and `holdfast check`. Both open a backup with whatever the person has. */
+import type { Command } from 'commander';
+import { EXIT, plainLine, print, printJson, say } from '#platform/output';
+import { askFor } from '#platform/prompts';
+import { fail } from '#protocol/base';
+import { openWithKey64 } from '../device/account/key64.ts';
+import type { Unlock } from '../device/account/recovery.ts';
+import { openBackup } from '../device/backups/open.ts';
+import {
+  checkBackup,
+  checkRestore,
+  isSelected,
+  recordCheck,
+  restoreInto,
+} from '../device/backups/restore.ts';
+import type { OpenedBackup } from '../device/backups/select.ts';
+import {
+  type CommonOptions,
+  command,
+  homeOf,
+  progress,
+  secretOption,
+  type UnlockOptions,
+  warnOfProblems,
+  withUnlockOptions,
+} from './options.ts';
+import { reportGaps, reportSelection } from './restore-report.ts';
+import { unlockOf } from './unlock.ts';
+import { describeVersion } from './versions.ts';
+
+interface OpenOptions extends CommonOptions, UnlockOptions {
+  readonly version?: string;
+  readonly key64?: true;
+  readonly key64Fd?: number;
+}
+
+function withBackup(cmd: Command): Command {
+  return withUnlockOptions(cmd)
+    .argument('<from>', 'where the backup is: a folder, or s3://BUCKET/PREFIX')
+    .option('--version <name>', 'the version, as `holdfast backups` lists it (default: the newest)')
+    .option('--key64', 'ask for the 64-digit key instead')
+    .addOption(secretOption('key64', 'the 64-digit key'));
+}
+
+interface RestoreOptions extends OpenOptions {
+  readonly to?: string;
+  readonly only?: readonly string[];
+  readonly owners?: true;
+  readonly salvage?: true;
+  readonly list?: true;
+}
+
+export function restore(): Command {
+  return withBackup(
+    command(
+      'restore',
+      'get a folder back, with the passcode, the recovery code or the 64-digit key',
+      'holdfast restore /mnt/usb --to ~/Restored',
+      'holdfast restore /mnt/usb --to ~/Restored --recovery-code',
+      'holdfast restore /mnt/usb --list',
+      'holdfast restore /mnt/usb --to ~/Restored --only letters/to-bob.txt photos/2024',
+    ),
+  )
+    .option('--to <folder>', 'a folder that does not exist yet, or is empty')
+    .option('--only <paths...>', 'restore only these files and folders')
+    .option('--owners', 'as root: restore owners, set-id bits and capabilities')
+    .option('--salvage', 'if the backup is damaged: restore every file that is intact, and list the others')
+    .option('--list', 'list what the backup holds instead')
+    .action(async (from: string, { to, only = [], owners, salvage, list, ...options }: RestoreOptions) => {
+      if (list) return listFiles(from, options);
+      if (to === undefined)
+        return fail(
+          'configuration',
+          'say where to restore: give --to FOLDER, or --list to see what the backup holds',
+        );
+      await restoreWith(unlockOf(options), from, to, options, {
+        only,
+        owners: owners === true,
+        salvage: salvage === true,
+      });
+    });
+}
+
+export async function restoreWith(
+  unlock: Unlock,
+  from: string,
+  to: string,
+  options: OpenOptions,
+  what: Parameters<typeof restoreInto>[3] = {},
+): Promise<void> {
+  if (what.owners && process.getuid?.() !== 0)
+    fail('configuration', 'only root can restore owners: leave out --owners, or become root');
+  await checkRestore(to);
+  const display = progress();
+  const { result, nodesThatLied } = await open(from, unlock, options, async (backup, selection) => {
+    say(`restoring ${describeVersion(backup.version, backup.record)}`);
+    return { backup, selection, notRestored: await restoreInto(backup, to, display, what) };
+  });
+  const { backup, selection, notRestored } = result;
+  const gaps = reportGaps(backup, (path) => isSelected(backup, what.only ?? [], path));
+  // A salvage lists all: the person needs to know each file to look for elsewhere.
+  for (const some of what.salvage ? notRestored.map((one) => [one]) : [notRestored])
+    warnOfProblems('not as it was', some);
+  if (notRestored.length > 0) process.exitCode = EXIT.incomplete;
+  if (options.json) return printJson({ ...selection, nodesThatLied, notRestored, ...gaps });
+  print(`Restored ${from} to ${to}${exceptWarnings()}.`);
+  for (const other of backup.others)
+    say(
+      `also here: ${describeVersion(other.version, other.record)}. Get it with --version ${other.version.name}`,
+    );
+}
+
+const exceptWarnings = (): string =>
+  process.exitCode === EXIT.incomplete ? ', but INCOMPLETE: see the warnings' : '';
+
+async function listFiles(from: string, options: OpenOptions): Promise<void> {
+  const { result } = await open(from, unlockOf(options), options, async (backup) => {
+    const entries = await checkBackup(backup, progress());
+    reportGaps(backup);
+    return entries;
+  });
+  const paths = result
+    .filter(({ path }) => path !== './')
+    .map(({ kind, path, size }) => ({ kind, path: path.replace(/^\.\//, ''), size }));
+  if (options.json) return printJson(paths);
+  for (const { path } of paths) print(plainLine(path));
+}
+
+export function check(): Command {
+  return withBackup(
+    command(
+      'check',
+      'read a backup from beginning to end, and say whether it would restore; writes nothing',
+      'holdfast check /mnt/usb',
+      'holdfast check s3://my-bucket/laptop --version 20261218T165229.123Z-1a2b3c4d-5e6f7a8b',
+    ),
+  ).action(async (from: string, options: OpenOptions) => {
+    const { result } = await open(from, unlockOf(options), options, async (backup, selection) => ({
+      backup,
+      selection,
+      entries: await checkBackup(backup, progress()),
+    }));
+    await recordCheck(homeOf(options), from);
+    const { version, record } = result.backup;
+    const files = result.entries.filter(({ kind }) => kind === 'file').length;
+    const gaps = reportGaps(result.backup);
+    if (options.json)
+      return printJson({ ...result.selection, files, leftOut: record?.leftOut.count, ...gaps });
+    print(
+      `This backup would restore: ${files} ${files === 1 ? 'file' : 'files'}, ${describeVersion(version, record)}${exceptWarnings()}.`,
+    );
+  });
+}
+
+type Selection = Awaited<ReturnType<typeof reportSelection>>;
+
+async function open<T>(
+  from: string,
+  unlock: Unlock,
+  options: OpenOptions,
+  work: (backup: OpenedBackup, selection: Selection) => Promise<T>,
+) {
+  const { version, key64, key64Fd } = options;
+  const home = homeOf(options);
+  const reportAndWork = async (backup: OpenedBackup) =>
+    work(backup, await reportSelection(home, from, backup, version !== undefined));
+  if (!key64 && key64Fd === undefined)
+    return openBackup(home, from, version, unlock, progress(), reportAndWork);
+  return {
+    result: await openWithKey64(from, version, askFor('64-digit key', key64Fd, '--key64-fd'), reportAndWork),
+    nodesThatLied: 0,
+  };
+}

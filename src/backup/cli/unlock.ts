@@ -1,0 +1,35 @@
+/** Turns a command's options into the way in that recovers the backup key. */
+import { ALL_WAYS, PASSCODE, RECOVERY_CODE, type WayIn } from '#client';
+import { askFor } from '#platform/prompts';
+import type { Unlock } from '../device/account/recovery.ts';
+import type { DeviceHome } from '../device/home.ts';
+import { askForRecoveryCode, type CommonOptions, homeOf, type UnlockOptions } from './options.ts';
+
+/** Any passkey slot will do, because the person chooses the passkey in the browser. */
+const ANY_PASSKEY = ALL_WAYS.find(({ kind }) => kind === 'passkey') as WayIn;
+
+export function unlockOf({
+  passcodeFd,
+  recoveryCode,
+  recoveryCodeFd,
+  passkey,
+  ...common
+}: UnlockOptions & CommonOptions): Unlock {
+  if (passkey)
+    return {
+      way: ANY_PASSKEY,
+      ask: async () => (await import('./web-client.ts')).askWebClient(homeOf(common), 'key'),
+    };
+  return recoveryCode || recoveryCodeFd !== undefined
+    ? { way: RECOVERY_CODE, ask: askForRecoveryCode(recoveryCodeFd) }
+    : {
+        way: PASSCODE,
+        ask: askFor('Passcode', passcodeFd, '--passcode-fd'),
+        ...(passcodeFd === undefined && { localKey: () => loadLocalKey(homeOf(common)) }),
+      };
+}
+
+async function loadLocalKey(home: DeviceHome): ReturnType<NonNullable<Unlock['localKey']>> {
+  const { localKey } = await import('../device/account/local-keys.ts');
+  return localKey(await home.load());
+}

@@ -1,0 +1,54 @@
+/** `holdfast backups`. */
+import type { Command } from 'commander';
+import { plainLine, plainPath, print, printJson, printTable } from '#platform/output';
+import { type ListedVersion, listBackups } from '../device/backups/list.ts';
+import type { OpenedBackup } from '../device/backups/select.ts';
+import { describeGaps, formatBytes, formatDate, shortRecipient } from '../device/format.ts';
+import { type CommonOptions, command, homeOf } from './options.ts';
+
+export function backups(): Command {
+  return command(
+    'backups',
+    'list the backups in a folder or bucket, newest first; asks for nothing',
+    'holdfast backups /mnt/usb',
+    'holdfast backups s3://my-bucket/laptop',
+  )
+    .argument('<from>', 'a folder, or s3://BUCKET/PREFIX')
+    .action(async (from: string, common: CommonOptions) => {
+      const found = await listBackups(homeOf(common), from);
+      if (common.json) return printJson(found);
+      printTable(
+        ['version', 'date', 'folder', 'device', 'files', 'size', 'key', ''],
+        found.map((one) => cellsOf(one).map((text) => ({ text }))),
+      );
+      if (found.some(({ record }) => record === undefined))
+        print(
+          '\nThis device cannot read some records: other keys or an earlier release made those backups, or they were never finished.',
+        );
+    });
+}
+
+function faultsOf({ bytes, record }: ListedVersion): string {
+  if (bytes === 0) return 'ARCHIVE MISSING';
+  if (record === undefined) return '';
+  if (bytes !== record.archive.bytes) return 'ARCHIVE DAMAGED: wrong size';
+  return describeGaps(record.leftOut.count, record.changed.count);
+}
+
+function cellsOf(listed: ListedVersion): string[] {
+  const { version, atMs, bytes, header, record } = listed;
+  const key = header === undefined ? 'damaged header' : shortRecipient(header.recipient);
+  const what = record
+    ? [plainPath(record.folder), plainLine(record.device), String(record.files)]
+    : ['?', '?', '?'];
+  return [version, formatDate(atMs), ...what, formatBytes(bytes), key, faultsOf(listed)];
+}
+
+/** Such as `/home/alice/Documents of laptop, 2026-12-18 16:52`. */
+export function describeVersion(
+  { name, startedMs }: OpenedBackup['version'],
+  record: OpenedBackup['record'],
+): string {
+  const what = record === undefined ? name : `${plainPath(record.folder)} of ${plainLine(record.device)}`;
+  return startedMs === undefined ? what : `${what}, ${formatDate(startedMs)}`;
+}

@@ -1,0 +1,77 @@
+/**
+ * The history of the account, as the nodes recorded it. It also shows guesses and announcements of others.
+ */
+import type { SeenEvent } from '#client';
+
+export interface HistoryEvent extends Omit<SeenEvent, 'seen'> {
+  /** The median of the nodes' clocks, in milliseconds since 1970. */
+  readonly timeMs: number;
+  /** When it first happened, if it happened more than once. */
+  readonly firstTimeMs: number;
+  /** The way in, as people call it; an id if this version does not know it. */
+  readonly way: string;
+  /** What the person calls the passkey, if it is one that still opens the account. */
+  readonly passkey?: string;
+  /** Names of the nodes that report it. */
+  readonly nodes: readonly string[];
+}
+
+/**
+ * The nodes record each guess, and then whether it was right. The owner wants to know which were wrong: those
+ * may be somebody else's.
+ * @returns the events, where `guess` counts only wrong ones
+ */
+export function readableHistory(events: readonly HistoryEvent[]): readonly HistoryEvent[] {
+  return events.flatMap((event) => {
+    if (event.kind !== 'guess') return [event];
+    // Guesses are counted together until one is right, and that is the last of them.
+    const last = event.attempt + event.count - 1;
+    const wasRight = events.some(
+      (one) => one.kind === 'success' && one.digest === event.digest && one.attempt === last,
+    );
+    const count = event.count - (wasRight ? 1 : 0);
+    return count === 0 ? [] : [{ ...event, count }];
+  });
+}
+
+/** Says an event of `readableHistory` in a sentence. */
+export function describeEvent({
+  kind,
+  way: kindOfWay,
+  passkey,
+  count,
+}: Pick<HistoryEvent, 'kind' | 'way' | 'passkey' | 'count'>): string {
+  const way = passkey === undefined ? kindOfWay : `${kindOfWay} “${passkey}”`;
+  switch (kind) {
+    case 'registered':
+      return `A ${way} was added.`;
+    case 'replaced':
+      return `The ${way} was changed.`;
+    case 'deleted':
+      return `The ${way} was deleted.`;
+    case 'guess':
+      return `Somebody typed a wrong ${way}${count === 1 ? '' : ` ${count} times`}.`;
+    case 'success':
+      return `The ${way} opened the vault.`;
+    case 'locked':
+      return `The ${way} was locked: all guesses were used.`;
+    case 'erased':
+      return `The key under the ${way} was destroyed.`;
+    case 'announced':
+      return `Somebody asked to change the ${way}.`;
+    case 'cancelled':
+      return `The owner stopped a change of the ${way}.`;
+    case 'freeing':
+      return 'Two people of your organisation asked to empty this account, so that its owner can begin again.';
+    case 'freed':
+      return 'Two people of your organisation emptied this account, so that its owner can begin again.';
+    case 'copied':
+      return `Somebody may have copied your ${way}. Remove it, and add a new one.`;
+  }
+}
+
+/** @param events the newest first @returns the tenant's announcement to reset the account, while it waits */
+export function pendingReset<T extends Pick<SeenEvent, 'kind'>>(events: readonly T[]): T | undefined {
+  const last = events.find(({ kind }) => kind === 'freeing' || kind === 'freed');
+  return last?.kind === 'freeing' ? last : undefined;
+}

@@ -1,0 +1,219 @@
+/**
+ * The mode without a fleet: the person keeps the backup key as 64 hexadecimal digits. If they lose it, nobody
+ * can help. The digits have no checksum. Instead the recipient shows whether the key is right, because the
+ * device and every backup know it.
+ */
+
+import { existsSync } from 'node:fs';
+import { rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Prompt } from '#platform/prompts';
+import {
+  fail,
+  fromBase64url,
+  idToBytes,
+  Secret,
+  systemRandom,
+  toBase64url,
+  toHex,
+  toId,
+} from '#protocol/base';
+import { headerFor } from '../../format/header.ts';
+import { type BackupKey, recipientOf, recipientsOf, x25519RecipientOf } from '../../format/key.ts';
+import { recordKeyOf } from '../../format/record.ts';
+import { openTarget } from '../../storage/open.ts';
+import { listVersions, type Version } from '../../storage/versions.ts';
+import { type BackupOptions, DEFAULT_OPTIONS } from '../backups/preflight.ts';
+import { versionsAt } from '../backups/restore.ts';
+import { type BackupResult, type Recipient, runBackup } from '../backups/run-backup.ts';
+import { type OpenedBackup, selectVersion } from '../backups/select.ts';
+import { shortRecipient } from '../format.ts';
+import type { DeviceHome } from '../home.ts';
+import type { ConfirmLoss, Progress } from '../ui.ts';
+
+const DIGITS = 64;
+const GROUP = 4;
+
+/** @returns sixteen groups of four hexadecimal digits */
+export function formatKey64(key: BackupKey): Secret<string> {
+  return new Secret((toHex(key.reveal()).match(new RegExp(`.{${GROUP}}`, 'g')) ?? []).join('-'));
+}
+
+/** Ignores case, spaces and dashes. @throws `malformed` naming the place of an invalid digit */
+export function parseKey64(typed: string): BackupKey {
+  const text = typed
+    .normalize('NFKC')
+    .toLowerCase()
+    .replace(/[\s\p{Pd}]/gu, '')
+    .replaceAll('o', '0')
+    .replace(/[il]/g, '1');
+  const strange = [...text].findIndex((digit) => !/[0-9a-f]/.test(digit));
+  if (strange >= 0)
+    return fail('malformed', 'a 64-digit key has only 0-9 and a-f', {
+      group: Math.floor(strange / GROUP) + 1,
+    });
+  if (text.length !== DIGITS) return fail('malformed', `expected ${DIGITS} digits`, { got: text.length });
+  return new Secret(idToBytes(toId(text)));
+}
+
+/** @throws `not-allowed` */
+export const refuseReplacement: ConfirmLoss = async (loss) =>
+  fail('not-allowed', `${loss} If you mean to replace it, give --replace`);
+
+interface NewKey64 {
+  readonly digits: Secret<string>;
+  readonly recipient: string;
+}
+
+/**
+ * Makes a key and lets this device back up with it. The key is shown once and stored nowhere.
+ * @param confirm called if this device has a key already
+ * @param show called before the key is used, so that no backup gets a key that nobody has seen
+ */
+export async function generateKey64(
+  home: DeviceHome,
+  confirm = refuseReplacement,
+  show: (generated: NewKey64) => Promise<void> = async () => undefined,
+): Promise<NewKey64> {
+  const known = await home.key64();
+  if (known !== undefined)
+    await confirm(`This device has a 64-digit key already (${shortRecipient(known.recipient)}). ${REPLACED}`);
+  const key = new Secret(systemRandom(DIGITS / 2));
+  const generated = { digits: formatKey64(key), recipient: await recipientOf(key) };
+  await show(generated);
+  await useKey64(home, key);
+  await rm(uncheckedMark(home), { force: true });
+  return generated;
+}
+
+const REPLACED =
+  'With a new one, later backups do not open with the key that you wrote down, and earlier ones open only with that key.';
+
+/**
+ * An empty file. It exists while the key of this device was typed only once, so that a digit of it may be
+ * wrong.
+ */
+const uncheckedMark = (home: DeviceHome): string => join(home.path, 'key64.unchecked');
+
+/**
+ * Lets this device back up with a key that the person already has.
+ * @param confirm called if this device has another key
+ */
+export async function enterKey64(
+  home: DeviceHome,
+  ask: Prompt,
+  confirm = refuseReplacement,
+): Promise<string> {
+  const key = parseKey64(await ask());
+  const known = await home.key64();
+  const isSame = known !== undefined && (await recipientsOf(key)).has(known.recipient);
+  if (known !== undefined && !isSame)
+    await confirm(
+      `This is not the key of this device (${shortRecipient(known.recipient)}): perhaps a digit is wrong. ${REPLACED}`,
+    );
+  const recipient = await useKey64(home, key);
+  await (isSame
+    ? rm(uncheckedMark(home), { force: true })
+    : writeFile(uncheckedMark(home), '', { mode: 0o600 }));
+  return recipient;
+}
+
+async function useKey64(home: DeviceHome, key: BackupKey): Promise<string> {
+  const recipient = await recipientOf(key);
+  await home.saveKey64({
+    recipient,
+    x25519: await x25519RecipientOf(key),
+    records: toBase64url(recordKeyOf(key).reveal()),
+  });
+  return recipient;
+}
+
+/**
+ * @param from backups to compare with; by default the key of this device, if it has one
+ * @returns whether there was something to compare with
+ * @throws `malformed` if it is another key
+ */
+export async function checkKey64(
+  home: DeviceHome,
+  ask: Prompt,
+  from?: string,
+): Promise<{ recipient: string; compared: boolean }> {
+  const own = (await home.key64())?.recipient;
+  const expected =
+    from === undefined
+      ? own
+      : (await versionsAt(from, undefined)).find(({ header }) => header)?.header?.recipient;
+  const key = parseKey64(await ask());
+  const fitting = await recipientsOf(key);
+  if (expected !== undefined && !fitting.has(expected)) refuseKey(expected);
+  if (own !== undefined && fitting.has(own)) await rm(uncheckedMark(home), { force: true });
+  return { recipient: await recipientOf(key), compared: expected !== undefined };
+}
+
+/** @throws `configuration` if this device has no 64-digit key */
+export async function recipientOfKey64(home: DeviceHome, target: string, x25519 = false): Promise<Recipient> {
+  const known = await home.key64();
+  if (known === undefined)
+    return fail(
+      'configuration',
+      'this device has no 64-digit key. Run: holdfast key64 generate, or key64 enter',
+    );
+  const { records, ...recipients } = known;
+  const recordKey = records === undefined ? undefined : new Secret(fromBase64url(records));
+  const own = [known.recipient, known.x25519];
+  const versions = existsSync(uncheckedMark(home)) ? await listVersions(openTarget(target)) : [];
+  const { device } = (await home.backupIndex()) ?? {};
+  const hasOwn = ({ header }: Version) => own.includes(header?.recipient);
+  // A backup that another device made with this key shows that it was typed correctly.
+  const isProven = versions.some((one) => hasOwn(one) && one.device !== device);
+  const isSuspect =
+    !isProven && versions.some((one) => one.header !== undefined && !('fleet' in one.header) && !hasOwn(one));
+  return { header: headerFor(recipients, x25519), recordKey, risks: isSuspect ? [MISTYPED] : [] };
+}
+
+const MISTYPED =
+  'earlier backups there have another key than the one that was typed on this device: perhaps a digit is wrong. Compare it with your paper: holdfast key64 check';
+
+/** @throws `configuration` if this device has no 64-digit key; errors of `runBackup` */
+export async function backUpWithKey64(
+  home: DeviceHome,
+  folder: string,
+  target: string,
+  progress: Progress,
+  options: BackupOptions = DEFAULT_OPTIONS,
+): Promise<BackupResult> {
+  return runBackup(
+    home,
+    folder,
+    target,
+    await recipientOfKey64(home, target, options.x25519),
+    progress,
+    options,
+  );
+}
+
+/**
+ * Opens a backup with its 64 digits.
+ * @param wanted the name of a version; by default the newest that has this key
+ * @throws `malformed` if it is another key; errors of `work`
+ */
+export async function openWithKey64<T>(
+  from: string,
+  wanted: string | undefined,
+  ask: Prompt,
+  work: (backup: OpenedBackup) => Promise<T>,
+) {
+  const versions = await versionsAt(from, wanted);
+  const backup = await selectVersion(versions, parseKey64(await ask()));
+  if (backup !== undefined) return work(backup);
+  const expected = versions.find(({ header }) => header)?.header?.recipient;
+  return expected
+    ? refuseKey(expected)
+    : fail('storage-unfaithful', `${versions[0]?.damage}, and this key does not open this backup`);
+}
+
+function refuseKey(expected: string): never {
+  return fail('malformed', 'this is another key, or a digit of it is wrong: compare it with the paper', {
+    expected: shortRecipient(expected),
+  });
+}

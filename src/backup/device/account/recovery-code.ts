@@ -1,0 +1,60 @@
+/**
+ * Makes a recovery code: a second way to the same backup key. Nobody can guess it, so guesses at it are not
+ * limited to ten.
+ */
+
+import { generateRecoveryCode, ownerOf, RECOVERY_CODE, readRecoveryCode, UNLIMITED_GUESSES } from '#client';
+import type { Prompt } from '#platform/prompts';
+import { systemRandom } from '#protocol/base';
+import { withSession } from '../fleet/connect.ts';
+import { depositAt } from '../fleet/session.ts';
+import type { DeviceHome } from '../home.ts';
+import { CONFIRMED, type Log } from '../ui.ts';
+import { opensKeyOf } from './account.ts';
+import { expectDeposited, makeNote } from './deposit-outcome.ts';
+import { withBackupKey } from './local-keys.ts';
+import { recoverKey, type Unlock } from './recovery.ts';
+
+const REPLACED =
+  'You have a recovery code already. A new one replaces it, and the one on your paper stops working.';
+const EARLIER_KEY = 'It opens an earlier backup key, so the backups made with that key may be lost for good.';
+
+/**
+ * @param unlock the way in that opens the key now
+ * @param show called with the new code before it is deposited, so that no code becomes active that nobody has
+ *   seen
+ * @param askEarlier asks for the current recovery code. If it is given, nothing changes unless that code is
+ *   right.
+ * @param confirm called if the account has a recovery code already
+ * @throws errors of recovering
+ */
+export function makeRecoveryCode(
+  home: DeviceHome,
+  unlock: Unlock,
+  show: (code: string) => void,
+  log: Log,
+  askEarlier?: Prompt,
+  confirm = CONFIRMED,
+): Promise<void> {
+  return withSession(home, log, async (session) => {
+    const { client, profile } = session;
+    client.requireRegistering();
+    const { key, recipient, authority } = await recoverKey(client, unlock, log);
+    if (askEarlier !== undefined) await recoverKey(client, { way: RECOVERY_CODE, ask: askEarlier }, log);
+    const earlier = await client.registration(RECOVERY_CODE);
+    if (earlier !== undefined)
+      await confirm(opensKeyOf(earlier, ownerOf(key).publicKey) ? REPLACED : `${REPLACED} ${EARLIER_KEY}`);
+    const code = generateRecoveryCode(systemRandom).reveal();
+    show(code);
+    log('depositing the backup key under the recovery code');
+    const note = makeNote(recipient);
+    const options = {
+      note,
+      kdf: { kind: 'none' },
+      // Keeps the waiting time that the owner chose for the way in that opened the key.
+      policy: { ...authority.registration.core.policy, guesses: UNLIMITED_GUESSES },
+    } as const;
+    expectDeposited(await client.deposit(RECOVERY_CODE, key, readRecoveryCode(code), options), note);
+    await home.save(await withBackupKey(profile, key, depositAt(session, recipient)));
+  });
+}

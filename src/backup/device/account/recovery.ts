@@ -1,0 +1,260 @@
+/** Recovers the backup key with a way in that the person provides. It costs one guess. */
+
+import { setTimeout } from 'node:timers/promises';
+import {
+  type Authority,
+  failWithCause,
+  ownerOf,
+  PASSCODE,
+  passcodeInputs,
+  type Recovered,
+  readRecoveryCode,
+  type VaultClient,
+  type WayIn,
+} from '#client';
+import type { Prompt } from '#platform/prompts';
+import { fail, Secret, systemClock, utf8 } from '#protocol/base';
+import { type BackupKey, decodeKey, recipientOf } from '../../format/key.ts';
+import { describeUnsettled, describeWait, wayName } from '../format.ts';
+import type { Log } from '../ui.ts';
+import { opensKeyOf } from './account.ts';
+import { registrationOf } from './local-keys.ts';
+
+/** Asks only once, and repeats the answer. */
+export function askOnce(ask: Prompt): Prompt {
+  return Object.assign(once(ask), ask.raw && { raw: once(ask.raw) });
+}
+
+function once<T>(ask: () => Promise<T>): () => Promise<T> {
+  let asked: Promise<T> | undefined;
+  return () => {
+    asked ??= ask();
+    return asked;
+  };
+}
+
+/** How to ask for each way in that the person has. */
+export interface Prompts {
+  readonly passcode?: Prompt;
+  readonly recoveryCode?: Prompt;
+}
+
+/** For a command that asks several fleets: each way in is asked for only once. */
+export function askEachOnce({ passcode, recoveryCode }: Prompts): Prompts {
+  return {
+    ...(passcode && { passcode: askOnce(passcode) }),
+    ...(recoveryCode && { recoveryCode: askOnce(recoveryCode) }),
+  };
+}
+
+/** @returns undefined if the person does not have this way in, or cannot type it */
+export const promptFor = (way: WayIn, prompts: Prompts): Prompt | undefined =>
+  ({ passcode: prompts.passcode, 'recovery-code': prompts.recoveryCode, passkey: undefined })[way.kind];
+
+/** The way in to use, and how to ask for it. For a passkey, a page gives the backup key that it opened. */
+export interface Unlock {
+  readonly way: WayIn;
+  readonly ask: Prompt;
+  /** Returns the backup key that this device keeps. It is used only if the person named no way in. */
+  readonly localKey?: () => Promise<BackupKey | undefined>;
+}
+
+/** A passcode or a recovery code, as the client takes it. */
+type Input = Secret<Uint8Array>;
+type Opened = Extract<Recovered, { kind: 'opened' }>;
+
+export interface RecoveredKey {
+  readonly key: BackupKey;
+  readonly recipient: string;
+  /** Lets a replacement of this way in take effect without waiting. */
+  readonly authority: Authority & Pick<Opened, 'liars'>;
+  /** What opened it, if the person typed something. */
+  readonly input?: Input;
+}
+
+/**
+ * The confirmation is sent while the command goes on, and `withSession` waits for it at the end.
+ * @throws `wrong-passcode`, `rate-limited`, `locked`, `not-found`, `no-quorum`; `malformed` for invalid input
+ */
+export async function recoverKey(
+  client: VaultClient,
+  { way, ask, localKey }: Unlock,
+  log: Log,
+): Promise<RecoveredKey> {
+  const local = await localKey?.();
+  const known = local && (await currentKey(client, local));
+  if (known) return known;
+  if (way.kind === 'passkey') return recoveredElsewhere(client, decodeKey(await ask()));
+  void client.prepare(way);
+  const inputs = await inputsOf(client, way, ask);
+  const { recovered, input } = await guess(client, way, inputs, log);
+  const authority = expectOpened(recovered, way, systemClock());
+  if (authority.liars.length > 0)
+    log(`warning: ${authority.liars.length} of the nodes gave false answers: tell the operator`);
+  const key = new Secret(authority.opened.secret);
+  return { key, recipient: await recipientOf(key), authority, input };
+}
+
+/**
+ * Takes a key that a page has recovered with a passkey.
+ * @throws `not-found` if this fleet keeps another key for the account, or none: the person may be signed in
+ *   there as somebody else
+ */
+async function recoveredElsewhere(client: VaultClient, key: BackupKey): Promise<RecoveredKey> {
+  return (
+    (await knownKey(client, key)) ??
+    fail(
+      'not-found',
+      'the fleet keeps no such backup key for this account: sign in to the web client as the user of this device',
+    )
+  );
+}
+
+/**
+ * @returns undefined if the passcode opens another key, even if an earlier recovery code or passkey still
+ *   opens this one. (Otherwise `passcode change` would put the earlier key in place of the current one, which
+ *   is then lost.)
+ */
+async function currentKey(client: VaultClient, key: BackupKey): Promise<RecoveredKey | undefined> {
+  const passcode = await client.registration(PASSCODE);
+  return passcode === undefined || opensKeyOf(passcode, ownerOf(key).publicKey)
+    ? knownKey(client, key)
+    : undefined;
+}
+
+/** @returns undefined if this fleet keeps another key for the account, or none */
+async function knownKey(client: VaultClient, key: BackupKey): Promise<RecoveredKey | undefined> {
+  const owner = ownerOf(key);
+  const registration = await registrationOf(owner, client);
+  return (
+    registration && {
+      key,
+      recipient: await recipientOf(key),
+      authority: { registration, opened: { owner }, liars: [] },
+    }
+  );
+}
+
+/** Nodes settle the last guess within minutes. A person does not wait longer than this. */
+const SETTLED_MS = 180_000;
+const POLL_MS = 3_000;
+/** How often in a row nodes must be missing before the wait ends early. Once, they may just be slow. */
+const MISSING_LOOKS = 4;
+
+type Settled = Exclude<Recovered, { kind: 'last-guess' }>;
+
+/**
+ * Makes a guess. If all are used, the last one may have been right, so it waits for the nodes to settle that.
+ * @throws `rate-limited` if they do not
+ */
+async function recoverSettled(client: VaultClient, way: WayIn, input: Input, log: Log): Promise<Settled> {
+  const startedMs = performance.now();
+  let missed = 0;
+  for (let looks = 0; ; looks += 1) {
+    const recovered = await client.recover(way, input, { confirmLater: true });
+    if (recovered.kind !== 'last-guess') return recovered;
+    missed = recovered.awaits === undefined ? 0 : missed + 1;
+    const state = `all guesses are used, and ${describeUnsettled(recovered.awaits)}`;
+    const isInVain = missed >= MISSING_LOOKS && recovered.waitMs === 0;
+    if (isInVain || performance.now() - startedMs > SETTLED_MS) {
+      return fail('rate-limited', `${state}. Unless it was, this passcode never works again. ${LOCKED}`, {
+        secondsLeft: Math.ceil(recovered.waitMs / 1000),
+      });
+    }
+    if (looks === 0) log(`${state}. This command waits a while for that. ${OTHER_WAYS}`);
+    await setTimeout(Math.max(recovered.waitMs, POLL_MS));
+  }
+}
+
+/** Finds what is wrong with the input before it costs a guess. */
+async function inputsOf(client: VaultClient, way: WayIn, ask: Prompt): Promise<readonly [Input, ...Input[]]> {
+  if (way.kind === 'recovery-code') return [readRecoveryCode(await ask())];
+  return passcodeInputs(ask.raw ? await ask.raw() : utf8(await ask()), () => client.registration(PASSCODE));
+}
+
+const NOT_PLAIN = 'warning: this passcode has invisible characters, or is not UTF-8';
+
+/** Tries the second form of a passcode only aloud, and never with the last guess. */
+async function guess(
+  client: VaultClient,
+  way: WayIn,
+  [input, clean]: readonly [Input, ...Input[]],
+  log: Log,
+) {
+  const recovered = await recoverSettled(client, way, input, log);
+  if (clean !== undefined && recovered.kind === 'opened')
+    log(`${NOT_PLAIN}. Choose one that you can type: holdfast passcode change`);
+  if (clean === undefined || recovered.kind !== 'wrong' || !recovered.sure) return { recovered, input };
+  if (recovered.waitMs > 0 || recovered.guessesLeft < 2) {
+    log(`${NOT_PLAIN}. Type it by hand next time`);
+    return { recovered, input };
+  }
+  log(
+    `${NOT_PLAIN}, and is wrong as it came. Trying it as plain text with a second guess: if that is right, you get both back`,
+  );
+  return { recovered: await recoverSettled(client, way, clean, log), input: clean };
+}
+
+/** Says when the next guess is allowed, in words and as evidence. */
+function nextGuess({ waitMs }: { readonly waitMs: number }, nowMs: number) {
+  if (waitMs === 0) return { allowed: '', evidence: {} };
+  const secondsLeft = Math.ceil(waitMs / 1000);
+  const allowedAt = new Date(nowMs + waitMs).toISOString();
+  return {
+    allowed: `; the next one is allowed ${describeWait(secondsLeft, nowMs)}`,
+    evidence: { secondsLeft, allowedAt },
+  };
+}
+
+const OTHER_WAYS =
+  'A device that keeps the key (holdfast key --keep) still opens your backups and sets another passcode at once (holdfast passcode change). So does a recovery code (holdfast passcode change --recovery-code), and so does a passkey (holdfast passcode change --passkey)';
+const LOCKED = `${OTHER_WAYS}. Only if you have none of them, begin with a new key, which opens no backup made so far: holdfast passcode set --new-key`;
+
+function expectOpened(recovered: Settled, way: WayIn, nowMs: number): Opened {
+  const name = wayName(way);
+  switch (recovered.kind) {
+    case 'opened':
+      return recovered;
+    case 'wrong': {
+      const { guessesLeft, sure } = recovered;
+      if (way.kind !== 'passcode')
+        return fail('wrong-passcode', `this is not the ${name} of this account`, { sure });
+      const { allowed, evidence } = nextGuess(recovered, nowMs);
+      const last = sure && guessesLeft === 0;
+      const left = last
+        ? `that was the last guess. ${LOCKED}`
+        : `${guessesLeft} ${guessesLeft === 1 ? 'guess is' : 'guesses are'} left${guessesLeft > 0 ? allowed : ''}`;
+      if (!sure) {
+        const again = `Try the same ${name} again when more nodes are up: it costs nothing`;
+        return fail(
+          'no-quorum',
+          `too few nodes answered correctly, so it is not known whether the ${name} is right. ${again}`,
+          {
+            guessesLeft,
+          },
+        );
+      }
+      return fail('wrong-passcode', `the passcode is wrong; ${left}`, { guessesLeft, sure, ...evidence });
+    }
+    case 'waiting': {
+      const { allowed, evidence } = nextGuess(recovered, nowMs);
+      const { guessesLeft } = recovered;
+      return fail('rate-limited', `too soon after wrong guesses: this guess was not made${allowed}`, {
+        guessesLeft,
+        ...evidence,
+      });
+    }
+    case 'locked':
+      return fail(
+        'locked',
+        `all guesses are used up: the fleet has locked this ${name} for good${way.kind === 'passcode' ? `. ${LOCKED}` : ''}`,
+      );
+    case 'nothing':
+      return fail('not-found', `the fleet holds no backup key under a ${name} for this account`);
+    case 'unfinished':
+      return failWithCause(
+        recovered,
+        `too few nodes answered, so this guess is not finished: the same ${name} continues it, and makes no new guess`,
+      );
+  }
+}

@@ -1,0 +1,104 @@
+/**
+ * What this device remembers of its backups. The records at a target say the same, but only while the device
+ * has the same key and host name, and only while the storage still has them.
+ *
+ *   HOME/history.jsonl   one line for each version, the oldest first
+ *   HOME/backups.json    the last backup of each folder to each target (state.ts)
+ */
+
+import { appendFile, mkdir, readFile, realpath } from 'node:fs/promises';
+import { join } from 'node:path';
+import { systemClock, systemRandom, toHex } from '#protocol/base';
+import * as v from '#protocol/schema';
+import type { NewVersion } from '../../create/archive.ts';
+import type { DeviceHome } from '../home.ts';
+import type { BackupIndex, Schedule } from '../state.ts';
+
+const count = v.int(0);
+const line = v.object({
+  version: v.string(),
+  target: v.string(),
+  folder: v.string(),
+  files: count,
+  bytes: count,
+  leftOut: count,
+  changed: count,
+});
+export type HistoryEntry = v.Output<typeof line>;
+
+const fileOf = (home: DeviceHome): string => join(home.path, 'history.jsonl');
+
+async function addToHistory(home: DeviceHome, entry: HistoryEntry): Promise<void> {
+  await mkdir(home.path, { recursive: true, mode: 0o700 });
+  // The line feed comes first, so that a line that a crash cut short does not spoil this one.
+  await appendFile(fileOf(home), `\n${JSON.stringify(entry)}`, { mode: 0o600 });
+}
+
+export async function loadHistory(home: DeviceHome): Promise<readonly HistoryEntry[]> {
+  const text = await readFile(fileOf(home), 'utf8').catch(() => '');
+  return text.split('\n').flatMap((one) => {
+    try {
+      return [v.parse(line, JSON.parse(one))];
+    } catch {
+      return [];
+    }
+  });
+}
+
+/** Remembers a version that was read back. */
+export async function recordBackup(
+  home: DeviceHome,
+  device: string,
+  what: FolderAndTarget,
+  { version, files, contentBytes, leftOut, changed }: NewVersion,
+): Promise<void> {
+  // Read again, because other backups may have ended meanwhile.
+  const index = (await home.backupIndex()) ?? { device, last: [] };
+  const isThis = (one: BackupIndex['last'][number]) =>
+    one.folder === what.folder && one.target === what.target;
+  const last = { ...index.last.find(isThis), ...what, atMs: systemClock() };
+  await home.saveBackupIndex({ ...index, last: [last, ...index.last.filter((one) => !isThis(one))] });
+  await addToHistory(home, {
+    version,
+    ...what,
+    files,
+    bytes: contentBytes,
+    leftOut: leftOut.length,
+    changed: changed.length,
+  });
+}
+
+type FolderAndTarget = Pick<BackupIndex['last'][number], 'folder' | 'target'>;
+
+async function matching({ folder, target }: FolderAndTarget): Promise<(one: FolderAndTarget) => boolean> {
+  const root = await realpath(folder).catch(() => folder);
+  return (one) => one.folder === root && one.target === target;
+}
+
+/**
+ * Whether this device has made this backup before. The first one may ask questions, which a scheduled job
+ * cannot answer.
+ */
+export async function wasBackedUp(home: DeviceHome, what: FolderAndTarget): Promise<boolean> {
+  return (await home.backupIndex())?.last.some(await matching(what)) ?? false;
+}
+
+/** Records that a backup's schedule begins or ends, so that `holdfast status` can report a missed backup. */
+export async function recordSchedule(
+  home: DeviceHome,
+  what: FolderAndTarget,
+  schedule?: Schedule,
+): Promise<void> {
+  const [known, isThis] = [await home.backupIndex(), await matching(what)];
+  const noted = ({ scheduled: _, ...one }: BackupIndex['last'][number]) => ({
+    ...one,
+    ...(schedule && { scheduled: schedule }),
+  });
+  if (known !== undefined)
+    await home.saveBackupIndex({ ...known, last: known.last.map((one) => (isThis(one) ? noted(one) : one)) });
+}
+
+/** A device that has made no backup yet gets a random id. */
+export async function loadBackupIndex(home: DeviceHome): Promise<BackupIndex> {
+  return (await home.backupIndex()) ?? { device: toHex(systemRandom(4)), last: [] };
+}

@@ -1,0 +1,89 @@
+/** Asks one fleet whether it keeps the backup key of this device, and what endangers that key. */
+
+import { countGuesses, PASSCODE, type Registration, type SeenEvent } from '#client';
+import { HoldfastError } from '#protocol/base';
+import { opensKeyOf, pendingChanges } from '../account/account.ts';
+import { pendingReset } from '../account/events.ts';
+import { ownerIn } from '../account/local-keys.ts';
+import type { DeviceSession } from '../fleet/connect.ts';
+import { describeSkipped, wayName } from '../format.ts';
+
+export interface KeyHealth {
+  /** What the fleet keeps of the account: the key of this device, another one, or nothing. */
+  readonly keeps: 'own' | 'other' | 'nothing';
+  /** Set if nothing would open a new backup. */
+  readonly refusal?: HoldfastError;
+  /** What may lose the key unless its owner acts, each with the next step. */
+  readonly risks: readonly string[];
+}
+
+const OTHER =
+  'this account has another backup key now, so your passcode would not open this backup. To use that key on this device, run: holdfast passcode change';
+const NOTHING =
+  'no fleet keeps the backup key of this device any more, so no passcode would open this backup. Begin with a new key: holdfast passcode set --new-key';
+const LOCKED = 'your passcode is locked, because all guesses are used up';
+const LOCKED_OUT = `${LOCKED}, and there is no recovery code and no passkey, so nothing would open this backup. If another device keeps the key, run there: holdfast passcode change. If you wrote the key down: holdfast passcode set --with-key. Otherwise begin with a new key: holdfast passcode set --new-key`;
+
+export const RETIRING = 'your backup key is in a fleet that will be shut down. Move it: holdfast move';
+
+/** @throws `no-quorum` */
+export async function assessKey(session: DeviceSession): Promise<KeyHealth> {
+  const { client, profile, fleet } = session;
+  const owner = ownerIn(profile);
+  // Devices of earlier releases may have no owner key to compare.
+  const isOwn = (one: Registration): boolean => owner === undefined || opensKeyOf(one, owner.publicKey);
+  const [status, { events }] = await Promise.all([client.status(PASSCODE), client.events(PASSCODE)]);
+  const { registration, locked } = status;
+  const passcode = registration?.core.tombstone === false ? registration : undefined;
+  if (passcode !== undefined && !isOwn(passcode))
+    return { keeps: 'other', refusal: new HoldfastError('superseded', OTHER), risks: [] };
+  const risks = [
+    ...(await pendingChangeRisks(session, events)),
+    ...(fleet.state === 'retiring' ? [RETIRING] : []),
+  ];
+  const counts = locked ? undefined : countGuesses(fleet, status, events);
+  const { guessesLeft: left = 0, guessesSkipped: skipped } = counts ?? {};
+  if (passcode !== undefined && left > 0) {
+    const state = skipped
+      ? `your passcode locks after ${left} more wrong ${left === 1 ? 'guess' : 'guesses'}. ${describeSkipped(skipped)}`
+      : `wrong guesses have left only ${left} until your passcode locks.`;
+    // A few typing errors are normal, and must not make every scheduled backup fail.
+    if (2 * left <= passcode.core.policy.guesses)
+      risks.push(`${state} The right passcode resets the count: holdfast check TARGET`);
+    return { keeps: 'own', risks };
+  }
+  const spare = (await client.activeWays()).find(
+    (one) => one.way.kind !== 'passcode' && isOwn(one.registration),
+  )?.way;
+  if (passcode === undefined)
+    return spare
+      ? { keeps: 'own', risks }
+      : { keeps: 'nothing', refusal: new HoldfastError('not-found', NOTHING), risks };
+  if (spare === undefined && profile.key === undefined)
+    return { keeps: 'own', refusal: new HoldfastError('locked', LOCKED_OUT), risks };
+  const [only, option] = spare
+    ? [`your ${wayName(spare)}`, ` --${spare.kind}`]
+    : ['the key on this device', ''];
+  return {
+    keeps: 'own',
+    risks: [
+      `${LOCKED}: ${only} still opens your backups. Set a new one: holdfast passcode change${option}`,
+      ...risks,
+    ],
+  };
+}
+
+/** @param events of the account, the newest first */
+async function pendingChangeRisks(
+  { client }: DeviceSession,
+  events: readonly SeenEvent[],
+): Promise<readonly string[]> {
+  const ways = new Set((await pendingChanges(client, events)).map(({ way }) => wayName(way)));
+  const risks = [...ways].map(
+    (way) =>
+      `somebody announced a replacement or deletion of your ${way}. If it was not you: holdfast cancel`,
+  );
+  return pendingReset(events)
+    ? [...risks, 'your organisation announced that it erases the key of this account: see holdfast status']
+    : risks;
+}

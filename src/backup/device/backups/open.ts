@@ -1,0 +1,118 @@
+/** Opens a backup with a key that the fleet keeps: to restore it, to check it, or to list what it holds. */
+
+import { PASSCODE } from '#client';
+import { fail } from '#protocol/base';
+import type { Deposit } from '../../format/header.ts';
+import { type BackupKey, recipientsOf } from '../../format/key.ts';
+import type { Version } from '../../storage/versions.ts';
+import { adoptKey } from '../account/adopt-key.ts';
+import { earlierKeysIn } from '../account/local-keys.ts';
+import { askOnce, recoverKey, type Unlock } from '../account/recovery.ts';
+import { type DeviceSession, withFleetKeys, withSession } from '../fleet/connect.ts';
+import { candidateFleets, tryFleets, tryFleetsAfterV1 } from '../fleet/find.ts';
+import type { DeviceHome } from '../home.ts';
+import { namesV1Fleet } from '../move/v1-fleet.ts';
+import type { Profile } from '../state.ts';
+import { deduplicate, type Log, type Progress } from '../ui.ts';
+import { versionsAt } from './restore.ts';
+import { type OpenedBackup, selectVersion } from './select.ts';
+
+/**
+ * Recovers the key of a backup, and works with it. Afterwards this device makes its backups with the same
+ * key. Asks neither the person nor the fleet if this device keeps the key.
+ * @param wanted the name of a version; by default the newest of this account that has the key
+ * @throws `wrong-passcode`, `locked`, `not-found`, `no-quorum`, and errors of `work`
+ */
+export async function openBackup<T>(
+  home: DeviceHome,
+  from: string,
+  wanted: string | undefined,
+  unlock: Unlock,
+  progress: Progress,
+  work: (backup: OpenedBackup) => Promise<T>,
+): Promise<{ readonly result: T; readonly nodesThatLied: number }> {
+  const all = await versionsAt(from, wanted);
+  const versions = all.filter(
+    (one): one is FleetVersion => one.header !== undefined && 'fleet' in one.header,
+  );
+  // Without its header file, nobody knows whose a version is until a key was tried.
+  const isAnyDamaged = all.some(({ header }) => header === undefined);
+  if (versions.length === 0 && !isAnyDamaged)
+    fail('path', 'no fleet keeps the key of this backup: restore it with its 64-digit key (--key64)');
+  const profile = await home.load();
+  const local = await openWithLocalKey(all, versions, profile, await unlock.localKey?.(), progress.log);
+  if (local !== undefined) return { result: await work(local), nodesThatLied: 0 };
+  const ask = askOnce(unlock.ask);
+  const newest = newestOf(versions, profile);
+  const isOlder = newest !== undefined && namesV1Fleet(newest);
+  const open = async (session: DeviceSession) => {
+    const { client } = session;
+    const slot = client.slot(PASSCODE);
+    // An account has another slot once it has left a fleet of the older release.
+    const hasLeft = isOlder && client.fleet !== newest.header.fleet;
+    if (!isAnyDamaged && !hasLeft && !versions.some(({ header }) => header.slot === slot))
+      fail(
+        'not-allowed',
+        'this backup belongs to another account: set this device up for its owner (holdfast setup), or give --home',
+      );
+    const found = await recoverKey(client, { ...unlock, ask }, progress.log);
+    const { key, authority } = found;
+    const backup = await selectVersion(all, key);
+    if (backup === undefined && versions.length === 0)
+      fail('storage-unfaithful', `${all[0]?.damage}, and your key does not open this backup`);
+    if (backup === undefined)
+      fail(
+        'not-allowed',
+        'the fleet keeps another key for you now, not the key of this backup. If you wrote the old one down (64 digits), give --key64',
+      );
+    const result = await work(backup);
+    await home.save(await adoptKey(session, found));
+    return { result, nodesThatLied: authority.liars.length };
+  };
+  const log = deduplicate(progress.log);
+  const header = newest?.header;
+  if (header === undefined) return withSession(home, log, open);
+  if (isOlder) {
+    const entry = await withFleetKeys(home, log, async (_, keys) => keys.entry, 'active');
+    return tryFleetsAfterV1(entry, header, profile, (fleet) => withSession(home, log, open, fleet));
+  }
+  const fleets = await withFleetKeys(
+    home,
+    log,
+    async (_, { entry }) => candidateFleets(entry, header, profile.backup),
+    header.fleet,
+  );
+  return tryFleets(fleets, (fleet) => withSession(home, log, open, fleet));
+}
+
+type FleetVersion = Version & { readonly header: Deposit };
+
+/** Returns the newest version of this device's account, or else the newest of all. */
+const newestOf = (versions: readonly FleetVersion[], { backup }: Profile): FleetVersion | undefined =>
+  versions.find(({ header }) => header.slot === backup?.slot) ?? versions[0];
+
+/** Opens the newest version with a key that this device keeps. @returns undefined if none of them fits it */
+async function openWithLocalKey(
+  all: readonly Version[],
+  versions: readonly FleetVersion[],
+  profile: Profile,
+  localKey: BackupKey | undefined,
+  log: Log,
+): Promise<OpenedBackup | undefined> {
+  // (Attack: the storage presents a backup of an earlier key as the newest, or somebody who stole that key
+  // makes one.)
+  const current = [profile.backup?.recipient, profile.backup?.x25519];
+  const earlier = versions.some(({ header }) => current.includes(header.recipient))
+    ? []
+    : earlierKeysIn(profile);
+  for (const key of [...(localKey ? [localKey] : []), ...earlier]) {
+    const newest = newestOf(versions, profile);
+    if (newest !== undefined && !(await recipientsOf(key)).has(newest.header.recipient)) continue;
+    const backup = await selectVersion(all, key);
+    if (backup === undefined) continue;
+    if (key !== localKey)
+      log('this backup has an earlier backup key, which this device keeps. Your passcode does not open it');
+    return backup;
+  }
+  return undefined;
+}

@@ -1,0 +1,108 @@
+/**
+ * Gets the fleet keys that this device trusts: a pinned entry as it is, or a bundle that verifies under the
+ * pinned root. It reports every bundle that does not verify or may be outdated.
+ */
+
+import { join } from 'node:path';
+import {
+  type Check,
+  type Fetch,
+  type FleetKeys,
+  type KnownStore,
+  type LearnedFleet,
+  loadFleetKeys,
+  parseKnown,
+  type RefusedBundle,
+  spellKnown,
+} from '#client';
+import { fileStorage } from '#client/node';
+import { fastVerify } from '#platform/openssl';
+import { readJsonLine } from '#platform/system';
+import { type Id, utf8 } from '#protocol/base';
+import { hash } from '../../format/hashes.ts';
+import type { DeviceHome } from '../home.ts';
+import type { Profile } from '../state.ts';
+import type { Log } from '../ui.ts';
+
+/** What the SDK needs to get the fleet's keys. In JavaScript, `verify` took a third of the time of a status. */
+export function trustOf(profile: Profile, fetch: Fetch, log: Log) {
+  const { tenant, allowSimulated, accounts } = profile;
+  const subjectClaim = typeof accounts === 'string' ? 'sub' : (accounts.subjectClaim ?? 'sub');
+  const pinned =
+    'entryFile' in profile
+      ? { entry: readJsonLine(profile.entryFile, 'entryFile') }
+      : {
+          root: readJsonLine(profile.rootFile, 'rootFile'),
+          urls: profile.urls,
+          thirdParties: profile.thirdParties ?? 1,
+        };
+  const report = ({ from, why }: RefusedBundle) =>
+    log(`warning: the fleet keys from ${from} are refused: ${why} Tell the operator.`);
+  return {
+    profile: { tenant, allowSimulated, subjectClaim, ...pinned },
+    report,
+    fetch,
+    verify: fastVerify(),
+  };
+}
+
+/**
+ * Gets the keys without a login.
+ * @param where the fleet that a backup names, or the one that takes registrations
+ * @throws `untrusted-bundle`, `no-quorum`, `configuration`
+ */
+export async function readFleetKeys(
+  home: DeviceHome,
+  own: Profile,
+  where: Id | 'active',
+  fetch: Fetch,
+  log: Log,
+): Promise<FleetKeys> {
+  const stores = { known: (root: string) => knownIn(home, root) };
+  return warnOf(await loadFleetKeys({ ...trustOf(own, fetch, log), stores, fleet: where }), log);
+}
+
+/** @param root the text of the pinned root; each deployment has its own store */
+export function knownIn(home: DeviceHome, root: string): KnownStore {
+  const files = fileStorage(join(home.path, 'fleets'));
+  const name = `${hash(utf8(root))}.json`;
+  return {
+    load: async () => {
+      const text = await files.getItem(name);
+      return typeof text === 'string' ? parseKnown(text) : undefined;
+    },
+    save: async (known) => void (await files.setItem(name, spellKnown(known))),
+  };
+}
+
+export function warnOf<Keys extends FleetKeys>(keys: Keys, log: Log): Keys {
+  for (const line of keys.learned ? warningsOf(keys.learned) : []) log(line);
+  return keys;
+}
+
+/** Leaves out the warning about simulated tokens, because the person saw it when allowing them. */
+function warningsOf({ verdict, split }: LearnedFleet): readonly string[] {
+  const warnings = verdict.checks.filter(({ name, result }) => result === 'warning' && name !== 'simulated');
+  const lines = warnings.map(({ name, words }) => `warning: the fleet keys (${name}): ${words}`);
+  if (split === undefined) return lines;
+  return [
+    ...lines,
+    `warning: ${split[0].from} and ${split[1].from} show two different histories of the log: tell others. Nothing is registered.`,
+  ];
+}
+
+/**
+ * Returns the check that shows that the keys may be outdated. A key that was recovered with them must not
+ * encrypt new backups.
+ */
+export function whyStale({ learned }: FleetKeys): Check | undefined {
+  return learned?.stale[0];
+}
+
+/**
+ * Returns the profile whose keys and account service count for this fleet (move/v1-fleet.ts). Never save it.
+ */
+export function profileFor(profile: Profile, fleet: Id | 'active' | undefined): Profile {
+  const { previous, user } = profile;
+  return previous !== undefined && previous.fleet === fleet ? { ...previous.profile, user } : profile;
+}

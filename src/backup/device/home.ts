@@ -1,0 +1,214 @@
+/**
+ * What the command stores on a person's device: the profile with the user, the trusted fleet and the
+ * recipient for new backups, and the owner key (account/local-keys.ts). It stores the backup key only if the
+ * person asks for it (account/key.ts), and never a passcode.
+ *
+ *   HOME/device.json   0600: the profile (state.ts has the formats)
+ *   HOME/login.json    0600: the login at an OpenID provider (login/login.ts)
+ *   HOME/key64.json    0600: the recipient of a 64-digit key, for backups without a fleet
+ *   HOME/backups.json  0600: when this device last backed up which folder (backups/history.ts)
+ *   HOME/fleets/       the fleet keys seen under each root, with the last bundle that verified
+ *   HOME/memos/FLEET/  unfinished operations (client/memo-store.ts); by fleet, because slots share their ids
+ */
+
+import { mkdir, readFile, rename, rmdir, stat } from 'node:fs/promises';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
+import { type PublishedProfile, parseAs, publishedSchema } from '#platform/deployment';
+import { Files } from '#platform/system';
+import { fail, type Id } from '#protocol/base';
+import * as v from '#protocol/schema';
+import { isInV1Fleet } from './move/v1-fleet.ts';
+import {
+  type BackupIndex,
+  backupIndexSchema,
+  type Key64State,
+  key64Schema,
+  loginSchema,
+  type Personal,
+  type Profile,
+  personalFields,
+  profileSchema,
+  type StoredLogin,
+  userFields,
+  type v1FleetFields,
+} from './state.ts';
+
+/** A lock of this age is stale. Renewing a login takes less time. */
+const STALE_MS = 60_000;
+
+export class DeviceHome {
+  readonly path: string;
+
+  /** @param path by default the platform's folder for the state of applications */
+  constructor(path?: string) {
+    this.path = path ?? join(stateFolder(), 'holdfast');
+  }
+
+  memosOf(fleet: Id): string {
+    return join(this.path, 'memos', fleet);
+  }
+
+  /** @throws `configuration` */
+  async load(): Promise<Profile> {
+    const read = await this.#read('device.json', profileSchema);
+    return (
+      read ??
+      fail(
+        'configuration',
+        'this device is not set up. Run: holdfast setup --profile FILE --user NAME. Whoever runs your vault gives you the file',
+      )
+    );
+  }
+
+  /**
+   * Sets up this device. It keeps its data if the person and the organisation are the same.
+   * @throws `not-allowed` if it keeps a key of somebody else, because that may be the last copy
+   */
+  async setUp(from: PublishedProfile, user: string): Promise<void> {
+    const before = await this.#read('device.json', profileSchema);
+    if (before === undefined) return this.save({ ...from, user });
+    const had = v.parse(v.object(personalFields), before);
+    if (before.user === user && isInV1Fleet(before))
+      return this.save({ ...from, user, ...had, ...(await v1FleetToLeave(before, from)) });
+    if (before.user === user && before.tenant === from.tenant) {
+      const isSame = isDeepStrictEqual(before.accounts, from.accounts);
+      return this.save({ ...from, user, ...(isSame ? had : withOtherAccounts(had)) });
+    }
+    if (had.key ?? had.earlierKeys ?? had.tools ?? had.earlierTools)
+      fail(
+        'not-allowed',
+        `this device keeps a key of ${before.user}: remove it (holdfast key --forget), or give another --home`,
+      );
+    return this.save({ ...from, user });
+  }
+
+  save(value: Profile): Promise<void> {
+    return this.#write('device.json', v.parse(profileSchema, value));
+  }
+
+  login(): Promise<StoredLogin | undefined> {
+    return this.#read('login.json', loginSchema);
+  }
+
+  saveLogin(value: StoredLogin): Promise<void> {
+    return this.#write('login.json', value);
+  }
+
+  /**
+   * Runs `run` under a lock that all commands share. A lock older than `STALE_MS` belongs to a killed
+   * command.
+   */
+  async withLock<T>(run: () => Promise<T>): Promise<T> {
+    const lock = join(this.path, 'lock');
+    const isTaken = () =>
+      mkdir(lock, { mode: 0o700 }).then(
+        () => false,
+        (error: NodeJS.ErrnoException) => {
+          if (error.code !== 'EEXIST') throw error;
+          return true;
+        },
+      );
+    while (await isTaken()) {
+      const { mtimeMs } = await stat(lock).catch(() => ({ mtimeMs: Date.now() }));
+      // The clock may have been ahead when the lock was taken.
+      if (Math.abs(Date.now() - mtimeMs) > STALE_MS) await removeLock(lock, mtimeMs);
+      else await pause(50);
+    }
+    try {
+      return await run();
+    } finally {
+      await rmdir(lock).catch(() => undefined);
+    }
+  }
+
+  /** Returns what this device stores for a 64-digit key, if there is one. @throws `configuration` */
+  key64(): Promise<Key64State | undefined> {
+    return this.#read('key64.json', key64Schema);
+  }
+
+  /** Whether this device has a 64-digit key, and was never set up for a fleet. */
+  async hasOnlyKey64(): Promise<boolean> {
+    return (await this.#text('device.json')) === undefined && (await this.key64()) !== undefined;
+  }
+
+  saveKey64(value: Key64State): Promise<void> {
+    return this.#write('key64.json', value);
+  }
+
+  /** @throws `configuration` */
+  backupIndex(): Promise<BackupIndex | undefined> {
+    return this.#read('backups.json', backupIndexSchema);
+  }
+
+  saveBackupIndex(value: BackupIndex): Promise<void> {
+    return this.#write('backups.json', value);
+  }
+
+  async #read<T>(name: string, schema: v.Schema<T>): Promise<T | undefined> {
+    const text = await this.#text(name);
+    return text === undefined ? undefined : parseAs(schema, text, join(this.path, name));
+  }
+
+  async #text(name: string): Promise<string | undefined> {
+    return (await new Files(this.path).read(name))?.toString();
+  }
+
+  async #write(name: string, value: object): Promise<void> {
+    // A command that only reads does not wait for the SDK to load.
+    const { fileStorage } = await import('../../client/node/index.ts');
+    await fileStorage(this.path).setItem(name, `${JSON.stringify(value, undefined, 2)}\n`);
+  }
+}
+
+/** XDG Base Directory Specification; Apple's File System Programming Guide; Known Folders of Windows. */
+function stateFolder(): string {
+  if (process.platform === 'darwin') return join(homedir(), 'Library', 'Application Support');
+  if (process.platform === 'win32') return process.env['LOCALAPPDATA'] || join(homedir(), 'AppData', 'Local');
+  return process.env['XDG_STATE_HOME'] || join(homedir(), '.local', 'state');
+}
+
+/**
+ * Another account service may mean another fleet. So the next command finds out whether that one has the key
+ * of this device, as after a deposit that was interrupted.
+ */
+function withOtherAccounts({ backup, begun = [], ...had }: Personal): Personal {
+  const { owner } = had;
+  return { ...had, begun: backup && owner ? [...begun, { backup, owner }] : begun };
+}
+
+/** Keeps the profile of the older fleet, unless the new one pins the same keys. */
+async function v1FleetToLeave(
+  before: Profile,
+  from: PublishedProfile,
+): Promise<Pick<Profile, keyof typeof v1FleetFields>> {
+  const { backup, confirmed, previous } = before;
+  const own = v.parse(
+    publishedSchema,
+    Object.fromEntries(Object.entries(before).filter(([name]) => !Object.hasOwn(userFields, name))),
+  );
+  const old = previous?.profile ?? own;
+  const pinnedBy = (one: PublishedProfile) =>
+    readFile('entryFile' in one ? one.entryFile : one.rootFile, 'utf8').catch(() => undefined);
+  const keys = await pinnedBy(old);
+  const isLeaving = backup !== undefined && keys !== undefined && keys !== (await pinnedBy(from));
+  return {
+    ...(confirmed && { confirmed }),
+    ...(isLeaving && { previous: { fleet: backup.fleet, profile: old } }),
+  };
+}
+
+/**
+ * Parses the profile that an operator publishes, which has no user.
+ * @throws `configuration` naming the file
+ */
+/** Removes a stale lock, but not a new one that another command has just put in its place. */
+async function removeLock(lock: string, createdMs: number): Promise<void> {
+  const moved = `${lock}-${process.pid}`;
+  await rename(lock, moved).catch(() => undefined);
+  const { mtimeMs } = await stat(moved).catch(() => ({ mtimeMs: createdMs }));
+  if (mtimeMs !== createdMs) await rename(moved, lock).catch(() => undefined);
+  await rmdir(moved).catch(() => undefined);
+}

@@ -1,0 +1,35 @@
+/**
+ * A device whose backup key is in a fleet of release 0.1 (format version 1). Such a fleet cannot be
+ * upgraded, and no newer fleet entry can name it. So the device keeps its profile beside the new one until
+ * the key has moved (docs/use/account.md, "Leave a fleet of the first release").
+ */
+
+import type { Registration } from '#client';
+import { type Deposit, isHybrid } from '../../format/header.ts';
+import type { Version } from '../../storage/versions.ts';
+
+export const HOW_TO_MOVE =
+  'get the profile of the new fleet from your operator, then run: holdfast setup --profile FILE, and holdfast move';
+
+/** @param active registration; those of version 1 name no owner key */
+export const isV1Registration = ({ core }: Registration): boolean => core.ownerKey.length === 0;
+
+/** That release left no mark. But it kept no owner key either, and encrypted for X25519 alone. */
+export function isInV1Fleet({
+  backup,
+  owner,
+}: {
+  readonly backup?: Deposit;
+  readonly owner?: string;
+}): boolean {
+  return (
+    backup !== undefined && (backup.fleetFormat === 1 || (owner === undefined && !isHybrid(backup.recipient)))
+  );
+}
+
+/**
+ * Reports the same of a backup. That release wrote it into the target itself, not into a version with a time.
+ */
+export function namesV1Fleet({ header, startedMs }: Version & { readonly header: Deposit }): boolean {
+  return header.fleetFormat === 1 || (startedMs === undefined && !isHybrid(header.recipient));
+}

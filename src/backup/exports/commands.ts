@@ -1,0 +1,63 @@
+/** The commands for a person's device. */
+import type { Commands } from '#platform/output';
+
+export const backupCommands: Commands = {
+  setup: {
+    about: 'choose the fleet that keeps your backup key',
+    load: async () => (await import('../cli/setup.ts')).setup(),
+  },
+  backup: { about: 'back a folder up', load: async () => (await import('../cli/backup.ts')).backup() },
+  backups: { about: 'list your backups', load: async () => (await import('../cli/versions.ts')).backups() },
+  schedule: {
+    about: 'back a folder up regularly',
+    load: async () => (await import('../cli/schedule.ts')).schedule(),
+  },
+  restore: { about: 'get a folder back', load: async () => (await import('../cli/restore.ts')).restore() },
+  check: {
+    about: 'read a backup, and say whether it would restore',
+    load: async () => (await import('../cli/restore.ts')).check(),
+  },
+  exec: {
+    about: 'run restic, borg or another backup program',
+    load: async () => (await import('../cli/exec.ts')).exec(),
+  },
+};
+
+export const keyCommands: Commands = {
+  status: {
+    about: 'show guesses left and account history',
+    load: async () => (await import('../cli/status.ts')).status(),
+  },
+  passcode: {
+    about: 'change your passcode',
+    load: async () => (await import('../cli/passcode.ts')).passcode(),
+  },
+  'recovery-code': {
+    about: 'make, check or use a recovery code',
+    load: async () => (await import('../cli/recovery-code.ts')).recoveryCode(),
+  },
+  passkey: {
+    about: 'add, list or remove passkeys',
+    load: async () => (await import('../cli/passkey.ts')).passkey(),
+  },
+  cancel: {
+    about: 'cancel an announced replacement or deletion',
+    load: async () => (await import('../cli/cancel.ts')).cancel(),
+  },
+  move: {
+    about: 'move your backup key to a newer fleet',
+    load: async () => (await import('../cli/move.ts')).move(),
+  },
+  delete: {
+    about: 'delete your backup key from the fleet',
+    load: async () => (await import('../cli/delete.ts')).deletion(),
+  },
+  key: {
+    about: 'print the backup key, for other tools',
+    load: async () => (await import('../cli/key.ts')).key(),
+  },
+  key64: {
+    about: 'use a 64-digit key instead of a fleet',
+    load: async () => (await import('../cli/key64.ts')).key64(),
+  },
+};

@@ -1,0 +1,174 @@
+/**
+ * The frame of the web client. It shows who is signed in, the chosen page, and whose keys the vault has.
+ * scripts/pages/vault.ts builds it.
+ */
+import { render } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import { openBrowserStores } from '#client/browser';
+import { type Account as AccountState, readAccount } from './account.ts';
+import { AppContext, type Place } from './components/context.ts';
+import { FleetKeys } from './components/fleet-keys.tsx';
+import { Icon } from './components/icon.tsx';
+import { Busy, Button } from './components/page.tsx';
+import { Failure, UserError } from './components/task.tsx';
+import { clearDownloads } from './files/downloads.ts';
+import { Account } from './pages/account.tsx';
+import { BackUp } from './pages/back-up.tsx';
+import { LinkedChange } from './pages/change.tsx';
+import { Overview } from './pages/overview.tsx';
+import { Restore } from './pages/restore.tsx';
+import { Setup } from './pages/setup.tsx';
+import { StartOver } from './pages/start-over.tsx';
+import { Terminal } from './pages/terminal.tsx';
+import { Welcome } from './pages/welcome.tsx';
+import { renderPlainText } from './plain-text.ts';
+import { isSignedOut, resume, type Session } from './session.ts';
+import { loadSettings, type Settings } from './settings.ts';
+import { texts } from './texts.ts';
+
+const PAGES = {
+  overview: Overview,
+  anew: StartOver,
+  'back-up': BackUp,
+  restore: Restore,
+  account: Account,
+  change: LinkedChange,
+  terminal: Terminal,
+} as const;
+
+function pageAt(hash: string): keyof typeof PAGES {
+  const [name = ''] = hash.slice(1).split('/');
+  return Object.hasOwn(PAGES, name) ? (name as keyof typeof PAGES) : 'overview';
+}
+
+interface Startup {
+  readonly settings: Settings;
+  readonly session: Session | undefined;
+  readonly failed?: unknown;
+}
+
+function App() {
+  const [startup, setStartup] = useState<Startup>();
+  const [failed, setFailed] = useState<unknown>();
+  useEffect(() => {
+    start().then(setStartup, setFailed);
+  }, []);
+  if (failed !== undefined) return <Loading failed={failed} />;
+  if (startup === undefined) return <Loading />;
+  const { settings, session } = startup;
+  if (session === undefined) {
+    return (
+      <>
+        <header class="top">
+          <Brand />
+        </header>
+        <Welcome settings={settings} failed={startup.failed} />
+      </>
+    );
+  }
+  const ended = (why: unknown) => setStartup({ settings, session: undefined, failed: why });
+  return <SignedIn session={session} onEnded={ended} />;
+}
+
+async function start(): Promise<Startup> {
+  await checkBrowser().catch((cause: unknown) => {
+    throw new UserError(texts.failed.browser, { cause });
+  });
+  const settings = await loadSettings();
+  // What another program still reads goes the next time.
+  void clearDownloads().catch(() => undefined);
+  // A sign-in that failed leaves the person where they began, and says why.
+  return resume(settings).then(
+    (session) => ({ settings, session }),
+    (error: unknown) => ({ settings, session: undefined, failed: error }),
+  );
+}
+
+/** Tries what the page cannot do without, before anybody types a passcode. */
+async function checkBrowser(): Promise<void> {
+  for (const storage of [localStorage, sessionStorage]) storage.getItem('probe');
+  ['probe'].toSorted().join().isWellFormed();
+  await (await openBrowserStores('holdfast')).clientKey();
+}
+
+const Brand = () => (
+  <a class="brand" href="#overview">
+    <img src="icon.svg" alt="" width="28" height="28" />
+    {texts.brand}
+  </a>
+);
+
+interface SignedInProps {
+  readonly session: Session;
+  /** The person must sign in again. */
+  readonly onEnded: (why: unknown) => void;
+}
+
+function SignedIn({ session, onEnded }: SignedInProps) {
+  const [account, setAccount] = useState<AccountState>();
+  const [failed, setFailed] = useState<unknown>();
+  const [hash, setHash] = useState(location.hash);
+  const reload = async () => {
+    setFailed(undefined);
+    await readAccount(session).then(setAccount, (error: unknown) =>
+      isSignedOut(error) ? onEnded(error) : setFailed(error),
+    );
+  };
+  useEffect(() => {
+    const turned = () => {
+      const to = pageAt(location.hash);
+      setHash(location.hash);
+      // They show the account's status, and guesses elsewhere on the page change that.
+      if (to === 'overview' || to === 'account') void reload();
+    };
+    window.addEventListener('hashchange', turned);
+    void reload();
+    return () => window.removeEventListener('hashchange', turned);
+  }, []);
+  if (account === undefined) return <Loading failed={failed} again={reload} />;
+  const go = (to: Place) => {
+    location.hash = to;
+  };
+  // Whoever has no key yet can do nothing else.
+  const Shown = account.status.registered ? PAGES[pageAt(hash)] : Setup;
+  return (
+    <AppContext.Provider value={{ session, account, reload, go }}>
+      <header class="top">
+        {Shown === Setup || Shown === Overview ? (
+          <Brand />
+        ) : (
+          <a class="brand" href="#overview">
+            <Icon name="back" />
+            {texts.home}
+          </a>
+        )}
+        <span class="muted small">{session.name}</span>
+        <Button kind="quiet" onClick={() => session.signOut()}>
+          {texts.signOut}
+        </Button>
+      </header>
+      <Shown key={Shown === Setup ? '' : hash} />
+      <footer class="bottom">
+        {session.settings.allowSimulated && <p class="small muted">{texts.development}</p>}
+        {(Shown === Overview || Shown === Account) && <FleetKeys vault={account.vault} />}
+      </footer>
+    </AppContext.Provider>
+  );
+}
+
+function Loading({ failed, again }: { readonly failed?: unknown; readonly again?: () => Promise<void> }) {
+  return (
+    <main class="page">
+      <h1 class="unseen">{texts.brand}</h1>
+      {failed === undefined ? <Busy text={texts.loading} /> : <Failure error={failed} />}
+      {failed !== undefined && again && <Button onClick={again}>{texts.failed.again}</Button>}
+    </main>
+  );
+}
+
+renderPlainText();
+const root = document.getElementById('app');
+// A policy in the page cannot forbid frames, and not every web server sends one. (Attack: another site shows
+// this page below its own.)
+const framed = window.top !== window ? new UserError(texts.failed.framed) : undefined;
+if (root !== null) render(framed ? <Loading failed={framed} /> : <App />, root);

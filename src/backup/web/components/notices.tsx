@@ -1,0 +1,55 @@
+/** What needs the person's attention, the most urgent first, each with what to do about it. */
+import type { ComponentChildren } from 'preact';
+import type { Tone } from '#platform/look';
+import { isCodeUnchecked, setCodeUnchecked } from '../remembered.ts';
+import { texts } from '../texts.ts';
+import { useApp } from './context.ts';
+import { Button, Notice } from './page.tsx';
+
+export function Notices() {
+  const { account, go, reload } = useApp();
+  const { status, relyingParty, retiring, unmoved, waitSeconds } = account;
+  const { guessesLeft, guessesUsed, recoveryCode } = status;
+  const words = texts.overview;
+  const link = (action: string, to: Parameters<typeof go>[0]) => (
+    <Button onClick={() => go(to)}>{action}</Button>
+  );
+  const haveIt = () => {
+    setCodeUnchecked(account, false);
+    return reload();
+  };
+  if (waitSeconds !== undefined) return advice('info', words.begun(waitSeconds));
+  const isUsedUp = guessesLeft === 0;
+  const canOpen = !isUsedUp || recoveryCode || relyingParty !== undefined;
+  const makeCode = !retiring && link(words.makeCode, 'change/code');
+  return (
+    <>
+      {status.waiting.length > 0 &&
+        advice('bad', words.announced, link(texts.change.object.action, 'change/object'))}
+      {isUsedUp && !status.locked && advice('warn', words.unsettled(status.lockAwaits?.missing))}
+      {isUsedUp && canOpen && !retiring && link(words.choose, 'change/passcode')}
+      {!canOpen && (status.locked || status.lockAwaits) && link(texts.anew.title, 'anew')}
+      {!isUsedUp && guessesUsed > 0 && advice('warn', words.guessesUsed(guessesUsed, guessesLeft))}
+      {!isUsedUp && status.guessesSkipped && advice('info', words.fewer(guessesLeft))}
+      {unmoved.length > 0 &&
+        advice(
+          'warn',
+          retiring ? words.retiring : words.halfMoved,
+          link(texts.change.move.action, 'change/move'),
+        )}
+      {!recoveryCode && !isUsedUp && !retiring && advice('warn', words.noCode, makeCode)}
+      {recoveryCode &&
+        isCodeUnchecked(account) &&
+        advice('warn', words.unchecked, <Button onClick={haveIt}>{words.haveIt}</Button>, makeCode)}
+    </>
+  );
+}
+
+function advice(tone: Tone, words: string, ...actions: readonly ComponentChildren[]) {
+  return (
+    <Notice tone={tone}>
+      <p>{words}</p>
+      {actions}
+    </Notice>
+  );
+}

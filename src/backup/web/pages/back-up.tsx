@@ -1,0 +1,101 @@
+/** Backing up: files are chosen, encrypted for the person's key, and saved where they like. */
+import { useState } from 'preact/hooks';
+import { recordKeyOf } from '../../format/record.ts';
+import type { Ownership } from '../account-actions.ts';
+import { now } from '../clock.ts';
+import { DropZone, FilePicker } from '../components/choose-files.tsx';
+import { useApp } from '../components/context.ts';
+import { OpenVault } from '../components/open-vault.tsx';
+import { Actions, Button, Page } from '../components/page.tsx';
+import { StoreForm } from '../components/store-form.tsx';
+import { Failure, UserError } from '../components/task.tsx';
+import { TransferCard, useTransfer } from '../components/transfer.tsx';
+import { bytesIn, type ChosenFile, countFiles } from '../files/chosen.ts';
+import { type Saved, saveToDisk, saveToStore } from '../files/create-backup.ts';
+import type { Store } from '../files/store.ts';
+import { rememberBackup, rememberedBackup, rememberedRecordKey, rememberLastBackup } from '../remembered.ts';
+import { texts } from '../texts.ts';
+
+export function BackUp() {
+  const { account, go } = useApp();
+  const [{ header, recordKey }, setKeys] = useState(() => ({
+    header: rememberedBackup(account),
+    recordKey: rememberedRecordKey(account),
+  }));
+  const [chosen, setChosen] = useState<{ files: readonly ChosenFile[]; lacksEmptyFolders: boolean }>();
+  const [saved, setSaved] = useState<Saved>();
+  const [toStore, setToStore] = useState(false);
+  const transfer = useTransfer();
+  const words = texts.backUp;
+
+  if (header === undefined || recordKey === undefined) {
+    const open = async ({ key }: Ownership) => {
+      const found = await rememberBackup(account.vault, key);
+      if (found === undefined) throw new UserError(words.stale);
+      setKeys({ header: found, recordKey: recordKeyOf(key) });
+    };
+    return (
+      <Page title={words.title} lead={words.unlock} icon="lock">
+        <OpenVault action={texts.next} onOpened={open} />
+      </Page>
+    );
+  }
+  if (saved !== undefined) {
+    const { place, bytes, isDownload } = saved;
+    const [title, lead] = isDownload
+      ? [words.downloading, words.downloadingLead(place)]
+      : [words.done, words.doneLead(place, bytes)];
+    return (
+      <Page title={title} lead={lead} icon="check" tone="good">
+        <Actions>
+          <Button kind="primary" onClick={() => go('overview')}>
+            {texts.done}
+          </Button>
+          <Button onClick={() => setSaved(undefined)}>{words.again}</Button>
+        </Actions>
+      </Page>
+    );
+  }
+  const choose = (files: readonly ChosenFile[], lacksEmptyFolders: boolean) =>
+    setChosen({ files, lacksEmptyFolders });
+  const files = chosen?.files ?? [];
+  const start = (store?: Store) =>
+    transfer.run(bytesIn(files), async (onRead, signal) => {
+      const job = { files, header, recordKey, onRead, signal };
+      setSaved(await (store === undefined ? saveToDisk(job) : saveToStore(job, store)));
+      setChosen(undefined);
+      rememberLastBackup(account, { atMs: now(), files: countFiles(files), bytes: bytesIn(files) });
+    });
+  const summary = files.length === 0 ? words.nothing : words.chosen(countFiles(files), bytesIn(files));
+  return (
+    <Page title={words.title} lead={chosen && summary} icon="up">
+      <Failure error={transfer.error} />
+      {transfer.busy ? (
+        <TransferCard transfer={transfer} title={words.working} />
+      ) : files.length === 0 ? (
+        <DropZone onChosen={choose}>
+          <Actions>
+            <FilePicker label={words.folder} folder primary onChosen={choose} />
+            <FilePicker label={words.files} multiple onChosen={choose} />
+          </Actions>
+          <p class="muted small pointer">{words.drop}</p>
+        </DropZone>
+      ) : toStore ? (
+        <StoreForm action={words.start} onChosen={start} onCancel={() => setToStore(false)} />
+      ) : (
+        <DropZone onChosen={choose}>
+          <Actions>
+            <Button kind="primary" onClick={() => start()}>
+              {words.start}
+            </Button>
+            <Button onClick={() => setToStore(true)}>{texts.store.save}</Button>
+            <Button kind="quiet" onClick={() => setChosen(undefined)}>
+              {words.other}
+            </Button>
+          </Actions>
+          {chosen?.lacksEmptyFolders && <p class="muted small">{words.withoutEmpty}</p>}
+        </DropZone>
+      )}
+    </Page>
+  );
+}

@@ -1,0 +1,134 @@
+/**
+ * Restoring: the backup is chosen, the vault gives its key, and the person learns who made the backup before
+ * anything is decrypted.
+ */
+import { useState } from 'preact/hooks';
+import type { BackupKey } from '../../format/key.ts';
+import type { Version } from '../../storage/versions.ts';
+import { type OpenedBackup, selectVersion } from '../../device/backups/select.ts';
+import { FilePicker } from '../components/choose-files.tsx';
+import { useApp } from '../components/context.ts';
+import { OpenVault } from '../components/open-vault.tsx';
+import { Actions, Busy, Button, Item, Notice, Page } from '../components/page.tsx';
+import { StoredBackups } from '../components/stored-backups.tsx';
+import { Failure, UserError, useTask } from '../components/task.tsx';
+import { TransferCard, useTransfer } from '../components/transfer.tsx';
+import { versionsIn } from '../files/backup-source.ts';
+import type { ChosenFile } from '../files/chosen.ts';
+import { archiveBytes, type Restored, restoreBackup } from '../files/restore-backup.ts';
+import { rememberBackup } from '../remembered.ts';
+import { texts } from '../texts.ts';
+
+const words = texts.restore;
+
+export function Restore() {
+  const { account } = useApp();
+  const [versions, setVersions] = useState<readonly Version[]>();
+  const [key, setKey] = useState<BackupKey>();
+  const [backup, setBackup] = useState<OpenedBackup & { readonly bytes: number }>();
+  const [fromStore, setFromStore] = useState(false);
+  const task = useTask();
+  /** Goes on when both are there. The key stays, so that another backup needs no passcode. */
+  const select = (find: () => Promise<readonly Version[]>, opener = key) =>
+    task.run(async () => {
+      const found = await find();
+      setVersions(opener ? undefined : found);
+      if (opener === undefined) return;
+      const selected = await selectVersion(found, opener);
+      if (selected === undefined) throw new UserError(words.damaged);
+      setBackup({ ...selected, bytes: await archiveBytes(selected) });
+    });
+  if (backup !== undefined) return <RestoreFiles backup={backup} onOther={() => setBackup(undefined)} />;
+  if (versions !== undefined) {
+    const open = async ({ key: opened }: { readonly key: BackupKey }) => {
+      await rememberBackup(account.vault, opened);
+      setKey(opened);
+      await select(async () => versions, opened);
+    };
+    return (
+      <Page title={words.unlock} icon="lock">
+        <OpenVault action={texts.next} onOpened={open} />
+      </Page>
+    );
+  }
+  const choose = (chosen: readonly ChosenFile[]) =>
+    void (chosen.length > 0 && select(() => versionsIn(chosen)));
+  return (
+    <Page title={words.title} lead={words.lead} icon="down">
+      <Failure error={task.error} />
+      {task.busy ? (
+        <Busy text={texts.loading} />
+      ) : fromStore ? (
+        <StoredBackups onChosen={(one) => select(async () => [one])} onCancel={() => setFromStore(false)} />
+      ) : (
+        <Actions>
+          <FilePicker label={words.choose} primary onChosen={choose} />
+          <FilePicker label={words.chooseFolder} folder onChosen={choose} />
+          <Button onClick={() => setFromStore(true)}>{texts.store.from}</Button>
+        </Actions>
+      )}
+    </Page>
+  );
+}
+
+interface RestoreFilesProps {
+  readonly backup: OpenedBackup & { readonly bytes: number };
+  readonly onOther: () => void;
+}
+
+function RestoreFiles({ backup, onOther }: RestoreFilesProps) {
+  const { go } = useApp();
+  const [restored, setRestored] = useState<Restored>();
+  const transfer = useTransfer();
+  const { record, skipped, version } = backup;
+  const gaps = record === undefined ? 0 : record.leftOut.count + record.changed.count;
+  if (restored !== undefined) {
+    const { unpacked } = restored;
+    const lead = unpacked ? words.doneLead(unpacked.files, unpacked.place) : words.archive;
+    return (
+      <Page title={words.done} lead={lead} icon="check" tone="good">
+        {record === undefined && <Notice tone="warn">{words.unvouched}</Notice>}
+        {unpacked && unpacked.links > 0 && <Notice tone="warn">{words.links(unpacked.links)}</Notice>}
+        <Button kind="primary" onClick={() => go('overview')}>
+          {texts.done}
+        </Button>
+      </Page>
+    );
+  }
+  const start = () =>
+    transfer.run(backup.bytes, async (read, signal) =>
+      setRestored(await restoreBackup(backup, read, signal)),
+    );
+  return (
+    <Page title={words.ready} icon="down">
+      {record === undefined ? (
+        <Notice tone="warn">
+          <p>{words.unvouched}</p>
+          {version.header === undefined && <p>{words.useFolder}</p>}
+        </Notice>
+      ) : (
+        <section class="card list">
+          <Item
+            icon="shield"
+            tone="good"
+            name={words.vouched}
+            state={words.about(version.startedMs, record)}
+          />
+        </section>
+      )}
+      {skipped.length > 0 && <Notice tone="warn">{words.skipped(skipped.length)}</Notice>}
+      {gaps > 0 && <Notice tone="warn">{words.incomplete(gaps)}</Notice>}
+      <Failure error={transfer.error} />
+      {transfer.busy ? (
+        <TransferCard transfer={transfer} title={words.working} />
+      ) : (
+        <Actions>
+          <Button kind={record ? 'primary' : 'danger'} onClick={start}>
+            {record ? words.start : words.anyway}
+          </Button>
+          <Button onClick={onOther}>{words.other}</Button>
+        </Actions>
+      )}
+    </Page>
+  );
+}

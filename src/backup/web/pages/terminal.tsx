@@ -1,0 +1,53 @@
+/**
+ * What a command in a terminal cannot do itself: to use a passkey, and to add one
+ * (device/account/browser-handoff.ts).
+ */
+import { useState } from 'preact/hooks';
+import { encodeKey } from '../../format/key.ts';
+import {
+  type Handoff,
+  handoffWords,
+  parseHandoff,
+  sealAnswer,
+} from '../../device/account/browser-handoff.ts';
+import { OpenVault } from '../components/open-vault.tsx';
+import { Page } from '../components/page.tsx';
+import { texts } from '../texts.ts';
+import { Change } from './change.tsx';
+
+export function Terminal() {
+  const [handoff] = useState(() => parseHandoff(location.hash.slice(1)));
+  const words = texts.terminal;
+  if (handoff === undefined) return <Page title={words.title} lead={words.unknown} />;
+  if (handoff.does === 'passkey')
+    return <Change action="passkey" endsAtOnce onDone={() => void answer(handoff, '')} />;
+  return (
+    <Page title={words.title} lead={words.lead} icon="lock">
+      <section class="card">
+        <ol class="words">
+          {handoffWords(handoff).map((word, i) => (
+            <li key={`${i} ${word}`}>{word}</li>
+          ))}
+        </ol>
+      </section>
+      <OpenVault action={words.action} onOpened={({ key }) => answer(handoff, encodeKey(key))} />
+    </Page>
+  );
+}
+
+/**
+ * Sends a form, and not a request of this page: browsers hold those to this computer up, or ask about them.
+ * What the command says takes the place of this page.
+ */
+async function answer(handoff: Handoff, text: string): Promise<void> {
+  const form = document.createElement('form');
+  form.method = 'post';
+  form.action = `http://127.0.0.1:${handoff.port}/`;
+  const field = document.createElement('input');
+  field.type = 'hidden';
+  field.name = 'sealed';
+  field.value = await sealAnswer(handoff, text);
+  form.append(field);
+  document.body.append(form);
+  form.submit();
+}

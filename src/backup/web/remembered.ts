@@ -1,0 +1,68 @@
+/** What this browser remembers for each backup key. None of it opens a backup. */
+
+import { ownerOf, PASSCODE } from '#client';
+import { fromBase64url, Secret, toBase64url } from '#protocol/base';
+import { hash } from '../../backup/format/hashes.ts';
+import type { Deposit } from '../format/header.ts';
+import { type BackupKey, recipientOf } from '../format/key.ts';
+import { type RecordKey, recordKeyOf } from '../format/record.ts';
+import type { Account } from './account.ts';
+import type { Vault } from './session.ts';
+
+type Item = '' | '-records' | '-last' | '-unchecked';
+
+export interface LastBackup {
+  readonly atMs: number;
+  readonly files: number;
+  readonly bytes: number;
+}
+
+/** Each backup key has its own owner key. So nothing is found once the vault has got another backup key. */
+function nameOf(of: Account | BackupKey, item: Item): string {
+  const ownerKey = of instanceof Secret ? ownerOf(of).publicKey : of.registration?.core.ownerKey;
+  return `backup-${ownerKey && hash(ownerKey)}${item}`;
+}
+
+const load = (account: Account, item: Item): string | undefined =>
+  localStorage.getItem(nameOf(account, item)) ?? undefined;
+
+const parse = <T>(text: string | undefined): T | undefined => (text ? (JSON.parse(text) as T) : undefined);
+
+/** Returns what the next backup needs. It is undefined until the vault was opened in this browser. */
+export const rememberedBackup = (account: Account): Deposit | undefined => parse(load(account, ''));
+
+/** Returns the key with which this browser vouches for its backups. Earlier releases did not store it. */
+export function rememberedRecordKey(account: Account): RecordKey | undefined {
+  const text = load(account, '-records');
+  return text ? new Secret(fromBase64url(text)) : undefined;
+}
+
+/**
+ * New backups in this browser are encrypted for this key.
+ * @returns undefined if the vault's keys may be out of date: whoever held newer ones back might know the key
+ *   that came over them
+ */
+export async function rememberBackup(vault: Vault, key: BackupKey): Promise<Deposit | undefined> {
+  const { client, entry, learned } = vault;
+  if (learned !== undefined && learned.stale.length > 0) return undefined;
+  const backup = {
+    fleet: client.fleet,
+    entry: entry.digest,
+    slot: client.slot(PASSCODE),
+    recipient: await recipientOf(key),
+  };
+  localStorage.setItem(nameOf(key, ''), JSON.stringify(backup));
+  localStorage.setItem(nameOf(key, '-records'), toBase64url(recordKeyOf(key).reveal()));
+  return backup;
+}
+
+export const lastBackup = (account: Account): LastBackup | undefined => parse(load(account, '-last'));
+
+export const rememberLastBackup = (account: Account, last: LastBackup): void =>
+  localStorage.setItem(nameOf(account, '-last'), JSON.stringify(last));
+
+/** Whether a recovery code was made here, and the person has not shown that they wrote it down. */
+export const isCodeUnchecked = (account: Account): boolean => load(account, '-unchecked') === 'true';
+
+export const setCodeUnchecked = (of: Account | BackupKey, isUnchecked: boolean): void =>
+  localStorage.setItem(nameOf(of, '-unchecked'), String(isUnchecked));

@@ -1,0 +1,130 @@
+/**
+ * A person who is signed in, and the fleets that the page talks to for them. The pass and what belongs to an
+ * unfinished sign-in stay in the tab's own storage; the client key, and unfinished operations, in the
+ * browser's database. None of it opens a backup.
+ */
+
+import type { Vault } from '#client';
+import { type BrowserStores, connect, openBrowserStores } from '#client/browser';
+import type { Id } from '#protocol/base';
+import { type Login, needsRefresh, refreshLogin } from '../device/login/openid.ts';
+import { now } from './clock.ts';
+import type { Settings } from './settings.ts';
+import { beginSignIn, finishSignIn, type Pending } from './sign-in.ts';
+
+const LOGIN = 'login';
+const PENDING = 'sign-in';
+
+export type { Vault };
+
+class SignedOut extends Error {}
+
+/** Whether an error means that the person must sign in again. */
+export const isSignedOut = (error: unknown): boolean =>
+  error instanceof SignedOut || (error instanceof Error && isSignedOut(error.cause));
+
+/** Sends the browser to the provider. */
+export async function signIn(settings: Settings): Promise<void> {
+  const { clientKeyPair } = await stores();
+  const { to, pending } = await beginSignIn(settings, await clientKeyPair(), pageUrl());
+  // The provider sends people back to the page's address alone.
+  saveInTab(PENDING, { ...pending, place: location.hash });
+  location.assign(to);
+}
+
+/**
+ * Continues a sign-in that comes back, or with the one of this tab.
+ * @returns undefined if nobody is signed in
+ */
+export async function resume(settings: Settings): Promise<Session | undefined> {
+  const { clientKeyPair } = await stores();
+  const pending = loadFromTab<Pending & { readonly place: string }>(PENDING);
+  const back = new URL(location.href);
+  sessionStorage.removeItem(PENDING);
+  if (pending !== undefined && back.searchParams.has('state')) {
+    // A reload must not show the provider the same code again.
+    history.replaceState(undefined, '', `${pageUrl()}${pending.place}`);
+    saveInTab(LOGIN, await finishSignIn(settings, await clientKeyPair(), pending, back));
+  }
+  const login = loadFromTab<Login>(LOGIN);
+  return login && new Session(settings, login, await clientKeyPair());
+}
+
+export class Session {
+  readonly settings: Settings;
+  readonly #key: CryptoKeyPair;
+  readonly #vaults = new Map<Id | 'active', Promise<Vault>>();
+  #login: Login;
+  #refreshing: Promise<Login | undefined> | undefined;
+
+  constructor(settings: Settings, login: Login, key: CryptoKeyPair) {
+    this.settings = settings;
+    this.#login = login;
+    this.#key = key;
+  }
+
+  /** What to call the person. */
+  get name(): string {
+    return this.#login.name;
+  }
+
+  /**
+   * The fleet with this id, or the one that takes this person's registrations.
+   * @throws SignedOut; `untrusted-bundle`, `no-quorum`
+   */
+  vault(fleet: Id | 'active' = 'active'): Promise<Vault> {
+    const vault =
+      this.#vaults.get(fleet) ??
+      connect({
+        profile: this.settings,
+        login: ({ refused }) => this.#pass(refused),
+        fleet,
+        fetch: this.#fetch,
+        clock: now,
+      });
+    this.#vaults.set(fleet, vault);
+    // What failed is tried again the next time.
+    vault.catch(() => this.#vaults.delete(fleet));
+    return vault;
+  }
+
+  /** Here, and at the provider. The page that is loaded then knows no keys and no restored files. */
+  signOut(): void {
+    const { endAt } = this.#login;
+    sessionStorage.clear();
+    if (endAt === undefined) location.reload();
+    else location.assign(endAt);
+  }
+
+  async #pass(refused: string | undefined): Promise<string> {
+    if (refused !== this.#login.pass && !needsRefresh(this.#login)) return this.#login.pass;
+    // One renewal for all fleets: a provider may end a login whose refresh token comes twice.
+    this.#refreshing ??= refreshLogin(this.settings, this.#key, this.#login);
+    const login = await this.#refreshing.finally(() => {
+      this.#refreshing = undefined;
+    });
+    if (login === undefined) {
+      sessionStorage.removeItem(LOGIN);
+      throw new SignedOut();
+    }
+    this.#login = login;
+    saveInTab(LOGIN, login);
+    return login.pass;
+  }
+
+  readonly #fetch = (url: string, init: RequestInit): Promise<Response> => {
+    const { relay } = this.settings;
+    if (relay === undefined) return fetch(url, init);
+    const { host, pathname, search } = new URL(url);
+    return fetch(`${relay}${host}${pathname}${search}`, init);
+  };
+}
+
+const stores = (): Promise<BrowserStores> => openBrowserStores('holdfast');
+const pageUrl = (): string => new URL('.', location.href).href;
+const saveInTab = (name: string, value: object): void => sessionStorage.setItem(name, JSON.stringify(value));
+
+function loadFromTab<T>(name: string): T | undefined {
+  const text = sessionStorage.getItem(name);
+  return text === null ? undefined : (JSON.parse(text) as T);
+}

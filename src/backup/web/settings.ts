@@ -1,0 +1,51 @@
+/**
+ * `vault.json`, beside the page: which fleet its people's keys are in, and where they sign in. Whoever serves
+ * the page writes it, and decides with it which fleet the page trusts, as with the page itself.
+ */
+import * as v from '#protocol/schema';
+import { setClock } from './clock.ts';
+
+const shared = {
+  /** The organisation whose accounts these are, as the nodes know it. */
+  tenant: v.string(),
+  /**
+   * OpenID Connect: the provider's issuer, and what it calls this page. The provider must send people back to
+   * the page's address after signing in, and after signing out.
+   */
+  issuer: v.url(),
+  clientId: v.string(),
+  scope: v.optional(v.string(), 'openid'),
+  /** For providers that must be asked for the nodes' audience, such as Auth0. */
+  audience: v.exactOptional(v.string()),
+  /** The claim that names the account, if the nodes take another than `sub`. */
+  subjectClaim: v.exactOptional(v.string()),
+  /** Origins that may use each new passkey besides this page, such as that of an Android app. */
+  passkeyOrigins: v.exactOptional(v.array(v.string())),
+  /** Where passes come from if the provider cannot make them: an exchange (docs/integrate/login.md). */
+  exchange: v.exactOptional(v.url()),
+  /** Accept tokens that protect nothing: for development. */
+  allowSimulated: v.optional(v.boolean(), false),
+  /** Reach the nodes through the page's own server, below this path: for development. */
+  relay: v.exactOptional(v.string()),
+};
+const settings = v.union([
+  /** The fleet entry's line. */
+  v.strictObject({ ...shared, entry: v.string() }),
+  /** The text of root.json, and addresses of nodes. */
+  v.strictObject({
+    ...shared,
+    root: v.string(),
+    urls: v.array(v.url()),
+    thirdParties: v.optional(v.int(), 1),
+  }),
+]);
+
+export type Settings = v.Output<typeof settings> & { readonly clockSkewSeconds: number };
+
+/** @throws when the page's server has none, or another */
+export async function loadSettings(): Promise<Settings> {
+  const response = await fetch('vault.json', { cache: 'no-store' });
+  if (!response.ok) throw new Error(`vault.json: the server answers with status ${response.status}`);
+  const clockSkewSeconds = setClock(response.headers);
+  return { ...v.parse(settings, await response.json()), clockSkewSeconds };
+}

@@ -1,0 +1,320 @@
+/**
+ * Every text of the web client, in English. Another language is another object of this type. A person meets
+ * three things: the passcode, the recovery code and passkeys. Each has one name.
+ */
+
+import { CHECK_SUMMARIES, type Check } from '#client';
+import { type HoldfastError, sentence } from '#protocol/base';
+import { describeEvent } from '../device/account/events.ts';
+import { describeSeconds } from '../device/format.ts';
+
+const number = new Intl.NumberFormat('en');
+const day = new Intl.DateTimeFormat('en', { dateStyle: 'medium', timeStyle: 'short' });
+const hour = new Intl.DateTimeFormat('en', { timeStyle: 'short' });
+const list = new Intl.ListFormat('en');
+const either = new Intl.ListFormat('en', { type: 'disjunction' });
+
+const counted = (count: number, one: string, many = `${one}s`): string =>
+  `${number.format(count)} ${count === 1 ? one : many}`;
+const guesses = (count: number): string => counted(count, 'guess', 'guesses');
+
+function size(bytes: number): string {
+  for (const [unit, length] of [
+    ['GB', 1e9],
+    ['MB', 1e6],
+    ['KB', 1e3],
+  ] as const) {
+    if (bytes >= length) return `${(bytes / length).toFixed(bytes >= 100 * length ? 0 : 1)} ${unit}`;
+  }
+  return `${bytes} bytes`;
+}
+
+function when(ms: number, nowMs: number): string {
+  const isToday = new Date(ms).toDateString() === new Date(nowMs).toDateString();
+  return isToday ? `Today, ${hour.format(ms)}` : day.format(ms);
+}
+
+export const texts = {
+  brand: 'Holdfast',
+  cancel: 'Cancel',
+  next: 'Continue',
+  done: 'Done',
+  saved: 'Change saved',
+  later: 'Not now',
+  home: 'Home',
+  signOut: 'Sign out',
+  show: 'Show',
+  hide: 'Hide',
+  letters: 'Use letters',
+  digits: 'Use digits',
+  development: 'For development: this vault protects nothing',
+  loading: 'One moment',
+
+  welcome: {
+    title: 'Only you can open your backups',
+    points: [
+      ['lock', 'Encrypted on this device', 'Nobody else can read your files.'],
+      ['keypad', 'Lost your device?', 'Your passcode brings everything back.'],
+      ['shield', 'Ten guesses, no more', 'Then the passcode locks for good.'],
+    ] as const,
+    signIn: 'Sign in',
+    again: 'You were signed out. Reload this page.',
+  },
+
+  protect: {
+    step: (at: number, of: number) => `Step ${at} of ${of}`,
+    passcode: {
+      title: 'Choose a passcode',
+      lead: 'It opens your backups on any device. Ten wrong guesses lock it for good.',
+      label: 'Passcode',
+      hint: 'At least 6 digits, or 8 characters',
+      repeat: 'Repeat it',
+      differs: 'They do not match.',
+      strength: 'Strength',
+      rating: (guessesNeeded: number) => (guessesNeeded >= 1e10 ? 'Very strong' : 'Good'),
+    },
+    code: {
+      title: 'Write down your recovery code',
+      lead: 'It opens your backups if you forget your passcode. You see it only now.',
+      replaces: 'It replaces your old code only after the next step.',
+      label: 'Your recovery code',
+      copy: 'Copy',
+      copied: 'Copied',
+      print: 'Print',
+      written: 'I wrote it down',
+      paper: (name: string, address: string) => `Opens the backups of ${name} at ${address}`,
+      skipped: 'If you forget your passcode, nobody can open your backups.',
+      skipAnyway: 'Skip anyway',
+    },
+    check: {
+      title: 'Check your paper',
+      label: (group: number) => `Group ${group} of your recovery code`,
+      wrong: 'This does not match.',
+      again: 'Show the code again',
+    },
+    working: 'Saving',
+    done: { title: 'You are all set', backUp: 'Make the first backup' },
+  },
+
+  overview: {
+    title: 'Your backups',
+    last: 'Last backup',
+    lastWas: (atMs: number, nowMs: number, files: number, bytes: number) =>
+      `${when(atMs, nowMs)} · ${counted(files, 'file')}, ${size(bytes)}`,
+    never: 'None from this browser yet',
+    canOpen: 'You can get back in',
+    cannotOpen: 'You cannot get back in here',
+    ways: (names: readonly string[]) => `With your ${either.format(names).toLowerCase()}`,
+    guessesUsed: (used: number, left: number) =>
+      `${counted(used, 'wrong passcode')}, ${guesses(left)} left. Not you? Secure your sign-in.`,
+    fewer: (left: number) => `After a repair, you have ${guesses(left)} until you next type your passcode.`,
+    locked: 'Your passcode is locked for good',
+    usedUp: 'All guesses are used',
+    unsettled: (missing: number | undefined) =>
+      `${missing === undefined ? 'Still checking' : `With ${counted(missing, 'server')} offline, we cannot tell`} whether the last guess was right. If not, your passcode is locked for good.`,
+    lockedOut: 'Keep your backups: a device where you ran “holdfast key --keep” still opens them.',
+    begun: (seconds: number) => `You started over. Come back in this browser in ${describeSeconds(seconds)}.`,
+    backUp: 'Back up',
+    restore: 'Restore',
+    settings: 'Passcode, passkeys, history',
+    noCode: 'You have no recovery code.',
+    unchecked: 'Did you write down your recovery code? Then it works. If not, make a new one.',
+    haveIt: 'I have it',
+    makeCode: 'Make a recovery code',
+    choose: 'Choose a new passcode',
+    announced: 'Somebody asked to replace your key. Unless you stop it, you lose your backups.',
+    retiring: 'This vault is closing. Move your key to the new one.',
+    halfMoved: 'Your move is not finished.',
+  },
+
+  anew: {
+    title: 'Start over',
+    lead: 'You get a new key after some days. Until then, whoever can open your backups can stop this.',
+    lost: 'Nobody will ever open your old backups.',
+    empty: 'Forget my old key',
+  },
+
+  open: {
+    passcode: 'Your passcode',
+    code: 'Your recovery code',
+    useCode: 'Use recovery code',
+    usePasscode: 'Use passcode',
+    left: (left: number) => `${guesses(left)} left`,
+    working: 'Checking',
+    wrong: (left: number) => `Wrong passcode. ${guesses(left)} left.`,
+    wrongCode: 'Wrong recovery code.',
+    unsure: 'We could not check this. Try the same again: it counts only once.',
+    wait: (ms: number) => `Try again in ${describeSeconds(ms / 1000)}.`,
+    locked: 'Your passcode is locked for good.',
+    nothing: 'This account has no key.',
+    none: 'I cannot get in',
+  },
+
+  backUp: {
+    title: 'Back up',
+    files: 'Choose files',
+    folder: 'Choose a folder',
+    drop: 'or drop them here',
+    withoutEmpty: 'Your browser skips empty folders, unless you drop the folder here.',
+    unlock: 'You unlock only once in this browser.',
+    chosen: (count: number, bytes: number) => `${counted(count, 'file')}, ${size(bytes)}`,
+    other: 'Choose others',
+    start: 'Encrypt and save',
+    working: 'Encrypting',
+    done: 'Backup saved',
+    doneLead: (place: string, bytes: number) => `${size(bytes)} in ${place}`,
+    downloading: 'Backup ready',
+    downloadingLead: (name: string) => `When ${name} has downloaded, move it somewhere safe.`,
+    nothing: 'This folder is empty.',
+    stale: 'Backups are paused: the vault could not be confirmed. Try again tomorrow.',
+    again: 'Back up more',
+  },
+
+  restore: {
+    title: 'Restore',
+    lead: 'Where is your backup?',
+    choose: 'In a file',
+    chooseFolder: 'In a folder',
+    unvouched: 'Anybody could have made this backup. Restore it only if you trust where it was kept.',
+    useFolder: 'If it has a folder, choose that instead.',
+    skipped: (count: number) =>
+      `Skipped as damaged, unfinished or not yours: ${counted(count, 'newer backup')}.`,
+    incomplete: (count: number) => `Missing or changed during this backup: ${counted(count, 'file')}.`,
+    unlock: 'Unlock your backup',
+    ready: 'Ready to restore',
+    vouched: 'Made by one of your devices',
+    about: (atMs: number | undefined, { files, bytes }: { readonly files: number; readonly bytes: number }) =>
+      `${atMs === undefined ? '' : `${day.format(atMs)} · `}${counted(files, 'file')}, ${size(bytes)}`,
+    start: 'Restore my files',
+    anyway: 'Restore anyway',
+    working: 'Decrypting',
+    done: 'Your files are back',
+    doneLead: (count: number, place: string) => `${counted(count, 'file')} in ${place}`,
+    archive: 'When files.tar has downloaded, open it.',
+    links: (count: number) => `Browsers cannot restore links: ${count} left out.`,
+    folder: (date: Date) => `Restored ${date.toISOString().slice(0, 16).replace('T', ' ').replace(':', '.')}`,
+    compressed: 'This backup is compressed. Restore it with the command “holdfast restore”.',
+    damaged: 'This backup is damaged, or not yours. Nothing was saved.',
+    other: 'Choose another',
+    noBackup: (name: string) => `${name} is not a backup.`,
+  },
+
+  store: {
+    title: 'Cloud storage (S3)',
+    address: 'Address',
+    addressHint: 'Like s3.eu-central-1.amazonaws.com',
+    bucket: 'Bucket',
+    bucketHint: 'Like my-bucket/laptop',
+    region: 'Region',
+    keyId: 'Access key ID',
+    secret: 'Secret access key',
+    kept: 'This page does not save these keys.',
+    working: 'Connecting',
+    save: 'Save to cloud storage',
+    from: 'In cloud storage',
+    find: 'Find my backups',
+    choose: 'Which backup?',
+    backup: (timeMs: number, bytes: number) => `${day.format(timeMs)}, ${size(bytes)}`,
+    none: 'No backups here.',
+    noAddress: 'Type an address and a bucket.',
+    unreachable: (page: string) =>
+      `No answer. Check the bucket’s name, and that its CORS settings allow ${page}.`,
+    refused: 'The storage refuses these keys.',
+    missing: 'No such bucket or backup.',
+  },
+
+  progress: (done: number, total: number, perSecond: number) =>
+    `${size(done)} of ${size(total)}${perSecond > 0 ? `, ${describeSeconds((total - done) / perSecond)} left` : ''}`,
+
+  account: {
+    title: 'Settings',
+    waysIn: 'Ways to get back in',
+    passcode: 'Passcode',
+    passcodeLocked: 'Locked for good',
+    change: 'Change',
+    code: 'Recovery code',
+    codeSet: 'On paper',
+    codeMissing: 'None',
+    replace: 'Replace',
+    history: 'History',
+    passkey: 'Passkey',
+    passkeyNone: 'Fingerprint, face or security key',
+    add: 'Add',
+    removeOne: 'Remove',
+  },
+
+  failed: {
+    title: 'Something went wrong.',
+    details: 'Details',
+    again: 'Try again',
+    cancelled: 'Cancelled. Nothing was saved.',
+    noQuorum: 'The vault cannot be reached. Nothing is lost. Try again soon.',
+    untrusted: 'The vault could not be confirmed. Nothing is lost. If this lasts, contact support.',
+    clock: 'Your device’s clock is wrong. Set it, and try again.',
+    browser: 'This browser is too old, or blocks site data. Try another.',
+    full: 'Your browser ran out of space. Try a normal window, or fewer files.',
+    unfinished: 'The connection broke. Try again to finish.',
+    waiting: (seconds: number) =>
+      `This account has a key already. Yours replaces it in ${describeSeconds(seconds)}: come back then.`,
+    superseded: 'A passcode was just set elsewhere. Use that one.',
+    earlier: 'An earlier change was finished first. Make yours again.',
+    refused: 'The vault refused this.',
+    late: 'Too late to stop it. Contact support.',
+    /** What is wrong with something that the person typed. Another language tells it from code and evidence. */
+    problem: ({ message }: HoldfastError) => sentence(message),
+    framed: 'Open this page in a window of its own.',
+  },
+
+  keys: {
+    line: (operators: number) => `Your key is guarded by ${counted(operators, 'organisation')}`,
+    needed: (operators: readonly string[], threshold: number, nodes: number) =>
+      `They are ${list.format(operators)}. Of their ${nodes} servers, ${threshold} together could guess your passcode without limit. Fewer learn nothing.`,
+    pinned: 'Whoever runs this page chose them.',
+    checked: 'What was checked',
+    check: ({ name, result, words }: Check) => (result === 'passed' ? CHECK_SUMMARIES[name] : words),
+    number: 'Safety number',
+    compare: 'It is public, and the same for everybody here.',
+  },
+
+  /** Each change: its title, what it means, and the button below the passcode. */
+  change: {
+    passcode: { title: 'Change your passcode', lead: 'First, unlock.', action: 'Continue' },
+    code: { title: 'Make a recovery code', lead: 'First, unlock.', action: 'Continue' },
+    passkey: { title: 'Add a passkey', lead: 'First, unlock.', action: 'Continue' },
+    object: {
+      title: 'Was this not you?',
+      lead: 'Somebody else can sign in as you. Stop the change, then secure your sign-in.',
+      action: 'Stop the change',
+    },
+    move: { title: 'Move to the new vault', lead: 'Your passcode stays the same.', action: 'Move my key' },
+    unkey: { title: 'Remove a passkey', lead: 'It will open nothing any more.', action: 'Remove it' },
+    delete: {
+      title: 'Delete your key',
+      lead: 'Nobody will ever open your backups again, not even you.',
+      action: 'Delete my key',
+    },
+  },
+  terminal: {
+    title: 'A command asks for your key',
+    lead: 'It opens all your backups. Go on only if you started the command, and it shows these words.',
+    action: 'Give it the key',
+    unknown: 'This address is incomplete. Copy all of it.',
+  },
+  passkey: {
+    lead: 'Unlock with your fingerprint, face or security key.',
+    name: 'Name',
+    defaultName: (count: number) => (count === 1 ? 'My passkey' : `My passkey ${count}`),
+    add: 'Add passkey',
+    use: 'Use passkey',
+    gone: 'This account has no passkey any more.',
+    working: 'Follow your browser’s prompts',
+    made: 'One more step: confirm your new passkey.',
+    check: 'Confirm passkey',
+    unused: 'No passkey was used.',
+    unsuitable: 'This passkey cannot protect your backups. Try another device or browser.',
+    other: 'This passkey does not work in this browser.',
+  },
+
+  event: describeEvent,
+  time: (ms: number) => day.format(ms),
+};

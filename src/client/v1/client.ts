@@ -1,0 +1,122 @@
+/**
+ * Lets today's client use a fleet that still runs release 0.1, far enough to leave it: status, recovery,
+ * objection and deletion. The client's protocol machines are today's; this file translates where the formats
+ * differ. client/run-machine.ts loads it when a node shows a registration of that version. Nobody can make a client
+ * fall back to it in a newer fleet, because that registration needs the votes of a quorum.
+ */
+import { fail, type HoldfastError, type Id } from '#protocol/base';
+import {
+  type Answer,
+  type Call,
+  type CallResult,
+  type Client,
+  type ClientMachine,
+  type Deposited,
+  type Feed,
+  fetchStatus,
+  type Opened,
+  type OpenResult,
+} from '#protocol/client';
+import {
+  decodeText,
+  parseEvents,
+  point,
+  type Registration,
+  requests,
+  type Sign,
+  signedStatement,
+  slotId,
+  tryVerify,
+  verifyProvenRegistration,
+} from '#protocol/formats';
+import * as v from '#protocol/schema';
+import { isVersion1 } from './format.ts';
+import { openAnswers } from './open.ts';
+import { parseRegistration } from './registration.ts';
+import { remove } from './remove.ts';
+
+const attemptBody = v.strictObject({ ...requests.status.entries, element: point });
+const registerBody = v.strictObject({ ...requests.register.entries, replace: signedStatement });
+
+/** What one session knows of such a fleet. */
+export class Version1Fleet {
+  /** The unlock keys of the registrations that this session opened, by digest. */
+  readonly #unlockKeys = new Map<Id, Sign>();
+
+  /** @returns the members of a request's body, and its schema if that is not today's */
+  body(call: Call): readonly [members: object, schema: v.Schema] | undefined {
+    if (call.op === 'attempt') return [{ request: call.request, element: call.element }, attemptBody];
+    if (call.op !== 'register') return undefined;
+    if (!isVersion1(call.registration)) refuseDeposit();
+    return [{ request: call.request, registration: call.registration, replace: call.approval }, registerBody];
+  }
+
+  async open(
+    { fleet }: Client,
+    { core, digest }: Registration,
+    answers: readonly Answer[],
+    tryElement: (element: Uint8Array) => Promise<Opened | undefined>,
+  ): Promise<OpenResult> {
+    const { opened, ...opening } = await openAnswers(answers, fleet.threshold, tryElement);
+    if (opened === undefined) return opening;
+    this.#unlockKeys.set(digest, opened.sign);
+    // Version 1 takes objections from the unlock key, and knows no owner key.
+    return { ...opening, opened: { ...opened, owner: { publicKey: core.unlockKey, sign: opened.sign } } };
+  }
+
+  /** @throws `not-allowed` unless this session opened the registration */
+  *remove(client: Client): ClientMachine<Deposited> {
+    const { registration } = yield* fetchStatus(client);
+    const sign = registration && this.#unlockKeys.get(registration.digest);
+    if (registration !== undefined && sign !== undefined) return yield* remove(client, registration, sign);
+    const way = client.place.way.kind.replace('-', ' ');
+    return fail(
+      'not-allowed',
+      `this fleet runs an older release, where only the ${way} itself deletes it: give the ${way} too`,
+    );
+  }
+
+  refuseDeposit(): never {
+    return refuseDeposit();
+  }
+}
+
+function refuseDeposit(): never {
+  return fail(
+    'not-allowed',
+    'this fleet runs an older release, which takes no new passcode, code or key from this program. What it keeps is intact. Get the profile of the new fleet from its operator, then run: holdfast setup --profile FILE, and holdfast move',
+  );
+}
+
+/** @returns undefined if the registration is not proven, or is of another slot */
+export function readProven(
+  client: Client,
+  standing: NonNullable<CallResult['standing']>,
+): Registration | undefined {
+  const parse = () => parseRegistration(standing.registration, client.fleet);
+  const registration = tryVerify(() => verifyProvenRegistration(client, standing, parse()));
+  return registration?.slot === slotId(client.place) ? registration : undefined;
+}
+
+/**
+ * How nodes of that release refuse today's deposits. An empty account shows their version in no other way.
+ */
+const REFUSED_DEPOSIT = /^expected a registration$|Unrecognized keys?: "(approval|owners|freed)"/;
+
+/** Throws the error, or its true cause. */
+export function explainRefusal(error: HoldfastError): never {
+  if (REFUSED_DEPOSIT.test(error.message)) refuseDeposit();
+  throw error;
+}
+
+const events = v.array(v.looseObject({ time: v.number() }));
+
+/** Version 1 names the account in each event, and lists every guess by itself. @throws `malformed` */
+export function parseFeed(text: string): Feed['events'] {
+  const upgraded = decodeText(events, text, 'the events').map(({ account: _, ...event }) => ({
+    ...event,
+    count: 1,
+    firstTime: event.time,
+  }));
+  return parseEvents(JSON.stringify(upgraded));
+}

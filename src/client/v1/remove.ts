@@ -1,0 +1,64 @@
+import { concatBytes, utf8 } from '#protocol/base';
+import {
+  type Client,
+  type ClientMachine,
+  type Deposited,
+  explainRefusals,
+  fetchStatus,
+  nextNumber,
+  perform,
+  verifiedStatements,
+} from '#protocol/client';
+import { id, struct, u16, u32 } from '#protocol/fields';
+import { keyId, type Registration, type Sign, SUITE, signMessage } from '#protocol/formats';
+import { encodeTombstone, parseRegistration } from './registration.ts';
+
+const REPLACE_TAG = utf8('\x1aholdfast/v1/unlock/replace');
+const replace = struct({
+  suite: u16,
+  fleet: id,
+  signer: id,
+  slot: id,
+  generation: u32,
+  digest: id,
+  oldGeneration: u32,
+  oldDigest: id,
+});
+
+/** @param sign with the unlock key of `old`, which the tombstone has too */
+export function* remove(client: Client, old: Registration, sign: Sign): ClientMachine<Deposited> {
+  const { fleet } = client;
+  const { reports } = yield* fetchStatus(client);
+  const used = reports.map((one) => Math.max(one.voted, one.generation));
+  const registration = encodeTombstone(old.core, nextNumber(used, fleet));
+  const { slot, generation, digest } = parseRegistration(registration, fleet);
+  const subject = { fleet: fleet.id, signer: keyId(old.core.unlockKey), slot, generation, digest };
+  const bytes = concatBytes(
+    REPLACE_TAG,
+    replace.write({ ...subject, suite: SUITE, oldGeneration: old.generation, oldDigest: old.digest }),
+  );
+  const approval = { bytes, signature: sign(bytes) };
+
+  const { request } = yield* perform('request', {
+    operation: 'register',
+    slot,
+    generation,
+    digest,
+    attempt: 0,
+    body: digest,
+  });
+  const voted = yield* perform('call', { call: { op: 'register', request, registration, approval } });
+  const votes = verifiedStatements(client, 'node/register-vote', voted.said, { digest });
+  if (votes.length < fleet.quorum) return { kind: 'unfinished', ...explainRefusals(client, voted.refused) };
+
+  const standing = {
+    registration,
+    votes: votes.map((vote) => vote.as),
+    activation: signMessage('unlock/activate', subject, sign),
+  };
+  const activated = yield* perform('call', { call: { op: 'activate', standing } });
+  const acks = verifiedStatements(client, 'node/activation-ack', activated.said, { digest });
+  if (acks.length < fleet.quorum)
+    return { kind: 'unfinished', ...explainRefusals(client, activated.refused) };
+  return { kind: 'deposited', generation, acknowledged: acks.length, strangeGuesses: 0 };
+}

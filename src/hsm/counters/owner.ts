@@ -1,0 +1,91 @@
+/**
+ * Who may write the counters of a token. A token has one owner at a time. A second process that opens the
+ * store replaces the owner object. The first process looks for its own owner object after every write, before
+ * it tells the caller, and then refuses for good (`alarm`). PKCS#11 has no locks to do this with.
+ *
+ * Only another process's owner object proves a takeover. An own object that does not answer proves nothing.
+ */
+import { randomBytes } from 'node:crypto';
+import { alarm, equalBytes, fail } from '#protocol/base';
+import { answerOf } from '../pkcs11/failure.ts';
+import type { Found, Stored, TokenStorage } from './token-objects.ts';
+
+/** Who opens a counter store. */
+export interface Claim {
+  /** 16 bytes that name this process in the token, for as long as it runs. */
+  readonly owner?: Uint8Array;
+  /** The last sequence that this process knows to be durable, if it opens the token again after losing it. */
+  readonly knownSequence?: bigint;
+  /** True if this process closed the counter store on purpose, after all of its writes succeeded. */
+  readonly resumes?: boolean;
+  /** Whether the node may go on in quarantine with what is left, if counters are damaged or lost. */
+  readonly heal?: boolean;
+}
+
+/**
+ * Whether the counter store begins a new start when it is opened. It need not if it holds exactly what this
+ * process left there. A new start would make the votes of running attempts invalid
+ * (quorum/member/rollback.ts, rule 2).
+ */
+export function needsStart({ knownSequence, resumes }: Claim, foundSequence: bigint): boolean {
+  return resumes !== true || foundSequence !== knownSequence;
+}
+
+const TAKEN = 'another process took this token: this process counts no more guesses';
+const REMOVALS = 3;
+
+const ownersIn = (found: readonly Found[]): Found[] =>
+  found.filter(({ verified }) => verified?.kind === 'owner');
+
+/**
+ * Replaces any other owner.
+ * @returns `found`: all objects, read when no other process could write any more
+ * @throws `alarm` if this process was the owner and was replaced. (Otherwise a node that reconnects would
+ *   take the token from the standby that now owns its store.)
+ */
+export function takeOwnership(
+  storage: TokenStorage,
+  storeId: Uint8Array,
+  claim: Claim,
+): { owner: Stored; found: Found[] } {
+  const { owner: nonce = randomBytes(16), knownSequence = 0n } = claim;
+  const { value } = storage.seal(storeId, 'owner', { nonce });
+  const isOurs = (object: Stored) => equalBytes(object.value, value);
+  let found = storage.findAll('owner');
+  if (knownSequence > 0n && !found.some(isOurs)) {
+    found = storage.findAll();
+    requireReadable(found);
+    if (!found.some(isOurs) && ownersIn(found).length > 0) alarm(TAKEN);
+  }
+  const owner = found.find(isOurs) ?? { value, handle: storage.store('owner', value) };
+  const others = () => ownersIn(found).filter((object) => !isOurs(object));
+  for (let removals = 0; removals < REMOVALS; removals += 1) {
+    for (const other of others()) storage.discard(other);
+    found = storage.findAll();
+    checkOwner(storage, owner);
+    if (others().length === 0) return { owner, found };
+  }
+  return fail('token-unavailable', 'the token does not destroy the object of its last owner', {
+    call: 'C_DestroyObject',
+  });
+}
+
+/**
+ * Call this before telling anybody about a write, and before destroying objects that a new owner may need.
+ */
+export function checkOwner(storage: TokenStorage, owner: Stored): void {
+  if (storage.holds(owner)) return;
+  const found = storage.findAll('owner');
+  const mayBeOurs = ({ value, unreadable }: Found) =>
+    unreadable !== undefined || equalBytes(value, owner.value);
+  if (ownersIn(found).length > 0 && !found.some(mayBeOurs)) alarm(TAKEN);
+  fail('token-unavailable', 'the token no longer knows an object by its handle');
+}
+
+/** An object that cannot be read may hold the last counted guess. @throws `token-unavailable` */
+export function requireReadable(found: readonly Found[]): void {
+  const cause = found.find(({ unreadable }) => unreadable !== undefined)?.unreadable;
+  if (cause === undefined) return;
+  const ways = 'If the HSM is healthy and this lasts, have the node heal: holdfast node start --heal';
+  fail('token-unavailable', `an object with counters cannot be read. ${ways}`, answerOf(cause), cause);
+}

@@ -1,0 +1,233 @@
+/**
+ * Keeps a store's counters inside the token: pages behind a journal. When the store is idle, it merges
+ * journal objects, so that their number stays small.
+ *
+ * The order of the token calls makes the counters survive a crash between any two of them:
+ *   append       journal object; is our owner object still there?; only then return
+ *   merge        digest of a run of journal objects; owner still there?; destroy the run later
+ *   checkpoint   one page; a root that names it; owner still there?; destroy the old root and page;
+ *                later the journal that no page needs
+ */
+import { assert, concatBytes, fail, type Id, toHex } from '#protocol/base';
+import type { Counters } from '#protocol/formats';
+import type { Handle } from '../../pkcs11/pkcs11.ts';
+import type { Backend, NodeStatus, Write } from '../counter-store.ts';
+import { encodeCounters, JOURNAL_ENTRY_BYTES } from '../entry.ts';
+import { DIGEST_ENTRY_BYTES, JOURNAL_OVERHEAD_BYTES, PAGE_OVERHEAD_BYTES, type Root } from '../objects.ts';
+import { checkOwner } from '../owner.ts';
+import { type Stored, slotKey, type TokenStorage } from '../token-objects.ts';
+import { digestOf, type Link, longestRun, numbered } from './journal.ts';
+import type { Pages } from './pages.ts';
+import type { Proven } from './proof.ts';
+
+/**
+ * Maximum number of objects in the token, with keys and with old versions that are still there. SoftHSM takes
+ * time in proportion to it for each destroy.
+ */
+export const OBJECTS_MAX = 140;
+const OTHER_OBJECTS = 12;
+/** Each step also checks the owner, which costs the token a call. */
+const DESTROYED_PER_STEP = 16;
+/** A run becomes a digest only if it has at least 1/RUNS_MAX of the journal's maximum number of objects. */
+const RUNS_MAX = 8;
+
+/** Number of commits that fit into one journal object. @param pageBytes maximum value of a data object */
+export const commitsIn = (pageBytes: number): number =>
+  Math.floor((pageBytes - JOURNAL_OVERHEAD_BYTES) / JOURNAL_ENTRY_BYTES);
+
+export interface PageOptions {
+  /** Maximum number of objects in the token. */
+  readonly objectsMax?: number;
+  /** Maximum number of slots in one digest. By default as many as fit into a page. */
+  readonly digestMax?: number;
+}
+
+/** A link of the journal with its handle. */
+type StoredLink = Link & { readonly handle: Handle };
+
+/** What a token held when it was opened, with the handles. */
+export interface Found {
+  readonly proven: Proven;
+  /** The object that says which process owns the store. */
+  readonly owner: Stored;
+  /** Handles by the hex of the object's seal. */
+  readonly handles: ReadonlyMap<string, Handle>;
+}
+
+export class PageBackend implements Backend {
+  readonly #storage: TokenStorage;
+  readonly #storeId: Uint8Array;
+  readonly #owner: Stored;
+  readonly #pages: Pages;
+  readonly #pageHandles: Handle[];
+  readonly #journalMax: number;
+  #root: { handle: Handle; body: Root };
+  readonly #digestMax: number;
+  #journal: StoredLink[];
+  /** Objects that are no longer needed. They are destroyed later. */
+  readonly #garbage: Handle[] = [];
+  #tailSeal: Uint8Array;
+  #status: NodeStatus;
+
+  /** Only takes over what `openPages` has read and proven. It makes no call to the token. */
+  constructor(
+    storage: TokenStorage,
+    { proven, owner, handles }: Found,
+    { objectsMax = OBJECTS_MAX, digestMax }: PageOptions,
+  ) {
+    const handleOf = (seal: Uint8Array): Handle => {
+      const handle = handles.get(toHex(seal));
+      assert(handle !== undefined, 'what is proven was found');
+      return handle;
+    };
+    this.#storage = storage;
+    this.#owner = owner;
+    this.#storeId = proven.storeId;
+    this.#pages = proven.pages;
+    this.#root = { handle: handleOf(proven.rootSeal), body: proven.root };
+    this.#pageHandles = proven.root.pages.map(({ seal }) => handleOf(seal));
+    this.#journal = proven.chain.map((link) => ({ ...link, handle: handleOf(link.seal) }));
+    this.#tailSeal = proven.tailSeal;
+    this.#status = proven;
+    this.#digestMax =
+      digestMax ?? Math.floor((proven.root.pageBytes - PAGE_OVERHEAD_BYTES) / DIGEST_ENTRY_BYTES);
+    this.#journalMax = objectsMax - OTHER_OBJECTS - proven.root.pages.length;
+  }
+
+  get hasRoom(): boolean {
+    return this.#pages.hasRoom;
+  }
+
+  get slots(): number {
+    return this.#pages.slots;
+  }
+
+  keyOf(slot: Id): Uint8Array {
+    return slotKey(this.#storage, this.#storeId, slot);
+  }
+
+  read(key: Uint8Array): Counters {
+    return this.#pages.read(key);
+  }
+
+  entries(): Iterator<Uint8Array> {
+    return this.#pages.entries();
+  }
+
+  /** Checks that a new slot fits into its page, together with the other new slots of this batch. */
+  reserve(key: Uint8Array, reserved: Map<number, number>): void {
+    const index = this.#pages.indexOf(key);
+    const taken = reserved.get(index) ?? 0;
+    if (!this.#pages.fits(key, taken)) fail('token-full', 'the page of this slot is full', { index });
+    reserved.set(index, taken + 1);
+  }
+
+  append({ first, quarantine = false, readmitted = 0, commits = [] }: Write, status: NodeStatus): void {
+    // An nShield takes objects of 8,192 bytes, which is less than a full batch.
+    const more = commits[commitsIn(this.#root.body.pageBytes)];
+    if (more !== undefined) {
+      const some = commits.slice(0, commits.indexOf(more));
+      this.append({ first, commits: some }, { ...status, sequence: more.sequence - 1n });
+      this.append({ first: more.sequence, commits: commits.slice(some.length) }, status);
+      return;
+    }
+    while (this.#journal.length + this.#garbage.length >= this.#journalMax) this.#compactOnce();
+    const entries = concatBytes(
+      ...commits.map(({ key, counters }) => concatBytes(key, encodeCounters(counters))),
+    );
+    const { sequence: last, vouched } = status;
+    const written = { first, last, quarantine, readmitted, vouched, previous: this.#tailSeal, entries };
+    const { handle, seal } = this.#storage.create(this.#storeId, 'journal', written);
+    checkOwner(this.#storage, this.#owner);
+    this.#journal.push({ ...written, kind: 'journal', entries: numbered(entries), handle, seal, end: seal });
+    this.#tailSeal = seal;
+    const endsQuarantine = this.#status.quarantined && !status.quarantined && readmitted === 0;
+    this.#status = status;
+    for (const { key, counters, sequence } of commits) this.#pages.write(key, counters, sequence);
+    // A journal object can end a quarantine only with a readmission, but a root can say so.
+    if (endsQuarantine) this.#checkpoint();
+  }
+
+  compact(): boolean {
+    const due = () => this.#garbage.length > 0 || this.#journal.length * 3 > this.#journalMax;
+    if (due()) this.#compactOnce();
+    return due();
+  }
+
+  close(): void {
+    // Nothing to close, because all data is in the token.
+  }
+
+  /** Does one short step, because a commit may wait for it. */
+  #compactOnce(): void {
+    const some = this.#garbage.splice(-DESTROYED_PER_STEP);
+    if (some.length > 0) {
+      // A new owner may have objects under these handles.
+      checkOwner(this.#storage, this.#owner);
+      for (const handle of some) this.#storage.destroy(handle);
+      return;
+    }
+    // Leaves out the last object. If a power cut destroys a digest, the proof must find a gap, and not a
+    // shorter journal that looks complete.
+    const run = longestRun(this.#journal.slice(0, -1), this.#digestMax);
+    // Short runs are not worth a digest. Then there are enough digests, and it is time to write a page.
+    if (run.length > 1 && run.length * RUNS_MAX >= this.#journalMax) this.#mergeRun(run);
+    else this.#checkpoint();
+  }
+
+  #mergeRun(run: readonly StoredLink[]): void {
+    const body = digestOf(run);
+    const { handle, seal } = this.#storage.create(this.#storeId, 'digest', body);
+    checkOwner(this.#storage, this.#owner);
+    this.#journal.splice(this.#journal.indexOf(run[0] as StoredLink), run.length, {
+      ...body,
+      kind: 'digest',
+      quarantine: false,
+      readmitted: 0,
+      handle,
+      seal,
+    });
+    this.#garbage.push(...run.map((link) => link.handle));
+  }
+
+  #checkpoint(): void {
+    const old = this.#root;
+    const index = this.#pages.oldestDirty();
+    const named = old.body.pages.map(({ seal }) => seal);
+    let oldPage: Handle | undefined;
+    if (index !== undefined) {
+      const page = this.#storage.create(this.#storeId, 'page', this.#pages.next(index));
+      this.#pages.written(index);
+      named[index] = page.seal;
+      oldPage = this.#pageHandles[index];
+      this.#pageHandles[index] = page.handle;
+    }
+    this.#writeRoot(named);
+    checkOwner(this.#storage, this.#owner);
+    this.#storage.destroy(old.handle);
+    if (oldPage !== undefined) this.#storage.destroy(oldPage);
+    const { anchor } = this.#root.body;
+    this.#garbage.push(...this.#journal.filter(({ last }) => last <= anchor).map(({ handle }) => handle));
+    this.#journal = this.#journal.filter(({ last }) => last > anchor);
+  }
+
+  #writeRoot(seals: readonly Uint8Array[]): void {
+    const { version, anchor, anchorSeal, pageBytes } = this.#root.body;
+    const { sequence, quarantined, readmitted, vouched } = this.#status;
+    const pages = seals.map((seal, index) => ({ seal, through: this.#pages.through(index, sequence) }));
+    const needed = pages.reduce((least, { through }) => (through < least ? through : least), sequence);
+    const folded = this.#journal.findLast(({ last }) => last <= needed);
+    const body: Root = {
+      version: version + 1n,
+      sequence,
+      anchor: folded?.last ?? anchor,
+      anchorSeal: folded?.end ?? anchorSeal,
+      quarantine: quarantined,
+      readmitted,
+      vouched,
+      pageBytes,
+      pages,
+    };
+    this.#root = { handle: this.#storage.create(this.#storeId, 'root', body).handle, body };
+  }
+}

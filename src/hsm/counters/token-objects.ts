@@ -1,0 +1,189 @@
+/**
+ * The storage of a counter store: objects with one label, in one session. A store needs nothing else from a
+ * token, except the MAC. Nothing that a module says is taken on trust: a search only proposes objects, an
+ * object is what its sealed value says, and a write counts once it was read back.
+ */
+import { concatBytes, equalBytes, fail, type Id, idToBytes, utf8 } from '#protocol/base';
+import { findKey } from '../pkcs11/keys.ts';
+import { type Handle, HsmError, P11, type Session, type Template } from '../pkcs11/pkcs11.ts';
+import { NODE_KEYS } from '../pkcs11/roles.ts';
+import type { SoftHsmFolder } from '../pkcs11/softhsm-folder.ts';
+import { KEY_BYTES } from './entry.ts';
+import { formatOf, isOurLabel, type ObjectFormat } from './object-format.ts';
+import { decodeObject, encodeObject, type Fields, type Kind, type VerifiedObject } from './objects.ts';
+
+const SLOT = utf8('holdfast/v1/token/slot');
+/**
+ * How often an object is read before it counts as torn or unreadable. Devices fail single calls at random.
+ */
+const READS = 3;
+
+export interface Stored {
+  readonly handle: Handle;
+  readonly value: Uint8Array;
+}
+
+export interface Found extends Stored {
+  /** Undefined if a crash tore the object, or if it could not be read. */
+  readonly verified: VerifiedObject | undefined;
+  /** Why it could not be read. Then `value` is empty, and the object may hold anything. */
+  readonly unreadable?: HsmError;
+}
+
+export interface Created extends Stored {
+  readonly seal: Uint8Array;
+}
+
+/** What a counter store needs from a token. */
+export abstract class TokenStorage {
+  /** HMAC-SHA256 under the tag secret, 32 bytes. */
+  abstract mac(message: Uint8Array): Uint8Array;
+  /** @param kind saves reading the other kinds, if the module filters. The result may still have them */
+  abstract findAll(kind?: Kind): Found[];
+  /** Returns once the token has this sealed value. */
+  abstract store(kind: Kind, value: Uint8Array): Handle;
+  abstract destroy(handle: Handle): void;
+  /**
+   * Whether the token still has this object. A token may give the handle of a destroyed object to a new one,
+   * so the handle alone says nothing.
+   */
+  abstract holds(object: Stored): boolean;
+
+  seal<K extends Kind>(storeId: Uint8Array, kind: K, body: Fields<K>): Omit<Created, 'handle'> {
+    return encodeObject((message) => this.mac(message), storeId, kind, body);
+  }
+
+  create<K extends Kind>(storeId: Uint8Array, kind: K, body: Fields<K>): Created {
+    const sealed = this.seal(storeId, kind, body);
+    return { ...sealed, handle: this.store(kind, sealed.value) };
+  }
+
+  /**
+   * Destroys an object that is proven to be superseded, if its handle still leads to it. A failure costs only
+   * space: the next start tries again.
+   */
+  discard(object: Stored): void {
+    try {
+      if (this.holds(object)) this.destroy(object.handle);
+    } catch (error) {
+      if (!(error instanceof HsmError)) throw error;
+    }
+  }
+}
+
+/** The key of a slot in a store: 16 bytes (src/hsm/counters/entry.ts). */
+export function slotKey(storage: TokenStorage, storeId: Uint8Array, slot: Id): Uint8Array {
+  return storage.mac(concatBytes(SLOT, storeId, idToBytes(slot))).subarray(0, KEY_BYTES);
+}
+
+export const verifiedIn = (found: readonly Found[]): VerifiedObject[] =>
+  found.flatMap(({ verified }) => verified ?? []);
+
+export interface StorageOptions {
+  /** By default that of the objects in the token. */
+  readonly format?: ObjectFormat;
+  /** Checks the writes of SoftHSM. */
+  readonly folder?: SoftHsmFolder | undefined;
+}
+
+export class Pkcs11Storage extends TokenStorage {
+  readonly format: ObjectFormat;
+  readonly #session: Session;
+  readonly #tags: Handle;
+  readonly #folder: SoftHsmFolder | undefined;
+
+  constructor(session: Session, { format, folder }: StorageOptions = {}) {
+    super();
+    this.#session = session;
+    this.#tags = findKey(session, NODE_KEYS.tags);
+    this.format = format ?? formatOf(session);
+    this.#folder = folder;
+  }
+
+  mac(message: Uint8Array): Uint8Array {
+    return this.#session.sign({ mechanism: P11.CKM_SHA256_HMAC }, this.#tags, message, 32);
+  }
+
+  /** Without `kind` it also finds the objects that were created only in part. */
+  findAll(kind?: Kind): Found[] {
+    const ours = this.#search(this.format.search(kind)).flatMap((handle) => this.#examine(handle) ?? []);
+    return kind === undefined && this.format.name === 'data' ? [...ours, ...this.#incomplete()] : ours;
+  }
+
+  store(kind: Kind, value: Uint8Array): Handle {
+    const create = () => this.format.create(this.#session, kind, value, true);
+    const handle =
+      this.#folder?.write(value.length, create, (made) => this.discard({ handle: made, value })) ?? create();
+    if (!this.holds({ handle, value }))
+      fail('token-unavailable', 'the token reported a write as done, and does not have it', { kind });
+    return handle;
+  }
+
+  destroy(handle: Handle): void {
+    this.#session.destroy(handle);
+  }
+
+  holds({ handle, value, unreadable }: Stored & Partial<Found>): boolean {
+    try {
+      // Only a node that heals discards an unreadable object, and only one that is certainly a counter
+      // object.
+      if (unreadable !== undefined) return isOurLabel(this.#session.read(handle, P11.CKA_LABEL));
+      return equalBytes(this.#session.read(handle, this.format.attribute, value.length), value);
+    } catch (error) {
+      if (error instanceof HsmError && error.returned === P11.CKR_OBJECT_HANDLE_INVALID) return false;
+      throw error;
+    }
+  }
+
+  /**
+   * Searches twice. SoftHSM leaves out a file that it fails to open, and a cluster answers from one member.
+   * No proof can notice that the very last object is missing.
+   */
+  #search(template: Template): Handle[] {
+    const handles = [...this.#session.find(template), ...this.#session.find(template)];
+    return [...new Map(handles.map((handle) => [handle.toString('hex'), handle])).values()];
+  }
+
+  /** @returns undefined if the object is somebody else's */
+  #examine(handle: Handle): Found | undefined {
+    let found = this.#load(handle);
+    for (let reads = 1; reads < READS && found.verified === undefined; reads += 1)
+      found = this.#load(handle, found);
+    if (found.verified !== undefined) return found;
+    const label = this.#read(handle, P11.CKA_LABEL);
+    if (label instanceof HsmError) return { ...found, unreadable: label };
+    return isOurLabel(label) ? found : undefined;
+  }
+
+  /** @param before the last attempt. An object is torn only if every read of it succeeds */
+  #load(handle: Handle, before?: Found): Found {
+    const value = this.#read(handle, this.format.attribute);
+    if (value instanceof HsmError)
+      return { handle, value: new Uint8Array(), verified: undefined, unreadable: value };
+    const verified = decodeObject((message) => this.mac(message), value);
+    return verified === undefined && before?.unreadable !== undefined ? before : { handle, value, verified };
+  }
+
+  /**
+   * If a process is killed while SoftHSM creates an object, an object with a class and nothing else remains.
+   */
+  #incomplete(): Found[] {
+    const isEmpty = (handle: Handle, type: number) => {
+      const value = this.#read(handle, type);
+      return !(value instanceof HsmError) && value.length === 0;
+    };
+    return this.#session
+      .find({ [P11.CKA_CLASS]: P11.CKO_DATA, [P11.CKA_LABEL]: '' })
+      .filter((handle) => isEmpty(handle, P11.CKA_LABEL) && isEmpty(handle, P11.CKA_VALUE))
+      .map((handle) => ({ handle, value: new Uint8Array(), verified: undefined }));
+  }
+
+  #read(handle: Handle, type: number): Uint8Array | HsmError {
+    try {
+      return this.#session.read(handle, type);
+    } catch (error) {
+      if (error instanceof HsmError) return error;
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,179 @@
+/**
+ * Keeps a store's counters outside of the token, as many as the disk has space for. The token has one small
+ * object, the *Merkle root*, which has the root hash of the tree (tree.ts).
+ *
+ * The order of the steps makes the counters survive a crash between any two of them:
+ *   append   journal and the sealed Merkle root on the disk, synced; that Merkle root in the token;
+ *            is our owner object still there?; only then return
+ *   flush    nodes on the disk, and an empty journal, in one transaction
+ *
+ * The token always has the last two Merkle roots, because a host that does not sync may tear the newest.
+ * Older ones are destroyed together, when no commit waits. So a batch waits for the MAC, one write to the
+ * token and two reads.
+ */
+import { createHmac, createSecretKey, type KeyObject } from 'node:crypto';
+import { concatBytes, type Id, idToBytes, toHex, utf8 } from '#protocol/base';
+import { type Counters, NEW_COUNTERS } from '#protocol/formats';
+import type { Handle } from '../../pkcs11/pkcs11.ts';
+import type { Backend, NodeStatus, Write } from '../counter-store.ts';
+import { encodeCounters, JOURNAL_ENTRY_BYTES, KEY_BYTES, TAG_BYTES } from '../entry.ts';
+import type { Fields } from '../objects.ts';
+import { checkOwner } from '../owner.ts';
+import type { Commit } from '../pages/journal.ts';
+import { type Stored, slotKey, type TokenStorage } from '../token-objects.ts';
+import type { Disk } from './disk.ts';
+import type { Tree } from './tree.ts';
+
+const PLACES = utf8('holdfast/v1/token/places');
+/**
+ * How many nodes and writes may wait for the disk. The more wait, the fewer are written twice. They take up
+ * to 80 MiB of memory, and a second at the next start.
+ */
+const [DIRTY_MAX, ROWS_MAX] = [32_768, 1024];
+/** How many Merkle roots may wait to be destroyed while commits follow each other. */
+const GARBAGE_MAX = 16;
+
+export type MerkleRoot = Fields<'tree'>;
+
+/** What open.ts has found and proven. */
+export interface Found {
+  readonly storeId: Uint8Array;
+  readonly owner: Stored;
+  /** The newest Merkle root in the token, if there is one. */
+  readonly newest: Handle | undefined;
+  readonly tree: Tree;
+  readonly slots: number;
+  readonly paged: boolean;
+  /** A sealed Merkle root of this tree. */
+  readonly sealed: Uint8Array;
+}
+
+export class TreeBackend implements Backend {
+  readonly #storage: TokenStorage;
+  readonly #disk: Disk;
+  readonly #found: Found;
+  readonly #tree: Tree;
+  /**
+   * Derives the keys of slots on the host, because a MAC by the token for each slot would cost more than the
+   * commit. Whoever learns this secret can tell which entry is whose. The node's store can tell that too.
+   */
+  readonly #slotSecret: KeyObject;
+  #slots: number;
+  #sealed: Uint8Array;
+  #rows = 0;
+  #newest: Handle | undefined;
+  #before: Handle | undefined;
+  /** Summits that are no longer needed. */
+  #garbage: Handle[] = [];
+
+  constructor(storage: TokenStorage, disk: Disk, found: Found) {
+    this.#storage = storage;
+    this.#disk = disk;
+    this.#found = found;
+    this.#tree = found.tree;
+    this.#slotSecret = createSecretKey(storage.mac(concatBytes(PLACES, found.storeId)));
+    this.#slots = found.slots;
+    this.#sealed = found.sealed;
+    this.#newest = found.newest;
+  }
+
+  get hasRoom(): boolean {
+    return this.#disk.hasRoom;
+  }
+
+  get slots(): number {
+    return this.#slots;
+  }
+
+  keyOf(slot: Id): Uint8Array {
+    const key = createHmac('sha256', this.#slotSecret)
+      .update(idToBytes(slot))
+      .digest()
+      .subarray(0, KEY_BYTES);
+    if (!this.#found.paged || this.#tree.read(key) !== undefined) return key;
+    const earlier = keyOfPaged(
+      slotKey(this.#storage, this.#found.storeId, slot).subarray(KEY_BYTES - TAG_BYTES),
+    );
+    return this.#tree.read(earlier) === undefined ? key : earlier;
+  }
+
+  read(key: Uint8Array): Counters {
+    return this.#tree.read(key) ?? NEW_COUNTERS;
+  }
+
+  *entries(): Generator<Uint8Array> {
+    for (const leaf of this.#tree.leaves())
+      for (let at = 0; at < leaf.length; at += JOURNAL_ENTRY_BYTES)
+        yield leaf.subarray(at + KEY_BYTES - TAG_BYTES, at + JOURNAL_ENTRY_BYTES);
+  }
+
+  reserve(): void {
+    // Nothing to reserve: only the disk limits a tree, and the journal is written first.
+  }
+
+  append(
+    { commits = [] }: Write,
+    { sequence, quarantined: quarantine, readmitted, vouched }: NodeStatus,
+  ): void {
+    if (this.#tree.dirty.size > DIRTY_MAX || this.#rows > ROWS_MAX) this.#flush();
+    if (this.#garbage.length >= GARBAGE_MAX) this.#destroyGarbage();
+    const entries = sorted(commits);
+    const update = this.#tree.prepareUpdate(entries);
+    const slots = this.#slots + update.added;
+    const merkleRoot = {
+      sequence,
+      rootHash: update.rootHash,
+      slots,
+      quarantine,
+      readmitted,
+      vouched,
+      paged: this.#found.paged,
+    };
+    const { value } = this.#storage.seal(this.#found.storeId, 'tree', merkleRoot);
+    this.#disk.append({ before: this.#sealed, entries }, value);
+    const handle = this.#storage.store('tree', value);
+    checkOwner(this.#storage, this.#found.owner);
+    if (this.#before !== undefined) this.#garbage.push(this.#before);
+    [this.#before, this.#newest] = [this.#newest, handle];
+    this.#tree.applyUpdate(update);
+    this.#slots = slots;
+    this.#sealed = value;
+    this.#rows += 1;
+  }
+
+  /** Destroys old Merkle roots and writes the nodes early, when no commit waits. */
+  compact(): boolean {
+    if (this.#garbage.length > GARBAGE_MAX / 2) this.#destroyGarbage();
+    if (this.#tree.dirty.size > DIRTY_MAX / 2 || this.#rows > ROWS_MAX / 2) this.#flush();
+    return false;
+  }
+
+  close(): void {
+    this.#disk.close();
+  }
+
+  #flush(): void {
+    this.#disk.flush(this.#tree.dirty, this.#sealed);
+    this.#tree.written();
+    this.#rows = 0;
+  }
+
+  #destroyGarbage(): void {
+    // A new owner may have objects under these handles.
+    checkOwner(this.#storage, this.#found.owner);
+    for (const handle of this.#garbage) this.#storage.destroy(handle);
+    this.#garbage = [];
+  }
+}
+
+/** Pages keep only a part of a slot's key. @param tag as in a page */
+export const keyOfPaged = (tag: Uint8Array): Uint8Array =>
+  concatBytes(tag, new Uint8Array(KEY_BYTES - TAG_BYTES));
+
+/** The entries of a leaf for the latest commit of each slot. */
+function sorted(commits: readonly Commit[]): Uint8Array {
+  const latest = new Map(
+    commits.map(({ key, counters }) => [toHex(key), concatBytes(key, encodeCounters(counters))]),
+  );
+  return Buffer.concat([...latest].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, entry]) => entry));
+}

@@ -1,0 +1,55 @@
+/** Where a token is, and how a program gets its PIN and keeps it. Loads no addon. */
+
+export { NEW_FLEET_NEEDED } from '../counters/first-release.ts';
+export { useFilesBeside } from '../files-beside.ts';
+export { foreground, tryAgain } from '../foreground.ts';
+export { codeOn, ROW_LETTERS, readCard, readRow, rowCheckOf } from '../pin/card.ts';
+export { obtainPin, type PinOptions, readPin, readPinAtOnce } from '../pin/pin.ts';
+export { hasUnrepeatablePins, inheritedPin } from '../pin/reexec.ts';
+export {
+  CODE_MAX,
+  checkOf,
+  codeFields,
+  combineShares,
+  FORMAT,
+  isCode,
+  type PinId,
+  PREFIX,
+  placeOf,
+  readCode,
+  SET_BYTES,
+  type Share,
+} from '../pin/shares.ts';
+export {
+  type ConfiguredLocation,
+  configuredLocation,
+  labelledLocation,
+  locationAt,
+  ONE_SOURCE,
+  oneSource,
+  type PinLocation,
+} from '../pin/token-config.ts';
+export {
+  formatLine,
+  IDLE_MS,
+  linesOf,
+  readLine,
+  refusal,
+  type UnlockState,
+  unlockState,
+} from '../pin/unlock-messages.ts';
+export { waitForCustodians } from '../pin/unlock-socket.ts';
+export { type RestartReason, whenRestartNeeded } from '../pkcs11/restart.ts';
+export { CODE_KEY, type KeyKind, type KeySpec, NODE_KEYS, type NodeRole } from '../pkcs11/roles.ts';
+export { tokensFolder } from '../pkcs11/softhsm-access.ts';
+export {
+  adoptedPinFile,
+  hsmLocation,
+  location,
+  type PinFormat,
+  pinFormats,
+  resolveLocation,
+  SOFTHSM_MODULE,
+  type TokenLocation,
+  useSoftHsmBeside,
+} from '../provisioning/locations.ts';

@@ -1,0 +1,20 @@
+/**
+ * A token at work: signatures, shares and counters. Somebody with its PIN can use its keys as this code does,
+ * without counting a guess first. That is why several tokens share a backup key.
+ */
+
+export { claimsWithin, isHaGroup, isUnknown } from '../pkcs11/claims.ts';
+export { asRefusal } from '../pkcs11/failure.ts';
+export { findToken, type OpenConfig } from '../pkcs11/find.ts';
+export { lookAtToken } from '../pkcs11/look.ts';
+export { Module } from '../pkcs11/pkcs11.ts';
+export { chooseProfile } from '../pkcs11/probe.ts';
+export type { OpenCall } from '../pkcs11/share.ts';
+export { openSigner, openSigners, type Signers } from '../pkcs11/signers.ts';
+export {
+  openToken,
+  type Token,
+  type TokenConfig,
+  type TokenCounters,
+  type TokenDescription,
+} from '../pkcs11/token.ts';

@@ -1,0 +1,77 @@
+/** Runs a node or a witness in the foreground, as service managers expect. */
+import { setTimeout as pause } from 'node:timers/promises';
+import { EXIT, say } from '#platform/output';
+import { requireSafeNode } from '#platform/system';
+import { type Code, HoldfastError } from '#protocol/base';
+import { hasUnrepeatablePins, restartInPlace } from './pin/reexec.ts';
+import type { RestartReason } from './pkcs11/restart.ts';
+
+/**
+ * Time that a shutdown may take beyond the limit for running requests: the timeout of one call to the token.
+ */
+const HANG_MS = 10_000;
+/** How long to wait at exit for somebody to read the remaining output. */
+const UNREAD_MS = 1_000;
+/** Time between two attempts to open a token that went away. */
+const AWAY_MS = 5_000;
+
+export interface Running {
+  /** Resolves with the reason when only a new process can continue, or without one to stop as on a signal. */
+  readonly spent: Promise<RestartReason | undefined>;
+  close(): Promise<void>;
+}
+
+/**
+ * Runs a program until SIGTERM or SIGINT. A second signal ends it at once.
+ * @param start starts the program; it may wait for custodians until its signal is aborted
+ * @param started returns the message to print once the program runs
+ * @param retried the errors of a start that is tried again, if that keeps a PIN
+ */
+export async function foreground<T extends Running>(
+  start: (stop: AbortSignal) => Promise<T | undefined>,
+  shutdownMs: number,
+  started: (running: T) => string,
+  retried: readonly Code[] = ['token-unavailable'],
+): Promise<void> {
+  requireSafeNode();
+  const stop = new AbortController();
+  const asked = new Promise<undefined>((resolve) =>
+    stop.signal.addEventListener('abort', () => resolve(undefined)),
+  );
+  for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, () => stop.abort());
+  const running = await start(stop.signal).catch(async (error: unknown) => {
+    if (error === stop.signal.reason)
+      return void say('stopped before it had the PIN of its token, or had used it');
+    await tryAgain(error, retried, stop.signal);
+    throw error;
+  });
+  if (running === undefined) return;
+  say(started(running));
+  const spent = await Promise.race([asked, running.spent]);
+  // A program that hangs is killed. This loses nothing: it stores everything before it acknowledges it.
+  setTimeout(() => process.exit(EXIT.failure), shutdownMs + HANG_MS).unref();
+  await running.close();
+  // Unread output on stderr would keep this process alive.
+  setTimeout(() => process.stderr.writableLength > 0 && process.exit(), UNREAD_MS).unref();
+  if (spent === undefined) return;
+  if (spent.inPlace) {
+    say(`restarts with the PIN that it has: ${spent.why.message}`);
+    try {
+      restartInPlace();
+    } catch (error) {
+      say(`cannot restart by itself (${(error as NodeJS.ErrnoException).code ?? 'unknown'}), and ends`);
+    }
+  }
+  throw spent.why;
+}
+
+/**
+ * Waits and starts a new process. A token may be away for hours, and a mistake may take as long to correct:
+ * while this process has the PIN, no custodian has to enter it again.
+ */
+export async function tryAgain(error: unknown, retried: readonly Code[], stop?: AbortSignal): Promise<void> {
+  if (!(hasUnrepeatablePins() && error instanceof HoldfastError && retried.includes(error.code))) return;
+  say(`${error.message}: tries again in ${AWAY_MS / 1000} s`);
+  await pause(AWAY_MS, undefined, { signal: stop });
+  restartInPlace();
+}

@@ -1,0 +1,95 @@
+/**
+ * Classifies the errors of an HSM. Either the HSM or our session may be gone and everything must be opened
+ * again, or the HSM is full, or it refused this one call.
+ */
+import { type Code, type Evidence, HoldfastError } from '#protocol/base';
+import { P11 } from './constants.ts';
+
+/** The HSM returned something other than CKR_OK. */
+export class HsmError extends Error {
+  override readonly name = 'HsmError';
+  /** The return value, CKR_*. */
+  readonly returned: number;
+  readonly call: string;
+
+  constructor(call: string, cause: unknown) {
+    const { code, message } = cause as { code?: number; message?: string };
+    super(`${call}: ${message ?? 'unknown'}`, { cause });
+    this.returned = code ?? returnedIn(message);
+    this.call = call;
+  }
+}
+
+/**
+ * pkcs11js 2.1.7 has the value of some calls only in the message, as in "CKR_DEVICE_MEMORY:49":
+ * C_CreateObject, C_FindObjects and others.
+ */
+function returnedIn(message = ''): number {
+  const [, value] = /^\w+:(\d+)$/.exec(message) ?? [];
+  return value === undefined ? -1 : Number(value);
+}
+
+const GONE: ReadonlySet<number> = new Set([
+  P11.CKR_DEVICE_ERROR,
+  P11.CKR_DEVICE_REMOVED,
+  P11.CKR_TOKEN_NOT_PRESENT,
+  P11.CKR_TOKEN_NOT_RECOGNIZED,
+  P11.CKR_SLOT_ID_INVALID,
+  P11.CKR_SESSION_CLOSED,
+  P11.CKR_SESSION_HANDLE_INVALID,
+  P11.CKR_USER_NOT_LOGGED_IN,
+  P11.CKR_CRYPTOKI_NOT_INITIALIZED,
+  // Our object handles become invalid only if the HSM went away.
+  P11.CKR_OBJECT_HANDLE_INVALID,
+  P11.CKR_KEY_HANDLE_INVALID,
+  P11.CKR_GENERAL_ERROR,
+  P11.CKR_FUNCTION_FAILED,
+  P11.CKR_HOST_MEMORY,
+  P11.CKR_OPERATION_ACTIVE,
+]);
+
+/** Such a PIN is never tried again, because a few wrong PINs lock a token. */
+const PIN_REFUSED: ReadonlySet<number> = new Set([
+  P11.CKR_PIN_INCORRECT,
+  P11.CKR_PIN_INVALID,
+  P11.CKR_PIN_LEN_RANGE,
+  P11.CKR_PIN_EXPIRED,
+  P11.CKR_PIN_LOCKED,
+  P11.CKR_USER_PIN_NOT_INITIALIZED,
+]);
+
+const FULL: ReadonlySet<number> = new Set([P11.CKR_DEVICE_MEMORY]);
+
+const STANDARD = new Set<unknown>();
+for (const name in P11)
+  if (name.startsWith('CKR_') && name !== 'CKR_VENDOR_DEFINED') STANDARD.add(P11[name as keyof typeof P11]);
+
+/**
+ * Whether the standard does not say what this error means. After an HSM restarts, some last until sessions
+ * are reopened.
+ */
+export function isUnknown(error: unknown): boolean {
+  return error instanceof HsmError && !STANDARD.has(error.returned);
+}
+
+/** Whether the session that returned this error may be unusable now. */
+export function isGone(error: unknown): boolean {
+  return isUnknown(error) || (error instanceof HsmError && GONE.has(error.returned));
+}
+
+/** Evidence: the call and the HSM's answer. */
+export function answerOf({ call, returned }: HsmError): Evidence {
+  return { call, returned: `0x${returned.toString(16)}` };
+}
+
+/**
+ * Turns an error of the HSM into `token-full`, `pin-refused` for a wrong PIN, or `token-unavailable`, with
+ * the call and the HSM's answer. Returns other errors unchanged.
+ */
+export function asRefusal(error: unknown): unknown {
+  if (!(error instanceof HsmError)) return error;
+  if (PIN_REFUSED.has(error.returned))
+    return new HoldfastError('pin-refused', 'the token refused its PIN', answerOf(error), error);
+  const code: Code = FULL.has(error.returned) ? 'token-full' : 'token-unavailable';
+  return new HoldfastError(code, 'the token refused a call', answerOf(error), error);
+}

@@ -1,0 +1,385 @@
+/**
+ * The worker threads of a token. The pool starts them together, checks that they see the same keys, and opens
+ * the token again if the HSM went away.
+ *
+ * States: *up*: calls are served. *away*: the HSM failed, or its disk is full. Calls fail with
+ * `token-unavailable`, while the pool tries to open new sessions with growing pauses. *dead*: something
+ * happened that waiting does not fix. The HSM came back with other keys or older counters, another process
+ * took the token, or a thread crashed. Then the process must be replaced.
+ */
+import { alarm, equalBytes, fail, HoldfastError, type Secret } from '#protocol/base';
+import { COMMITS_MAX, type CounterState } from '../counters/counter-store.ts';
+import type { CountersFolder } from '../counters/open.ts';
+import { type Call, type Connected, type ConnectRequest, fromRefusal, type Value } from './messages.ts';
+import { profiles } from './profiles.ts';
+import { type Outcome, Queue, type QueueLimits } from './queue.ts';
+import {
+  awayError,
+  codeOf,
+  type FailingCall,
+  Failures,
+  isPinRefused,
+  isTransient,
+  isWorthRetrying,
+} from './retry.ts';
+import { type KeySpec, NODE_KEYS } from './roles.ts';
+import { Thread } from './thread.ts';
+
+export interface PoolOptions extends QueueLimits {
+  readonly module: string;
+  readonly label: string;
+  readonly serial?: string | undefined;
+  readonly pin: Secret<string>;
+  readonly initString?: string | undefined;
+  readonly profile?: string | undefined;
+  readonly workers: number;
+  /** Keys whose public halves are read at the start and must never change. */
+  readonly keys: readonly KeySpec[];
+  /**
+   * True for a node's token, which is probed, opens shares, and has a thread for the counter store. Other
+   * tokens only sign.
+   */
+  readonly node: boolean;
+  readonly outside?: CountersFolder | undefined;
+  readonly reloadAfter?: number;
+}
+
+interface Reopening {
+  /** Whether to finalize the module and load it again. */
+  readonly reload: boolean;
+  /** Whether the pool closed its sessions on purpose, while the token worked. */
+  readonly resumes: boolean;
+}
+
+type LaneName = 'compute' | 'handshakes' | 'reads' | 'counters';
+type PoolState = 'up' | 'away' | 'dead';
+
+/**
+ * Maximum number of calls in one batch for a compute thread. With more, a late call would wait for the whole
+ * batch.
+ */
+const COMPUTE_BATCH_MAX = 8;
+
+/**
+ * How long the writer waits after a batch, so that more commits gather for the next one. A write takes as
+ * long for two hundred commits as for one. After a batch with a single commit it does not wait.
+ */
+function pauseAfterWriting(commits: number, tookMs: number): number {
+  return commits > 1 ? Math.min(50, 8 * tookMs) : 0;
+}
+
+const RETRY_MS = { first: 100, most: 5000 };
+/** How often the token is opened before an error counts. Devices fail single calls at random. */
+const ATTEMPTS = 3;
+
+/** Calls for which the token makes and destroys objects. All commits of a batch share theirs. */
+const objectCallsIn = (calls: readonly Call[]): number =>
+  calls.filter(({ op }) => op === 'open' || op === 'evaluate').length +
+  3 * calls.filter(({ op }) => op === 'copy').length +
+  Number(calls.some(({ op }) => op === 'commit'));
+
+/** Number of pools of this process that use a module. Only the last one may finalize it. */
+const users = new Map<string, number>();
+
+export class Pool {
+  readonly #options: PoolOptions;
+  readonly #queue: Queue<LaneName, Call, Value>;
+  readonly #compute: readonly Thread[];
+  /** Signs for TLS only, so that no handshake waits behind share evaluations. */
+  readonly #tlsSigner: Thread | undefined;
+  readonly #writer: Thread | undefined;
+  #state: PoolState = 'away';
+  #closed = false;
+  #first: Connected = {};
+  #counters: CounterState | undefined;
+  readonly #failures = new Failures();
+  readonly #death = Promise.withResolvers<void>();
+  /** Calls that made objects since the module was loaded. */
+  #objectCalls = 0;
+  #isDiskFull = false;
+  #isReloading = false;
+
+  private constructor(options: PoolOptions) {
+    this.#options = options;
+    this.#queue = new Queue(options);
+    const onEnded = (error: HoldfastError) => this.#markDead(error);
+    // A reload proves the counters anyway, and must not run beside a reconnection.
+    const onLost = (error: HoldfastError) => {
+      if (!this.#isReloading) this.#markAway(error);
+    };
+    this.#compute = Array.from({ length: options.workers }, () => new Thread(onEnded));
+    this.#tlsSigner = options.node ? new Thread(onEnded) : undefined;
+    this.#writer = options.node ? new Thread(onEnded, onLost) : undefined;
+    const server = (thread: Thread) => (batch: readonly Call[]) => this.#serve(thread, batch);
+    this.#queue.addLane('compute', this.#compute.map(server), { batchMax: COMPUTE_BATCH_MAX });
+    const alone = (thread: Thread | undefined) => (thread === undefined ? [] : [server(thread)]);
+    this.#queue.addLane('handshakes', alone(this.#tlsSigner), { batchMax: 1 });
+    // The writer answers reads even while it waits for more commits.
+    this.#queue.addLane('reads', alone(this.#writer), { batchMax: COMMITS_MAX });
+    this.#queue.addLane('counters', alone(this.#writer), {
+      batchMax: COMMITS_MAX,
+      restMs: pauseAfterWriting,
+    });
+    users.set(options.module, (users.get(options.module) ?? 0) + 1);
+  }
+
+  /** @throws the reason why the token cannot be used; no thread is left running then */
+  static async open(options: PoolOptions): Promise<Pool> {
+    const pool = new Pool(options);
+    try {
+      pool.#first = await pool.#start();
+      pool.#state = 'up';
+      return pool;
+    } catch (error) {
+      await pool.close();
+      throw error;
+    }
+  }
+
+  get first(): Connected {
+    return this.#first;
+  }
+
+  get state(): PoolState {
+    return this.#state;
+  }
+
+  get died(): Promise<void> {
+    return this.#death.promise;
+  }
+
+  get counters(): CounterState | undefined {
+    return this.#counters;
+  }
+
+  get failing(): FailingCall | undefined {
+    return this.#failures.worst;
+  }
+
+  /** Whether the token is away because the disk with its files, or with the counters, is full. */
+  get isDiskFull(): boolean {
+    return this.#isDiskFull;
+  }
+
+  get calls(): number {
+    return this.#queue.taken;
+  }
+
+  get waiting(): number {
+    return this.#queue.outstanding;
+  }
+
+  get spentMs(): number {
+    return this.#queue.spentMs;
+  }
+
+  call(lane: LaneName, call: Call): Promise<Value> {
+    return this.#queue.submit(lane, call);
+  }
+
+  async close(): Promise<void> {
+    if (this.#closed) return;
+    this.#closed = true;
+    this.#queue.pause(new HoldfastError('token-unavailable', 'the token is closed'));
+    // An HSM that hangs must not keep the process alive. After the deadline its thread is terminated during
+    // the call.
+    const { deadlineMs } = this.#options;
+    await Promise.race([
+      this.#queue.idle(),
+      new Promise((resolve) => setTimeout(resolve, deadlineMs).unref()),
+    ]);
+    await Promise.all(this.#threads().map((thread) => thread.close()));
+    users.set(this.#options.module, (users.get(this.#options.module) ?? 1) - 1);
+  }
+
+  #threads(): Thread[] {
+    return [...this.#compute, this.#tlsSigner, this.#writer].filter((thread) => thread !== undefined);
+  }
+
+  async #start(): Promise<Connected> {
+    for (let attempt = 1; ; attempt += 1) {
+      try {
+        return await this.#connect({ reload: attempt === ATTEMPTS, resumes: false });
+      } catch (error) {
+        if (attempt === ATTEMPTS || !isWorthRetrying(error)) throw error;
+        await this.#disconnect();
+      }
+    }
+  }
+
+  async #disconnect(): Promise<void> {
+    await Promise.all(this.#threads().map((thread) => thread.send({ kind: 'disconnect' })));
+  }
+
+  /** Connects all threads. The first one probes the HSM, and the others use its result. */
+  async #connect({ reload, resumes }: Reopening): Promise<Connected> {
+    const { module, label, serial, pin, initString, profile, keys, outside } = this.#options;
+    const request = (part: ConnectRequest['part'], first: boolean): ConnectRequest => {
+      // Finalizing the module affects every token of this process. So if another pool uses it, only open new
+      // sessions.
+      return {
+        module,
+        label,
+        serial,
+        initString,
+        profile,
+        pin: pin.reveal(),
+        part,
+        reload: first && reload && users.get(module) === 1,
+      };
+    };
+    const [leader, ...others] = this.#compute as [Thread, ...Thread[]];
+    const connected = await leader.connect(
+      request({ role: 'compute', suite: this.#options.node ? 'probe' : 'none', keys }, true),
+    );
+    const suite = connected.findings?.suite ?? 'none';
+    // A failed call makes a probe miss a sealing suite, and the node would then refuse good shares.
+    const lacking = this.#first.findings?.suite.sealings.find(
+      (sealing) => suite === 'none' || !suite.sealings.includes(sealing),
+    );
+    if (lacking !== undefined)
+      fail('token-unavailable', 'the token no longer opens shares of a sealing suite', { sealing: lacking });
+    for (const thread of others) await thread.connect(request({ role: 'compute', suite, keys: [] }, false));
+    await this.#tlsSigner?.connect(request({ role: 'compute', suite: 'none', keys: [] }, false));
+    if (this.#writer === undefined) return connected;
+    const { counters } = await this.#writer.connect(request({ role: 'counters', outside, resumes }, false));
+    if (counters !== undefined) this.#updateCounters(counters);
+    return { ...connected, ...(counters && { counters }) };
+  }
+
+  /** Updates the state, but keeps what this process found when it first opened the token. */
+  #updateCounters(counters: CounterState): void {
+    const { foundSequence, vouchedSequence } = this.#counters ?? counters;
+    this.#counters = { ...counters, foundSequence, vouchedSequence };
+  }
+
+  async #serve(thread: Thread, calls: readonly Call[]): Promise<readonly Outcome<Value>[]> {
+    const reply = await thread.send({ kind: 'run', calls });
+    if (reply.kind !== 'ran') throw new Error('bug: run is answered by ran');
+    if (reply.counters !== undefined) this.#updateCounters(reply.counters);
+    const outcomes = reply.outcomes.map((outcome) =>
+      'value' in outcome ? outcome : { error: fromRefusal(outcome.refused) },
+    );
+    // Record one outcome for each kind of call, because a single HSM fault fails a whole batch.
+    const last = new Map(
+      outcomes.map((outcome, i) => [
+        calls[i]?.op ?? '',
+        'error' in outcome ? outcome.error.evidence : undefined,
+      ]),
+    );
+    for (const [operation, evidence] of last) this.#failures.note(operation, evidence);
+    const errors = outcomes.flatMap((outcome) => ('error' in outcome ? [outcome.error] : []));
+    if (reply.gone || errors.some((error) => this.#missesKey(error))) this.#markAway(errors[0]);
+    else this.#reloadIfDue(objectCallsIn(calls));
+    // Callers and clients would take `disk-full` for their own disk.
+    return outcomes.map((outcome) =>
+      'error' in outcome && (outcome.error.code === 'disk-full' || this.#missesKey(outcome.error))
+        ? { error: awayError(outcome.error) }
+        : outcome,
+    );
+  }
+
+  /**
+   * Whether a search missed a key that the token had at the start. SoftHSM hides an object whose file it once
+   * failed to open, until the module is loaded again.
+   */
+  #missesKey({ code, evidence }: HoldfastError): boolean {
+    const { node, keys } = this.#options;
+    const known = node ? Object.values(NODE_KEYS) : keys;
+    return code === 'token-unsuitable' && known.some(({ label }) => label === evidence['label']);
+  }
+
+  /**
+   * Makes a module free the objects that it keeps after they were destroyed (`reloadAfter` in profiles.ts).
+   */
+  #reloadIfDue(objectCalls: number): void {
+    const {
+      module,
+      reloadAfter = profiles.find(({ name }) => name === this.#first.findings?.profile)?.reloadAfter,
+    } = this.#options;
+    this.#objectCalls += objectCalls;
+    if (reloadAfter === undefined || this.#objectCalls < reloadAfter || users.get(module) !== 1) return;
+    // Batches that are still running must not begin a second reload.
+    this.#objectCalls = Number.NEGATIVE_INFINITY;
+    void this.#queue.between(async () => {
+      this.#objectCalls = 0;
+      if (this.#state !== 'up' || this.#closed) return;
+      this.#isReloading = true;
+      await this.#reopen({ reload: true, resumes: true }).catch((error) => this.#markAway(error));
+      this.#isReloading = false;
+    });
+  }
+
+  #markAway(cause: HoldfastError | undefined): void {
+    if (this.#state !== 'up' || this.#closed) return;
+    if (cause?.code === 'alarm' || isPinRefused(cause)) {
+      this.#markDead(cause);
+      return;
+    }
+    this.#state = 'away';
+    this.#isDiskFull = cause?.code === 'disk-full';
+    this.#queue.pause(awayError(cause));
+    void this.#reconnect();
+  }
+
+  /** Tries to open new sessions. If that fails, it finalizes the module and loads it again. */
+  async #reconnect(): Promise<void> {
+    // After a failed write SoftHSM may remember an object that its disk does not have.
+    let reload = this.#isDiskFull;
+    let refusals = 0;
+    for (
+      let pauseMs = RETRY_MS.first;
+      this.#state === 'away' && !this.#closed;
+      pauseMs = Math.min(2 * pauseMs, RETRY_MS.most)
+    ) {
+      await new Promise((resolve) => setTimeout(resolve, pauseMs));
+      await this.#queue.idle();
+      if (this.#closed) return;
+      try {
+        await this.#reopen({ reload, resumes: false });
+        this.#state = 'up';
+        this.#isDiskFull = false;
+        this.#failures.note('connect', undefined);
+        this.#queue.resume();
+        return;
+      } catch (error) {
+        if (error instanceof HoldfastError) this.#failures.note('connect', error.evidence);
+        this.#isDiskFull = codeOf(error) === 'disk-full';
+        // A module may show outdated objects, so an error counts only after the module was loaded again.
+        refusals = reload && !isTransient(error) ? refusals + 1 : 0;
+        // A wrong PIN is never tried again, because that locks the token.
+        if (isPinRefused(error) || refusals === ATTEMPTS) this.#markDead(error);
+        reload = true;
+      }
+    }
+  }
+
+  /** Replaces all sessions. @throws `alarm` if the token has other keys now */
+  async #reopen(how: Reopening): Promise<void> {
+    await this.#disconnect();
+    const again = await this.#connect(how);
+    for (const [label, publicKey] of Object.entries(this.#first.publicKeys ?? {})) {
+      const found = again.publicKeys?.[label];
+      if (found === undefined || !equalBytes(found, publicKey))
+        alarm('the token reconnected with different keys', { label });
+    }
+  }
+
+  #markDead(cause: unknown): void {
+    if (this.#closed) return;
+    this.#state = 'dead';
+    this.#death.resolve();
+    const why =
+      cause instanceof HoldfastError
+        ? cause
+        : new HoldfastError('alarm', 'a thread of the token failed', {}, cause);
+    this.#queue.pause(
+      new HoldfastError(
+        'token-unavailable',
+        `the token is not used any more by this process: ${why.message}`,
+        why.evidence,
+        why,
+      ),
+    );
+  }
+}

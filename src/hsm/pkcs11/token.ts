@@ -1,0 +1,290 @@
+/**
+ * A node's token for the rest of the program: three public keys, signatures, shares to open and evaluate, and
+ * counters. All details of PKCS#11 stay in this folder. Nothing here blocks, because calls wait in a bounded
+ * queue for worker threads.
+ *
+ * Every call may fail with `overloaded`, `timeout` or `token-unavailable`, even while the HSM is away.
+ */
+
+import { assert, type Id, type Secret } from '#protocol/base';
+import type { Copy, CopyBinding, Counters, SealedShare } from '#protocol/formats';
+import { CounterCache } from '../counters/cache.ts';
+import type { Unlisted } from '../counters/census.ts';
+import type { CounterState } from '../counters/counter-store.ts';
+import type { CountersFolder } from '../counters/open.ts';
+import type { Claims } from './claims.ts';
+import { Pool } from './pool.ts';
+import type { FailingCall } from './retry.ts';
+import { type KeySpec, NODE_KEYS } from './roles.ts';
+import type { OpenCall, ShareSuite } from './share.ts';
+
+export interface TokenConfig {
+  /** Path of the PKCS#11 module. */
+  readonly module: string;
+  /** The label of the token. */
+  readonly label: string;
+  /** The serial number of the token, if several have the label. */
+  readonly serial?: string | undefined;
+  readonly pin: Secret<string>;
+  /** A name from src/hsm/pkcs11/profiles.ts. By default the HSM is recognised. */
+  readonly profile?: string | undefined;
+  /** `pReserved` of C_Initialize, for modules that need it. */
+  readonly initString?: string | undefined;
+  /** Number of threads that sign and evaluate, besides the one that writes counters. */
+  readonly workers?: number;
+  /** Keeps the counters in a folder, outside of the token. By default they are in the token. */
+  readonly outside?: CountersFolder;
+  readonly queueMax?: number;
+  readonly deadlineMs?: number;
+  /** Replaces `reloadAfter` of the profile. */
+  readonly reloadAfter?: number;
+}
+
+export interface TokenDescription extends Claims {
+  readonly model: string;
+  readonly manufacturer: string;
+  readonly serial: string;
+  readonly profile: string;
+  /** The sealing suites whose shares it opens. */
+  readonly sealings: ShareSuite['sealings'];
+}
+
+export interface TokenCounters {
+  /** @returns the counters in the token; `NEW_COUNTERS` for an unknown slot */
+  read(slot: Id): Promise<Counters>;
+  /**
+   * Stores counters. After `timeout` or `token-unavailable` the token may have them or not.
+   * @returns the commit sequence, when the token has it: u32 start | u32 commit, which counts from a random
+   * number
+   * @throws `alarm` if a counter would decrease; `token-full`, `malformed`
+   */
+  commit(slot: Id, counters: Counters): Promise<bigint>;
+  /** The last durable sequence. */
+  readonly sequence: bigint;
+  /** The sequence in the token when this process opened it, before the new start. */
+  readonly foundSequence: bigint;
+  /**
+   * What the token held when the other members last vouched for it, or `foundSequence` if they have done so
+   * since this start (`vouch`).
+   */
+  readonly vouchedSequence: bigint;
+  vouch(): Promise<void>;
+  /** True after `quarantine`, until `endQuarantine`, or until a fleet entry readmits this node. */
+  readonly quarantined: boolean;
+  quarantine(): Promise<void>;
+  endQuarantine(): Promise<void>;
+  /** Begins a census (counters/census.ts), in place of an earlier one of this name. */
+  beginCensus(census: Id): Promise<void>;
+  /** Reads slots, and notes in the census that they are listed. */
+  list(census: Id, slots: readonly Id[]): Promise<readonly Counters[]>;
+  /** Does one step of the search for all other entries. @returns undefined until it is over */
+  unlisted(census: Id): Promise<Unlisted | undefined>;
+  /** Number of the latest fleet entry that readmitted members; 0 for none (quorum/member/readmission.ts). */
+  readonly readmitted: number;
+  /**
+   * Records such an entry. Each counts once. Durable when it resolves.
+   * @param lifts whether the entry readmits this node, which ends a quarantine
+   */
+  readmit(entry: number, lifts: boolean): Promise<void>;
+  /**
+   * Begins a start later than `above`, because the token lost the record of a start that others heard of.
+   * Durable when it resolves.
+   * @returns the sequence of the new start
+   */
+  restart(above: bigint): Promise<bigint>;
+  /**
+   * Whether the token has space for new slots. If not, refuse registrations (`token-full`), but never votes.
+   */
+  readonly hasRoom: boolean;
+  /** Number of slots that have counters. */
+  readonly slots: number;
+}
+
+export interface Token {
+  /** Compressed points, 33 bytes. */
+  readonly identityKey: Uint8Array;
+  readonly sealingKey: Uint8Array;
+  readonly tlsKey: Uint8Array;
+  readonly description: TokenDescription;
+  readonly counters: TokenCounters;
+  /**
+   * `up`: calls are served. `away`: the HSM failed, and the pool tries to open it again. `dead`: the process
+   * must be replaced.
+   */
+  readonly state: 'up' | 'away' | 'dead';
+  /** Resolves when the state becomes `dead`. */
+  readonly died: Promise<void>;
+  /** The function of the HSM that answers every call with an error, if there is one. */
+  readonly failing: FailingCall | undefined;
+  /** Whether the token is away because the disk with its files, or with the counters, is full. */
+  readonly isDiskFull?: boolean;
+  /** Number of calls to the token by this process. */
+  readonly calls: number;
+  /** Number of calls that wait or run now. */
+  readonly waiting: number;
+  /** Total time that callers waited for the token. */
+  readonly spentMs: number;
+  /** Signs SHA-256(bytes) with the identity key (ECDSA P-256). @returns r || s, 64 bytes */
+  sign(bytes: Uint8Array): Promise<Uint8Array>;
+  signWith(signingKey: KeySpec, bytes: Uint8Array): Promise<Uint8Array>;
+  /** Signs with the TLS key. It waits for no other calls. */
+  signHandshake(bytes: Uint8Array): Promise<Uint8Array>;
+  /**
+   * HMAC-SHA256 under the tag secret, 32 bytes. The input must begin with a label for its purpose,
+   * "holdfast/v1/token/...".
+   */
+  tag(bytes: Uint8Array): Promise<Uint8Array>;
+  /**
+   * Whether the share opens in this context to the private key of the public share. Compares x only.
+   * @param copy for a share that is sealed to an earlier token of this member
+   */
+  open(sealed: SealedShare, context: Uint8Array, publicShare: Uint8Array, copy?: Copy): Promise<boolean>;
+  /**
+   * Wraps the share's key-encryption key for the spare.
+   * @returns 40 bytes; undefined if the share does not open here
+   * @throws `token-unsuitable` naming what the token refuses
+   */
+  copy(share: OpenCall, next: CopyBinding): Promise<Uint8Array | undefined>;
+  /**
+   * Evaluates a blinded element in the token.
+   * @param element B and B', 33 bytes each; further bytes are ignored (oprf/checked.ts)
+   * @returns x(k*B) and x(k*B'), 64 bytes
+   * @throws `share-refused` if the share does not open; `malformed` for points off the curve;
+   * `token-unavailable`
+   */
+  evaluate(sealed: SealedShare, context: Uint8Array, element: Uint8Array, copy?: Copy): Promise<Uint8Array>;
+  close(): Promise<void>;
+}
+
+export const POOL_DEFAULTS = { workers: 2, queueMax: 1024, deadlineMs: 10_000 };
+
+/**
+ * Starts the threads, logs in, probes the HSM, and proves the counters.
+ * @throws `token-unsuitable` naming what is missing; `token-unavailable`, `configuration`
+ */
+export async function openToken(config: TokenConfig): Promise<Token> {
+  const pool = await Pool.open({
+    ...POOL_DEFAULTS,
+    ...config,
+    keys: [NODE_KEYS.identity, NODE_KEYS.sealing, NODE_KEYS.tls],
+    node: true,
+  });
+  const { publicKeys = {}, findings } = pool.first;
+  assert(findings !== undefined, 'the first thread probed');
+  const key = ({ label }: KeySpec): Uint8Array => publicKeys[label] as Uint8Array;
+  const sign = async (spec: KeySpec, bytes: Uint8Array) =>
+    (await pool.call('compute', { op: 'sign', spec, bytes })) as Uint8Array;
+  return {
+    identityKey: key(NODE_KEYS.identity),
+    sealingKey: key(NODE_KEYS.sealing),
+    tlsKey: key(NODE_KEYS.tls),
+    description: {
+      model: findings.model,
+      manufacturer: findings.manufacturer,
+      serial: findings.serial,
+      profile: findings.profile,
+      class: findings.class,
+      simulated: findings.simulated,
+      sealings: findings.suite.sealings,
+    },
+    counters: countersOf(pool),
+    died: pool.died,
+    get state() {
+      return pool.state;
+    },
+    get isDiskFull() {
+      return pool.isDiskFull;
+    },
+    get failing() {
+      return pool.failing;
+    },
+    get calls() {
+      return pool.calls;
+    },
+    get waiting() {
+      return pool.waiting;
+    },
+    get spentMs() {
+      return pool.spentMs;
+    },
+    sign: (bytes) => sign(NODE_KEYS.identity, bytes),
+    signWith: sign,
+    signHandshake: async (bytes) =>
+      (await pool.call('handshakes', { op: 'sign', spec: NODE_KEYS.tls, bytes })) as Uint8Array,
+    tag: (bytes) => sign(NODE_KEYS.tags, bytes),
+    open: async (sealed, context, publicShare, copy) =>
+      (await pool.call('compute', { op: 'open', share: { sealed, context, publicShare, copy } })) as boolean,
+    evaluate: async (sealed, context, element, copy) =>
+      (await pool.call('compute', {
+        op: 'evaluate',
+        share: { sealed, context, copy },
+        element,
+      })) as Uint8Array,
+    copy: async (share, next) =>
+      ((await pool.call('compute', { op: 'copy', share, next })) as Uint8Array | false) || undefined,
+    close: () => pool.close(),
+  };
+}
+
+function countersOf(pool: Pool): TokenCounters {
+  const state = (): CounterState => {
+    assert(pool.counters !== undefined, 'the writer proved the counters');
+    return pool.counters;
+  };
+  const cache = new CounterCache();
+  return {
+    read: async (slot) => {
+      const current = pool.state === 'up' ? cache.get(slot) : undefined;
+      return (
+        current ??
+        cache.reading(slot, async () => (await pool.call('reads', { op: 'read', slot })) as Counters)
+      );
+    },
+    commit: (slot, counters) =>
+      cache.writing(
+        slot,
+        counters,
+        async () => (await pool.call('counters', { op: 'commit', slot, counters })) as bigint,
+      ),
+    vouch: async () => {
+      await pool.call('counters', { op: 'vouch' });
+    },
+    restart: async (above) => (await pool.call('counters', { op: 'restart', above })) as bigint,
+    quarantine: async () => {
+      await pool.call('counters', { op: 'quarantine' });
+    },
+    endQuarantine: async () => {
+      await pool.call('counters', { op: 'endQuarantine' });
+    },
+    beginCensus: async (census) => {
+      await pool.call('reads', { op: 'beginCensus', census });
+    },
+    list: async (census, slots) => (await pool.call('reads', { op: 'list', census, slots })) as Counters[],
+    unlisted: async (census) =>
+      ((await pool.call('reads', { op: 'unlisted', census })) as Unlisted | false) || undefined,
+    readmit: async (entry, lifts) => {
+      await pool.call('counters', { op: 'readmit', entry, lifts });
+    },
+    get readmitted() {
+      return state().readmitted;
+    },
+    get sequence() {
+      return state().sequence;
+    },
+    get foundSequence() {
+      return state().foundSequence;
+    },
+    get vouchedSequence() {
+      return state().vouchedSequence;
+    },
+    get quarantined() {
+      return state().quarantined;
+    },
+    get hasRoom() {
+      return state().hasRoom;
+    },
+    get slots() {
+      return state().slots;
+    },
+  };
+}

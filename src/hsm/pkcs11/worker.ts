@@ -1,0 +1,275 @@
+/**
+ * A worker thread of a token. It owns one PKCS#11 session that nothing else uses. `compute` threads sign,
+ * open and evaluate. The only `counters` thread owns the counter store, and tidies its journal when no call
+ * waits. The main thread (src/hsm/pkcs11/thread.ts) tells it when to open and close the session.
+ */
+import { randomBytes } from 'node:crypto';
+import { parentPort } from 'node:worker_threads';
+import { assert, fail, HoldfastError, Secret } from '#protocol/base';
+import type { CounterStore } from '../counters/counter-store.ts';
+import { openCounters } from '../counters/open.ts';
+import { Pkcs11Storage } from '../counters/token-objects.ts';
+import { asDiskRefusal } from '../counters/tree/disk.ts';
+import { describeAnswer } from './candidates.ts';
+import { copyShare } from './copy.ts';
+import { readValues, writeValue } from './data-objects.ts';
+import { asRefusal, isGone, isUnknown } from './failure.ts';
+import { findToken } from './find.ts';
+import { findKey, publicKey, readBack } from './keys.ts';
+import {
+  type Call,
+  type CallOutcome,
+  type Command,
+  type Connected,
+  type ConnectRequest,
+  type CounterCall,
+  type Lost,
+  type Refusal,
+  type Reply,
+  toRefusal,
+  type Value,
+} from './messages.ts';
+import { type Handle, HsmError, Module, P11, type Session, unpadded } from './pkcs11.ts';
+import { chooseProfile, probeToken, tryShares } from './probe.ts';
+import { type KeySpec, NODE_KEYS } from './roles.ts';
+import { evaluate, opens, type ShareSuite } from './share.ts';
+import { sign } from './sign.ts';
+import { SoftHsmFolder } from './softhsm-folder.ts';
+
+interface Open {
+  readonly session: Session;
+  readonly suite?: ShareSuite;
+  readonly store?: CounterStore;
+  readonly keys: Map<string, Handle>;
+}
+
+assert(parentPort !== null, 'this file runs as a worker thread');
+const port = parentPort;
+let open: Open | undefined;
+/** Names this process in the token. */
+const owner = randomBytes(16);
+/** The last acknowledged sequence. It survives reconnections. */
+let knownSequence = 0n;
+
+port.on('message', (command: Command) => {
+  port.postMessage(handle(command));
+  setImmediate(compact);
+});
+
+const refusalOf = (error: unknown): Refusal => toRefusal(asDiskRefusal(asRefusal(error)));
+
+function handle(command: Command): Reply {
+  try {
+    if (command.kind === 'connect') return { kind: 'connected', connected: connect(command.request) };
+    if (command.kind === 'run') return run(command.calls);
+    const closing = open;
+    open = undefined;
+    if (closing !== undefined) closeSession(closing.session);
+    closing?.store?.close();
+    return { kind: 'disconnected' };
+  } catch (error) {
+    return { kind: 'failed', refused: refusalOf(error) };
+  }
+}
+
+function connect({
+  module: path,
+  label,
+  serial,
+  pin,
+  initString,
+  profile,
+  part,
+  reload,
+}: ConnectRequest): Connected {
+  if (reload) new Module(path, initString).finalize();
+  const module = new Module(path, initString);
+  const { slot, info } = findToken(module, { label, serial });
+  const folder = SoftHsmFolder.find(process.env, unpadded(info.serialNumber));
+  folder?.requireSpace();
+  const session = module.openSession({ slot, info }, new Secret(pin));
+  try {
+    if (part.role === 'counters') {
+      const claim = {
+        owner,
+        knownSequence,
+        resumes: part.resumes,
+        pageBytes: chooseProfile(info, profile).pageBytes,
+      };
+      const store = openCounters(new Pkcs11Storage(session, { folder }), part.outside, claim);
+      knownSequence = store.state.sequence;
+      open = { session, store, keys: new Map() };
+      return { counters: store.state };
+    }
+    const findings = part.suite === 'probe' ? probeToken(module, slot, session, info, profile) : undefined;
+    const suite = findings?.suite ?? (typeof part.suite === 'string' ? undefined : part.suite);
+    const publicKeys = Object.fromEntries(
+      part.keys.map((spec) => [spec.label, readBack(session, spec).publicKey ?? publicKey(session, spec)]),
+    );
+    open = { session, ...(suite && { suite }), keys: new Map() };
+    return findings === undefined
+      ? { publicKeys }
+      : { publicKeys, findings: { ...findings, profile: findings.profile.name } };
+  } catch (error) {
+    closeSession(session);
+    throw error;
+  }
+}
+
+/**
+ * A session that stays open keeps the whole process logged in. Ignore errors, because a session that the HSM
+ * dropped cannot be closed.
+ */
+function closeSession(session: Session): void {
+  try {
+    session.close();
+  } catch (error) {
+    if (!(error instanceof HsmError)) throw error;
+  }
+}
+
+function run(calls: readonly Call[]): Reply {
+  if (open === undefined) return fail('token-unavailable', 'no session with the token');
+  const { store } = open;
+  try {
+    const outcomes =
+      store === undefined
+        ? calls.map((call) => compute(open as Open, call))
+        : count(store, calls as readonly CounterCall[]);
+    if (store !== undefined) knownSequence = store.state.sequence;
+    return { kind: 'ran', outcomes, counters: store?.state, gone: false };
+  } catch (error) {
+    const refused = refusalOf(error);
+    // After a failed write the counter store is unsure of the token's contents. It must be proven again,
+    // which opening a new session does.
+    return { kind: 'ran', outcomes: calls.map(() => ({ refused })), counters: undefined, gone: true };
+  }
+}
+
+/** @throws if the session should be replaced */
+function compute(at: Open, call: Call): CallOutcome {
+  try {
+    return { value: computed(at, call) };
+  } catch (error) {
+    if (error instanceof HsmError) {
+      // A client's bad share may cause any code, and must not make the node drop its sessions.
+      const mayBeShare = call.op === 'copy' || ('share' in call && (isUnknown(error) || !isGone(error)));
+      if (!mayBeShare || at.suite === undefined) throw error;
+      at.keys.clear();
+      requireWorking(at.session, at.suite, error);
+      // The token works, and the node must not count as failing because of its spare.
+      if (call.op === 'copy') {
+        const message = `the token cannot copy shares for a spare: ${describeAnswer(error)}`;
+        return { refused: { code: 'token-unsuitable', message, evidence: {} } };
+      }
+    }
+    return { refused: refusalOf(error) };
+  }
+}
+
+function computed({ session, suite, keys }: Open, call: Call): Value {
+  const key = (spec: KeySpec): Handle => {
+    const found = keys.get(spec.label) ?? findKey(session, spec);
+    keys.set(spec.label, found);
+    return found;
+  };
+  if (call.op === 'sign') return sign(session, key(call.spec), call.spec.kind, call.bytes);
+  if (call.op === 'kept') return readValues(session, call.name);
+  if (call.op === 'keep') {
+    writeValue(session, call.name, call.value);
+    return true;
+  }
+  assert(suite !== undefined, 'a thread that opens shares knows how');
+  if (call.op === 'open') {
+    const does = opens(session, key(NODE_KEYS.sealing), suite, call.share);
+    if (!does) requireWorking(session, suite);
+    return does;
+  }
+  if (call.op === 'copy') {
+    const wrapped = copyShare(session, key(NODE_KEYS.sealing), suite, call.share, call.next);
+    if (wrapped === undefined) requireWorking(session, suite);
+    return wrapped ?? false;
+  }
+  assert(call.op === 'evaluate', 'a compute thread does not count');
+  try {
+    return evaluate(session, key(NODE_KEYS.sealing), suite, call.share, call.element);
+  } catch (error) {
+    if (error instanceof HoldfastError && error.code === 'share-refused') requireWorking(session, suite);
+    throw error;
+  }
+}
+
+/**
+ * Minimum time between two checks of the HSM. Clients can send any number of bad shares, and each check costs
+ * as much as five good ones.
+ */
+const WORKING_MS = 1_000;
+let workedMs = Number.NEGATIVE_INFINITY;
+
+/**
+ * Called after a share was refused. HSMs return the same codes for a bad share and when they are broken, so
+ * this tries a good one.
+ * @param failure an error that does not blame the share. It is always checked
+ * @throws `HsmError` if the HSM is broken; the registration is then not at fault
+ */
+function requireWorking(session: Session, suite: ShareSuite, failure?: HsmError): void {
+  if (failure === undefined && performance.now() - workedMs < WORKING_MS) return;
+  try {
+    tryShares(session, suite);
+  } catch (cause) {
+    throw (
+      failure ??
+      new HsmError('C_UnwrapKey', {
+        code: P11.CKR_GENERAL_ERROR,
+        message: 'a good share does not open either',
+        cause,
+      })
+    );
+  }
+  workedMs = performance.now();
+}
+
+/** Writes all commits of the batch to the token at once. Reads in the same batch see them. */
+function count(store: CounterStore, calls: readonly CounterCall[]): CallOutcome[] {
+  const commits = calls.filter((call) => call.op === 'commit');
+  const sequences = store.commit(commits);
+  if (calls.some((call) => call.op === 'quarantine')) store.quarantine();
+  if (calls.some((call) => call.op === 'vouch')) store.vouch();
+  for (const call of calls) {
+    if (call.op === 'restart') store.restart(call.above);
+    if (call.op === 'readmit') store.readmit(call.entry, call.lifts);
+    if (call.op === 'endQuarantine') store.endQuarantine();
+    if (call.op === 'beginCensus') store.beginCensus(call.census);
+  }
+  let next = 0;
+  return calls.map((call) => {
+    if (call.op === 'read') return read(() => store.read(call.slot));
+    if (call.op === 'list') return read(() => store.list(call.census, call.slots));
+    if (call.op === 'unlisted') return read(() => store.unlisted(call.census) ?? false);
+    if (call.op === 'restart') return { value: store.state.sequence };
+    if (call.op !== 'commit') return { value: true };
+    const sequence = sequences[next++];
+    assert(sequence !== undefined, 'every commit has its result');
+    return sequence instanceof Error ? { refused: toRefusal(sequence) } : { value: sequence };
+  });
+}
+
+/** If the disk damaged the counters of one slot, the others are still served. */
+function read(value: () => Value): CallOutcome {
+  try {
+    return { value: value() };
+  } catch (error) {
+    if (error instanceof HoldfastError) return { refused: toRefusal(error) };
+    throw error;
+  }
+}
+
+/** Does one step at a time, so that a commit never waits for more than one step. */
+function compact(): void {
+  try {
+    if (open?.store?.compact() === true) setImmediate(compact);
+  } catch (error) {
+    // The counter store no longer knows what the token holds.
+    port.postMessage({ kind: 'lost', refused: refusalOf(error) } satisfies Lost);
+  }
+}

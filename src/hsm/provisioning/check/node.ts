@@ -1,0 +1,132 @@
+/**
+ * Does with a token what a node does, through the node's own threads and counters (token.ts): it starts,
+ * takes a deposit, counts and answers guesses, and starts again.
+ */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { uncompress } from '#platform/openssl';
+import { fail, toHex, toId } from '#protocol/base';
+import { afterActivation, afterVote, type Counters, NEW_COUNTERS } from '#protocol/formats';
+import { Module } from '../../pkcs11/pkcs11.ts';
+import { requireSignature } from '../../pkcs11/sign.ts';
+import { requireVector, TEST_ELEMENT, testCall } from '../../pkcs11/test-share.ts';
+import { openToken, type Token, type TokenConfig } from '../../pkcs11/token.ts';
+import { TEST_MESSAGE } from '../node-keys.ts';
+import { type Check, type CheckResult, describeRefusal } from './result.ts';
+import { withTestNode } from './test-node.ts';
+
+const STEPS = ['start', 'deposit', 'guess', 'calls a second', 'restart'] as const;
+type StepName = (typeof STEPS)[number];
+const WINDOW_MS = 500;
+const SLOT = toId('5a'.repeat(32));
+
+/** Runs the steps until one fails. The token must have nothing of a node, and has nothing afterwards. */
+export async function checkNode(config: TokenConfig): Promise<Check[]> {
+  const results = new Map<StepName, CheckResult>();
+  const folder = mkdtempSync(join(tmpdir(), 'holdfast-check-'));
+  // A node names a folder too, which only a token without space for pages uses.
+  const node = new TestNode({ ...config, workers: 1, outside: { folder, heal: false, isDefault: true } });
+  let current: StepName = 'start';
+  try {
+    await withTestNode(config, async () => {
+      try {
+        for (current of STEPS) results.set(current, await node[current]());
+      } finally {
+        await node.close();
+      }
+    });
+  } catch (error) {
+    results.set(current, { works: false, found: describeRefusal(error) });
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+  return STEPS.map((what) => ({
+    what,
+    needed: true,
+    ...(results.get(what) ?? { works: undefined, found: 'not tried' }),
+  }));
+}
+
+class TestNode {
+  readonly #config: TokenConfig;
+  #opened: Token | undefined;
+  #counters: Counters = NEW_COUNTERS;
+  #tag = '';
+
+  constructor(config: TokenConfig) {
+    this.#config = config;
+  }
+
+  get #token(): Token {
+    return this.#opened ?? fail('alarm', 'the trial has not started');
+  }
+
+  async start(): Promise<CheckResult> {
+    this.#opened = await openToken(this.#config);
+    requireSignature(this.#token.tlsKey, TEST_MESSAGE, await this.#token.signHandshake(TEST_MESSAGE));
+    return { works: true, found: "a node's keys and counters are made and opened, and its TLS key signs" };
+  }
+
+  async deposit(): Promise<CheckResult> {
+    const { sealed, context, publicShare } = this.#share();
+    this.#tag = toHex(await this.#token.tag(TEST_MESSAGE));
+    if (!(await this.#token.open(sealed, context, publicShare)))
+      fail('token-unsuitable', "a share for the node's sealing key does not open");
+    await this.#commit(afterVote(this.#counters, 1));
+    await this.#commit(afterActivation(this.#counters, 1));
+    return { works: true, found: 'a share opens, and the votes for it are stored and signed' };
+  }
+
+  async guess(): Promise<CheckResult> {
+    const { sealed, context } = this.#share();
+    await this.#commit({ ...this.#counters, tried: this.#counters.tried + 1 });
+    requireVector(await this.#token.evaluate(sealed, context, TEST_ELEMENT));
+    return { works: true, found: 'it is counted, and then answered as RFC 9497 says' };
+  }
+
+  async 'calls a second'(): Promise<CheckResult> {
+    const [beganMs, callsBefore, triedBefore] = [performance.now(), this.#token.calls, this.#counters.tried];
+    do await this.guess();
+    while (performance.now() - beganMs < WINDOW_MS);
+    const rate = (count: number): number => Math.round((count * 10_000) / (performance.now() - beganMs)) / 10;
+    const numbers = {
+      calls: rate(this.#token.calls - callsBefore),
+      guesses: rate(this.#counters.tried - triedBefore),
+    };
+    return {
+      works: true,
+      found: `${numbers.calls} commits, signatures and evaluations, one at a time: ${numbers.guesses} guesses`,
+      numbers,
+    };
+  }
+
+  async restart(): Promise<CheckResult> {
+    await this.close();
+    // A new process would not have what the module keeps in memory.
+    new Module(this.#config.module, this.#config.initString).finalize();
+    await this.start();
+    if (!isDeepStrictEqual({ ...(await this.#token.counters.read(SLOT)) }, this.#counters))
+      fail('token-unsuitable', 'counted guesses are lost');
+    if (toHex(await this.#token.tag(TEST_MESSAGE)) !== this.#tag)
+      fail('token-unsuitable', 'the key for tags has changed');
+    await this.guess();
+    return { works: true, found: 'every guess is still counted, and the next one is answered' };
+  }
+
+  async close(): Promise<void> {
+    await this.#opened?.close();
+    this.#opened = undefined;
+  }
+
+  #share(): ReturnType<typeof testCall> {
+    return testCall(uncompress(this.#token.sealingKey), this.#token.description.sealings[0]);
+  }
+
+  async #commit(counters: Counters): Promise<void> {
+    await this.#token.counters.commit(SLOT, counters);
+    this.#counters = counters;
+    requireSignature(this.#token.identityKey, TEST_MESSAGE, await this.#token.sign(TEST_MESSAGE));
+  }
+}

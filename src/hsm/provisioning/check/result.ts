@@ -1,0 +1,41 @@
+/** One check of an HSM, with its result in words. */
+
+import { HoldfastError } from '#protocol/base';
+import { describeAnswer, hsmErrorIn } from '../../pkcs11/candidates.ts';
+import { HsmError } from '../../pkcs11/pkcs11.ts';
+
+export interface CheckResult {
+  /** Undefined if it was not tried. */
+  readonly works: boolean | undefined;
+  /** What was found, or why it does not work. */
+  readonly found: string;
+  /** What was measured, by name and unit. */
+  readonly numbers?: Readonly<Record<string, number>>;
+}
+
+export interface Check extends CheckResult {
+  readonly what: string;
+  /** Whether a node cannot run without it. */
+  readonly needed: boolean;
+}
+
+/** Runs a check. If the HSM refuses, that is the result, and nothing is thrown. */
+export function runCheck(what: string, needed: boolean, run: () => CheckResult): Check {
+  try {
+    return { what, needed, ...run() };
+  } catch (error) {
+    return { what, needed, works: false, found: describeRefusal(error) };
+  }
+}
+
+/** Describes a refusal, with the HSM's answer. @throws anything else, which is a bug */
+export function describeRefusal(error: unknown): string {
+  if (error instanceof HsmError) return describeAnswer(error);
+  if (!(error instanceof HoldfastError)) throw error;
+  const answer = hsmErrorIn(error);
+  const { call, returned } = error.evidence;
+  // An error from a worker thread has lost its cause.
+  if (answer === undefined && typeof call === 'string' && !error.message.includes(call))
+    return `${error.message}: ${describeAnswer({ call, returned: Number(returned) })}`;
+  return answer === undefined ? error.message : `${error.message}: ${describeAnswer(answer)}`;
+}

@@ -1,0 +1,63 @@
+/**
+ * Gives a token the keys and counters of a node for the time of a test. The keys have a CKA_ID of their own,
+ * so that a node's real keys are never removed, and those of an interrupted check are.
+ */
+
+import { fail } from '#protocol/base';
+import { findToken } from '../../pkcs11/find.ts';
+import { type Handle, Module, P11, type Session } from '../../pkcs11/pkcs11.ts';
+import { NODE_KEYS } from '../../pkcs11/roles.ts';
+import type { TokenConfig } from '../../pkcs11/token.ts';
+import { createNodeKeys } from '../creation.ts';
+import { type Contents, inspectToken } from '../inspect.ts';
+
+const TEST_ID_PREFIX = 'check of ';
+
+const text = (session: Session, object: Handle, type: number): string =>
+  Buffer.from(session.read(object, type)).toString();
+
+/** A module may ignore parts of a search, so each label is read back. */
+const findByLabel = (session: Session, label: string): Handle[] =>
+  session.find({ [P11.CKA_LABEL]: label }).filter((object) => text(session, object, P11.CKA_LABEL) === label);
+
+export const keysOfNode = (session: Session): Handle[] =>
+  Object.values(NODE_KEYS).flatMap(({ label }) => findByLabel(session, label));
+export const countersOfNode = (session: Session): Handle[] => findByLabel(session, 'holdfast-counters');
+
+/**
+ * Removes the keys and counters of a test. It does nothing unless all keys of a node in the token are a
+ * test's.
+ */
+export function removeTestNode(session: Session): void {
+  const keys = keysOfNode(session);
+  if (keys.length === 0 || keys.some((key) => !text(session, key, P11.CKA_ID).startsWith(TEST_ID_PREFIX)))
+    return;
+  // The keys go last, because only they show whose the counters are.
+  for (const object of [...countersOfNode(session), ...keys]) session.destroy(object);
+}
+
+/** @throws `configuration` if the token has keys or counters of a node */
+export async function withTestNode<T>(config: TokenConfig, use: () => T | Promise<T>): Promise<T> {
+  if (inSession(config, (session) => keysOfNode(session).length + countersOfNode(session).length) > 0)
+    fail('configuration', 'only a token without keys and counters of a node can be tried in full');
+  try {
+    createNodeKeys({ ...config, pages: 1, idPrefix: TEST_ID_PREFIX });
+    return await use();
+  } finally {
+    inSession(config, removeTestNode);
+  }
+}
+
+/** For a report on an untested HSM: shows which attributes it gives to keys, and which misuse it allows. */
+export const inspectTestNode = (config: TokenConfig): Promise<Contents> =>
+  withTestNode(config, () => inspectToken(config));
+
+function inSession<T>(config: TokenConfig, use: (session: Session) => T): T {
+  const module = new Module(config.module, config.initString);
+  const session = module.openSession(findToken(module, config), config.pin);
+  try {
+    return use(session);
+  } finally {
+    session.close();
+  }
+}

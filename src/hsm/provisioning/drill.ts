@@ -1,0 +1,98 @@
+/**
+ * The drill: proves that a spare token opens its site's shares. For each share the token computes only k*G,
+ * which is compared with the public share. So it evaluates no guess, touches no counter and stores nothing.
+ * Calls block.
+ */
+
+import { equalBytes, fail, type Id } from '#protocol/base';
+import { type DrillShare, decodeText, drillEnd, drillHeader, drillShare } from '#protocol/formats';
+import { probeCopies } from '../pkcs11/copy.ts';
+import { asRefusal } from '../pkcs11/failure.ts';
+import { findToken, type OpenConfig } from '../pkcs11/find.ts';
+import { CONTEXT_BYTES } from '../pkcs11/key-agreement.ts';
+import { findKey, publicKey } from '../pkcs11/keys.ts';
+import { type CallHook, Module, type Session } from '../pkcs11/pkcs11.ts';
+import { chooseProfile, probeShares } from '../pkcs11/probe.ts';
+import { NODE_KEYS } from '../pkcs11/roles.ts';
+import { opens, type ShareSuite } from '../pkcs11/share.ts';
+
+export interface DrillResult {
+  readonly site: string;
+  readonly opened: number;
+  /** Shares with a copy that the site's token made for this spare, and that does not open. */
+  readonly failed: number;
+  /** Shares without a copy for this spare, or with only a false one of their depositor. */
+  readonly lacking: number;
+}
+
+/**
+ * @param lines of a file from `holdfast node export-copies`
+ * @throws `malformed` if the file is not whole; errors of the token
+ */
+export function drillSpare(
+  config: OpenConfig,
+  lines: AsyncIterable<string> | Iterable<string>,
+  hook?: CallHook,
+): Promise<DrillResult> {
+  return withSession(config, hook, async (session, suite) => {
+    const tryShare = shareTrial(session, suite);
+    const counts = { opened: 0, failed: 0, lacking: 0 };
+    let header: { readonly node: Id; readonly site: string } | undefined;
+    let last: string | undefined;
+    for await (const line of lines) {
+      if (header === undefined) header = decodeText(drillHeader, line, 'the first line of the file');
+      else {
+        if (last !== undefined) counts[tryShare(header.node, decodeText(drillShare, last, 'a share'))] += 1;
+        last = line;
+      }
+    }
+    const read = counts.opened + counts.failed + counts.lacking;
+    const isWhole =
+      last?.startsWith('{"shares"') && decodeText(drillEnd, last, 'the last line').shares === read;
+    if (header === undefined || !isWhole) return fail('malformed', 'the file is not whole: export it again');
+    return { site: header.site, ...counts };
+  });
+}
+
+function shareTrial(session: Session, suite: ShareSuite) {
+  const [sealing, own] = [findKey(session, NODE_KEYS.sealing), publicKey(session, NODE_KEYS.sealing)];
+  return (
+    node: Id,
+    { digest, publicShare, wrapped, copies }: DrillShare,
+  ): keyof Omit<DrillResult, 'site'> => {
+    // With a copy, only the wrapped bytes of the sealed share matter.
+    const sealed = { sealing: suite.sealings[0], ephemeralKey: own, wrapped };
+    const call = { sealed, context: new Uint8Array(CONTEXT_BYTES), publicShare };
+    const mine = copies.filter(({ to }) => equalBytes(to, own));
+    const outcomes = mine.map((copy) =>
+      opens(session, sealing, suite, { ...call, copy: { ...copy, node, digest } }),
+    );
+    if (mine.some(({ byMember }, i) => byMember && !outcomes[i])) return 'failed';
+    return outcomes.includes(true) ? 'opened' : 'lacking';
+  };
+}
+
+/** @throws `token-unsuitable` naming the call, unless the token can have a spare and be one */
+export function requireCopies(config: OpenConfig): Promise<void> {
+  return withSession(config, undefined, probeCopies);
+}
+
+async function withSession<T>(
+  config: OpenConfig,
+  hook: CallHook | undefined,
+  use: (session: Session, suite: ShareSuite) => T | Promise<T>,
+): Promise<T> {
+  try {
+    const module = new Module(config.module, config.initString, hook);
+    const token = findToken(module, config);
+    const session = module.openSession(token, config.pin);
+    try {
+      const profile = chooseProfile(token.info, config.profile);
+      return await use(session, probeShares(session, module.mechanisms(token.slot), profile));
+    } finally {
+      session.close();
+    }
+  } catch (error) {
+    throw asRefusal(error);
+  }
+}

@@ -1,0 +1,135 @@
+/**
+ * Where a ceremony's tokens are, according to its parameters: behind a vendor's module in a slot, or in a
+ * SoftHSM in the token's own folder, which protects nothing. The kind of token is read from the token itself.
+ */
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import * as v from '#protocol/schema';
+import type { CreationSlot } from './remote-token-process.ts';
+
+export const SOFTHSM_MODULE = '/usr/lib/softhsm/libsofthsm2.so';
+const TEMPLATE = join(import.meta.dirname, '../../../softhsm/softhsm2.conf.template');
+
+/** The PIN format that an HSM accepts. */
+export interface PinFormat {
+  readonly characters: string;
+  readonly length: number;
+}
+
+const softhsm = v.strictObject({
+  /**
+   * The folder with softhsm2.conf and tokens/, relative to the ceremony's folder. It is created if missing.
+   */
+  softhsm: v.nonEmptyText(),
+});
+
+export const hsmLocation = v.strictObject({
+  /** Path of the vendor's PKCS#11 module. */
+  module: v.pipe(
+    v.string(),
+    v.check((path) => path.startsWith('/'), 'expected a path that starts with "/"'),
+  ),
+  /** CK_SLOT_ID of the token to initialise. Needed if there is more than one. */
+  slot: v.optional(v.int(0)),
+  /** The token's label, if the HSM does not let it be its name in this ceremony. */
+  label: v.optional(v.nonEmptyText(32)),
+  /** Serial number of the token, if several have the label. */
+  serial: v.optional(v.nonEmptyText()),
+  /**
+   * For a token that the maker's tool initialised: the file with the PIN that the tool set, relative to the
+   * ceremony's folder. The ceremony replaces the PIN, and removes the file. If the HSM has no C_SetPIN, or
+   * with `keepPin`, the custodians get shares of that PIN instead.
+   */
+  adopt: v.optional(v.strictObject({ pinFile: v.nonEmptyText(), keepPin: v.optional(v.boolean()) })),
+  /**
+   * Says that the token is in a real HSM, with this class, and how the people in the room know
+   * (core/pkcs11/claims.ts).
+   */
+  hardware: v.optional(
+    v.strictObject({
+      class: v.picklist(['device', 'host']),
+      reason: v.pipe(
+        v.string(),
+        v.transform((text) => text.trim()),
+        v.minLength(1),
+        v.maxLength(1000),
+      ),
+    }),
+  ),
+  /** The PINs that the HSM takes. By default they have 24 letters, digits, - and _. */
+  pins: v.optional(
+    v.strictObject({ characters: v.pipe(v.string(), v.regex(/^[!-~]{10,94}$/)), length: v.int(4, 64) }),
+  ),
+  /** A name from src/hsm/pkcs11/profiles.ts. By default the HSM is recognised. */
+  profile: v.optional(v.nonEmptyText()),
+  /** `pReserved` of C_Initialize. */
+  initString: v.optional(v.string()),
+  /** Environment variables that the vendor's module needs. Never a PIN. */
+  environment: v.optional(v.dictionary(v.string(), v.string())),
+});
+
+export const location = v.lazy((json) => (Object.hasOwn(json ?? {}, 'softhsm') ? softhsm : hsmLocation));
+export type TokenLocation = v.Output<typeof location>;
+
+/**
+ * The file with the PIN that a maker's tool set. @returns undefined if the ceremony initialises the token
+ * itself
+ */
+export const adoptedPinFile = (configured: TokenLocation): string | undefined =>
+  'module' in configured ? configured.adopt?.pinFile : undefined;
+
+/** The form of the PINs that each HSM takes; undefined for the default. */
+export function pinFormats(
+  locations: Readonly<Record<string, TokenLocation>>,
+): Readonly<Record<string, PinFormat | undefined>> {
+  return Object.fromEntries(
+    Object.entries(locations).map(([token, configured]) => [
+      token,
+      'module' in configured ? configured.pins : undefined,
+    ]),
+  );
+}
+
+export interface ResolvedLocation {
+  readonly location: CreationSlot;
+  readonly environment: Readonly<Record<string, string>>;
+}
+
+/**
+ * Resolves a location. Creates the empty folder and configuration of a new SoftHSM.
+ * @param folder the ceremony's folder, an absolute path
+ */
+export function resolveLocation(folder: string, label: string, configured: TokenLocation): ResolvedLocation {
+  if ('softhsm' in configured)
+    return {
+      location: { module: SOFTHSM_MODULE, label },
+      environment: { SOFTHSM2_CONF: ensureSoftHsmConfig(resolve(folder, configured.softhsm)) },
+    };
+  const { module, slot, serial, profile, initString, hardware, environment = {} } = configured;
+  const optional = {
+    ...(slot !== undefined && { slot }),
+    ...(serial !== undefined && { serial }),
+    ...(profile !== undefined && { profile }),
+    ...(initString !== undefined && { initString }),
+    ...(hardware !== undefined && { claims: { class: hardware.class, simulated: false } }),
+  };
+  return { location: { module, label: configured.label ?? label, ...optional }, environment };
+}
+
+function ensureSoftHsmConfig(folder: string): string {
+  const conf = join(folder, 'softhsm2.conf');
+  if (existsSync(conf)) return conf;
+  const tokens = join(folder, 'tokens');
+  mkdirSync(tokens, { recursive: true, mode: 0o700 });
+  writeFileSync(conf, readFileSync(TEMPLATE, 'utf8').replace('@TOKENS@', tokens), { mode: 0o600 });
+  return conf;
+}
+
+/**
+ * Points SoftHSM at the softhsm2.conf beside a PIN file, if there is one. Call it before the module is
+ * loaded, because SoftHSM reads the variable only then.
+ */
+export function useSoftHsmBeside(pinFile: string | undefined): void {
+  const conf = pinFile && join(dirname(resolve(pinFile)), 'softhsm2.conf');
+  if (conf && existsSync(conf)) process.env['SOFTHSM2_CONF'] = conf;
+}

@@ -1,0 +1,127 @@
+/**
+ * Creates long-lived keys inside the token, with every attribute that restricts them to their purpose and
+ * that the HSM knows.
+ *
+ * CKA_DERIVE_TEMPLATE and CKA_UNWRAP_TEMPLATE are not set. Their value is an array of attributes with
+ * pointers, which pkcs11js cannot pass, and SoftHSM does not know the first one.
+ */
+
+import { fail } from '#protocol/base';
+import { P256_PARAMS } from '../pkcs11/key-agreement.ts';
+import { generateMacKey } from '../pkcs11/mac-key.ts';
+import { type Handle, HsmError, P11, type Session, type Template } from '../pkcs11/pkcs11.ts';
+import type { KeyKind, KeySpec } from '../pkcs11/roles.ts';
+import { sweep, TEMPORARY } from './temporary.ts';
+
+/**
+ * PrintableString "edwards25519". SoftHSM 2.6 and PKCS#11 v3.0, section 2.3.10, accept it as CKA_EC_PARAMS.
+ */
+const ED25519_PARAMS = Uint8Array.from([0x13, 12, ...Buffer.from('edwards25519')]);
+
+const MECHANISM: Readonly<Record<KeyKind, number>> = {
+  'p256-sign': P11.CKM_ECDSA,
+  'p256-derive': P11.CKM_ECDH1_DERIVE,
+  ed25519: P11.CKM_EDDSA,
+  mac: P11.CKM_SHA256_HMAC,
+};
+
+/** An attribute that the HSM refuses in the template of a new key. */
+export interface RefusedAttribute {
+  readonly name: string;
+  readonly refusal: HsmError;
+}
+
+/**
+ * Creates a key. It never replaces one. Its CKA_ID is the prefix and its label.
+ * @throws `configuration` if an object has this label
+ */
+export function createKey(session: Session, spec: KeySpec, idPrefix = ''): void {
+  const { label, kind } = spec;
+  if (session.find({ [P11.CKA_LABEL]: label }).length > 0)
+    fail('configuration', 'the token already has an object of this label', { label });
+  const named = {
+    [P11.CKA_TOKEN]: true,
+    [P11.CKA_LABEL]: label,
+    [P11.CKA_ID]: Buffer.from(idPrefix + label),
+  };
+  const wanted = Object.entries(confining(kind));
+  try {
+    generate(session, kind, named, Object.assign({}, ...wanted.map(([, template]) => template)));
+  } catch (error) {
+    if (!(error instanceof HsmError)) throw error;
+    const refused = refusedAttributes(session, kind).map(({ name }) => name);
+    if (refused.length === 0) throw error;
+    const accepted = wanted.filter(([name]) => !refused.includes(name));
+    generate(session, kind, named, Object.assign({}, ...accepted.map(([, template]) => template)));
+  }
+}
+
+/** Destroys both halves of a key, the private one first. Does nothing if there is none. */
+export function destroyKey(session: Session, { label }: KeySpec): void {
+  for (const kind of [P11.CKO_PRIVATE_KEY, P11.CKO_SECRET_KEY, P11.CKO_PUBLIC_KEY])
+    for (const object of session.find({ [P11.CKA_CLASS]: kind, [P11.CKA_LABEL]: label }))
+      session.destroy(object);
+}
+
+/**
+ * Tries each confining attribute alone, on temporary keys. HSMs answer with different codes, also with
+ * CKR_GENERAL_ERROR, so only a key without the attribute shows that the attribute is the reason. They are
+ * token objects, because NSS refuses an attribute only for token objects.
+ * @throws `HsmError` if the HSM does not create such a key at all
+ */
+export function refusedAttributes(session: Session, kind: KeyKind): RefusedAttribute[] {
+  const tryWith = (extra: Template): void => {
+    for (const half of generate(session, kind, TEMPORARY, extra)) session.destroy(half);
+  };
+  sweep(session);
+  tryWith({});
+  return Object.entries(confining(kind)).flatMap(([name, template]) => {
+    try {
+      tryWith(template);
+      return [];
+    } catch (refusal) {
+      if (refusal instanceof HsmError) return [{ name, refusal }];
+      throw refusal;
+    }
+  });
+}
+
+/** The attributes that confine a key, by name without CKA_. */
+const confining = (kind: KeyKind): Readonly<Record<string, Template>> => ({
+  MODIFIABLE: { [P11.CKA_MODIFIABLE]: false },
+  ALLOWED_MECHANISMS: { [P11.CKA_ALLOWED_MECHANISMS]: ulong(MECHANISM[kind]) },
+  COPYABLE: { [P11.CKA_COPYABLE]: false },
+});
+
+/** @param common for both halves of a pair @param extra for the private half @returns the handles */
+function generate(session: Session, kind: KeyKind, common: Template, extra: Template): Handle[] {
+  const template: Template = {
+    ...common,
+    [P11.CKA_PRIVATE]: true,
+    [P11.CKA_SENSITIVE]: true,
+    [P11.CKA_EXTRACTABLE]: false,
+    [P11.CKA_SIGN]: kind !== 'p256-derive',
+    [P11.CKA_DERIVE]: kind === 'p256-derive',
+    ...extra,
+  };
+  if (kind === 'mac') return [generateMacKey(session, template)];
+  const edwards = kind === 'ed25519';
+  const publicTemplate = {
+    ...common,
+    [P11.CKA_EC_PARAMS]: edwards ? ED25519_PARAMS : P256_PARAMS,
+    [P11.CKA_VERIFY]: kind !== 'p256-derive',
+  };
+  const mechanism = edwards ? P11.CKM_EC_EDWARDS_KEY_PAIR_GEN : P11.CKM_EC_KEY_PAIR_GEN;
+  const { privateKey, publicKey } = session.generateKeyPair({ mechanism }, publicTemplate, template);
+  return [privateKey, publicKey];
+}
+
+/**
+ * Encodes an array of one CK_MECHANISM_TYPE: a CK_ULONG of 8 bytes, little-endian as on the 64-bit hosts that
+ * we support.
+ */
+function ulong(value: number): Uint8Array {
+  const bytes = Buffer.alloc(8);
+  bytes.writeBigUInt64LE(BigInt(value));
+  return bytes;
+}

@@ -1,0 +1,44 @@
+/**
+ * Uses each of a node's own keys once, as the node does, and checks the results. It changes nothing in the
+ * token.
+ */
+
+import { uncompress } from '#platform/openssl';
+import { refusalOf, refuse } from '../pkcs11/candidates.ts';
+import { findKey, publicKey } from '../pkcs11/keys.ts';
+import { requireMac } from '../pkcs11/mac-key.ts';
+import type { Session } from '../pkcs11/pkcs11.ts';
+import { dropTransportKey } from '../pkcs11/readout.ts';
+import { type KeySpec, NODE_KEYS } from '../pkcs11/roles.ts';
+import { evaluate, type ShareSuite } from '../pkcs11/share.ts';
+import { requireSignature, sign } from '../pkcs11/sign.ts';
+import { requireVector, TEST_ELEMENT, testCall } from '../pkcs11/test-share.ts';
+
+/** No statement, certificate or handshake begins like this, so its signature is good for nothing else. */
+export const TEST_MESSAGE = Buffer.from('holdfast token check');
+
+/** @throws `token-unsuitable` naming the key and the call */
+export function tryNodeKeys(session: Session, suite: ShareSuite): void {
+  for (const spec of Object.values(NODE_KEYS)) {
+    const refusal = refusalOf(() => use(session, suite, spec));
+    dropTransportKey(session);
+    if (refusal !== undefined) refuse(`the key ${spec.label} does not work`, [refusal]);
+  }
+}
+
+function use(session: Session, suite: ShareSuite, spec: KeySpec): void {
+  const key = findKey(session, spec);
+  if (spec.kind === 'mac') requireMac(session, key);
+  else if (spec.kind === 'p256-sign')
+    requireSignature(publicKey(session, spec), TEST_MESSAGE, sign(session, key, spec.kind, TEST_MESSAGE));
+  else
+    requireVector(
+      evaluate(
+        session,
+        key,
+        suite,
+        testCall(uncompress(publicKey(session, spec)), suite.sealings[0]),
+        TEST_ELEMENT,
+      ),
+    );
+}

@@ -1,0 +1,16 @@
+/**
+ * Token objects that are made only to see whether the HSM takes them. They have one label, so that nothing of
+ * an interrupted trial stays in the token.
+ */
+
+import { equalBytes, utf8 } from '#protocol/base';
+import { P11, type Session } from '../pkcs11/pkcs11.ts';
+
+const LABEL = 'holdfast-check';
+export const TEMPORARY = { [P11.CKA_TOKEN]: true, [P11.CKA_LABEL]: LABEL };
+
+export function sweep(session: Session): void {
+  // A search that ignores the label must not cost a node its keys.
+  for (const object of session.find(TEMPORARY))
+    if (equalBytes(session.read(object, P11.CKA_LABEL), utf8(LABEL))) session.destroy(object);
+}

@@ -1,0 +1,72 @@
+/**
+ * `holdfast node start` and `holdfast node core`: the entry of a node's trusted process. main.ts comes here
+ * before it loads any other command, so the imports of this file are all that runs beside the PIN.
+ */
+import { existsSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { foreground, tryAgain } from '#hsm/config';
+import { exitCodeOf, printError } from '#platform/output';
+import { readConfig } from '../core/config.ts';
+import { ServerFailed } from '../core/socket/servers.ts';
+
+export interface NodeOptions {
+  readonly config: string;
+  readonly heal?: boolean | undefined;
+  readonly resync?: boolean | undefined;
+  readonly standby?: boolean | undefined;
+}
+
+/** @returns undefined for `--help` and for wrong usage, which the whole program explains */
+export function readOptions(verb: 'start' | 'core', args: readonly string[]): NodeOptions | undefined {
+  const flag = { type: 'boolean' } as const;
+  try {
+    const { values } = parseArgs({
+      args: [...args],
+      options: { config: { type: 'string' }, heal: flag, resync: flag, standby: flag },
+    });
+    const { config, standby } = values;
+    return config === undefined || (verb === 'core' && standby) ? undefined : { ...values, config };
+  } catch {
+    return undefined;
+  }
+}
+
+/** Runs the core until it is stopped. With `start` it also starts the server. Prints its errors. */
+export async function runCore(
+  verb: 'start' | 'core',
+  { config: file, heal = false, resync, standby }: NodeOptions,
+): Promise<void> {
+  const server = (isFirst: boolean) => [
+    ...process.execArgv,
+    ...process.argv.slice(1, 2),
+    ...['node', 'server', '--config', file],
+    ...(heal && isFirst ? ['--heal'] : []),
+    ...(standby ? ['--standby'] : []),
+  ];
+  try {
+    // Inside the `try`, because the addon for PKCS#11 may be missing.
+    const { startCore } = await import('../core/main.ts');
+    const config = await (async () => readConfig(file))().catch(async (error: unknown) => {
+      await tryAgain(error, ['configuration']);
+      throw error;
+    });
+    // A service cannot be given --resync for one start.
+    const request = config.core && join(config.core.dataDir, 'resync');
+    const isAsked = request !== undefined && existsSync(request);
+    const options = { heal, resync: resync || isAsked, ...(verb === 'start' && { server }) };
+    await foreground(
+      (stop) =>
+        startCore(config, stop, options).then((core) => {
+          if (isAsked) rmSync(request);
+          return core;
+        }),
+      config.public.drainMs + config.shutdownMs,
+      () => `core of ${config.self}: the token is open`,
+      config.token.pin?.custodians && ['token-unavailable', 'configuration', 'disk-full'],
+    );
+  } catch (error) {
+    if (!(error instanceof ServerFailed)) printError(error, false);
+    process.exitCode = error instanceof ServerFailed ? error.exitCode : exitCodeOf(error);
+  }
+}

@@ -1,0 +1,96 @@
+/** `holdfast node`: one vault node in the foreground, as a service manager runs it. */
+
+import { existsSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { Command, Option } from 'commander';
+import { foreground } from '#hsm/config';
+import { say } from '#platform/output';
+import { readConfig } from '../core/config.ts';
+import { exportCopies } from '../server/copies-export.ts';
+import { startServer } from '../server/main.ts';
+import { type Destination, moveRecords } from '../server/store/move.ts';
+import { type NodeOptions, runCore } from './core.ts';
+
+const HEAL = 'rebuild a lost store from the other nodes before voting. Heal one node at a time';
+const RESYNC = 'if the token is in quarantine, take the counters of the other nodes and vote again';
+const STANDBY = 'wait while another process uses the store in the database, and take over when it dies';
+
+export function nodeCommands(): Command {
+  const group = new Command('node').description('Run one vault node');
+  const running = (name: string, description: string, heal = HEAL) =>
+    group
+      .command(name)
+      .description(description)
+      .requiredOption('--config <file>', 'its configuration (docs/reference/node-configuration.md)')
+      .option('--heal', heal);
+  // main.ts runs `start` and `core` without this file, unless it cannot read their options.
+  running('start', 'run a node until SIGTERM or SIGINT; a second signal ends it at once')
+    .option('--resync', RESYNC)
+    .option('--standby', STANDBY)
+    .action((options: NodeOptions) => runCore('start', options));
+  running(
+    'core',
+    'run only the core, which has the PIN. The server connects to its socket',
+    'begin again if the counters on the disk are lost or damaged',
+  )
+    .option('--resync', RESYNC)
+    .action((options: NodeOptions) => runCore('core', options));
+  running('server', 'run only the server, as another user than the core')
+    .option('--standby', STANDBY)
+    .action(async ({ config, ...options }: NodeOptions) => {
+      const read = readConfig(config);
+      // A service cannot be given --heal for one start. A store in `dataDir` reads this file itself.
+      const request = join(read.dataDir, 'healing');
+      const isAsked = read.database !== undefined && existsSync(request);
+      await foreground(
+        async (stop) => {
+          const server = await startServer(read, stop, { ...options, heal: options.heal || isAsked });
+          if (isAsked && server !== undefined) rmSync(request);
+          return server;
+        },
+        read.public.drainMs + read.shutdownMs,
+        (node) =>
+          `node ${node.self}: clients ${node.public.host}:${node.public.port}, peers ${node.peer.host}:${node.peer.port}`,
+      );
+    });
+  group
+    .command('move')
+    .description('move the records of a stopped node between its dataDir and its database')
+    .requiredOption('--config <file>', 'its configuration, with the key "database"')
+    .addOption(
+      new Option('--to <place>', 'where the records go')
+        .choices(['database', 'folder'])
+        .makeOptionMandatory(),
+    )
+    .action(async ({ config, to }: { config: string; to: Destination }) => {
+      const stop = new AbortController();
+      process.once('SIGINT', () => stop.abort());
+      const slots = await moveRecords(readConfig(config), to, stop.signal, say);
+      const next =
+        to === 'database'
+          ? 'start the node'
+          : 'remove "database" from its configuration, then start the node';
+      say(`moved the records of ${slots} slots. Next: ${next}`);
+    });
+  group
+    .command('export-copies')
+    .description(
+      "write a site's sealed shares into a file, for a drill of its spare; run it as the server's user",
+    )
+    .requiredOption('--config <file>', 'the configuration of a node that runs on this machine')
+    .requiredOption('--out <file>', 'a new file; destroy it after the drill')
+    .option(
+      '--site <name>',
+      "the node whose spare is tested (default: this one). Another node's records prove more",
+    )
+    .action(async (options: { config: string; out: string; site?: string }) => {
+      const config = readConfig(options.config);
+      const name = options.site ?? config.self;
+      const shares = await exportCopies(config, name, options.out);
+      say(`exported ${shares} shares of ${name}. Next, at its spare: holdfast token drill ${options.out}`);
+    });
+  return group.addHelpText(
+    'after',
+    '\nExamples:\n  holdfast node start --config /etc/holdfast/node.json\n  holdfast node start --config /etc/holdfast/node.json --heal     # its dataDir was lost\n  holdfast node start --config /etc/holdfast/node.json --resync   # its token was rolled back',
+  );
+}

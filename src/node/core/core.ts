@@ -1,0 +1,192 @@
+/**
+ * The member of a node with its tasks: rejoining, readmission, locks and erasures. It reaches token, store,
+ * clocks and server only through ports. main.ts builds it, and socket/serve.ts connects it to the server.
+ *
+ * It outlives its servers. So a new server resets no guess delay, rate limit or nonce.
+ */
+
+import type { Loop } from '#platform/system';
+import { fail, type Id, NO_ID, type Random, systemRandom } from '#protocol/base';
+import { ALL_WAYS, type Message, nodeOf, slotId } from '#protocol/formats';
+import { answersToRejoin, startsId } from '#protocol/member';
+import { CounterLists } from './counter-lists.ts';
+import { Driver, type MemberParts } from './driver.ts';
+import { permits, type RunningCode } from './measurement.ts';
+import { MemberService } from './member.ts';
+import type { CorePort, MemberHealth, ServerPort } from './ports.ts';
+import { type Readmission, recordReadmission } from './readmission.ts';
+import type { WayReport } from './support.ts';
+import { copiesTask } from './tasks/copies.ts';
+import { dueTask } from './tasks/due.ts';
+import { firstMembership, rejoinTask } from './tasks/rejoin.ts';
+import { Resync } from './tasks/resync.ts';
+import { jitter, Tasks, type Turn } from './tasks/tasks.ts';
+import { DEFAULT_TIMING, type Timing } from './time.ts';
+
+export interface CoreParts extends MemberParts {
+  readonly server: ServerPort;
+  readonly tokenClass: 'device' | 'host';
+  /** How many others must vouch for this member after a start. By default the smallest safe number. */
+  readonly rejoinAnswers?: number;
+  /** Returns the readmission in the fleet entry in force, if any. */
+  readonly readmission?: () => Readmission | undefined;
+  readonly timing?: Partial<Timing>;
+  readonly random?: Random;
+  /** Syncs the token's files. By default it does nothing, because the token syncs what it writes. */
+  readonly syncToken?: () => void;
+  /** By default code from source, which no entry restricts. */
+  readonly code?: RunningCode;
+}
+
+export class Core implements CorePort {
+  readonly member: MemberService;
+  readonly opened: Promise<void>;
+  readonly #parts: CoreParts;
+  readonly #timing: Timing;
+  readonly #code: RunningCode;
+  readonly #driver: Driver;
+  readonly #tasks: Tasks;
+  readonly #lists: CounterLists;
+  readonly #resync: Resync | undefined;
+  readonly #peerMeasurements = new Map<Id, Id>();
+  #loops: Readonly<Record<'rejoin' | 'readmission' | 'due', Loop>> | undefined;
+  /** Made at the first start. It keeps its state from one server to the next. */
+  #rejoin: Turn | undefined;
+
+  /** The caller closes token and store. */
+  constructor(parts: CoreParts) {
+    this.#parts = parts;
+    this.#timing = { ...DEFAULT_TIMING, ...parts.timing };
+    this.#code = parts.code ?? { measurement: NO_ID, permitted: [] };
+    this.#driver = new Driver(parts, () => this.#loops?.due.wake());
+    this.#tasks = new Tasks(parts.logEvent, parts.timer);
+    const pull = (slot: Id) => parts.server.pull(slot);
+    this.#lists = new CounterLists(parts, this.#driver, this.#timing.rejoinIntervalMs);
+    this.#resync = parts.resync ? new Resync(parts, this.#driver, parts.random ?? systemRandom) : undefined;
+    this.member = new MemberService(parts, this.#driver, pull, (hello) => this.#greeted(hello), this.#lists);
+    // If it fails, the first machine tries again and reports the error.
+    this.opened = this.#driver.limits.load().catch(() => undefined);
+  }
+
+  /** Number of accounts' slots that the token counts. Valid once `opened` has resolved. */
+  get slots(): number {
+    return this.#parts.token.counters.slots - this.#driver.limits.slots;
+  }
+
+  async start(isHealing: boolean): Promise<void> {
+    if (this.#loops !== undefined) fail('not-allowed', 'the core has started already');
+    const [parts, driver] = [this.#parts, this.#driver];
+    const { rejoinIntervalMs, dueIntervalMs, lockRetryMs } = this.#timing;
+    this.#rejoin ??= this.#rejoining(isHealing);
+    driver.isHealing = isHealing;
+    const readmit = async () => {
+      const votes = driver.membership === 'full';
+      const isDone = await recordReadmission(
+        parts.readmission?.(),
+        parts.token.counters,
+        votes,
+        parts.logEvent,
+      );
+      return isDone ? dueIntervalMs : rejoinIntervalMs;
+    };
+    const vary = jitter(parts.random ?? systemRandom);
+    const due = dueTask(parts, driver, parts.server, {
+      intervalMs: dueIntervalMs,
+      retryMs: lockRetryMs,
+      vary,
+    });
+    if (parts.spare !== undefined) {
+      const { catchUpIntervalMs } = this.#timing;
+      this.#tasks.start('copies', copiesTask(parts, driver, catchUpIntervalMs), catchUpIntervalMs);
+    }
+    this.#loops = {
+      rejoin: this.#tasks.start('rejoin', this.#rejoin, rejoinIntervalMs),
+      readmission: this.#tasks.start('readmission', readmit, rejoinIntervalMs),
+      due: this.#tasks.start('due', due, dueIntervalMs),
+    };
+  }
+
+  #rejoining(isHealing: boolean): Turn {
+    const [parts, driver] = [this.#parts, this.#driver];
+    const intervalMs = this.#timing.rejoinIntervalMs;
+    if (!isHealing) driver.membership = firstMembership(parts.tokenClass, parts.token.counters.quarantined);
+    const turn = rejoinTask(parts, driver, parts.server, {
+      intervalMs,
+      random: parts.random ?? systemRandom,
+      measurement: this.#code.measurement,
+      answers: parts.rejoinAnswers ?? answersToRejoin(parts.fleet),
+      syncToken: () => parts.syncToken?.(),
+      readmission: () => parts.readmission?.(),
+      resync: this.#resync,
+    });
+    let pauseMs: number | undefined = intervalMs;
+    return async (stop) => {
+      if (driver.isHealing) return intervalMs;
+      if (pauseMs !== undefined) pauseMs = await turn(stop);
+      return pauseMs;
+    };
+  }
+
+  async healed(): Promise<void> {
+    this.#driver.isHealing = false;
+    this.#loops?.rejoin.wake();
+  }
+
+  /** Call it when another fleet entry comes into force. It may contain a readmission. */
+  entryChanged(): void {
+    this.#loops?.readmission.wake();
+  }
+
+  async sequences(): Promise<ReadonlyMap<Id, bigint>> {
+    const { fleet, store } = this.#parts;
+    const ids = fleet.nodes.flatMap(({ id }) => [id, startsId(id)]);
+    return new Map(await Promise.all(ids.map(async (id) => [id, await store.seen(id)] as const)));
+  }
+
+  cursor(peer: Id): Promise<number> {
+    return this.#parts.store.cursor(peer);
+  }
+
+  async keepCursor(peer: Id, cursor: number): Promise<void> {
+    if (nodeOf(this.#parts.fleet, peer) === undefined) fail('not-found', 'the fleet has no such node');
+    await this.#parts.store.keepCursor(peer, cursor);
+  }
+
+  #greeted({ signer, measurement }: Message<'node/hello'>): void {
+    this.#peerMeasurements.set(signer, measurement);
+    if (!permits(this.#code, measurement))
+      this.#parts.logEvent('peer-runs-other-code', { peer: signer, measurement });
+  }
+
+  async health(): Promise<MemberHealth> {
+    const { token, store } = this.#parts;
+    const { membership, startLostMs, locks, happened } = this.#driver;
+    return {
+      membership: membership === 'full' ? 'voting' : membership === 'none' ? 'starting' : 'quarantined',
+      sequence: token.counters.sequence,
+      ...(startLostMs !== undefined && { startLostMs }),
+      ...(this.#resync && token.counters.quarantined && { resync: this.#resync.obstacles }),
+      hasRoom: token.counters.hasRoom,
+      measurement: this.#code.measurement,
+      peerMeasurements: this.#peerMeasurements,
+      waiting: locks.waiting,
+      happened,
+      store: store.answers,
+      isFull: store.isFull,
+      ...(await store.counts()),
+    };
+  }
+
+  /** What support may know of an account (support.ts). */
+  async account(tenant: string, account: Id): Promise<readonly WayReport[]> {
+    const slots = ALL_WAYS.map((way) => slotId({ tenant, account, way }));
+    return (await Promise.all(slots.map((slot) => this.#driver.show(slot)))).flatMap((way) => way ?? []);
+  }
+
+  /** Ends the tasks until the next `start`. Resolves when no slot is in use any more. */
+  async stop(): Promise<void> {
+    await Promise.all([this.#tasks.stop(), this.#lists.stop()]);
+    this.#loops = undefined;
+    await this.#driver.locks.free();
+  }
+}

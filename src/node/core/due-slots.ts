@@ -1,0 +1,100 @@
+/**
+ * Decides when the background tasks must look at a slot, and why. `lock`: all guesses are used up, so seek a
+ * lock's certificate. `erase`: the grace time is over, so erase the shares. `note`: store the progress of a
+ * waiting time. `forget`: delete the history of a deleted slot. This depends only on counts and clocks, never
+ * on whether a guess was right.
+ */
+import { type Counters, isExhausted, type Registration } from '#protocol/formats';
+import {
+  type Moment,
+  passedMs,
+  SAVE_PROGRESS_MS,
+  type SlotRecord,
+  type WaitProgress,
+} from '#protocol/member';
+
+export interface DueAction {
+  readonly what: 'lock' | 'erase' | 'note' | 'forget';
+  /** Milliseconds since 1970. */
+  readonly atMs: number;
+}
+
+export interface DueRules {
+  readonly now: Moment;
+  readonly lockDelayMs: number;
+  /** The longest waiting time of any announcement. */
+  readonly waitMaxMs: number;
+}
+
+/** @param current the registration in force, if the stored proof verifies */
+export function nextDueAction(
+  record: SlotRecord,
+  current: Registration | undefined,
+  counters: Counters | undefined,
+  rules: DueRules,
+): DueAction | undefined {
+  const wanted = [
+    ...lockOrErase(record, current, counters, rules),
+    ...notes(record, rules),
+    ...forgetting(record, current, rules),
+  ];
+  return wanted.sort((a, b) => a.atMs - b.atMs)[0];
+}
+
+function lockOrErase(
+  { lock, grace, erased }: SlotRecord,
+  current: Registration | undefined,
+  counters: Counters | undefined,
+  { now, lockDelayMs }: DueRules,
+): readonly DueAction[] {
+  if (current === undefined || erased || current.generation !== counters?.active) return [];
+  const { guesses, graceSeconds } = current.core.policy;
+  if (lock !== undefined && grace !== undefined) {
+    return [{ what: 'erase', atMs: now.wallMs + Math.max(0, graceSeconds * 1000 - passedMs(grace, now)) }];
+  }
+  return isExhausted(counters, guesses) ? [{ what: 'lock', atMs: now.wallMs + lockDelayMs }] : [];
+}
+
+/**
+ * The owner of a deleted slot may read its history as long as anybody could have objected. Then it is
+ * deleted.
+ */
+function forgetting(
+  { grace }: SlotRecord,
+  current: Registration | undefined,
+  { now, waitMaxMs }: DueRules,
+): readonly DueAction[] {
+  if (!current?.core.tombstone || grace === undefined) return [];
+  const leftMs = waitMaxMs - passedMs(grace, now);
+  if (leftMs <= 0) return [{ what: 'forget', atMs: now.wallMs }];
+  return [
+    { what: 'forget', atMs: now.wallMs + leftMs },
+    { what: 'note', atMs: nextNoteMs(grace, now, NOTE_DELETED_MS) },
+  ];
+}
+
+/**
+ * Deleted slots store their progress only once a day, because a fleet holds one for every person who has
+ * left.
+ */
+const NOTE_DELETED_MS = 86_400_000;
+
+function nextNoteMs({ noted }: WaitProgress, now: Moment, eachMs = SAVE_PROGRESS_MS): number {
+  return now.wallMs + (noted.run === now.run ? Math.max(0, noted.steadyMs + eachMs - now.steadyMs) : 0);
+}
+
+/**
+ * Schedules the saving of each waiting time's progress. A finished wait needs none, because progress never
+ * goes back. A tenant's act lapses after twice the waiting time (member/tenant-reset.ts).
+ */
+function notes(
+  { announcements = [], lock, grace, erased, freeing }: SlotRecord,
+  { now, waitMaxMs }: DueRules,
+): readonly DueAction[] {
+  const waiting = announcements.map(({ waited }) => waited).filter((one) => passedMs(one, now) < waitMaxMs);
+  const lapsing = freeing && passedMs(freeing.waited, now) < 2 * waitMaxMs ? [freeing.waited] : [];
+  return [...waiting, ...lapsing, ...(grace && lock && !erased ? [grace] : [])].map((one) => ({
+    what: 'note',
+    atMs: nextNoteMs(one, now),
+  }));
+}

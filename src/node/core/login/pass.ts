@@ -1,0 +1,234 @@
+/**
+ * Passes: JWTs (RFC 7519) by which the account service identifies the caller. Every node checks every pass
+ * itself, at both listeners, before it does anything else. A pass names a client key, by `cnf.jkt` or by
+ * the `nonce` of an ID token. It is valid only together with that key's signature, so a coordinator that sees
+ * a pass cannot use it.
+ *
+ * Whoever has the signing key of the account service can log in as anyone. They can spend guesses, and
+ * announce replacements, which the owner can cancel. A pass reveals no secret of a backup.
+ *
+ * A node refuses passes of another issuer, audience or application, with an algorithm that is not listed,
+ * without `exp` or a subject, or for no or another client key. Errors never repeat the pass or the values of
+ * its claims.
+ */
+import { hash } from 'node:crypto';
+import { decodeJwt, errors, type JWTPayload, type JWTVerifyGetKey, jwtVerify } from 'jose';
+import { uncompress } from '#platform/openssl';
+import {
+  type Clock,
+  equalBytes,
+  fail,
+  HoldfastError,
+  type Id,
+  idToBytes,
+  LruCache,
+  Secret,
+  toBase64url,
+} from '#protocol/base';
+import { accountId, canonicalIssuer, nonceNamesKey, thumbprintOf, type WayIn } from '#protocol/formats';
+import type { Caller } from '#protocol/member';
+
+/** An account service, and which of its passes a node accepts. */
+export interface Issuer {
+  /** `iss` of its passes. It is unique among the account services. */
+  readonly issuer: string;
+  /** `aud` of its passes: this, or one of these. */
+  readonly audience: string | readonly string[];
+  /** Whether `nonce` may name the client key of a pass without `cnf`. */
+  readonly boundByNonce?: boolean;
+  /** The claim that names the account. Default `sub`. */
+  readonly subjectClaim?: string;
+  /**
+   * The applications for which its passes are accepted (`azp`, `client_id` of RFC 9068, or Okta's `cid`).
+   * Empty for all. (Attack: another application of the same account service asks for passes for this
+   * audience.)
+   */
+  readonly clients: readonly string[];
+  /** The tenant to whom its accounts belong. */
+  readonly tenant: string;
+  /** Finds the public key of a pass. */
+  readonly keys: JWTVerifyGetKey;
+  /** The maximum remaining lifetime of a pass. (Attack: somebody steals a pass that never expires.) */
+  readonly lifeMaxMs: number;
+}
+
+/** Only public-key signatures. With HMAC on this list, a node could make passes for other nodes. */
+const PASS_ALGORITHMS = ['ES256', 'ES384', 'EdDSA', 'PS256', 'RS256'];
+
+/**
+ * Verified passes to remember. A pass serves several requests, and each verification costs a signature check.
+ */
+const CACHE_MAX = 4096;
+/** How long a pass stays valid here after the issuer withdrew the key that signed it. */
+const CACHE_MS = 60_000;
+const CLOCK_TOLERANCE_SECONDS = 5;
+/** Limit of registration/slot.ts. */
+const SUBJECT_BYTES_MAX = 255;
+
+/** How a pass names its client key. */
+interface Binding {
+  readonly claim: 'cnf.jkt' | 'nonce';
+  readonly value: string;
+}
+
+interface Verified {
+  readonly tenant: string;
+  readonly account: Id;
+  readonly binding: Binding;
+  /** The client key that it names, once it was seen. */
+  clientKey?: { readonly bytes: Uint8Array; readonly id: Id };
+  /** Milliseconds since 1970. */
+  readonly expiresMs: number;
+  readonly forgetMs: number;
+}
+
+export interface Passes {
+  /**
+   * Verifies a pass.
+   * @param clientKey 33 bytes
+   * @throws `pass-refused`; `account-service-away` if the issuer's keys cannot be fetched
+   */
+  check(pass: string, way: WayIn, clientKey: Uint8Array): Promise<Caller>;
+}
+
+/** @param namespace the vault's namespace, which is part of each account id */
+export function makePasses(namespace: string, issuers: readonly Issuer[], clock: Clock): Passes {
+  const cache = new LruCache<string, Verified>(CACHE_MAX);
+
+  async function verified(pass: string): Promise<Verified> {
+    const name = hash('sha256', pass);
+    const now = clock();
+    const known = cache.find(name);
+    if (known !== undefined && now < Math.min(known.expiresMs, known.forgetMs)) return known;
+    cache.drop(name);
+    const fresh = await verify(pass, issuerOf(pass, issuers), namespace, now);
+    cache.keep(name, fresh);
+    return fresh;
+  }
+
+  return {
+    async check(pass, way, clientKey) {
+      const found = await verified(pass);
+      const place = { tenant: found.tenant, account: found.account, way };
+      return { place, clientKey, clientKeyId: boundKey(found, clientKey), pass: new Secret(pass) };
+    },
+  };
+}
+
+/**
+ * Remembers the client key of a pass, because computing its thumbprint takes a square root, and a pass is
+ * used many times.
+ */
+function boundKey(verified: Verified, clientKey: Uint8Array): Id {
+  const { clientKey: known, binding } = verified;
+  if (known !== undefined && equalBytes(known.bytes, clientKey)) return known.id;
+  const id = thumbprintOf(uncompress(clientKey));
+  const thumbprint = toBase64url(idToBytes(id));
+  const { claim, value } = binding;
+  if (!(claim === 'nonce' ? nonceNamesKey(value, thumbprint) : value === thumbprint))
+    fail('pass-refused', `the pass names another client key (${claim})`);
+  verified.clientKey = { bytes: clientKey, id };
+  return id;
+}
+
+/** The values of `iss` that mean this issuer. */
+export function spellingsOf(issuer: string): string[] {
+  return [issuer, issuer.replace('https://', '')].filter(
+    (one) => one === issuer || canonicalIssuer(one) === issuer,
+  );
+}
+
+function bindingOf({ cnf, nonce }: JWTPayload, boundByNonce: boolean): Binding {
+  const { jkt } = Object(cnf);
+  if (typeof jkt === 'string') return { claim: 'cnf.jkt', value: jkt };
+  if (boundByNonce && cnf === undefined && typeof nonce === 'string') return { claim: 'nonce', value: nonce };
+  return fail('pass-refused', `the pass names no client key (cnf.jkt${boundByNonce ? ' or nonce' : ''})`);
+}
+
+/** Finds the account service that a pass names. Its signature is not verified yet. */
+function issuerOf(pass: string, issuers: readonly Issuer[]): Issuer {
+  const named = (): unknown => {
+    try {
+      return decodeJwt(pass).iss;
+    } catch (error) {
+      return refuse(error);
+    }
+  };
+  const name = named();
+  return (
+    issuers.find(({ issuer }) => issuer === name) ??
+    issuers.find(({ issuer }) => spellingsOf(issuer).some((one) => one === name)) ??
+    fail('pass-refused', 'the pass names no account service of this vault (iss)')
+  );
+}
+
+async function verify(
+  pass: string,
+  { issuer, audience, clients, tenant, keys, lifeMaxMs, boundByNonce = false, subjectClaim = 'sub' }: Issuer,
+  namespace: string,
+  now: number,
+) {
+  const { payload } = await jwtVerify(pass, keys, {
+    issuer: spellingsOf(issuer),
+    audience: [audience].flat(),
+    algorithms: PASS_ALGORITHMS,
+    requiredClaims: ['exp', subjectClaim, ...(boundByNonce ? [] : ['cnf'])],
+    clockTolerance: CLOCK_TOLERANCE_SECONDS,
+    currentDate: new Date(now),
+  }).catch(refuse);
+  const { [subjectClaim]: sub, exp } = payload;
+  const binding = bindingOf(payload, boundByNonce);
+  if (
+    typeof sub !== 'string' ||
+    sub === '' ||
+    !sub.isWellFormed() ||
+    Buffer.byteLength(sub) > SUBJECT_BYTES_MAX
+  ) {
+    return fail('pass-refused', `expected a subject of 1 to ${SUBJECT_BYTES_MAX} bytes of well-formed text`);
+  }
+  const client = payload['azp'] ?? payload['client_id'] ?? payload['cid'];
+  if (clients.length > 0 && !clients.some((one) => one === client)) {
+    return fail('pass-refused', 'the pass was issued for another application (azp, client_id, cid)');
+  }
+  const expiresMs = (exp ?? 0) * 1000;
+  // Auth0's tokens live exactly a day, by a clock that may be ahead of this one.
+  if (expiresMs - now > lifeMaxMs + CLOCK_TOLERANCE_SECONDS * 1000)
+    fail('pass-refused', 'the pass is valid for too long', { maxSeconds: Math.floor(lifeMaxMs / 1000) });
+  return {
+    tenant,
+    account: accountId(namespace, issuer, sub),
+    binding,
+    expiresMs,
+    forgetMs: now + CACHE_MS,
+  };
+}
+
+/** Turns an error of jose into one that names claims but not their values. */
+function refuse(error: unknown): never {
+  if (error instanceof HoldfastError) throw error;
+  if (error instanceof errors.JWTExpired) return fail('pass-refused', 'the pass has expired');
+  if (error instanceof errors.JWTClaimValidationFailed)
+    return fail('pass-refused', 'a claim of the pass is missing or wrong', { claim: error.claim });
+  const refusals = [
+    errors.JWSSignatureVerificationFailed,
+    errors.JWSInvalid,
+    errors.JWTInvalid,
+    errors.JWKSNoMatchingKey,
+    errors.JOSEAlgNotAllowed,
+  ];
+  if (
+    refusals.some((kind) => error instanceof kind) ||
+    error instanceof errors.JOSENotSupported ||
+    error instanceof errors.JWKSMultipleMatchingKeys
+  ) {
+    return fail('pass-refused', 'the pass is not signed by the account service', {
+      reason: (error as errors.JOSEError).code,
+    });
+  }
+  return fail(
+    'account-service-away',
+    'it does not answer, and this node lacks the key of the pass',
+    {},
+    error,
+  );
+}

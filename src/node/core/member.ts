@@ -1,0 +1,230 @@
+/**
+ * This node as a member. It turns each request of a coordinator or another member into a machine on the slots
+ * that the request is about.
+ */
+
+import { HoldfastError, type Id } from '#protocol/base';
+import {
+  copiesIn,
+  decodeMessage,
+  type Fleet,
+  isExhausted,
+  type Message,
+  parseRegistration,
+  registrationOf,
+  type SlotAddress,
+  shareIndex,
+  slotId,
+} from '#protocol/formats';
+import {
+  accountSlots,
+  type Cancelled,
+  type ChangePage,
+  type EventsReply,
+  type Holding,
+  type InventoryPage,
+  isRefusal,
+  type MemberPort,
+  type Proof,
+  type ProvenRegistration,
+  type Refusal,
+  type Reply,
+  refuse,
+  reportEvents,
+  type SignedRequest,
+  type SlotRecord,
+  type StatementRequest,
+  type Summary,
+} from '#protocol/member';
+import type { CounterLists } from './counter-lists.ts';
+import type { Driver, MemberParts } from './driver.ts';
+import { MACHINES, type Machines } from './machines.ts';
+import { completedProof, coversSummary, newParts, slotsOf, summaryOf } from './proof-diff.ts';
+import { proofOf } from './store/row.ts';
+
+export class MemberService implements MemberPort {
+  readonly counters: MemberPort['counters'];
+  readonly #parts: MemberParts;
+  readonly #driver: Driver;
+  readonly #machines: Machines;
+  readonly #pull: (slot: Id) => Promise<number>;
+  readonly #onHello: (hello: Message<'node/hello'>) => void;
+
+  /**
+   * @param askOthers learns what the other members know of a slot, and returns how many answered
+   * @param greeted called with the hello of a member that started
+   */
+  constructor(
+    parts: MemberParts,
+    driver: Driver,
+    pull: (slot: Id) => Promise<number>,
+    onHello: (hello: Message<'node/hello'>) => void,
+    lists: CounterLists,
+  ) {
+    this.counters = (hello, page) => lists.page(hello, page);
+    this.#parts = parts;
+    this.#driver = driver;
+    this.#machines = parts.machines ?? MACHINES;
+    this.#pull = pull;
+    this.#onHello = onHello;
+  }
+
+  async ask(request: StatementRequest): Promise<Reply> {
+    const reply = await this.#reply(
+      request,
+      request.op === 'lock' ? await this.#beforeLock(slotId(request.place)) : 0,
+    );
+    if (request.op === 'hello' && !isRefusal(reply))
+      this.#onHello(decodeMessage('node/hello', request.hello.bytes));
+    // A member that was not asked for its answer has not seen the certificate yet. If it fails to keep it,
+    // the acknowledgement still holds, and catch-up tries again.
+    if (request.op === 'confirm' && !isRefusal(reply))
+      await this.learn({ attempt: { votes: request.confirmed.votes } }).catch((error: unknown) => {
+        if (!(error instanceof HoldfastError) || error.code === 'alarm') throw error;
+      });
+    const lacksRecord =
+      request.op === 'register-vote' && isRefusal(reply) && reply.refused === 'unknown-generation';
+    // Ask the members themselves and not the coordinator, which could claim that nobody has the record.
+    return lacksRecord
+      ? this.#reply(request, Math.min(...(await Promise.all(this.#slotsOf(request).map(this.#pull)))))
+      : reply;
+  }
+
+  #reply(request: StatementRequest, peersSynced: number): Promise<Reply> {
+    const { sequence } = this.#parts.token.counters;
+    const self = { sequence, membership: this.#driver.membership, peersSynced, merged: this.#driver.merged };
+    const tenant = 'caller' in request ? request.caller.place.tenant : undefined;
+    return this.#driver.run(
+      this.#slotsOf(request),
+      (member) => this.#machines.reply(member, request, self),
+      tenant,
+    );
+  }
+
+  async cancel(place: SlotAddress, cancelled: Cancelled): Promise<true | Refusal> {
+    const slots = [slotId(place), slotId(cancelled.by)];
+    const outcome = await this.#driver.run(slots, (member) =>
+      this.#machines.cancel(member, place, cancelled),
+    );
+    return outcome === false ? refuse('not-found', 'there is nothing to object to') : outcome;
+  }
+
+  events(request: SignedRequest): Promise<EventsReply> {
+    return this.#driver.run([], (member) => reportEvents(member, request));
+  }
+
+  async teach(proof: Proof): Promise<void> {
+    await this.learn(proof);
+  }
+
+  /**
+   * @returns whether this member learned something. A valid proof may be older than what it knows already.
+   */
+  async learn(proof: Proof): Promise<boolean> {
+    // Most proofs are known. Their activation names the slot, so nobody needs to parse their registration.
+    const [slot] = slotsOf(
+      proof,
+      ({ activation }) => decodeMessage('unlock/activate', activation.bytes).slot,
+    );
+    if (slot === undefined) return false;
+    const known = async () => completedProof(await this.#driver.load(slot));
+    const unknown = newParts(await known(), proof);
+    if (unknown === undefined) return false;
+    await this.#driver.run(slotsOf(unknown, this.#slotOf), (member) => this.#machines.learn(member, unknown));
+    return newParts(await known(), unknown) === undefined;
+  }
+
+  async proofOf(slot: Id): Promise<Proof | undefined> {
+    const record = await this.#driver.load(slot);
+    return record && proofOf(record);
+  }
+
+  async changes(after: number, limit: number, brief = false): Promise<ChangePage> {
+    const page = await this.#parts.store.changesAfter(after, limit);
+    if (!brief) return page;
+    return {
+      ...page,
+      changes: page.changes.map((one) => ({ ...one, proof: {}, summary: summaryOf(one.proof) })),
+    };
+  }
+
+  async lacking(summaries: ReadonlyMap<Id, Summary>): Promise<readonly Id[]> {
+    const lacks = async ([slot, summary]: [Id, Summary]) =>
+      coversSummary(completedProof(await this.#driver.load(slot)), summary) ? [] : [slot];
+    return (await Promise.all([...summaries].map(lacks))).flat();
+  }
+
+  async inventory(after: Id | undefined, limit: number): Promise<InventoryPage> {
+    const { records, ...rest } = await this.#parts.store.recordsAfter(after, limit);
+    return {
+      holdings: records.flatMap(
+        ({ slot, record }) => holdingOf(slot, record, this.#parts.fleet, this.#parts.self) ?? [],
+      ),
+      ...rest,
+    };
+  }
+
+  readonly #slotOf = (standing: ProvenRegistration): Id => registrationOf(standing, this.#parts.fleet).slot;
+
+  #slotsOf(request: StatementRequest): readonly Id[] {
+    switch (request.op) {
+      case 'activate':
+        return [this.#slotOf(request.standing)];
+      case 'confirm':
+        return [decodeMessage('unlock/confirm', request.confirmed.confirm.bytes).slot];
+      case 'lock':
+        return [slotId(request.place)];
+      case 'hello':
+      case 'nonce':
+        return [];
+      case 'owners':
+      case 'register-vote':
+        return accountSlots(request.caller.place).map(slotId);
+      default:
+        return [slotId(request.caller.place)];
+    }
+  }
+
+  /**
+   * Before this member states a lock, it asks the others whether they know a success that it missed, because
+   * it accepts no more confirmations afterwards. This matters only if the guesses are used up here.
+   */
+  async #beforeLock(slot: Id): Promise<number> {
+    const counters = await this.#parts.token.counters.read(slot);
+    const record = await this.#driver.load(slot);
+    if (record?.standing === undefined) return 0;
+    const { guesses } = registrationOf(record.standing, this.#parts.fleet).core.policy;
+    return isExhausted(counters, guesses) ? this.#pull(slot) : 0;
+  }
+}
+
+/** @returns undefined if the slot has no registration in force here, or cannot be read */
+function holdingOf(slot: Id, record: SlotRecord, fleet: Fleet, self: Id): Holding | undefined {
+  try {
+    return record.standing && readHolding(slot, record, record.standing, fleet, self);
+  } catch (error) {
+    if (error instanceof HoldfastError) return undefined;
+    throw error;
+  }
+}
+
+function readHolding(
+  slot: Id,
+  record: SlotRecord,
+  standing: ProvenRegistration,
+  fleet: Fleet,
+  self: Id,
+): Holding {
+  const { generation, digest, core, shares } = parseRegistration(standing.registration, fleet);
+  if (core.tombstone) return { slot, generation, share: core.credential.length > 0 ? 'moved' : 'deleted' };
+  if (record.erased) return { slot, generation, share: 'erased' };
+  const own = shares[shareIndex(fleet, self) - 1];
+  const ack = record.activationAck && decodeMessage('node/activation-ack', record.activationAck.bytes);
+  const held = own !== undefined && !('hash' in own) && ack?.digest === digest && ack.opened;
+  const stored = copiesIn(record.copies);
+  const copies = fleet.nodes.map(({ id }, i) => {
+    const recipients = stored.filter(({ node }) => node === id).map(({ recipient }) => recipient);
+    return shares[i] === undefined || 'hash' in shares[i] ? 0 : Math.max(0, ...recipients);
+  });
+  return { slot, generation, share: held ? 'held' : 'missing', ...(stored.length > 0 && { copies }) };
+}

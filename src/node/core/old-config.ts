@@ -1,0 +1,79 @@
+/** The keys that a node's configuration had in earlier releases. */
+import {
+  isObject,
+  type Json,
+  type Listening,
+  type Path,
+  type Refuse,
+  type Translated,
+  translating,
+  type WithProxyCount,
+  withProxyCount,
+} from '#platform/system';
+import type * as v from '#protocol/schema';
+
+/** The longest that today's schema allows. Release 0.1 took passes of any lifetime. */
+const PASS_LIFE_MAX_MS = 30 * 86_400_000;
+/** Longer intervals were allowed once. They now mean the longest. */
+const CATCH_UP_INTERVAL_MAX_MS = 20_000;
+
+/** `passes` and `guessDelaysMs` describe a node's only tenant. */
+function singleTenant(json: Json, refuse: Refuse): Translated {
+  const { passes, guessDelaysMs, ...rest } = json;
+  if (passes === undefined && guessDelaysMs === undefined) return { json };
+  if (rest.tenants !== undefined)
+    refuse(
+      [passes === undefined ? 'guessDelaysMs' : 'passes'],
+      'expected either this key or tenants, which replaces it',
+    );
+  if (!isObject(passes)) {
+    refuse(['passes'], 'expected an object');
+    return { json };
+  }
+  const { tenant: name, ...service } = passes;
+  const tenant = { name, accountServices: [{ passLifeMaxMs: PASS_LIFE_MAX_MS, ...service }], guessDelaysMs };
+  const pathOf = (path: Path): Path => {
+    const [top, , key, ...below] = path;
+    if (top !== 'tenants') return path;
+    if (key === 'guessDelaysMs') return [key, ...below];
+    return key === 'name' ? ['passes', 'tenant'] : ['passes', ...below.slice(1)];
+  };
+  return { json: { ...rest, tenants: [tenant] }, pathOf };
+}
+
+/** The people in `tenants[].keys` had both rights that now have a list each. */
+function tenantKeys(json: Json, refuse: Refuse): Translated {
+  if (!Array.isArray(json.tenants)) return { json };
+  const translated = new Set<unknown>();
+  const tenants = json.tenants.map((tenant: unknown, index) => {
+    if (!isObject(tenant) || tenant.keys === undefined) return tenant;
+    const { keys, ...rest } = tenant;
+    if (rest.supportKeys !== undefined || rest.erasureKeys !== undefined)
+      refuse(
+        ['tenants', index, 'keys'],
+        'expected either this key or supportKeys and erasureKeys, which replace it',
+      );
+    translated.add(index);
+    return { ...rest, supportKeys: keys, erasureKeys: keys };
+  });
+  const pathOf = (path: Path): Path =>
+    path[0] === 'tenants' && translated.has(path[1])
+      ? path.map((key) => (key === 'supportKeys' || key === 'erasureKeys' ? 'keys' : key))
+      : path;
+  return { json: { ...json, tenants }, pathOf };
+}
+
+function longCatchUpInterval(json: Json): Translated {
+  const { timing } = json;
+  if (!isObject(timing) || typeof timing.catchUpIntervalMs !== 'number') return { json };
+  return {
+    json: {
+      ...json,
+      timing: { ...timing, catchUpIntervalMs: Math.min(timing.catchUpIntervalMs, CATCH_UP_INTERVAL_MAX_MS) },
+    },
+  };
+}
+
+export function withOldNodeKeys<T extends Listening>(schema: v.Schema<T>): v.Schema<WithProxyCount<T>> {
+  return withProxyCount([singleTenant, tenantKeys, longCatchUpInterval].reduce(translating<T>, schema));
+}

@@ -1,0 +1,93 @@
+/**
+ * Uses this member's share of a registration in the token. A share is sealed to one token of the member. Its
+ * successors open it through a copy (protocol/registration/copy.ts).
+ */
+
+import type { OpenCall, Token } from '#hsm/token';
+import { HoldfastError, type Id } from '#protocol/base';
+import {
+  type CopyBinding,
+  copiesIn,
+  coreOf,
+  type Fleet,
+  type FleetNode,
+  incarnationOf,
+  type Registration,
+  type Signed,
+  type Spare,
+  shareContext,
+  shareIndex,
+} from '#protocol/formats';
+
+/** As in `MemberParts`. */
+interface ShareHolder {
+  readonly fleet: Fleet;
+  readonly self: Id;
+  readonly chain?: Uint8Array | undefined;
+  readonly spare?: () => Spare | undefined;
+  readonly token: Pick<Token, 'open' | 'evaluate'> & Partial<Pick<Token, 'copy'>>;
+}
+
+interface HeldShare {
+  readonly registration: Registration;
+  readonly copies?: readonly Signed[] | undefined;
+}
+
+/** The ways in which the share may open here; none if it is gone. */
+function callsFor(parts: ShareHolder, { registration, copies }: HeldShare): readonly OpenCall[] {
+  const { fleet, self } = parts;
+  const position = shareIndex(fleet, self) - 1;
+  const [sealed, publicShare] = [registration.shares[position], registration.core.publicShares[position]];
+  if (sealed === undefined || publicShare === undefined || 'hash' in sealed) return [];
+  // Clients learn the sealing key of a successor from the statement that names its spare.
+  const node = fleet.nodes[position] as FleetNode;
+  const { sealingKey } = parts.spare?.() ?? node;
+  const context = shareContext(fleet, { ...node, sealingKey }, sealed.ephemeralKey, coreOf(registration));
+  const direct = { sealed, context, publicShare };
+  const incarnation = incarnationOf(parts);
+  if (incarnation === 0) return [direct];
+  const mine = copiesIn(copies).filter((copy) => copy.node === self && copy.recipient === incarnation);
+  // The digest must be this registration's, whatever the copy says: only that binds it.
+  const { digest } = registration;
+  return [...mine.slice(0, COPIES_TRIED).map((copy) => ({ ...direct, copy: { ...copy, digest } })), direct];
+}
+
+/** The predecessor's and the depositor's. A depositor could list more, to keep the token busy. */
+const COPIES_TRIED = 2;
+
+export async function openShare(parts: ShareHolder, held: HeldShare): Promise<boolean> {
+  for (const { sealed, context, publicShare, copy } of callsFor(parts, held))
+    if (await parts.token.open(sealed, context, publicShare, copy)) return true;
+  return false;
+}
+
+/** @throws as `Token.evaluate` */
+export async function evaluateShare(
+  parts: ShareHolder,
+  held: HeldShare,
+  element: Uint8Array,
+): Promise<Uint8Array> {
+  for (const { sealed, context, copy } of callsFor(parts, held)) {
+    try {
+      return await parts.token.evaluate(sealed, context, element, copy);
+    } catch (error) {
+      // With a copy, `malformed` is a point of its depositor.
+      const mayTryNext = copy !== undefined && error instanceof HoldfastError;
+      if (!(mayTryNext && ['share-refused', 'malformed'].includes(error.code))) throw error;
+    }
+  }
+  throw new HoldfastError('share-refused', "this member's share of the registration is gone");
+}
+
+/** @returns the wrapped key of the copy; undefined if the share does not open here */
+export async function copyOwnShare(
+  parts: ShareHolder,
+  held: HeldShare,
+  next: CopyBinding,
+): Promise<Uint8Array | undefined> {
+  for (const call of callsFor(parts, held)) {
+    const wrapped = await parts.token.copy?.(call, next);
+    if (wrapped !== undefined) return wrapped;
+  }
+  return undefined;
+}

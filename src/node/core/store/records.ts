@@ -1,0 +1,403 @@
+/**
+ * The store of a member, over the rows of any database (tables.ts). It seals and opens records, and keeps in
+ * memory what only this process can change: recently used records, what is known of the other members, and
+ * the order of slots.
+ *
+ * Only one process may use a store. Callers keep the calls of a slot in order, so a slot always reads its own
+ * writes.
+ */
+
+import { setImmediate } from 'node:timers/promises';
+import {
+  type Code,
+  equalBytes,
+  fail,
+  fromUtf8,
+  HoldfastError,
+  type Id,
+  idFromBytes,
+  idToBytes,
+  LruCache,
+  utf8,
+} from '#protocol/base';
+import { u64 } from '#protocol/fields';
+import type { Signed } from '#protocol/formats';
+import { type Change, type ChangePage, decodeEvidence, type SlotRecord } from '#protocol/member';
+import { MemoryIndex } from './memory-index.ts';
+import { type Notice, Outbox } from './outbox.ts';
+import { packStatement, unpackStatement } from './packed-statement.ts';
+import { placeIn, proofOf } from './row.ts';
+import { RecordSealer } from './sealed-record.ts';
+import { Sealer, type Tag } from './sealer.ts';
+import type { OnUnreadable, RecordPage, Seen, Store } from './store.ts';
+import type { ChangeRow, MemberRow, Rows, SealedRecord, SlotRow, Write } from './tables.ts';
+
+/**
+ * Number of cached records, about 10 MB. A conversation loads its slot five times, and reading a row costs a
+ * hundred times as much as a hit.
+ */
+const CACHED_MAX = 1024;
+/** Number of names to open before other work gets a turn. It takes a few milliseconds. */
+const NAMES_AT_ONCE = 512;
+
+/**
+ * @param tables closed with the store, and if this fails
+ * @param tag the token's MAC, which derives the keys for sealing
+ * @throws as `read`
+ */
+export async function openRecords(
+  tables: Rows,
+  tag: Tag,
+  onUnreadable: OnUnreadable,
+): Promise<StoreWithOutbox> {
+  try {
+    const records = new Records(tables, await Sealer.by(tag), onUnreadable);
+    await records.read();
+    return records;
+  } catch (error) {
+    await tables.close();
+    throw error;
+  }
+}
+
+export interface StoreWithOutbox extends Store {
+  readonly outbox: Outbox;
+  /**
+   * Reads the rows again, because another server brings them. What this process remembers of other members
+   * stays, and goes back to the rows if they lack it.
+   * @throws `configuration` if another token sealed the rows. The node could read nothing, and would treat
+   *   its memory as lost.
+   */
+  read(): Promise<void>;
+}
+
+/** What is known of another member. */
+interface Known {
+  readonly sequence: bigint;
+  readonly by?: Signed;
+  readonly cursor: number;
+}
+
+const UNKNOWN: Known = { sequence: 0n, cursor: 0 };
+
+class Records implements StoreWithOutbox {
+  readonly outbox: Outbox;
+  readonly #tables: Rows;
+  readonly #sealer: Sealer;
+  readonly #records: RecordSealer;
+  readonly #onUnreadable: OnUnreadable;
+  #index = new MemoryIndex();
+  /** Set as soon as somebody asked for an inventory. From then on, new slots go into the index. */
+  #indexed: Promise<void> | undefined;
+  /** Set as soon as somebody asked for the accounts of a tenant. From then on, new accounts are added. */
+  #counted: Promise<Map<string, number>> | undefined;
+  /** The result of `#counted`, once all records are read. */
+  #accounts: ReadonlyMap<string, number> | undefined;
+  /** The highest cursor that was given to a slot. */
+  #latest = 0;
+  /** Cache of recently used records. A slot that is being read has a promise here. */
+  #cache = new LruCache<Id, SlotRecord | Promise<SlotRecord | undefined>>(CACHED_MAX);
+  /** The latest changes by their cursors. Each peer reads them within seconds. */
+  #recent = new LruCache<number, Change>(CACHED_MAX);
+  #members = new Map<Id, Known>();
+
+  constructor(tables: Rows, sealer: Sealer, onUnreadable: OnUnreadable) {
+    this.#tables = tables;
+    this.#sealer = sealer;
+    this.#records = new RecordSealer(sealer);
+    this.outbox = new Outbox(tables, sealer);
+    this.#onUnreadable = onUnreadable;
+  }
+
+  async read(): Promise<void> {
+    const [mark, known] = [this.#sealer.seal('store', new Uint8Array()), await this.#tables.mark()];
+    if (known === undefined) await this.#tables.write([{ kind: 'mark', mark }]);
+    else if (!equalBytes(known, mark))
+      fail(
+        'configuration',
+        "the store was sealed by another token: this is another node's store, or another node's token",
+      );
+    this.#index.close();
+    this.#index = new MemoryIndex();
+    this.#cache = new LruCache(CACHED_MAX);
+    this.#recent = new LruCache(CACHED_MAX);
+    this.#indexed = this.#counted = this.#accounts = undefined;
+    this.#latest = await this.#tables.latest();
+    for await (const row of await this.#tables.due()) {
+      const slot = this.#slotOf(row.name);
+      if (slot !== undefined)
+        this.#readable(slot, () => this.#index.setDue(slot, Number(this.#open('due', slot, row.due))));
+    }
+    await this.#readMembers();
+    await this.outbox.read();
+  }
+
+  async #readMembers(): Promise<void> {
+    const rows = await this.#tables.members();
+    const stored = new Map(rows.map((row) => [idFromBytes(row.node), this.#knownOf(row)]));
+    const newer = [...this.#members].flatMap(([node, { sequence, by }]) =>
+      by !== undefined && sequence > (stored.get(node)?.sequence ?? 0n) ? [{ node, sequence, by }] : [],
+    );
+    for (const { node, ...seen } of newer)
+      stored.set(node, { ...seen, cursor: stored.get(node)?.cursor ?? 0 });
+    this.#members = stored;
+    if (newer.length > 0) await this.#tables.write(newer.map((one) => this.#rowOf(one)));
+  }
+
+  get answers(): boolean {
+    return this.#tables.isCurrent;
+  }
+
+  get isFull(): boolean {
+    return this.#tables.isFull;
+  }
+
+  #requireCurrent(): void {
+    if (!this.#tables.isCurrent) fail('store-unavailable', 'the database of the store does not answer');
+  }
+
+  async load(slot: Id): Promise<SlotRecord | undefined> {
+    this.#requireCurrent();
+    const cached = this.#cache.find(slot);
+    if (cached !== undefined) return cached;
+    const read = this.#read(slot);
+    this.#cache.keep(slot, read);
+    // Cache only records that exist. A write that came meanwhile has replaced this promise.
+    const settle = (record?: SlotRecord) =>
+      this.#cache.find(slot) === read && (record ? this.#cache.keep(slot, record) : this.#cache.drop(slot));
+    read.then(settle, () => settle());
+    return read;
+  }
+
+  async save(slot: Id, record: SlotRecord, dueMs?: number, notice?: Notice): Promise<void> {
+    const { tenant, way } = record.place;
+    // Wait until a running count has read its last record, so that no account is counted twice.
+    const counted = way.kind === 'passcode' && (await this.#counted);
+    const isNew = counted && (await this.load(slot)) === undefined;
+    const cached = this.#cache.find(slot);
+    const stored = cached instanceof Promise ? undefined : cached;
+    const sealed = this.#records.seal(slot, record, stored);
+    const keepsProof =
+      sealed.guesses && record.attempt === stored?.attempt && record.confirmation === stored?.confirmation;
+    this.#latest += 1;
+    const row: SlotRow = {
+      name: this.#sealer.nameOf(slot),
+      ...sealed,
+      changed: keepsProof ? 0 : this.#latest,
+      due: dueMs === undefined ? null : this.#sealer.seal(`due ${slot}`, utf8(`${dueMs}`)),
+    };
+    this.#cache.drop(slot);
+    const queued = notice && this.outbox.add(notice);
+    await this.#tables.write([{ kind: 'slot', ...row }, ...(queued ? [queued.write] : [])]);
+    queued?.written();
+    this.#cache.keep(slot, record);
+    if (!keepsProof) this.#recent.keep(row.changed, { cursor: row.changed, slot, proof: proofOf(record) });
+    if (isNew) counted.set(tenant, (counted.get(tenant) ?? 0) + 1);
+    this.#index.setDue(slot, dueMs);
+    if (this.#indexed !== undefined) this.#index.add([slot]);
+  }
+
+  async #read(slot: Id): Promise<SlotRecord | undefined> {
+    const [row] = await this.#tables.slots([this.#sealer.nameOf(slot)]);
+    return row && this.#recordIn(row, slot);
+  }
+
+  #recordIn(row: SealedRecord, slot: Id): SlotRecord | undefined {
+    return this.#readable(slot, () => this.#records.open(slot, row));
+  }
+
+  async changesAfter(cursor: number, limit: number): Promise<ChangePage> {
+    // Read the head first, so that the second query sees everything up to it.
+    const head = await this.#tables.latest();
+    const rows = await this.#tables.changes(cursor, limit);
+    const next = rows.at(-1)?.changed ?? cursor;
+    const changes = rows.map((row) => this.#recentChange(row));
+    // Not from the cache of records, which may be older than the cursor while a write is under way.
+    const missing = rows.filter((_, i) => changes[i] === undefined);
+    const records = await this.#tables.slots(missing.map(({ name }) => name));
+    changes.push(...missing.map((row, i) => this.#storedChange(row, records[i])));
+    return {
+      // A row with only this member's own votes has nothing to tell others.
+      changes: changes
+        .flatMap((one) => (one && Object.keys(one.proof).length > 0 ? one : []))
+        .sort((a, b) => a.cursor - b.cursor),
+      next,
+      head: Math.max(head, next === cursor ? head : next),
+    };
+  }
+
+  async recordsAfter(after: Id | undefined, limit: number): Promise<RecordPage> {
+    this.#indexed ??= this.#indexAll().catch((error) => {
+      this.#indexed = undefined;
+      throw error;
+    });
+    await this.#indexed;
+    const slots = this.#index.slotsAfter(after, limit);
+    const rows = await this.#tables.slots(slots.map((slot) => this.#sealer.nameOf(slot)));
+    const records = slots.flatMap((slot, i) => {
+      const row = rows[i];
+      const record = row && this.#recordIn(row, slot);
+      return record === undefined ? [] : [{ slot, record }];
+    });
+    const last = slots.length === limit ? slots.at(-1) : undefined;
+    return { records, ...(last && { next: last }) };
+  }
+
+  /**
+   * Rows are ordered by their sealed names, and this order differs between nodes. So their slots are sorted
+   * here.
+   */
+  async #indexAll(): Promise<void> {
+    for await (const names of this.#names())
+      this.#index.add(names.flatMap((name) => this.#slotOf(name) ?? []));
+  }
+
+  /** Returns the names of all rows, many at a time. */
+  async *#names(): AsyncGenerator<readonly Uint8Array[]> {
+    let after: Uint8Array | undefined = new Uint8Array();
+    while (after !== undefined) {
+      const names = await this.#tables.names(after, NAMES_AT_ONCE);
+      yield names;
+      after = names.length < NAMES_AT_ONCE ? undefined : names.at(-1);
+      await setImmediate();
+    }
+  }
+
+  async accounts(tenant: string): Promise<number> {
+    this.#counted ??= this.#countAccounts().catch((error) => {
+      this.#counted = undefined;
+      throw error;
+    });
+    return (await this.#counted).get(tenant) ?? 0;
+  }
+
+  async #countAccounts(): Promise<Map<string, number>> {
+    const accounts = new Map<string, number>();
+    for await (const names of this.#names()) {
+      const rows = await this.#tables.slots(names);
+      for (const [i, name] of names.entries()) {
+        const [slot, own] = [this.#slotOf(name), rows[i]?.own];
+        const place = slot && own && this.#readable(slot, () => placeIn(this.#open('own', slot, own)));
+        if (place?.way.kind === 'passcode') accounts.set(place.tenant, (accounts.get(place.tenant) ?? 0) + 1);
+      }
+    }
+    this.#accounts = accounts;
+    return accounts;
+  }
+
+  async seen(node: Id): Promise<bigint> {
+    this.#requireCurrent();
+    return this.#known(node).sequence;
+  }
+
+  async saw(evidence: readonly Seen[]): Promise<void> {
+    const newer = evidence.filter(({ node, sequence }) => sequence > this.#known(node).sequence);
+    if (newer.length === 0) return;
+    await this.#tables.write(newer.map((one) => this.#rowOf(one)));
+    // Only when the data is durable, because callers act on it.
+    for (const { node, sequence, by } of newer) {
+      const known = this.#known(node);
+      if (sequence > known.sequence) this.#members.set(node, { ...known, sequence, by });
+    }
+  }
+
+  async memory(): Promise<readonly Signed[]> {
+    this.#requireCurrent();
+    return [...this.#members.values()].flatMap(({ by }) => by ?? []);
+  }
+
+  async cursor(peer: Id): Promise<number> {
+    return this.#known(peer).cursor;
+  }
+
+  async keepCursor(peer: Id, cursor: number): Promise<void> {
+    await this.#tables.write([{ kind: 'cursor', node: idToBytes(peer), cursor }]);
+    this.#members.set(peer, { ...this.#known(peer), cursor });
+  }
+
+  bundle(): Promise<string | undefined> {
+    return this.#tables.bundle();
+  }
+
+  keepBundle(text: string): Promise<void> {
+    return this.#tables.write([{ kind: 'bundle', bundle: text }]);
+  }
+
+  async due(nowMs: number, limit: number): Promise<readonly Id[]> {
+    return this.#index.due(nowMs, limit);
+  }
+
+  async nextDueMs(): Promise<number | undefined> {
+    return this.#index.waiting.nextMs;
+  }
+
+  async postpone(slot: Id, dueMs: number): Promise<void> {
+    this.#index.postpone(slot, dueMs);
+  }
+
+  async counts(): Promise<{ slots: number; due: number }> {
+    const accounts = this.#accounts;
+    return { slots: await this.#tables.count(), due: this.#index.waiting.due, ...(accounts && { accounts }) };
+  }
+
+  async close(): Promise<void> {
+    await this.#tables.close();
+    this.#index.close();
+  }
+
+  /** Callers only ask for nodes of the fleet, so the map stays small. */
+  #known(node: Id): Known {
+    return this.#members.get(node) ?? UNKNOWN;
+  }
+
+  #rowOf({ node, sequence, by }: Seen): Write {
+    // Sealed because a vote names its slot.
+    const signed = this.#sealer.seal(`signed ${node}`, packStatement(by));
+    return { kind: 'saw', node: idToBytes(node), sequence: u64.write(sequence), signed };
+  }
+
+  /**
+   * Takes the sequence from the sealed statement, because its column is in clear. (Attack: the server names a
+   * huge one, and this member remembers no further vote of that node.)
+   */
+  #knownOf({ node, signed, cursor }: MemberRow): Known {
+    const seen =
+      signed &&
+      this.#readable(undefined, () =>
+        decodeEvidence(unpackStatement(this.#sealer.open(`signed ${idFromBytes(node)}`, signed))),
+      );
+    return seen ? { sequence: seen.sequence, by: seen.by, cursor } : { sequence: 0n, cursor };
+  }
+
+  #recentChange({ name, changed }: ChangeRow): Change | undefined {
+    const recent = this.#recent.find(changed);
+    return recent && equalBytes(this.#sealer.nameOf(recent.slot), name) ? recent : undefined;
+  }
+
+  #storedChange({ name, changed }: ChangeRow, row: SealedRecord | undefined): Change | undefined {
+    const slot = this.#slotOf(name);
+    const proof = slot && row && this.#readable(slot, () => this.#records.openProof(slot, row));
+    return slot && proof && { cursor: changed, slot, proof };
+  }
+
+  #slotOf(name: Uint8Array): Id | undefined {
+    return this.#readable(undefined, () => this.#sealer.slotOf(name));
+  }
+
+  /** @throws `malformed` */
+  #open(column: string, slot: Id, sealed: Uint8Array | null): string {
+    return fromUtf8(this.#sealer.open(`${column} ${slot}`, sealed ?? new Uint8Array()));
+  }
+
+  /** Handles damaged or forged rows. They must cost the slot a catch-up, and never stop the process. */
+  #readable<T>(slot: Id | undefined, parse: () => T): T | undefined {
+    try {
+      return parse();
+    } catch (error) {
+      const code: Code | undefined = error instanceof HoldfastError ? error.code : undefined;
+      if (code !== 'malformed' && code !== 'too-large') throw error;
+      this.#onUnreadable(slot, (error as HoldfastError).message);
+      return undefined;
+    }
+  }
+}

@@ -1,0 +1,76 @@
+/**
+ * Copies this member's shares for its spare. It follows the store's change feed with two cursors: one from the
+ * head, so that new registrations are copied within seconds, and one from the start, for all older ones. A
+ * restart reads the feed again, and calls the token only for shares that have no copy yet.
+ */
+import { equalBytes, type Id } from '#protocol/base';
+import { copiesIn, registrationOf, type Spare } from '#protocol/formats';
+import { keepOwnCopy, type Proof } from '#protocol/member';
+import type { Driver, MemberParts } from '../driver.ts';
+import { copyOwnShare } from '../own-shares.ts';
+import type { Turn } from './tasks.ts';
+
+const PAGE = 48;
+/** The task makes one call to the token at a time. With these pauses it copies at most 200 shares a second. */
+const PAUSE_MS = { page: 20, copy: 5 };
+
+/** @param intervalMs how often to look for new registrations */
+export function copiesTask(parts: MemberParts, driver: Driver, intervalMs: number): Turn {
+  const { store, logEvent } = parts;
+  let recent: number | undefined;
+  let backlog: { readonly cursor: number; readonly end: number } | undefined;
+  let made = 0;
+
+  /** If it throws, the cursor stays, and the page is read again. */
+  const copyPage = async (spare: Spare, after: number, stop: AbortSignal) => {
+    const { changes, next, head } = await store.changesAfter(after, PAGE);
+    for (const { slot, proof } of changes) {
+      stop.throwIfAborted();
+      if (needsCopy(proof, spare) && (await copy(parts, driver, spare, slot))) made += 1;
+    }
+    return { next, hasMore: next > after && next < head };
+  };
+
+  return async (stop) => {
+    const spare = parts.spare?.();
+    if (spare === undefined) return intervalMs;
+    if (recent === undefined) {
+      recent = (await store.changesAfter(0, 1)).head;
+      backlog = { cursor: 0, end: recent };
+    }
+    const before = made;
+    const { next, hasMore } = await copyPage(spare, recent, stop);
+    recent = next;
+    if (!hasMore && backlog !== undefined) {
+      const page = await copyPage(spare, backlog.cursor, stop);
+      backlog = page.hasMore && page.next < backlog.end ? { ...backlog, cursor: page.next } : undefined;
+      if (backlog === undefined) logEvent('copies-current', { made });
+    }
+    return hasMore || backlog !== undefined ? PAUSE_MS.page + PAUSE_MS.copy * (made - before) : intervalMs;
+  };
+}
+
+/** A depositor's copy is not enough, because nobody has tried it. */
+function needsCopy({ standing, copies }: Proof, { signer, spareSealingKey }: Spare): boolean {
+  return (
+    standing !== undefined &&
+    !copiesIn(copies).some(
+      ({ byMember, node, to }) => byMember && node === signer && equalBytes(to, spareSealingKey),
+    )
+  );
+}
+
+async function copy(parts: MemberParts, driver: Driver, spare: Spare, slot: Id): Promise<boolean> {
+  const record = await driver.load(slot);
+  if (record?.standing === undefined || !needsCopy(record, spare)) return false;
+  const registration = registrationOf(record.standing, parts.fleet);
+  const { generation, digest } = registration;
+  const keys = { from: spare.sealingKey, to: spare.spareSealingKey };
+  const held = { registration, copies: record.copies };
+  const wrapped = await copyOwnShare(parts, held, { ...keys, node: parts.self, digest });
+  if (wrapped === undefined) return false;
+  const { incarnation } = spare;
+  return driver.run([slot], (member) =>
+    keepOwnCopy(member, { slot, generation, digest, incarnation, ...keys, wrapped }),
+  );
+}

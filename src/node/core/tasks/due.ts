@@ -1,0 +1,101 @@
+/**
+ * Looks at slots that are due (core/due-slots.ts). The store only says where to look. Locks and erasures
+ * depend on the token's counters and on certificates.
+ */
+
+import type { Id } from '#protocol/base';
+import { decodeMessage, type SlotAddress, slotId } from '#protocol/formats';
+import type { Driver, MemberParts } from '../driver.ts';
+import { MACHINES } from '../machines.ts';
+import type { ServerPort } from '../ports.ts';
+
+export interface DueOptions {
+  /** How often to look if nothing wakes the task. */
+  readonly intervalMs: number;
+  /** How long to wait after a failed lock, when too few members were up. */
+  readonly retryMs: number;
+
+  /** Adds jitter to a time, so that members do not all ask at once. */
+  readonly vary: (ms: number) => number;
+}
+
+type Locking = Pick<ServerPort, 'seekLock' | 'push'>;
+
+/** Maximum number of slots in one turn. */
+const BATCH = 16;
+
+/** @returns a turn for `startLoop` */
+export function dueTask(
+  parts: MemberParts,
+  driver: Driver,
+  server: Locking,
+  options: DueOptions,
+): (stop: AbortSignal) => Promise<number> {
+  const { store, clock } = parts;
+  return async (stop) => {
+    const slots = await store.due(clock(), BATCH);
+    for (const slot of slots) {
+      if (stop.aborted) break;
+      // Postpone a slot that failed, so that it does not block the others.
+      if (!(await handle(parts, driver, server, slot)))
+        await store.postpone(slot, clock() + options.vary(options.retryMs));
+    }
+    if (slots.length === BATCH) return 0;
+    const next = await store.nextDueMs();
+    return Math.max(
+      0,
+      Math.min(options.vary(options.intervalMs), next === undefined ? Infinity : next - clock()),
+    );
+  };
+}
+
+/** @returns whether the slot needs nothing more now: its record was saved, or it is due later */
+async function handle(parts: MemberParts, driver: Driver, server: Locking, slot: Id): Promise<boolean> {
+  const { machines = MACHINES, logEvent } = parts;
+  const record = await driver.load(slot);
+  const action = await driver.dueAction(slot);
+  if (record === undefined || action === undefined) return false;
+  const { place } = record;
+  // If the wall clock was set forward, the slot may not really be due.
+  if (action.what !== 'lock' && action.atMs > parts.clock()) {
+    await parts.store.postpone(slot, action.atMs);
+    return true;
+  }
+  switch (action.what) {
+    case 'note':
+      return driver.note(slot);
+    case 'forget':
+      return driver.forget(slot);
+    case 'erase': {
+      const erased = await driver.run([slot], (member) => machines.erase(member, place));
+      if (erased) logEvent('erased', { slot });
+      return erased;
+    }
+    case 'lock':
+      return lock(parts, driver, server, place);
+  }
+}
+
+async function lock(
+  parts: MemberParts,
+  driver: Driver,
+  server: Locking,
+  place: SlotAddress,
+): Promise<boolean> {
+  const { logEvent, machines = MACHINES } = parts;
+  const slot = slotId(place);
+  const certificate = await server.seekLock(place);
+  // The server could bring the lock of another slot, which the driver would not hold.
+  const fits = certificate?.every(({ bytes }) => decodeMessage('node/lock-statement', bytes).slot === slot);
+  if (
+    !(certificate && fits && (await driver.run([slot], (member) => machines.learnLock(member, certificate))))
+  ) {
+    // Members seek a lock at the same time. Another one may have brought its certificate meanwhile.
+    if ((await driver.load(slot))?.lock !== undefined) return true;
+    logEvent('lock-postponed', { slot });
+    return false;
+  }
+  logEvent('locked', { slot });
+  await server.push(slot);
+  return true;
+}

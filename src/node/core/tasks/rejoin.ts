@@ -1,0 +1,196 @@
+/**
+ * After its start this member asks the others whether its token was rolled back
+ * (quorum/coordinator/rejoin.ts). It does not vote until it knows. A token of class `device` keeps its
+ * counters in the HSM and votes at once. It asks all the same, because HSMs can be restored too.
+ *
+ * In quarantine, generations count as new from this start on, and not from the beginning of the quarantine.
+ * The store could not prove that what it remembers belongs to this quarantine and not to an earlier one.
+ */
+
+import type { Id, Random } from '#protocol/base';
+import { INCARNATION_SHIFT } from '#protocol/formats';
+import {
+  type CoordinatorMachine,
+  helloNonce,
+  type Membership,
+  mergeEvidence,
+  type Replies,
+  signStatement,
+} from '#protocol/member';
+import type { Driver, MemberParts } from '../driver.ts';
+import { MACHINES } from '../machines.ts';
+import type { ServerPort } from '../ports.ts';
+import type { Readmission } from '../readmission.ts';
+import type { Resync } from './resync.ts';
+import type { Turn } from './tasks.ts';
+
+export interface RejoinTaskOptions {
+  readonly intervalMs: number;
+
+  readonly random: Random;
+  /** How many others must vouch. */
+  readonly answers: number;
+  /** Returns the readmission in the fleet entry in force, if any. */
+  readonly readmission: () => Readmission | undefined;
+  /** The measurement of the running code. Peers compare it, but nothing depends on it. */
+  readonly measurement: Id;
+  /**
+   * Called before others hear of a start, and before this member votes. It syncs the token's files, so that a
+   * power cut does not erase the record of the start.
+   */
+  readonly syncToken: () => void;
+  /** Without it, only a readmission ends a quarantine. */
+  readonly resync?: Resync | undefined;
+}
+
+export function firstMembership(tokenClass: 'device' | 'host', quarantined: boolean): Membership {
+  return tokenClass === 'device' && !quarantined ? 'full' : 'none';
+}
+
+/** @returns a turn for `startLoop` */
+export function rejoinTask(
+  parts: MemberParts,
+  driver: Driver,
+  server: Pick<ServerPort, 'greet'>,
+  options: RejoinTaskOptions,
+): Turn {
+  const { fleet, self, token, store, verify, clock, logEvent, machines = MACHINES } = parts;
+  const { foundSequence, vouchedSequence } = token.counters;
+  const votesAtOnce = driver.membership === 'full';
+  // If the token votes from the start, others see its commits before anybody vouches for it.
+  let found = votesAtOnce ? foundSequence : vouchedSequence;
+  let { sequence: started } = token.counters;
+  let synced: bigint | undefined;
+  /** Ranges of sequences from earlier starts of this process. A lost start is followed by another one. */
+  const earlierStarts: { readonly from: bigint; readonly to: bigint }[] = [];
+  const isOwn = (sequence: bigint) =>
+    (started <= sequence && sequence <= token.counters.sequence) ||
+    earlierStarts.some(({ from, to }) => from <= sequence && sequence <= to);
+  const restart = async (above: bigint) => {
+    earlierStarts.push({ from: started, to: token.counters.sequence });
+    started = await token.counters.restart(above);
+  };
+  /**
+   * Syncs before the first vote. A repeated vote commits nothing, so after a power cut it would look
+   * forgotten.
+   */
+  const vouch = async () => {
+    await token.counters.vouch();
+    options.syncToken();
+  };
+  const newSince = new Map<Id, bigint>();
+  /**
+   * The number of answers that was last logged, so that a member that waits for hours reports it only once.
+   */
+  let answered: number | undefined;
+  const others = fleet.nodes.length - 1;
+  /**
+   * Whether a readmission is new to this member. It counts once for each entry. A rollback that is found
+   * later counts as usual.
+   */
+  const isNew = (readmission: Readmission | undefined) =>
+    readmission?.self === true && readmission.entry > token.counters.readmitted;
+  const helloFields = () => {
+    if (synced !== started) options.syncToken();
+    synced = started;
+    return { found, started, readmitted: token.counters.readmitted, measurement: options.measurement };
+  };
+  let isResynced = false;
+  const inQuarantine: Turn = async (stop) => {
+    if (options.resync === undefined) return options.intervalMs;
+    isResynced ||= await options.resync.turn(helloFields(), stop);
+    if (!isResynced) return options.intervalMs;
+    // First, or after a crash the votes that this token had forgotten would quarantine it again.
+    await token.counters.vouch();
+    await token.counters.endQuarantine();
+    options.syncToken();
+    driver.membership = 'full';
+    logEvent('resynced', { reported: others - options.resync.obstacles.size });
+    return undefined;
+  };
+  return async (stop) => {
+    // A resynchronisation also needs enough answers to one and the same hello.
+    const hasHeardAll = newSince.size === others && (driver.merged || options.resync === undefined);
+    if (isResynced || (token.counters.quarantined && hasHeardAll && !isNew(options.readmission())))
+      return inQuarantine(stop);
+    const fields = { ...helloFields(), nonce: helloNonce(options.random(32)) };
+    const hello = await driver.run([], (member) => signStatement(member, 'node/hello', fields));
+    const asking = { self, hello, memory: await store.memory(), answers: options.answers, isOwn };
+    // Attack: the server has this member answer its own hello, and vouch for itself.
+    const answers = (await server.greet(hello, asking.memory)).filter(({ node }) => node !== self);
+    const verdict = replay(
+      machines.rejoin(fleet, verify, asking, { startMs: 0, lingerMs: 0, limitMs: 0 }),
+      answers,
+    );
+    const latest = 'above' in verdict ? (verdict.above ?? 0n) : 0n;
+    if (latest >> INCARNATION_SHIFT > started >> INCARNATION_SHIFT) {
+      driver.membership = 'none';
+      logEvent('replaced', { by: Number(latest >> INCARNATION_SHIFT) });
+      return undefined;
+    }
+    // Take in what the others remember before this member vouches for anybody, because its own store may have
+    // lost it.
+    await driver.run([], (member) => mergeEvidence(member, verdict.memory));
+    driver.merged ||= verdict.newSince.size >= options.answers;
+    // The token may have forgotten a readmission that it used. (Attack: somebody rolls it back to before
+    // that, and it is excused again and again.)
+    await token.counters.readmit(verdict.readmitted, false);
+    const readmission = options.readmission();
+    const isFound = verdict.kind === 'rolled-back' || token.counters.quarantined;
+    const mayReturn = readmission?.self && (!isFound || isNew(readmission));
+    if (mayReturn && verdict.newSince.size >= others - readmission.othersAbsent) {
+      const above = 'above' in verdict ? verdict.above : undefined;
+      if (readmission.entry > token.counters.readmitted || above !== undefined) {
+        await token.counters.readmit(readmission.entry, true);
+        // Begin a new start and tell the others before voting. If they have heard of a later start than the
+        // token knows, they would refuse votes from before it.
+        await restart(above ?? token.counters.sequence);
+        await token.counters.vouch();
+        found = token.counters.sequence;
+        return 0;
+      }
+      await vouch();
+      if (driver.membership !== 'full')
+        logEvent('readmitted', { entry: readmission.entry, answered: verdict.newSince.size });
+      driver.membership = 'full';
+      // Continue asking until this member may vouch for others. A lost member may come back and need it.
+      return driver.merged ? undefined : options.intervalMs;
+    }
+    if (verdict.kind === 'rolled-back' && !token.counters.quarantined) {
+      await token.counters.quarantine();
+      logEvent('rolled-back', { found: `${found}`, vote: `${verdict.vote.sequence}` });
+    }
+    // Otherwise others would refuse its votes, even on new generations (rule 2).
+    if ('above' in verdict && verdict.above !== undefined) {
+      await restart(verdict.above);
+      driver.startLostMs = clock();
+      logEvent('start-lost', { above: `${verdict.above}` });
+      if (verdict.kind === 'start-lost') return 0;
+    }
+    if (token.counters.quarantined) {
+      // Only the first answer of each member counts. Later ones would make fewer generations new.
+      for (const [node, sequence] of verdict.newSince) if (!newSince.has(node)) newSince.set(node, sequence);
+      driver.membership = { newSince: new Map(newSince) };
+      return options.resync ? inQuarantine(stop) : options.intervalMs;
+    }
+    if (verdict.kind === 'rejoined') {
+      await vouch();
+      driver.membership = 'full';
+      logEvent('rejoined', { answered: verdict.newSince.size });
+      return undefined;
+    }
+    if (driver.membership === 'full' && !votesAtOnce) return driver.merged ? undefined : options.intervalMs;
+    if (answered !== verdict.newSince.size) logEvent('rejoin-undecided', { answered: verdict.newSince.size });
+    answered = verdict.newSince.size;
+    return options.intervalMs;
+  };
+}
+
+/** Runs a machine over replies that the server has collected already. */
+function replay<T>(machine: CoordinatorMachine<T>, replies: Replies['said']): T {
+  const arrivals = replies.map(({ node, signed }) => ({ from: node, reply: signed }));
+  let step = machine.next();
+  while (!step.done)
+    step = machine.next(step.value.kind === 'next' ? { arrival: arrivals.shift(), now: 0 } : undefined);
+  return step.value;
+}

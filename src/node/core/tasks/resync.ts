@@ -1,0 +1,165 @@
+/**
+ * Raises the counters of a token in quarantine to what the lists of n-q+1 or more full voters demand
+ * (docs/spec/resync.md). Counters only rise, so a run may end at any step and begin again. tasks/rejoin.ts
+ * calls it, and ends the quarantine afterwards.
+ */
+import type { Id, Random } from '#protocol/base';
+import { type Message, type Signed, weakQuorum } from '#protocol/formats';
+import {
+  epochOf,
+  lacksProof,
+  mergeHeads,
+  type Obstacle,
+  type Page,
+  plausible,
+  resyncNonce,
+  signStatement,
+  type Target,
+  verifyPage,
+} from '#protocol/member';
+import type { Driver, MemberParts } from '../driver.ts';
+import { MACHINES } from '../machines.ts';
+import type { ServerPort } from '../ports.ts';
+
+/**
+ * For how many turns to wait for further lists once there are enough: each one takes influence from a liar.
+ * A peer that is at work gets longer than one that does not answer.
+ */
+const PATIENCE = { atWork: 40, silent: 2 };
+const TRIES_PER_PAGE = 3;
+const SLOTS_AT_ONCE = 64;
+
+export type HelloFields = Omit<Message<'node/hello'>, 'fleet' | 'signer' | 'nonce'>;
+
+interface Request {
+  readonly hello: Signed;
+  readonly nonce: Uint8Array;
+  readonly started: bigint;
+  /** Turns since there were enough lists. */
+  waited: number;
+}
+
+/** A list that is being read. */
+interface Cursor extends Page {
+  /** The index of the next entry. */
+  at: number;
+}
+
+export class Resync {
+  /** Why there is no list of a peer. */
+  readonly obstacles = new Map<Id, Obstacle>();
+  readonly #parts: MemberParts & { readonly server: Pick<ServerPort, 'counters' | 'pull'> };
+  readonly #driver: Driver;
+  readonly #random: Random;
+  #request: Request | undefined;
+
+  constructor(
+    parts: MemberParts & { readonly server: Pick<ServerPort, 'counters' | 'pull'> },
+    driver: Driver,
+    random: Random,
+  ) {
+    this.#parts = parts;
+    this.#driver = driver;
+    this.#random = random;
+  }
+
+  /** @returns true when the token has all that a full voter needs */
+  async turn(fields: HelloFields, stop: AbortSignal): Promise<boolean> {
+    const { fleet, self, token } = this.#parts;
+    const request = await this.#requestFor(fields);
+    const others = fleet.nodes.map(({ id }) => id).filter((id) => id !== self);
+    const first = (await Promise.all(others.map((peer) => this.#fetch(request, peer)))).flatMap(
+      (it) => it ?? [],
+    );
+    // Until enough others have answered a hello, this start may not be above all earlier ones.
+    if (first.length < weakQuorum(fleet) || !this.#driver.merged) return false;
+    const isAtWork = [...this.obstacles.values()].some((it) => it === 'preparing' || it === 'catching-up');
+    request.waited += 1;
+    if (first.length < others.length && request.waited <= PATIENCE[isAtWork ? 'atWork' : 'silent'])
+      return false;
+    const lists = await this.#merge(request, plausible(fleet, first), stop);
+    if (lists === undefined) return false;
+    const { floor, fences, readmitted } = mergeHeads(
+      fleet,
+      lists.map(({ head }) => head),
+    );
+    const byNode = new Map(fleet.nodes.map(({ id }, i) => [id, fences[i] ?? 0]));
+    await this.#driver.limits.raise({ floor, fences: byNode.set(self, epochOf(request.started)) });
+    await token.counters.readmit(readmitted, false);
+    // A machine that began before does not know the floor.
+    await this.#driver.locks.drain();
+    return true;
+  }
+
+  async #requestFor(fields: HelloFields): Promise<Request> {
+    if (this.#request?.started === fields.started) return this.#request;
+    const nonce = resyncNonce(this.#random(32));
+    const hello = await this.#driver.run([], (member) =>
+      signStatement(member, 'node/hello', { ...fields, nonce }),
+    );
+    this.#request = { hello, nonce, started: fields.started, waited: 0 };
+    return this.#request;
+  }
+
+  /** Fetches the first page of a peer's list, or the one after `before`. */
+  async #fetch({ hello, nonce }: Request, peer: Id, before?: Page): Promise<Cursor | undefined> {
+    const reply = await this.#parts.server.counters(peer, hello, before ? before.head.page + 1 : 0);
+    const page =
+      'obstacle' in reply ? undefined : verifyPage(this.#parts, { from: peer, nonce }, reply, before);
+    if (page !== undefined) {
+      this.obstacles.delete(peer);
+      return { ...page, at: 0 };
+    }
+    const why = 'obstacle' in reply ? reply.obstacle : 'invalid';
+    if (this.obstacles.get(peer) !== why) this.#parts.logEvent('resync-waits', { peer, why });
+    this.obstacles.set(peer, why);
+    return undefined;
+  }
+
+  /**
+   * Reads the lists side by side, and raises each slot. A list that breaks off is left out from there on:
+   * any n-q+1 suffice for a slot.
+   * @returns the lists that were read to their ends; undefined if they are too few
+   */
+  async #merge(request: Request, first: readonly Cursor[], stop: AbortSignal): Promise<Cursor[] | undefined> {
+    const { fleet, machines = MACHINES } = this.#parts;
+    const { readmitted } = mergeHeads(
+      fleet,
+      first.map(({ head }) => head),
+    );
+    let lists = [...first];
+    while (lists.length >= weakQuorum(fleet) && !stop.aborted) {
+      const targets: Target[] = [];
+      while (targets.length < SLOTS_AT_ONCE && !lists.some(needsPage)) {
+        const [slot] = lists.flatMap(({ entries, at }) => entries[at]?.slot ?? []).sort();
+        if (slot === undefined) break;
+        const reports = lists.map((list) => ({
+          floor: list.head.floor,
+          entry: list.entries[list.at]?.slot === slot ? list.entries[list.at++] : undefined,
+        }));
+        targets.push(machines.mergeSlot(fleet, slot, reports));
+      }
+      if (targets.length === 0) return lists;
+      await Promise.all(targets.map((target) => this.#raise(target, readmitted)));
+      lists = (await Promise.all(lists.map((list) => this.#refill(request, list)))).flatMap((it) => it ?? []);
+    }
+    return undefined;
+  }
+
+  async #refill(request: Request, list: Cursor): Promise<Cursor | undefined> {
+    let next = needsPage(list) ? undefined : list;
+    for (let tries = 0; next === undefined && tries < TRIES_PER_PAGE; tries += 1)
+      next = await this.#fetch(request, list.head.signer, list);
+    return next;
+  }
+
+  async #raise(target: Target, readmitted: number): Promise<void> {
+    const { server, machines = MACHINES } = this.#parts;
+    const { slot } = target;
+    if (await this.#driver.run([slot], (member) => lacksProof(member, target))) await server.pull(slot);
+    await this.#driver.run([slot], () => machines.raiseSlot(target, readmitted));
+  }
+}
+
+const needsPage = ({ head, entries, at }: Cursor): boolean =>
+  at === entries.length && head.page + 1 < head.pages;

@@ -1,0 +1,217 @@
+/** A node's tenants: who logs their people in, and what each decides for its accounts. */
+
+import { count, documented, word } from '#platform/system';
+import { fromBase64url } from '#protocol/base';
+import { decodePoint } from '#protocol/formats';
+import type { TenantRules } from '#protocol/member';
+import * as v from '#protocol/schema';
+
+/** An https URL, or an http URL of this machine. */
+const httpsUrl = v.pipe(
+  v.httpUrl(),
+  v.check((text) => {
+    const { protocol, hostname } = URL.parse(text) ?? { protocol: '', hostname: '' };
+    return protocol === 'https:' || ['localhost', '127.0.0.1', '[::1]'].includes(hostname);
+  }, 'expected an https URL, or http to this machine'),
+);
+
+/**
+ * Three typing errors cost no time. All ten guesses take more than three
+ * hours, in which the owner may notice and take another way in.
+ */
+const DEFAULT_GUESS_DELAYS_MS: readonly number[] = [0, 0, 0, 60_000, 300_000, 900_000, 3_600_000];
+
+/** People choose up to a month. */
+const DEFAULT_COOLING_OFF = { minSeconds: 0, maxSeconds: 30 * 86_400 };
+
+/** A time in milliseconds, up to 30 days. */
+const days = v.int(1_000, 30 * 86_400_000);
+
+const accountService = v.pipe(
+  v.strictObject({
+    issuer: documented(
+      word,
+      '`iss` of every pass.',
+      'keep everybody out. Account ids depend on the issuer, so another issuer has other accounts',
+    ),
+    audience: documented(
+      v.union([word, v.list(word, 1, 64)]),
+      '`aud` of every pass, or a list of which a pass must name one.',
+      'accept passes that were made for another service',
+    ),
+    boundByNonce: documented(
+      v.optional(v.boolean(), false),
+      'Also accepts an ID token whose `nonce` names the client key. `audience` then lists the client ids of your apps.',
+      'accept the ID tokens of these apps, each only with the key that it names',
+    ),
+    subjectClaim: documented(
+      v.optional(word, 'sub'),
+      'The claim that says whose account it is. Its value must never change: for Okta it is `uid`.',
+      'point to other accounts. With a claim that people can edit: log in as anyone of this tenant',
+    ),
+    clients: documented(
+      v.optional(v.list(word, 0, 64), []),
+      'Applications for which the passes are issued (`azp`, `client_id` or `cid`). An empty list allows all applications of the account service.',
+      'accept passes that another application got',
+    ),
+    jwksFile: documented(
+      v.optional(word),
+      "File with the issuer's public keys (RFC 7517). Read at the start.",
+      "log in as anyone of this tenant: spend people's guesses visibly, announce replacements that owners can cancel",
+    ),
+    jwksUrl: documented(
+      v.optional(httpsUrl),
+      "URL of the issuer's public keys, which the node fetches regularly, and again when a key is unknown. Without `jwksFile` and `jwksUrl`: what the issuer's `/.well-known/openid-configuration` names.",
+      'as `jwksFile`',
+    ),
+    caFile: documented(
+      v.optional(word),
+      "PEM file with the authorities for the issuer's TLS certificate, if they are your own. The node trusts them for this account service only, and no others for it. Read at the start.",
+      'with the network: as `jwksFile`',
+    ),
+    keysKeptMs: documented(
+      v.optional(days, 86_400_000),
+      'How long keys from `jwksUrl` stay good while the account service does not answer.',
+      'keep people out while the account service is away, or keep trusting a withdrawn key for longer',
+    ),
+    passLifeMaxMs: documented(
+      v.optional(days, 86_400_000),
+      'Refuses a pass that is valid for longer than this from now on.',
+      'accept passes that somebody stole long ago',
+    ),
+  }),
+  v.forward(
+    v.check(
+      ({ jwksFile, jwksUrl }) => jwksFile === undefined || jwksUrl === undefined,
+      'expected either jwksFile or jwksUrl',
+    ),
+    ['jwksFile'],
+  ),
+  v.forward(
+    v.check(
+      ({ issuer, jwksFile, jwksUrl }) =>
+        jwksFile !== undefined || jwksUrl !== undefined || v.examine(httpsUrl, issuer).success,
+      'expected jwksFile or jwksUrl, because the issuer is not an https URL',
+    ),
+    ['jwksFile'],
+  ),
+);
+
+const personalKey = v.pipe(
+  v.string(),
+  v.check((text) => {
+    try {
+      decodePoint(fromBase64url(text));
+      return true;
+    } catch {
+      return false;
+    }
+  }, 'expected a public key of the tenant'),
+);
+
+const seconds = v.int(0, 365 * 86_400);
+
+const tenant = v.strictObject({
+  name: documented(
+    v.nonEmptyText(64),
+    'Name of the tenant. It is part of every slot, so another name has other accounts.',
+    'point to other accounts, which reveals no secret',
+  ),
+  accountServices: v.list(accountService, 1, 16),
+  eventsUrl: documented(
+    v.optional(httpsUrl),
+    'URL of a service of this tenant that is told what happens to accounts (docs/integrate/notifications.md).',
+    'see which accounts are used and when, and keep that from the service',
+  ),
+  eventsCaFile: documented(
+    v.optional(word),
+    'PEM file with the authorities for the TLS certificate of `eventsUrl`, if they are your own.',
+    'with the network: as `eventsUrl`',
+  ),
+  requestsPerMinute: documented(
+    v.optional(count, 100_000),
+    "Requests that this tenant's people may make in a minute. Others then still get their turn.",
+    'deny service to this tenant, or let it slow down the others',
+  ),
+  accountsMax: documented(
+    v.optional(v.int(1)),
+    'Accounts that this tenant may have, including deleted ones. Each takes one to ten entries in the token for good. Without a limit, one account service can use up the room of all tenants.',
+    'keep new people of this tenant out, or let it use up the room of the others',
+  ),
+  guessDelaysMs: documented(
+    v.optional(v.list(v.int(0, 86_400_000), 0, 16), [...DEFAULT_GUESS_DELAYS_MS]),
+    'Delays between guesses at a passcode: after one wrong guess, after two, and so on. The last one holds for all further guesses. An empty list means no delays.',
+    'make this node count guesses sooner, or refuse them. The number of guesses stays, and the delays hold while enough other nodes keep them',
+  ),
+  coolingOff: v.optional(
+    v.pipe(
+      v.strictObject({
+        minSeconds: documented(
+          v.optional(seconds, DEFAULT_COOLING_OFF.minSeconds),
+          "Shortest waiting time for a registration that the owner's key did not approve. Nodes refuse one that asks for less.",
+          'make this node take registrations that ask for less. A registration still needs a quorum of nodes',
+        ),
+        maxSeconds: documented(
+          v.optional(seconds, DEFAULT_COOLING_OFF.maxSeconds),
+          'Longest waiting time. Nobody can keep the owner out for longer by a registration.',
+          'make this node take registrations that ask for more. A registration still needs a quorum of nodes',
+        ),
+      }),
+      v.forward(
+        v.check(({ minSeconds, maxSeconds }) => minSeconds <= maxSeconds, 'expected at most maxSeconds'),
+        ['minSeconds'],
+      ),
+    ),
+    {},
+  ),
+  supportKeys: documented(
+    v.optional(v.list(personalKey, 0, 64), []),
+    'Public keys of the people in support, as `holdfast tenant key` prints them. Each of these people can look at an account with `holdfast operator account`.',
+    "see counts, times and locks of people's accounts. Each lookup is recorded first, and the tenant's service is told of it",
+  ),
+  erasureKeys: documented(
+    v.optional(
+      v.pipe(
+        v.list(personalKey, 0, 16),
+        v.check((keys) => keys.length !== 1, 'expected two keys at least, of two people, or none'),
+      ),
+      [],
+    ),
+    'Public keys as in `supportKeys`, of other people if you can. Any two of these people can erase an account, or free one that a stranger registered. With an empty list nobody can.',
+    'with a quorum of nodes: destroy what accounts keep, after the longest waiting time. This opens nothing',
+  ),
+});
+
+const areDistinct = (names: readonly string[]): boolean => new Set(names).size === names.length;
+
+export const tenants = v.pipe(
+  v.list(tenant, 1, 64),
+  v.check((all) => areDistinct(all.map(({ name }) => name)), 'expected a unique name for each tenant'),
+  v.check(
+    (all) => areDistinct(all.flatMap(({ accountServices }) => accountServices.map(({ issuer }) => issuer))),
+    'expected a unique issuer for each account service',
+  ),
+);
+export type TenantConfig = v.Output<typeof tenant>;
+
+/**
+ * @returns the rules of a tenant. Without a name, or for a tenant that left the configuration, these are the
+ *   longest times of all: nothing ends early, and nobody can free an account.
+ */
+export function rulesOf(tenants: readonly TenantConfig[]): (name?: string) => TenantRules {
+  const rules = new Map<string | undefined, TenantRules>(
+    tenants.map(({ name, guessDelaysMs, coolingOff, accountsMax, erasureKeys }) => [
+      name,
+      { guessDelaysMs, coolingOff, accountsMax, tenantKeys: erasureKeys.map(fromBase64url) },
+    ]),
+  );
+  const longest: TenantRules = {
+    guessDelaysMs: [Math.max(0, ...tenants.flatMap(({ guessDelaysMs }) => guessDelaysMs))],
+    coolingOff: {
+      minSeconds: 0,
+      maxSeconds: Math.max(...tenants.map(({ coolingOff }) => coolingOff.maxSeconds)),
+    },
+    tenantKeys: [],
+  };
+  return (name) => rules.get(name) ?? longest;
+}

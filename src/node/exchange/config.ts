@@ -1,0 +1,95 @@
+/**
+ * The configuration of an exchange: one JSON file. Paths are relative to its folder. The list in
+ * docs/reference/exchange-configuration.md is made from this file, and a test compares them.
+ */
+
+import { count, daemonKeys, documented, port, proxies, readConfiguration, word } from '#platform/system';
+import { fail } from '#protocol/base';
+import * as v from '#protocol/schema';
+
+const DENY = 'keep people from signing in';
+const ANYONE = 'log in as anyone of this provider, which opens nothing';
+const { trace, shutdownMs } = daemonKeys('the exchange', { deny: DENY, see: DENY });
+
+export const configSchema = v.strictObject({
+  host: documented(
+    v.optional(word, '127.0.0.1'),
+    'Address to listen on. TLS ends at the web server in front.',
+    DENY,
+  ),
+  port: documented(port, 'Port to listen on; 0 takes any free one.', DENY),
+  url: documented(v.httpUrl(), 'Where devices reach the exchange.', DENY),
+  issuer: documented(v.httpUrl(), 'The OpenID provider.', ANYONE),
+  jwksUrl: documented(
+    v.optional(v.httpUrl()),
+    "URL of the provider's public keys, if it has no `/.well-known/openid-configuration`.",
+    ANYONE,
+  ),
+  caFile: documented(
+    v.optional(word),
+    "PEM file with the authorities for the provider's TLS certificate, if they are your own.",
+    `with the network: ${ANYONE}`,
+  ),
+  idTokens: v.optional(
+    v.strictObject({
+      audiences: documented(
+        v.optional(v.list(word, 0, 64), []),
+        'Apps may exchange ID tokens whose `aud` is one of these for passes. With an empty list none may.',
+        "let another application log in as that application's users",
+      ),
+      maxAgeSeconds: documented(
+        v.optional(v.int(30, 86_400), 600),
+        'Refuses an ID token that was issued longer ago than this.',
+        'accept ID tokens that somebody stole earlier, until they expire',
+      ),
+      boundByNonce: documented(
+        v.optional(v.boolean(), false),
+        'Accepts an ID token only if its `nonce` names the key of the device.',
+        'accept a stolen ID token while it is fresh',
+      ),
+    }),
+    {},
+  ),
+  clientId: documented(
+    v.optional(word),
+    'The client ID of the command and the web client at the provider. Without it, only `idTokens` are served.',
+    ANYONE,
+  ),
+  clientSecretFile: documented(
+    v.optional(word),
+    'File with the secret of that application, if it has one.',
+    'log in as people whose codes they have',
+  ),
+  audience: documented(word, '`aud` of the passes.', 'keep everybody out'),
+  dataDir: documented(word, 'Folder of the keys that sign passes. The first start makes them.', ANYONE),
+  origins: documented(
+    v.optional(v.list(v.url(), 0, 64), []),
+    'Web origins whose pages may ask.',
+    'let other pages ask, which need a code of a person',
+  ),
+  proxies,
+  requestsPerMinute: documented(
+    v.optional(count, 60),
+    'Requests that one address may make in a minute.',
+    'deny service, or allow a flood',
+  ),
+  trace,
+  shutdownMs,
+});
+
+export type Config = v.Output<typeof configSchema>;
+export type ConfigFile = v.Input<typeof configSchema>;
+
+/** @throws `configuration` naming the file and the key */
+export function readConfig(file: string): Config {
+  const { value, at } = readConfiguration(file, configSchema);
+  const { clientSecretFile: secret, caFile, dataDir, clientId, idTokens } = value;
+  if (clientId === undefined && idTokens.audiences.length === 0)
+    fail('configuration', `${file}: expected clientId or idTokens.audiences, or both`);
+  return {
+    ...value,
+    dataDir: at(dataDir),
+    ...(caFile && { caFile: at(caFile) }),
+    ...(secret !== undefined && { clientSecretFile: at(secret) }),
+  };
+}

@@ -1,0 +1,170 @@
+/**
+ * Binds passes to the client keys of devices, for a provider that cannot do so (DPoP, RFC 9449). A device
+ * sends a token request with a proof of its key, and gets a pass for that key. It brings one of two things:
+ *
+ * - An ID token that its app holds already (RFC 8693). The exchange checks its audience and age.
+ * - A code or a refresh token. The exchange asks the provider, and replaces the access token in the answer.
+ *
+ * Whoever controls the exchange can log in as anyone, as whoever controls the provider can. A login alone
+ * opens no backup.
+ */
+import { errors, type JWTPayload } from 'jose';
+import { verifyDpopProof } from '#platform/http';
+import { nonceNamesKey } from '#protocol/formats';
+import * as v from '#protocol/schema';
+import type { Config } from './config.ts';
+import type { Keys } from './keys.ts';
+import type { Answer, ExchangePort } from './listener.ts';
+import type { Provider } from './provider.ts';
+
+interface Parts {
+  readonly config: Config;
+  readonly provider: Provider;
+  readonly keys: Keys;
+}
+
+const PASS_SECONDS = 900;
+/** For the clocks of provider and exchange. It adds to the time in which a stolen ID token is of use. */
+const CLOCK_TOLERANCE_SECONDS = 30;
+const TOKEN_EXCHANGE = 'urn:ietf:params:oauth:grant-type:token-exchange';
+const RELAYED = ['authorization_code', 'refresh_token', 'urn:ietf:params:oauth:grant-type:device_code'];
+/** RFC 8693, section 3. */
+const tokenType = (name: string): string => `urn:ietf:params:oauth:token-type:${name}`;
+
+/** RFC 6749, section 5.1. */
+const tokenResponse = v.looseObject({
+  id_token: v.optional(v.string()),
+  refresh_token: v.optional(v.string()),
+});
+
+/** RFC 6749, section 5.2. */
+const refusal = (error: string, why: string, status = 400): Answer => ({
+  status,
+  body: { error, error_description: why },
+});
+const unavailable = (why: string): Answer => refusal('temporarily_unavailable', why, 503);
+const PROVIDER_AWAY = unavailable('the provider does not answer');
+const OTHER_CLIENT = refusal('invalid_client', 'this exchange serves another application');
+
+export function exchangeFor(config: Config, provider: Provider, keys: Keys): ExchangePort {
+  const parts = { config, provider, keys };
+  const tokenUrl = `${config.url.replace(/\/$/, '')}/token`;
+  return {
+    published: keys.published,
+    device: (form) => relay(parts, 'device', form),
+    async token(form, proof) {
+      const { jkt } = await verifyDpopProof(proof, tokenUrl);
+      if (jkt === undefined)
+        return refusal('invalid_dpop_proof', `expected a fresh DPoP proof for ${tokenUrl}`);
+      const grant = form.get('grant_type') ?? '';
+      if (grant === TOKEN_EXCHANGE) return exchangeIdToken(parts, form, jkt);
+      if (RELAYED.includes(grant)) return relayGrant(parts, form, jkt);
+      return refusal('unsupported_grant_type', `expected ${[...RELAYED, TOKEN_EXCHANGE].join(' or ')}`);
+    },
+  };
+}
+
+/**
+ * Gives no refresh token. (Attack: a thief turns an ID token that ends soon into a login that never does.)
+ */
+async function exchangeIdToken(parts: Parts, form: URLSearchParams, jkt: string): Promise<Answer> {
+  const { config, provider } = parts;
+  const { audiences, maxAgeSeconds, boundByNonce } = config.idTokens;
+  if (audiences.length === 0)
+    return refusal('unsupported_grant_type', 'this exchange takes no ID tokens: it needs idTokens.audiences');
+  if (!['id_token', 'jwt'].some((name) => form.get('subject_token_type') === tokenType(name)))
+    return refusal('invalid_request', `expected the subject_token_type ${tokenType('id_token')}`);
+  if (!(await provider.hasKeys())) return PROVIDER_AWAY;
+  const claims = await provider.verify(form.get('subject_token') ?? '', {
+    audience: [...audiences],
+    maxTokenAge: maxAgeSeconds,
+    clockTolerance: CLOCK_TOLERANCE_SECONDS,
+  });
+  if (claims === undefined) return PROVIDER_AWAY;
+  if (typeof claims === 'string') return refusal('invalid_request', claims);
+  if (boundByNonce && !nonceNamesKey(claims['nonce'], jkt))
+    return refusal('invalid_request', 'its nonce does not name the key of this device');
+  // (Attack: a thief has a token that is bound to its owner's key, and gets it bound to another.)
+  if (claims['cnf'] !== undefined && Object(claims['cnf']).jkt !== jkt)
+    return refusal('invalid_request', 'it is bound to another key');
+  const client = config.clientId ?? [claims.aud].flat().find((one) => audiences.includes(one ?? ''));
+  const pass = await passOf(parts, claims, client, jkt);
+  return { status: 200, body: { ...pass, issued_token_type: tokenType('access_token') } };
+}
+
+async function relayGrant(parts: Parts, request: URLSearchParams, jkt: string): Promise<Answer> {
+  const { config, provider, keys } = parts;
+  const { clientId } = config;
+  if (clientId === undefined || request.get('client_id') !== clientId) return OTHER_CLIENT;
+  const form = new URLSearchParams(request);
+  if (request.has('refresh_token')) {
+    const refresh = await unsealRefreshToken(keys, request.get('refresh_token') ?? '', jkt);
+    if (refresh === undefined)
+      return refusal(
+        'invalid_grant',
+        'the refresh token belongs to another key, or this exchange did not issue it',
+      );
+    form.set('refresh_token', refresh);
+  }
+  // The provider accepts a code only once. So ask only with the keys that verify its answer.
+  if (!(await provider.hasKeys())) return PROVIDER_AWAY;
+  const answer = await relay(parts, 'token', form);
+  if (answer.status !== 200) return answer;
+  const read = v.examine(tokenResponse, answer.body);
+  if (!read.success) return unavailable('the provider does not answer as documented');
+  const { id_token: idToken, refresh_token: refresh, ...others } = read.output;
+  if (idToken === undefined)
+    return refusal(
+      'invalid_grant',
+      'the provider gave no ID token: ask for the scope openid, or sign in again',
+    );
+  const claims = await provider.verify(idToken, { audience: clientId, clockTolerance: '5 minutes' });
+  if (typeof claims !== 'object') return unavailable("the provider's ID token does not verify");
+  const tokens = {
+    ...others,
+    id_token: idToken,
+    ...(await passOf(parts, claims, clientId, jkt)),
+    ...(refresh !== undefined && { refresh_token: await keys.seal({ refresh, jkt }) }),
+  };
+  return { status: 200, body: tokens };
+}
+
+/** Asks the provider on the device's behalf. */
+async function relay(
+  { config: { clientId }, provider }: Parts,
+  to: 'device' | 'token',
+  form: URLSearchParams,
+): Promise<Answer> {
+  if (clientId === undefined || form.get('client_id') !== clientId) return OTHER_CLIENT;
+  const response = await provider.relay(to, clientId, form);
+  const body = Object(await response?.json().catch(() => undefined));
+  // A redirect is not followed, and is no answer.
+  if (response === undefined || response.status >= 500 || (!response.ok && response.status < 400))
+    return PROVIDER_AWAY;
+  // These errors are about the exchange, not the device. (Attack: somebody sends invented codes until the
+  // provider blocks the exchange for a while. Other people's devices must not conclude that their logins
+  // have ended.) Auth0 also uses status 429 to tell one device to poll less often.
+  if (response.status === 429 && !(form.has('device_code') && body.error === 'slow_down'))
+    return unavailable('the provider refuses this exchange');
+  if (['invalid_client', 'unauthorized_client'].includes(body.error))
+    return unavailable('the provider refuses this exchange: check its clientId, its secret and its grants');
+  return { status: response.status, body };
+}
+
+/** The pass keeps the provider's issuer and subject, so the account id is the same without an exchange. */
+async function passOf({ config, keys }: Parts, { sub }: JWTPayload, client: string | undefined, jkt: string) {
+  const claims = { iss: config.issuer, sub, aud: config.audience, client_id: client, cnf: { jkt } };
+  const pass = await keys.sign(claims, `${PASS_SECONDS}s`);
+  return { access_token: pass, token_type: 'DPoP', expires_in: PASS_SECONDS };
+}
+
+/** @returns the refresh token of the provider, if it was issued for this key */
+async function unsealRefreshToken(keys: Keys, sealed: string, jkt: string): Promise<string | undefined> {
+  try {
+    const { refresh, jkt: owner } = await keys.open(sealed);
+    return owner === jkt ? String(refresh) : undefined;
+  } catch (error) {
+    if (error instanceof errors.JOSEError) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,33 @@
+/** Runs an exchange from a configuration. `holdfast exchange start` calls it. */
+
+import { setDefaultCACertificates } from 'node:tls';
+import type { Address } from '#platform/http';
+import { openLogOutput } from '#platform/server';
+import { readCertificates, readSecret } from '#platform/system';
+import type { Config } from './config.ts';
+import { exchangeFor } from './exchange.ts';
+import { keysIn } from './keys.ts';
+import { startExchangeListener } from './listener.ts';
+import { providerAt } from './provider.ts';
+
+export interface RunningExchange {
+  readonly address: Address;
+  close(): Promise<void>;
+}
+
+/** @throws `configuration` naming the key */
+export async function startExchange(config: Config): Promise<RunningExchange> {
+  const { clientSecretFile: file, caFile, host, port } = config;
+  // For the whole process, which speaks to nobody but the provider.
+  if (caFile !== undefined) setDefaultCACertificates(readCertificates(caFile, 'caFile').map(String));
+  const keys = await keysIn(config.dataDir);
+  const secret = file === undefined ? undefined : readSecret(file, 'clientSecretFile').trim();
+  const { logger: trace } = openLogOutput({ level: config.trace.level });
+  const exchange = exchangeFor(config, providerAt(config, secret), keys);
+  const { address, close } = await startExchangeListener(exchange, {
+    ...config,
+    address: { host, port },
+    trace,
+  });
+  return { address, close: () => close(config.shutdownMs) };
+}

@@ -1,0 +1,3 @@
+/** A node's configuration, and what its support route reports. */
+export { type Config, configSchema, readConfig } from '../core/config.ts';
+export type { WayReport } from '../core/support.ts';

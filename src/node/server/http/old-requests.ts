@@ -1,0 +1,48 @@
+/**
+ * Tells clients of release 0.1 to update. Their request bodies (format 1) let a login take over an
+ * account, so nodes refuse them: the one exception to the promise that programs keep working.
+ */
+import { fail, toBase64url, utf8 } from '#protocol/base';
+
+const UPDATE =
+  'this client is too old for this fleet: update Holdfast on this device. No guess was counted, and your key is safe';
+
+/**
+ * A registration begins with three bytes of lengths, which are four letters in base64url. Its tag follows.
+ */
+const FORMAT_1_TAG = toBase64url(utf8('holdfast/v1/registration'));
+/** A bare point of 33 bytes. Today a proof comes with it. */
+const FORMAT_1_ELEMENT_LETTERS = 44;
+
+interface Body {
+  readonly registration?: unknown;
+  readonly standing?: { readonly registration?: unknown } | null;
+  readonly element?: unknown;
+}
+
+/**
+ * @param json the body of a request, not validated yet
+ * @throws `malformed`. That client shows the message of only a few codes, and takes others for a node that is
+ * down.
+ */
+export function refuseFormat1(json: unknown): void {
+  const { registration, standing, element } = (json ?? {}) as Body;
+  const isOld = (text: unknown): boolean => typeof text === 'string' && text.startsWith(FORMAT_1_TAG, 4);
+  if (
+    isOld(registration) ||
+    isOld(standing?.registration) ||
+    (typeof element === 'string' && element.length === FORMAT_1_ELEMENT_LETTERS)
+  )
+    fail('malformed', UPDATE);
+}
+
+/**
+ * A request for the status has the same body in both formats, so it cannot be refused. But that client cannot
+ * read the registration in the answer, sends nothing further, and tells its user to try again later. It does
+ * show the name of a member that it does not know, and all later clients ignore such members
+ * (docs/spec/client.md).
+ * @param answer an envelope with a registration, as JSON text
+ */
+export function withUpdateNotice(answer: string): string {
+  return `${answer.slice(0, -1)},${JSON.stringify(`If you read this in an error, ${UPDATE}`)}:true}`;
+}

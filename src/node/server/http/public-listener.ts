@@ -1,0 +1,71 @@
+/**
+ * The listener for clients: HTTPS for browsers and programs, with the limits of http/https-server.ts. Clients
+ * do not rely on its TLS certificate, which may come from any authority.
+ *
+ * Whoever controls this listener, or the network in front of it, can deny service and see who asks when. They
+ * see no secret.
+ */
+import cors from 'cors';
+import type { Express, Request } from 'express';
+import helmet from 'helmet';
+import type { Listener } from '#platform/http';
+import {
+  createApp,
+  errorHandler,
+  type HttpsServerOptions,
+  limitRate,
+  notFoundHandler,
+  serveHttps,
+} from '#platform/server';
+import { BUNDLE_HEADER, REQUEST_ID_HEADER } from '#protocol/formats';
+import type { RequestMetrics } from '../metrics.ts';
+import { addPublicRoutes, type PublicParts } from './public-routes.ts';
+import { COSTLY_PER_MINUTE } from './publication-routes.ts';
+
+export interface PublicListenerOptions extends HttpsServerOptions {
+  /** Web origins whose pages may send requests. Browsers hide the answers from other origins. */
+  readonly origins: readonly string[];
+  readonly meter: RequestMetrics;
+}
+
+function isForEveryone({ method, path }: Request): boolean {
+  return method === 'GET' && (path === '/v1/bundle' || path === '/v1/live');
+}
+
+/** The Express application with everything before and after the routes. A test examines it. */
+export function publicApp(
+  parts: PublicParts,
+  options: Omit<PublicListenerOptions, 'address' | 'credentials'>,
+): Express {
+  const { origins, requestsPerMinute, trace, meter } = options;
+  const app = createApp(options);
+  app.use(meter.requests);
+  app.use(helmet());
+  app.use((_, response, next) => {
+    // A node's statements describe one moment, so no cache may keep them.
+    response.setHeader('cache-control', 'no-store');
+    next();
+  });
+  const configured = cors({
+    origin: [...origins],
+    methods: ['GET', 'POST'],
+    allowedHeaders: ['authorization', 'content-type', BUNDLE_HEADER, REQUEST_ID_HEADER],
+    exposedHeaders: ['retry-after', 'x-request-id'],
+    maxAge: 600,
+  });
+  // Public statements are self-authenticating and need no login. So a page from any origin may read them to
+  // audit the fleet.
+  const anyOrigin = cors({ origin: '*', methods: ['GET'] });
+  app.use((request, response, next) =>
+    (isForEveryone(request) ? anyOrigin : configured)(request, response, next),
+  );
+  app.use('/v1', limitRate(requestsPerMinute));
+  addPublicRoutes(app, parts, limitRate(Math.min(requestsPerMinute, COSTLY_PER_MINUTE)));
+  app.use(notFoundHandler);
+  app.use(errorHandler(trace));
+  return app;
+}
+
+export function startPublicListener(parts: PublicParts, options: PublicListenerOptions): Promise<Listener> {
+  return serveHttps(publicApp(parts, options), options);
+}

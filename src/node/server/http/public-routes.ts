@@ -1,0 +1,160 @@
+/**
+ * The routes for clients. They check the pass, parse the body, call the vault, and put the result into an
+ * envelope.
+ */
+
+import type { Express, Request, RequestHandler } from 'express';
+import { jsonBody } from '#platform/server';
+import { fail } from '#protocol/base';
+import { openApi } from '#protocol/coordinator';
+import {
+  BUNDLE_HEADER,
+  decodeJson,
+  type Envelope,
+  encodeText,
+  envelope,
+  PASS_LENGTH_MAX,
+  PUBLIC_BODY_BYTES_MAX,
+  type PublicOperation,
+  parseRegistration,
+  publicOperations,
+  REQUEST_ID_HEADER,
+  type RequestOf,
+  requests,
+  type Signed,
+  withStanding,
+} from '#protocol/formats';
+import type { Caller, CoordinatorPort } from '#protocol/member';
+import type { Passes } from '../../core/login/pass.ts';
+import { withoutChains } from './old-clients.ts';
+import { refuseFormat1, withUpdateNotice } from './old-requests.ts';
+import type { PublicationPort, ServicePort } from './ports.ts';
+import { addPublicationRoutes, bundleFor } from './publication-routes.ts';
+import { type NodeHealth, readinessOf, troublesIn } from './readiness.ts';
+
+export interface PublicParts extends NodeHealth {
+  readonly passes: Passes;
+  /** Called for each request of a tenant's people. @throws `rate-limited` */
+  readonly limitTenant: (name: string) => void;
+  /** The fleet entry as one line of JSON. */
+  readonly entryLine: string;
+  readonly publication: PublicationPort;
+}
+
+type Operations = {
+  readonly [Op in PublicOperation]: (body: RequestOf<Op>, caller: Caller) => Promise<Envelope>;
+};
+
+function operations({ fleet, spares }: ServicePort, clients: CoordinatorPort): Operations {
+  return {
+    status: async ({ request }, caller) => ({
+      ...enveloped(await clients.status({ caller, request })),
+      ...(spares?.statements.length && { spares: spares.statements }),
+    }),
+    register: async ({ request, registration, approval, owners, freed, copies }, caller) => {
+      const shown = { ...(approval && { approval }), ...(owners && { owners }), ...(freed && { freed }) };
+      return enveloped(
+        await clients.register({
+          caller,
+          request,
+          registration: parseRegistration(registration, fleet),
+          ...shown,
+          ...(copies && { copies }),
+        }),
+      );
+    },
+    activate: async ({ standing, copies }, { place }) =>
+      enveloped(await clients.activate(standing, place, copies)),
+    attempt: async ({ request, element, shown = [] }, caller) =>
+      enveloped(await clients.attempt({ caller, request, element, shown })),
+    confirm: async ({ confirmed }, { place }) => enveloped(await clients.confirm(confirmed, place)),
+    cancel: async ({ cancelled }, { place }) => {
+      const { stands, refused } = await clients.cancel(place, cancelled);
+      return { ...enveloped({ said: [], refused }), stands: [...stands] };
+    },
+    events: async ({ request }, caller) => {
+      const { told, refused } = await clients.events({ caller, request });
+      return {
+        ...enveloped({ said: told, refused }),
+        events: told.map(({ node, events }) => ({ node, events })),
+      };
+    },
+    wait: async ({ request }, caller) => enveloped(await clients.wait({ caller, request })),
+    owners: async ({ request }, caller) => enveloped(await clients.owners({ caller, request })),
+    nonce: async ({ request }, caller) => enveloped(await clients.nonce({ caller, request })),
+    assert: async ({ request, element, assertion }, caller) =>
+      enveloped(await clients.assert({ caller, request, element, assertion })),
+  };
+}
+
+type Outcome = Pick<Envelope, 'votes' | 'standing'> & {
+  readonly lock?: readonly Signed[];
+  readonly said: readonly Envelope['said'][number][];
+  readonly refused: readonly Envelope['refused'][number][];
+};
+
+function enveloped({ said, refused, votes, standing, lock }: Outcome): Envelope {
+  return {
+    said: [...said],
+    refused: [...refused],
+    ...(votes && { votes }),
+    ...(standing && { standing }),
+    ...(lock && { lock: [...lock] }),
+  };
+}
+
+/** @throws `pass-refused` */
+function passOf(request: Request): string {
+  const [, pass] = /^Bearer ([A-Za-z0-9._-]+)$/.exec(request.get('authorization') ?? '') ?? [];
+  if (pass === undefined || pass.length > PASS_LENGTH_MAX)
+    return fail('pass-refused', 'expected the header Authorization: Bearer <pass>');
+  return pass;
+}
+
+/** @param costly the rate limit for routes that cost signatures */
+export function addPublicRoutes(app: Express, parts: PublicParts, costly: RequestHandler): void {
+  const { vault, passes, limitTenant, entryLine, publication } = parts;
+  type Perform = Record<PublicOperation, (body: unknown, caller: Caller) => Promise<Envelope>>;
+  const perform = operations(vault, vault.clients) as Perform;
+  const performForEarlier = operations(vault, vault.earlierClients ?? vault.clients) as Perform;
+  const description = openApi();
+  for (const operation of publicOperations) {
+    app.post(
+      `/v1/${operation}`,
+      (request, _, next) => {
+        passOf(request);
+        next();
+      },
+      ...jsonBody(PUBLIC_BODY_BYTES_MAX),
+      async (request, response) => {
+        refuseFormat1(request.body);
+        const body = decodeJson<RequestOf<PublicOperation>>(requests[operation], request.body, 'the body');
+        const caller = await passes.check(passOf(request), body.way, body.clientKey);
+        limitTenant(caller.place.tenant);
+        const bundle = bundleFor(request.get(BUNDLE_HEADER), publication);
+        const outcome = /;\s*chains=1\b/.test(request.get('accept') ?? '')
+          ? await perform[operation](body, caller)
+          : withoutChains(await performForEarlier[operation](body, caller), vault.fleet.quorum);
+        const answer = encodeText(envelope, { ...bundle, ...outcome });
+        // Our later clients all send this header.
+        const mayBeOld = outcome.standing !== undefined && request.get(REQUEST_ID_HEADER) === undefined;
+        response
+          .setHeader('content-type', 'application/json; charset=utf-8')
+          .end(mayBeOld ? withUpdateNotice(answer) : answer);
+      },
+    );
+  }
+  app.get('/v1/fleet', (_, response) => void response.type('application/json').send(entryLine));
+  addPublicationRoutes(app, vault.self, publication, costly);
+  app.get('/health', (_, response) => {
+    const alive = parts.token.state !== 'dead';
+    response.status(alive ? 200 : 503).json({ alive });
+  });
+  app.get('/ready', async (_, response) => {
+    const state = await readinessOf(parts);
+    // This route is public, so it omits details. The metrics listener names tenants, nodes and reasons.
+    const troubles = state.troubles && { troubles: troublesIn(state) };
+    response.status(state.ready ? 200 : 503).json({ ...withStanding(state), ...troubles });
+  });
+  app.get('/openapi.json', (_, response) => void response.json(description));
+}

@@ -1,0 +1,266 @@
+/**
+ * Metrics for operators, on their own listener, which should stay on the loopback interface. Whoever reads
+ * them sees how many people use the vault and when, and nothing about any individual.
+ *
+ *   GET /metrics   in the text format of Prometheus
+ *   GET /health    200 while this process runs, whatever its core and its token do
+ *   GET /ready     as the public listener answers it, with details, even while the HSM signs no handshake
+ *   POST /account  what support may know of an account, for people whose keys the tenant names (core/support.ts)
+ *   POST /copies   sealed shares for the drill of a spare, for the server's own user (copies-export.ts)
+ *   GET /shares    how many slots have all shares, and how many have fewer (JSON); asks all nodes and takes a while
+ */
+
+import type { RequestHandler } from 'express';
+import { Counter, Gauge, Histogram, type Registry } from 'prom-client';
+import type { Address, Listener } from '#platform/http';
+import { type Answer, HEALTH_PAGE, metricsPage, processRegistry, servePages } from '#platform/server';
+import type { SignedHttpMessage } from '#platform/system';
+import type { Id } from '#protocol/base';
+import { publicOperations, withStanding } from '#protocol/formats';
+import { serveCopies } from './copies-export.ts';
+import { meterDurability } from './durability.ts';
+import { meterExpiries } from './expiry-metrics.ts';
+import type { TokenHealth } from './http/ports.ts';
+import { type NodeHealth, readinessOf, type TenantsHealth, troublesIn } from './http/readiness.ts';
+import { addOldNodeMetrics } from './old-metrics.ts';
+import { catchUpReadBytes, storeWrittenBytes } from './traffic.ts';
+
+export interface RequestMetrics {
+  readonly registry: Registry;
+  /** Measures every public request. */
+  readonly requests: RequestHandler;
+}
+
+const KNOWN = new Set<string>([
+  '/v1/fleet',
+  '/health',
+  '/ready',
+  '/openapi.json',
+  ...publicOperations.map((operation) => `/v1/${operation}`),
+]);
+
+export function createMetrics(token: TokenHealth): RequestMetrics {
+  const registry = processRegistry();
+  for (const counter of [storeWrittenBytes, catchUpReadBytes]) registry.registerMetric(counter);
+  const duration = new Histogram({
+    name: 'holdfast_request_seconds',
+    help: 'Public requests by path and status',
+    labelNames: ['path', 'status'],
+    buckets: [0.005, 0.02, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10],
+    registers: [registry],
+  });
+  new Counter({
+    name: 'holdfast_token_calls_total',
+    help: 'Calls to the token since this node started',
+    registers: [registry],
+    collect() {
+      this.reset();
+      this.inc(token.calls);
+    },
+  });
+  new Gauge({
+    name: 'holdfast_token_waiting_calls',
+    help: 'Calls that wait for the token, or run in it',
+    registers: [registry],
+    collect() {
+      this.set(token.waiting);
+    },
+  });
+  new Counter({
+    name: 'holdfast_token_seconds_total',
+    help: 'Total time of all calls to the token, including waiting',
+    registers: [registry],
+    collect() {
+      this.reset();
+      this.inc(token.spentMs / 1000);
+    },
+  });
+  new Gauge({
+    name: 'holdfast_hsm_failing',
+    help: '1 for an HSM function that fails on every call',
+    labelNames: ['call', 'returned'],
+    registers: [registry],
+    collect() {
+      this.reset();
+      if (token.failing !== undefined) this.set({ ...token.failing }, 1);
+    },
+  });
+  return {
+    registry,
+    requests: ({ path }, response, next) => {
+      const done = duration.startTimer();
+      // All unknown paths share one label. Otherwise a stranger could create any number of labels.
+      response.once('finish', () =>
+        done({ path: KNOWN.has(path) ? path : 'other', status: response.statusCode }),
+      );
+      next();
+    },
+  };
+}
+
+const MEMBERSHIPS = ['voting', 'starting', 'quarantined'] as const;
+
+/** Returns a function that updates the health metrics. It runs whenever somebody reads them. */
+function meterHealth(registry: Registry, node: NodeHealth): () => Promise<void> {
+  const { vault, tenants, clocks, names } = node;
+  const readTenants = meterTenants(registry, tenants);
+  const gauge = (name: string, help: string, labelNames: string[] = []) =>
+    new Gauge({ name: `holdfast_${name}`, help, labelNames, registers: [registry] });
+  const ready = gauge('ready', '1 while `/ready` says yes');
+  const trouble = gauge('trouble', '1 for what needs the operator, in the words of `/ready`', ['what']);
+  const certificate = gauge(
+    'certificate_ends_timestamp_seconds',
+    'When the TLS certificate for people expires',
+  );
+  const reach = gauge('nodes_in_reach', 'Nodes that answered this one recently, including itself');
+  const quorum = gauge('quorum', 'Nodes needed to serve any request');
+  const bundle = gauge(
+    'bundle_fresh_until_timestamp_seconds',
+    'When the served bundle becomes too old for new registrations',
+  );
+  const disk = gauge('disk_free_bytes', 'Free space on the disk of the store');
+  const membership = gauge('membership', '1 for the current membership of this node', ['membership']);
+  const commits = gauge(
+    'commit_sequence',
+    'Number of the last commit of the token (+1 per commit, jumps at each start)',
+  );
+  const room = gauge('token_has_room', '1 while the token takes new slots');
+  const store = gauge('store_answers', '0 while the store does not answer, or its disk is full');
+  const waiting = gauge('waiting_calls', 'Calls that wait for their slot');
+  const slots = gauge('slots', 'Slots in the store');
+  const accounts = gauge('accounts', 'Accounts of each tenant, if one of them has a limit', ['tenant']);
+  const events = new Counter({
+    name: 'holdfast_events_total',
+    help: 'Account events since this node started (each node counts the same guess)',
+    labelNames: ['kind'],
+    registers: [registry],
+  });
+  const due = gauge('locks_due', 'Slots that wait for a lock certificate or the end of its grace time');
+  const heard = gauge('peer_heard_timestamp_seconds', 'Last answer of each other node', ['node']);
+  const behind = gauge('peer_changes_behind', 'Changes of each other node still to be learnt', ['node']);
+  const ahead = gauge(
+    'peer_clock_ahead_seconds',
+    "How far each other node's clock is ahead of this one at least",
+    ['node'],
+  );
+  const dropped = new Counter({
+    name: 'holdfast_trace_dropped_total',
+    help: 'Trace lines dropped because nothing read them, since this node started',
+    registers: [registry],
+  });
+  addOldNodeMetrics(registry);
+  const nameOf = (id: Id) => names.get(id) ?? id;
+  return async () => {
+    const state = await readinessOf(node);
+    readTenants();
+    dropped.reset();
+    dropped.inc(node.trace.dropped);
+    for (const [id, aheadMs] of clocks.aheadMs) ahead.set({ node: nameOf(id) }, aheadMs / 1000);
+    ready.set(state.ready ? 1 : 0);
+    reach.set(state.inReach);
+    quorum.set(state.quorum);
+    const { served } = node.publication;
+    if (served !== undefined) bundle.set(served.freshUntilMs / 1000);
+    trouble.reset();
+    for (const what of troublesIn(state)) trouble.set({ what }, 1);
+    certificate.set(node.surroundings.certificate.endsMs / 1000);
+    disk.set(node.surroundings.diskFreeBytes);
+    const health = await vault.health();
+    for (const one of MEMBERSHIPS) membership.set({ membership: one }, health.membership === one ? 1 : 0);
+    commits.set(Number(health.sequence & 0xffff_ffffn));
+    room.set(health.hasRoom ? 1 : 0);
+    store.set(health.store && !health.isFull ? 1 : 0);
+    waiting.set(health.waiting);
+    slots.set(health.slots);
+    for (const [tenant, count] of health.accounts ?? []) accounts.set({ tenant }, count);
+    due.set(health.due);
+    events.reset();
+    for (const [kind, count] of health.happened) events.inc({ kind }, count);
+    for (const { node: id, heardMs, behind: changes } of health.peers) {
+      const node = nameOf(id);
+      if (heardMs !== undefined) heard.set({ node }, heardMs / 1000);
+      if (changes !== undefined) behind.set({ node }, changes);
+    }
+  };
+}
+
+function meterTenants(registry: Registry, { accountServices, notices }: TenantsHealth): () => void {
+  const registers = [registry];
+  const keys = new Gauge({
+    name: 'holdfast_issuer_keys_timestamp_seconds',
+    help: 'When the keys of an account service were last fetched',
+    labelNames: ['issuer'],
+    registers,
+  });
+  const up = new Gauge({
+    name: 'holdfast_account_service_up',
+    help: '1 while an account service answers this node',
+    labelNames: ['issuer'],
+    registers,
+  });
+  const waiting = new Gauge({
+    name: 'holdfast_notices_waiting',
+    help: "Notices that a tenant's service has not accepted yet",
+    labelNames: ['tenant'],
+    registers,
+  });
+  const lost = new Counter({
+    name: 'holdfast_notices_lost_total',
+    help: "Notices that a tenant's service never accepted, since this node started",
+    labelNames: ['tenant'],
+    registers,
+  });
+  return () => {
+    for (const { issuer, trouble, fetchedMs } of accountServices()) {
+      up.set({ issuer }, trouble === undefined ? 1 : 0);
+      if (fetchedMs !== undefined) keys.set({ issuer }, fetchedMs / 1000);
+    }
+    lost.reset();
+    for (const one of notices()) {
+      waiting.set({ tenant: one.tenant }, one.waiting);
+      lost.inc({ tenant: one.tenant }, one.lost);
+    }
+  };
+}
+
+/**
+ * @param support answers the tenants' support
+ * @param dataDir where an export leaves its secret
+ */
+export function startMetricsListener(
+  { registry }: RequestMetrics,
+  node: NodeHealth,
+  address: Address,
+  support?: (received: SignedHttpMessage) => Promise<Answer>,
+  dataDir?: string,
+): Promise<Listener> {
+  const { vault } = node;
+  const type = 'application/json';
+  const durability = meterDurability(registry, vault, (id) => node.names.get(id) ?? id);
+  const readHealth = meterHealth(registry, node);
+  const readExpiries = meterExpiries(registry, node);
+  const refresh = () => {
+    readExpiries();
+    durability.refresh();
+    return readHealth();
+  };
+  const shares = { type, text: async () => JSON.stringify(await durability.count()) };
+  const ready = {
+    type,
+    text: async () => {
+      const state = await readinessOf(node);
+      return { status: state.ready ? 200 : 503, text: JSON.stringify(withStanding(state)) };
+    },
+  };
+  return servePages(
+    {
+      '/metrics': metricsPage(registry, refresh),
+      '/health': HEALTH_PAGE,
+      '/ready': ready,
+      '/shares': shares,
+      ...(support && { '/account': { type, method: 'POST', text: support } }),
+      ...(dataDir && { '/copies': { type, method: 'POST', text: serveCopies(vault, node.names, dataDir) } }),
+    },
+    address,
+  );
+}

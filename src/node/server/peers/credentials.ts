@@ -1,0 +1,35 @@
+/**
+ * TLS credentials for peers, which renew themselves while a node runs. Those for clients are in
+ * platform/tls/credentials.ts.
+ */
+
+import { type Renewing, renewing, type TlsKey } from '#platform/tls';
+import type { Clock } from '#protocol/base';
+import { LEAF_LIFE_MS } from '../../core/time.ts';
+
+/** Renew seven times in the life of a leaf. So a token may be away for days before the leaf expires. */
+const RENEW_MS = LEAF_LIFE_MS / 7;
+
+const LOOK_MS = 60_000;
+
+/**
+ * Also renews a leaf after the clock was corrected, because no peer would accept its dates.
+ * @param onFailure called when a renewal fails; the old leaf stays in use
+ */
+export async function leafCredentials(
+  issueLeaf: () => Promise<string>,
+  clock: Clock,
+  key: TlsKey,
+  onFailure: (error: unknown) => void,
+): Promise<Renewing> {
+  let issuedMs = clock();
+  const issue = async () => ({ ...key, cert: await issueLeaf() });
+  const renewed = async () => {
+    const now = clock();
+    if (now >= issuedMs && now - issuedMs < RENEW_MS) return undefined;
+    const leaf = await issue();
+    issuedMs = now;
+    return leaf;
+  };
+  return renewing(await issue(), LOOK_MS, renewed, onFailure);
+}

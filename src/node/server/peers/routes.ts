@@ -1,0 +1,105 @@
+/** What a node answers to the other nodes of its fleet, whether they ask by a request or in a stream. */
+
+import { type Diagnostics, errorResponse } from '#platform/server';
+import { fail, type Id } from '#protocol/base';
+import { decodeMessage, decodeText, encodeText } from '#protocol/formats';
+import { type PeerOperation, peerOperations } from '#protocol/member';
+import { type Output, unknown } from '#protocol/schema';
+import type { Passes } from '../../core/login/pass.ts';
+import { authenticateCaller } from '../../core/login/request-codec.ts';
+import type { PublicationPort, ServicePort } from '../http/ports.ts';
+import { bundleFor } from '../http/publication-routes.ts';
+import { limitHellos } from './hello-limit.ts';
+import type { Answer } from './stream/client.ts';
+
+export interface PeerParts {
+  readonly passes: Passes;
+  /**
+   * Passes the JSON of an `ask` on to the core, and returns that of the reply. The core checks form and pass in
+   * any case, so the server does not.
+   */
+  readonly forward: (json: string) => Promise<unknown>;
+  readonly publication: Pick<PublicationPort, 'served'>;
+  readonly trace: Diagnostics & { readonly debug: Diagnostics['info'] };
+}
+
+/** Handles one call of a peer. Errors are returned as answers. */
+export type PeerRoutes = (
+  peer: Id,
+  operation: PeerOperation,
+  json: string | Promise<string>,
+) => Promise<Answer>;
+
+type Handlers = {
+  readonly [Op in Exclude<PeerOperation, 'ask'>]: (
+    request: Output<(typeof peerOperations)[Op]['request']>,
+    peer: Id,
+  ) => Promise<Output<(typeof peerOperations)[Op]['reply']>>;
+};
+
+function handlers({ member, spares }: ServicePort, { passes, publication }: PeerParts): Handlers {
+  return {
+    cancel: ({ place, cancelled }) => member.cancel(place, cancelled),
+    teach: async ({ proof }) => {
+      await member.teach(proof);
+      return {};
+    },
+    proof: async ({ slot }) => {
+      const proof = await member.proofOf(slot);
+      return proof === undefined ? {} : { proof };
+    },
+    changes: async ({ after, limit, brief }) => {
+      const { changes, ...rest } = await member.changes(after, limit, brief);
+      return { changes: [...changes], ...rest };
+    },
+    inventory: async ({ after, limit }) => {
+      const { holdings, ...rest } = await member.inventory(after, limit);
+      return { holdings: [...holdings], ...rest };
+    },
+    counters: async ({ hello, page }, peer) =>
+      // Attack: a node repeats another's earlier request, so that its list is never ready.
+      decodeMessage('node/hello', hello.bytes).signer === peer
+        ? member.counters(hello, page)
+        : fail('not-allowed', 'a node asks for counters only with its own hello'),
+    bundle: async ({ have }) => bundleFor(have, publication),
+    spares: async (sent) => {
+      spares?.learn(sent.spares);
+      return {};
+    },
+    events: async (body) => member.events(await authenticateCaller(body, passes)),
+  };
+}
+
+const ANY_JSON = unknown();
+
+export function peerRoutes(port: ServicePort, parts: PeerParts): PeerRoutes {
+  const handle = handlers(port, parts) as Record<
+    PeerOperation,
+    (request: unknown, peer: Id) => Promise<unknown>
+  >;
+  const checkHelloRate = limitHellos();
+  const answerTo = async (peer: Id, operation: PeerOperation, json: string): Promise<string> => {
+    if (operation === 'ask') {
+      if (Object(decodeText(ANY_JSON, json, 'the body')).op === 'hello') checkHelloRate(peer);
+      return JSON.stringify(await parts.forward(json));
+    }
+    const { request, reply } = peerOperations[operation];
+    const body = decodeText<unknown>(request, json, 'the body');
+    return encodeText<unknown>(reply, await handle[operation](body, peer));
+  };
+  return async (peer, operation, json) => {
+    const startMs = performance.now();
+    try {
+      const answer = await answerTo(peer, operation, await json);
+      parts.trace.debug({ operation, ms: Math.round(performance.now() - startMs) }, 'answered a peer');
+      return { status: 200, json: answer };
+    } catch (thrown) {
+      return refusalOf(thrown, parts.trace, 'POST', `/peer/v1/${operation}`);
+    }
+  };
+}
+
+export function refusalOf(...error: Parameters<typeof errorResponse>): Answer {
+  const { http, body } = errorResponse(...error);
+  return { status: http, json: JSON.stringify(body) };
+}

@@ -1,0 +1,191 @@
+/**
+ * The server of a node without its listeners: the coordinator, catch-up and healing, and the calls to peers
+ * that the core asks for. main.ts builds it, and the listeners call it through `ServicePort`.
+ */
+
+import { withTimeout } from '#platform/system';
+import { HoldfastError, type Id, type Random, systemRandom } from '#protocol/base';
+import { coordinateLock } from '#protocol/coordinator';
+import { type Fleet, INCARNATION_SHIFT, type Signed, type SlotAddress } from '#protocol/formats';
+import {
+  answersToRejoin,
+  type CoordinatorPort,
+  type CountersReply,
+  gather,
+  type PeersPort,
+  type Replies,
+  type ShareCounts,
+  type SpareCount,
+  startsId,
+} from '#protocol/member';
+import type { OwnMember, ServerPort } from '../core/ports.ts';
+import { jitter, Tasks } from '../core/tasks/tasks.ts';
+import { DEFAULT_TIMING, type Timing } from '../core/time.ts';
+import { runConversation } from './conversation.ts';
+import { Coordinator } from './coordinator.ts';
+import type { Healing } from './healing.ts';
+import type { Health, ServicePort } from './http/ports.ts';
+import { FleetMembers, type ServerParts } from './members.ts';
+import { countShares, type InventoryOf } from './share-counts.ts';
+import type { KnownSpares } from './spares.ts';
+import { catchUpTask } from './tasks/catch-up.ts';
+
+export interface ServiceParts extends ServerParts {
+  readonly peers: PeersPort;
+  readonly spares?: KnownSpares;
+  /** Present if this node lost its records. It then reads those of the others first. */
+  readonly healing?: Healing | undefined;
+  readonly timing?: Partial<Timing>;
+  readonly random?: Random;
+}
+
+export class NodeService implements ServicePort, ServerPort {
+  readonly fleet: Fleet;
+  readonly self: Id;
+  readonly member: OwnMember;
+  readonly clients: CoordinatorPort;
+  readonly earlierClients: CoordinatorPort;
+  readonly members: FleetMembers;
+  readonly spares: KnownSpares | undefined;
+  readonly #parts: ServiceParts;
+  readonly #timing: Timing;
+  readonly #tasks: Tasks;
+  readonly #stop = new AbortController();
+  /** How many changes of each peer are left to learn. */
+  readonly #behind = new Map<Id, number>();
+  /** Peers whose feed was read to its head at least once. */
+  readonly #caughtUp = new Set<Id>();
+
+  constructor(parts: ServiceParts) {
+    this.fleet = parts.fleet;
+    this.self = parts.self;
+    this.member = parts.core.member;
+    this.members = new FleetMembers(parts, parts.peers);
+    this.spares = parts.spares;
+    this.#parts = parts;
+    this.#timing = { ...DEFAULT_TIMING, ...parts.timing };
+    this.#tasks = new Tasks(parts.logEvent, parts.timer);
+    this.clients = new Coordinator(parts, this.members, this.#timing, this.#stop.signal);
+    const limits = { ...this.#timing, originals: 'only' } as const;
+    this.earlierClients = new Coordinator(parts, this.members, limits, this.#stop.signal);
+  }
+
+  /** Starts the tasks of core and server. */
+  async start(): Promise<void> {
+    const { core, healing, random = systemRandom } = this.#parts;
+    const { peerLimitMs: limitMs, catchUpIntervalMs: intervalMs, rejoinIntervalMs } = this.#timing;
+    await core.start(healing !== undefined);
+    const behind = (peer: Id, changes: number) => {
+      this.#behind.set(peer, changes);
+      if (changes === 0) this.#caughtUp.add(peer);
+    };
+    const options = { intervalMs, limitMs, vary: jitter(random), behind };
+    for (const peer of this.members.others)
+      this.#tasks.start('catch-up', catchUpTask(this.#parts, this.members, peer, options), intervalMs);
+    if (healing !== undefined) this.#tasks.start('heal', () => this.#heal(healing), rejoinIntervalMs);
+  }
+
+  /** Ends healing once enough feeds are read to their heads. One of them has every vote that was used. */
+  async #heal(healing: Healing): Promise<number | undefined> {
+    const read = [...this.#behind.values()].filter((changes) => changes === 0).length;
+    if (read < answersToRejoin(this.fleet)) return this.#timing.rejoinIntervalMs;
+    await healing.done();
+    this.#parts.logEvent('healed', { read });
+    await this.#parts.core.healed();
+    return undefined;
+  }
+
+  async greet(hello: Signed, memory: readonly Signed[]): Promise<Replies['said']> {
+    const { others } = this.members;
+    const timeouts = { startMs: this.#parts.clock(), lingerMs: 0, limitMs: this.#timing.peerLimitMs };
+    // The core verifies the answers.
+    const expected = { enough: others.length, counts: () => true };
+    const machine = gather(others, { op: 'hello', hello, memory }, timeouts, expected);
+    return (await runConversation(this.members, machine, this.#stop.signal)).said;
+  }
+
+  pull(slot: Id): Promise<number> {
+    return this.members.learn(slot, this.#peerSignal());
+  }
+
+  push(slot: Id): Promise<void> {
+    return this.members.push(slot, this.#peerSignal());
+  }
+
+  async counters(peer: Id, hello: Signed, page: number): Promise<CountersReply> {
+    // The feed brings proofs far faster than the core would fetch them, one slot at a time.
+    if (!this.#caughtUp.has(peer))
+      return { obstacle: this.members.silence(peer) === undefined ? 'catching-up' : 'unreachable' };
+    try {
+      return await this.members.at(peer, this.#peerSignal()).counters(hello, page);
+    } catch (error) {
+      if (!(error instanceof HoldfastError)) return { obstacle: 'unreachable' };
+      if (error.code === 'not-found' && page === 0) return { obstacle: 'earlier-release' };
+      this.#parts.logEvent('task-failed', { task: 'resync', peer, code: error.code, why: error.message });
+      return { obstacle: 'invalid' };
+    }
+  }
+
+  seekLock(place: SlotAddress): Promise<readonly Signed[] | undefined> {
+    const { fleet, verify, clock, machines = { coordinateLock } } = this.#parts;
+    const { peerLimitMs } = this.#timing;
+    // A silent member uses up half of the time here, and then `peerLimitMs` at each member, because each asks
+    // the others before it states a lock. The statements must still arrive after that.
+    const timeouts = { startMs: clock(), lingerMs: peerLimitMs / 4, limitMs: 3 * peerLimitMs };
+    return runConversation(
+      this.members,
+      machines.coordinateLock(fleet, verify, place, timeouts),
+      this.#stop.signal,
+    );
+  }
+
+  async health(): Promise<Health> {
+    const { peerMeasurements, ...member } = await this.#parts.core.health();
+    const peers = this.members.others.map((node) => {
+      const [heardMs, behind] = [this.members.heardMs(node), this.#behind.get(node)];
+      const [measurement, silence] = [peerMeasurements.get(node), this.members.silence(node)];
+      return {
+        node,
+        ...(heardMs !== undefined && { heardMs }),
+        ...(behind !== undefined && { behind }),
+        ...(measurement && { measurement }),
+        ...(silence !== undefined && { silence }),
+      };
+    });
+    return { ...member, peers };
+  }
+
+  async shares(): Promise<ShareCounts> {
+    const inventories = this.fleet.nodes.map(
+      ({ id }): InventoryOf => ({
+        node: id,
+        page: (after, limit) => this.members.at(id, this.#peerSignal()).inventory(after, limit),
+      }),
+    );
+    return countShares(this.fleet, inventories, undefined, await this.#sites());
+  }
+
+  /** A successor without a spare has signed no node/spare, and shows its incarnation only in its sequences. */
+  async #sites(): Promise<readonly Omit<SpareCount, 'lacking'>[]> {
+    const known = this.spares?.all;
+    if (!known?.size) return [];
+    const { core } = this.#parts;
+    const [heard, own] = await Promise.all([core.sequences(), core.health()]);
+    return this.fleet.nodes.map(({ id: node }) => {
+      const sequence = node === this.self ? own.sequence : (heard.get(startsId(node)) ?? 0n);
+      const named = known.get(node)?.incarnation;
+      const incarnation = Math.max(named ?? 0, Number(sequence >> INCARNATION_SHIFT));
+      return { node, incarnation, hasSpare: named === incarnation };
+    });
+  }
+
+  #peerSignal(): AbortSignal {
+    return withTimeout(this.members.timer, this.#stop.signal, this.#timing.peerLimitMs);
+  }
+
+  /** Ends the server's tasks and conversations. Stop the listeners first. */
+  async close(): Promise<void> {
+    this.#stop.abort();
+    await this.#tasks.stop();
+  }
+}

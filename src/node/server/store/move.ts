@@ -1,0 +1,39 @@
+/** Moves the records of a stopped node between its folder and its database. `holdfast node move` calls it. */
+
+import { Closers } from '#platform/system';
+import { fail } from '#protocol/base';
+import type { Config } from '../../core/config.ts';
+import { copyStore } from './copy.ts';
+import { postgresTables } from './load-postgres.ts';
+import { requireUnused, sqliteTables } from './sqlite.ts';
+
+export type Destination = 'database' | 'folder';
+
+/**
+ * No node can start from the old store afterwards, because it would soon be out of date.
+ * @returns the number of slots @throws `configuration`; `store-unavailable` while a node uses one of the
+ * stores
+ */
+export async function moveRecords(
+  { dataDir, database }: Config,
+  to: Destination,
+  stop: AbortSignal,
+  waits: (why: string) => void,
+) {
+  if (database === undefined)
+    return fail('configuration', 'database: name the database, also to move records out of it');
+  const parts = new Closers();
+  try {
+    requireUnused(dataDir);
+    const folder = parts.add(await sqliteTables(dataDir), (it) => it.close());
+    const server = parts.add(await postgresTables(database, { standby: false, stop, waits }), (it) =>
+      it.close(),
+    );
+    const [source, target] = to === 'database' ? [folder, server] : [server, folder];
+    const slots = await copyStore(source, target);
+    await source.retire();
+    return slots;
+  } finally {
+    await parts.close();
+  }
+}

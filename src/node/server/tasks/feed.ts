@@ -1,0 +1,66 @@
+/**
+ * Reads pages of a peer's change feed. This member took part in most changes, so it asks for summaries first,
+ * and then only for the proofs that it lacks.
+ */
+
+import { HoldfastError, type Id } from '#protocol/base';
+import type { Change, ChangePage, MemberPort } from '#protocol/member';
+import type { OwnMember } from '../../core/ports.ts';
+
+/** If this member lacks more proofs of a page, one request for the whole page is cheaper. */
+const FETCHED_MAX = 10;
+/** How many whole pages to read before summaries are tried again. */
+const WHOLE_PAGES = { farBehind: 10, earlierRelease: 100 };
+
+/**
+ * @returns a function that reads one page. A change that keeps its summary has nothing new. It returns 'later'
+ *   if the caller should ask for the same page again after a pause.
+ */
+export function feedReader(
+  own: Pick<OwnMember, 'lacking'>,
+  limit: number,
+): (peer: MemberPort, after: number) => Promise<ChangePage | 'later'> {
+  let wholePages = 0;
+  let postponed: { readonly after: number; readonly page: ChangePage } | undefined;
+
+  const lackingIn = async ({ changes }: ChangePage): Promise<readonly Id[]> => {
+    const summaries = new Map(
+      changes.flatMap(({ slot, summary }) => (summary ? [[slot, summary] as const] : [])),
+    );
+    // A failure of this member says nothing about the peer. It shows again when the proofs are learned.
+    return summaries.size === 0 ? [] : own.lacking(summaries).catch(() => [...summaries.keys()]);
+  };
+
+  return async (peer, after) => {
+    const whole = (more: number) => {
+      wholePages = more;
+      return peer.changes(after, limit);
+    };
+    if (wholePages > 0) return whole(wholePages - 1);
+    const earlier = postponed?.after === after ? postponed.page : undefined;
+    postponed = undefined;
+    const page = earlier ?? (await peer.changes(after, limit, true).catch(unlessMalformed));
+    if (page === undefined) return whole(WHOLE_PAGES.earlierRelease);
+    const lacking = await lackingIn(page);
+    // A member that knows some of the latest changes is taking part, and the rest is probably on its way here.
+    const isTakingPart = lacking.length < page.changes.length && page.next >= page.head;
+    if (lacking.length > 0 && isTakingPart && earlier === undefined) {
+      postponed = { after, page };
+      return 'later';
+    }
+    if (lacking.length > FETCHED_MAX) return whole(lacking.length === limit ? WHOLE_PAGES.farBehind : 0);
+    const proofs = new Map<Id, Change['proof']>();
+    // One at a time, because each further connection costs both tokens a signature. If the time does not
+    // suffice, the next turn reads the whole page.
+    wholePages = 1;
+    for (const slot of lacking) proofs.set(slot, (await peer.proofOf(slot)) ?? {});
+    wholePages = 0;
+    const completed = ({ cursor, slot }: Change) => ({ cursor, slot, proof: proofs.get(slot) ?? {} });
+    return { ...page, changes: page.changes.map((one) => (proofs.has(one.slot) ? completed(one) : one)) };
+  };
+}
+
+function unlessMalformed(error: unknown): undefined {
+  if (!(error instanceof HoldfastError && error.code === 'malformed')) throw error;
+  return undefined;
+}

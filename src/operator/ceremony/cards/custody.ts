@@ -1,0 +1,260 @@
+/**
+ * The PINs of a ceremony's tokens. They are generated here, split among the custodians at once, and kept in
+ * memory while the ceremony runs. If a new process continues an interrupted ceremony, it asks for the cards.
+ * PINs are never shown or stored. A custodian's cards are in clear only in a file that exists while that
+ * custodian copies it.
+ */
+
+import { combineShares, type PinFormat, type PinId, type Share } from '#hsm/config';
+import { fail, type Random, Secret, systemRandom, toBase64url, utf8 } from '#protocol/base';
+import { hash } from '#protocol/formats';
+import { type AttendedParameters, type Custodian, custodiansOf } from '../participants.ts';
+import type { Facts } from '../plan.ts';
+import type { Folder } from '../run/folder.ts';
+import type { CeremonySession } from '../run/session.ts';
+import { sealCards } from './encryption.ts';
+import { cardOf, readCards } from './print.ts';
+import { custodyOfRole } from './role-custody.ts';
+import { openShares, shareFileName } from './share-files.ts';
+import { splitPin } from './split.ts';
+
+type PinKind = PinId['pin'];
+const KINDS: readonly PinKind[] = ['user', 'security officer'];
+/** 18 random bytes as base64url. */
+const PIN_BYTES = 18;
+export const HANDOVER = 'custody/handover';
+
+const nameOf = ({ token, pin }: Pick<PinId, 'token' | 'pin'>): string => `${token} ${pin}`;
+
+interface CustodyParameters extends AttendedParameters {
+  /** For existing tokens whose cards name a ceremony of their own: that ceremony, by token. */
+  readonly earlier: Readonly<Record<string, string>>;
+  /** Folders with the encrypted shares of existing tokens (share-files.ts). */
+  readonly shares?: readonly string[] | undefined;
+}
+
+export class Custody {
+  readonly #ceremony: string;
+  readonly #params: CustodyParameters;
+  readonly #tokens: readonly string[];
+  readonly #formats: Readonly<Record<string, PinFormat | undefined>>;
+  readonly #session: CeremonySession;
+  readonly #folder: Folder;
+  readonly #random: Random;
+  readonly #pins = new Map<string, Secret<string>>();
+  #distribution: Facts | undefined;
+
+  /** @param formats the form of PINs for each token; undefined for the default */
+  constructor(
+    params: CustodyParameters,
+    formats: Readonly<Record<string, PinFormat | undefined>>,
+    session: CeremonySession,
+    folder: Folder,
+    random: Random = systemRandom,
+  ) {
+    this.#ceremony = params.custody.ceremony ?? params.ceremony;
+    this.#params = params;
+    this.#tokens = Object.keys(formats);
+    this.#formats = formats;
+    this.#session = session;
+    this.#folder = folder;
+    this.#random = random;
+  }
+
+  /**
+   * Generates the PINs, splits them, and hands out the cards. An interruption loses nothing, because no token
+   * has these PINs yet, and new ones are made.
+   * @param unchangeable the user's PINs that cannot be replaced, by token
+   * @param officers the same for the security officer's
+   */
+  async distribute(
+    unchangeable: ReadonlyMap<string, Secret<string>> = new Map(),
+    officers: ReadonlyMap<string, Secret<string>> = new Map(),
+  ): Promise<void> {
+    const { threshold } = this.#params.custody;
+    const splittings: Record<string, string> = {};
+    const shares: Share[] = [];
+    const created = this.#tokens.filter((token) => !Object.hasOwn(this.#params.earlier, token));
+    for (const required of this.#pinsOf(created)) {
+      const own = (required.pin === 'user' ? unchangeable : officers).get(required.token);
+      const value = own ?? new Secret(generatePin(this.#random, this.#formats[required.token]));
+      const names = custodiansOf(this.#params, required.token).map(({ name }) => name);
+      const split = await splitPin(value, required, names, threshold, this.#random);
+      splittings[nameOf(required)] = split[0]?.set ?? fail('alarm', 'a splitting without shares');
+      shares.push(...split);
+      this.#pins.set(nameOf(required), value);
+    }
+    this.#distribution = {
+      threshold,
+      splittings,
+      ...(await this.#handOut(shares)),
+      ...(unchangeable.size > 0 && { keptPins: [...unchangeable.keys()] }),
+    };
+  }
+
+  /** Returns the facts of `distribute`, if it ran in this process. */
+  distribution(): Facts | undefined {
+    return this.#distribution;
+  }
+
+  /**
+   * Restores the PINs of these tokens from the cards of enough custodians, and uses them from then on.
+   * @returns the names of those custodians
+   */
+  async restorePins(tokens: readonly string[]): Promise<string[]> {
+    const brought: string[] = [];
+    // The cards of each role, and of each earlier token, may be in a file of their own.
+    const cardOfToken = (token: string) =>
+      this.#roleOf(token) ?? (Object.hasOwn(this.#params.earlier, token) ? token : undefined);
+    for (const group of Map.groupBy(tokens, cardOfToken).values())
+      brought.push(...(await this.#restore(group)));
+    return [...new Set(brought)];
+  }
+
+  /** @param tokens those of one role, or else of one ceremony */
+  async #restore(tokens: readonly string[]): Promise<string[]> {
+    const { threshold } = this.#params.custody;
+    const required = this.#pinsOf(tokens);
+    const [first = ''] = tokens;
+    const role = this.#roleOf(first);
+    const names = custodiansOf(this.#params, first).map(({ name }) => name);
+    if (role !== undefined)
+      this.#session.prompter.print(`Bring the cards for the role "${role}", of ${names.join(', ')}.`);
+    else if (Object.keys(this.#params.earlier).length > 0)
+      this.#session.prompter.print(
+        `Bring the cards of ${tokens.join(', ')}, from the ceremony "${this.#ceremonyOf(first)}".`,
+      );
+    const collected = new Map<string, Share[]>();
+    const sharesOf = (one: PinId): Share[] =>
+      [...collected.values()].flat().filter((share) => nameOf(share) === nameOf(one));
+    const folders = [this.#folder.folder, ...(this.#params.shares ?? [])];
+    const accept = async (text: string): Promise<void> => {
+      const read = this.#read(await openShares(text, required, folders), tokens);
+      for (const [custodian, shares] of Map.groupBy(read, (share) => share.custodian))
+        collected.set(custodian, shares);
+    };
+    while (required.some((one) => sharesOf(one).length < threshold))
+      await this.#session.prompter.collectCards([...collected.keys()], threshold, required, accept);
+    for (const one of required) this.#pins.set(nameOf(one), await combineShares(sharesOf(one)));
+    return [...collected.keys()];
+  }
+
+  /** Returns a PIN from memory. Asks the custodians if an earlier process made it. */
+  async pin(token: string, pin: PinKind): Promise<Secret<string>> {
+    if (!this.#pins.has(nameOf({ token, pin })))
+      await this.restorePins(this.#tokens.filter((one) => this.#ceremonyOf(one) === this.#ceremonyOf(token)));
+    return (
+      this.#pins.get(nameOf({ token, pin })) ??
+      fail('alarm', 'the custodians gave a different PIN from the one requested', { token })
+    );
+  }
+
+  #ceremonyOf(token: string): string {
+    return new Map(Object.entries(this.#params.earlier)).get(token) ?? this.#ceremony;
+  }
+
+  #roleOf(token: string): string | undefined {
+    return this.#params.custody.roles?.find(({ tokens }) => tokens.includes(token))?.name;
+  }
+
+  #pinsOf(tokens: readonly string[]): PinId[] {
+    return tokens.flatMap((token) => KINDS.map((pin) => ({ ceremony: this.#ceremonyOf(token), token, pin })));
+  }
+
+  /** Writes the files of the roles' shares, and gives out all cards. @returns who took what */
+  async #handOut(shares: readonly Share[]): Promise<Facts> {
+    const { custodians, roles = [] } = this.#params.custody;
+    const made = await Promise.all(roles.map((role) => custodyOfRole(role, shares, this.#random)));
+    const digests: Record<string, string> = {};
+    for (const file of made.flatMap(({ files }) => files)) {
+      const text = `${JSON.stringify(file, undefined, 2)}\n`;
+      this.#folder.write([shareFileName(file.token)], text);
+      digests[file.token] = hash(utf8(text));
+    }
+    const taken: Record<string, Facts> = {};
+    for (const [i, custodian] of custodians.entries()) {
+      const { name } = custodian;
+      const handOver = (title: string, cards: Secret<string>) =>
+        this.#handOver(custodian, `${i + 1}-${title.toLowerCase().replace(/[^a-z0-9]+/g, '-')}`, cards);
+      const own = shares.filter((one) => one.custodian === name && this.#roleOf(one.token) === undefined);
+      const single = new Secret(own.map((share) => cardOf(share).reveal()).join('\n'));
+      const byRole: Record<string, Facts> = {};
+      for (const { custodian: holder, role, card } of made.flatMap(({ cards }) => cards))
+        if (holder === name) byRole[role] = await handOver(`${name} ${role}`, card);
+      const inRoles = roles.length > 0 && { roles: byRole };
+      taken[name] = inRoles && own.length === 0 ? inRoles : { ...(await handOver(name, single)), ...inRoles };
+    }
+    return { taken, ...(roles.length > 0 && { shareFiles: digests }) };
+  }
+
+  /** @param base the name of the file with the cards, without its ending */
+  async #handOver({ name, recipient }: Custodian, base: string, cards: Secret<string>): Promise<Facts> {
+    const to = { role: 'custodian', name } as const;
+    if (recipient !== undefined) {
+      const path = ['custody', `${base}.cards.age`];
+      const sealed = await sealCards(cards, recipient);
+      this.#folder.write(path, sealed);
+      await this.#session.handOver(to, this.#folder.path(...path), true, HANDOVER);
+      return { file: path.join('/'), recipient, digest: hash(sealed) };
+    }
+    const path = ['custody', `${base}.cards`];
+    this.#folder.write(path, cards.reveal());
+    try {
+      await this.#session.handOver(to, this.#folder.path(...path), false, HANDOVER);
+    } finally {
+      this.#folder.remove(...path);
+    }
+    return { printed: true, digest: hash(utf8(cards.reveal())) };
+  }
+
+  /**
+   * Reads the cards of tokens that are opened here. A custodian has one file for all tokens of a ceremony.
+   * @throws `malformed` for a card from another split of the PIN, which would open nothing, or from somebody
+   *   who never got one
+   */
+  #read(text: string, tokens: readonly string[]): Share[] {
+    const shares = readCards(text).filter(({ token }) => tokens.includes(token));
+    if (shares.length === 0)
+      fail('malformed', 'no card of a token that is opened here', { tokens: tokens.join(' ') });
+    const isEarlier = tokens.some((token) => Object.hasOwn(this.#params.earlier, token));
+    const handover = isEarlier ? undefined : this.#session.recorded(HANDOVER);
+    const expected = handover?.['splittings'] as Facts | undefined;
+    const isExpected = ({ ceremony, token, pin, set }: Share): boolean =>
+      ceremony === this.#ceremonyOf(token) && (expected?.[nameOf({ token, pin })] ?? set) === set;
+    // A smart card may also hold cards for the same PIN from another ceremony or split. Skip such a card if a
+    // matching one is present, and refuse it otherwise.
+    const names = new Set(shares.filter(isExpected).map(nameOf));
+    return shares.filter((share) => {
+      const { token, pin, set, ceremony, custodian } = share;
+      if (!isExpected(share) && names.has(nameOf(share))) return false;
+      if (ceremony !== this.#ceremonyOf(token))
+        fail('malformed', 'a card of another ceremony', { custodian, ceremony });
+      if (!custodiansOf(this.#params, token).some(({ name }) => name === custodian))
+        fail('malformed', 'a card of someone who is no custodian of this token', { custodian, token });
+      if (isExpected(share)) return true;
+      return fail(
+        'malformed',
+        'this card is from an attempt that was given up, or from another ceremony of the same name',
+        {
+          custodian,
+          token,
+          splitting: set,
+          expected: String(expected?.[nameOf({ token, pin })]),
+        },
+      );
+    });
+  }
+}
+
+/** Draws each character with the same chance: bytes above the last full range are drawn again. */
+function generatePin(random: Random, format: PinFormat | undefined): string {
+  if (format === undefined) return toBase64url(random(PIN_BYTES));
+  const { characters, length } = format;
+  const unbiasedLimit = 256 - (256 % characters.length);
+  let pin = '';
+  while (pin.length < length) {
+    const [byte = 255] = random(1);
+    if (byte < unbiasedLimit) pin += characters[byte % characters.length];
+  }
+  return pin;
+}

@@ -1,0 +1,53 @@
+/** The custodian's side of the unlock socket (unlock-socket.ts): asks for its state, and gives a share. */
+import { lstatSync } from 'node:fs';
+import { connect } from 'node:net';
+import { dirname } from 'node:path';
+import { formatLine, IDLE_MS, linesOf, readLine, refusal, type UnlockState, unlockState } from '#hsm/config';
+import { fail, type Secret } from '#protocol/base';
+import * as v from '#protocol/schema';
+
+/**
+ * Asks for the state of the unlock socket.
+ * @throws `missing` if no program waits there; `malformed` if it has another version
+ */
+export const readUnlockState = (path: string): Promise<UnlockState> => exchange(path, undefined);
+
+/**
+ * Gives a share.
+ * @returns the state of the unlock socket after it
+ * @throws the reason why the share was refused, or as `askDesk`
+ */
+export const giveShare = (path: string, share: Secret<string>): Promise<UnlockState> => exchange(path, share);
+
+async function exchange(path: string, share: Secret<string> | undefined): Promise<UnlockState> {
+  requireSafeSocket(path);
+  const socket = connect(path);
+  socket.setTimeout(IDLE_MS, () => socket.destroy());
+  try {
+    const lines = linesOf(socket);
+    const next = async () =>
+      (await lines().catch(() => undefined)) ?? fail('missing', 'nobody waits for custodians there any more');
+    const before = readLine(unlockState, await next());
+    if (share === undefined) return before;
+    socket.write(formatLine({ share: share.reveal() }));
+    const answer = readLine(v.union([unlockState, refusal]), await next());
+    if (!('error' in answer)) return answer;
+    return fail(answer.error.code, answer.error.message, answer.error.evidence);
+  } finally {
+    socket.destroy();
+  }
+}
+
+/**
+ * Attack: somebody else puts a socket there, and gets the share.
+ * @throws `not-allowed` if others could have done that
+ */
+function requireSafeSocket(path: string): void {
+  const socket = lstatSync(path, { throwIfNoEntry: false });
+  if (!socket?.isSocket()) return fail('missing', 'no program waits for custodians there', { socket: path });
+  const { uid, mode } = lstatSync(dirname(path));
+  if ((uid !== 0 && uid !== socket.uid) || (mode & 0o022) !== 0)
+    fail('not-allowed', 'others may have put this socket there: give no share to it', {
+      folder: dirname(path),
+    });
+}

@@ -1,0 +1,189 @@
+/**
+ * Knows where everything is in a development fleet's folder, and which programs the fleet consists of. It
+ * derives both from the ceremony's transcript.
+ */
+import { existsSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { fail } from '#protocol/base';
+import { END, parseTranscript } from '../transcript/transcript.ts';
+import { developmentModule } from './modules.ts';
+import {
+  type DevelopmentNode,
+  type DevelopmentParameters,
+  parseDevelopmentParameters,
+  vaultPageUrl,
+} from './parameters.ts';
+import { FLEET_FILES } from './workspace.ts';
+
+export const PROJECT = join(import.meta.dirname, '../../../..');
+export const MAIN = fileURLToPath(new URL('../../../cli/main.ts', import.meta.url));
+/** An installed program keeps nothing in its own folder, because the next upgrade replaces that. */
+export const DEFAULT_FOLDER = resolve(MAIN.endsWith('.ts') ? PROJECT : '.', '.holdfast');
+
+/**
+ * One program of the fleet: a node or the account service. In a fleet whose keys are published over the air,
+ * also the witness and the third party.
+ */
+export interface Member {
+  /** `node-1`, `accounts`, `witness` or `third-party`: also the name of its folder. */
+  readonly name: string;
+  readonly folder: string;
+  readonly config: string;
+  /** Arguments of `holdfast` that start it. */
+  readonly command: readonly string[];
+  readonly environment: Readonly<Record<string, string>>;
+  /** The command that runs Node for it, if its module needs one. */
+  readonly launcher?: readonly string[];
+  readonly url: string;
+  /** URL that answers 200 when the program is ready. */
+  readonly ready: string;
+  /** URL of a node's metrics, in Prometheus' text format. */
+  readonly metrics?: string;
+}
+
+export interface FleetLayout {
+  readonly folder: string;
+  readonly nodes: readonly Member[];
+  readonly accounts: Member;
+  /**
+   * The witness and the third party, who cosign keys that are published over the air. Empty in a pinned
+   * fleet.
+   */
+  readonly witnesses: readonly Member[];
+  /** URL of the web client. Older fleets have none. */
+  readonly vaultPage?: string;
+  /** PEM: the certificate authorities that issued the members' TLS certificates. */
+  readonly authority: string;
+}
+
+/** Names of the files and folders that a fleet with keys over the air has besides its nodes. */
+export const TRANSPARENCY_FILES = {
+  operator: 'operator',
+  witness: 'witness',
+  thirdParty: 'third-party',
+  /** Configuration of the witness and of the third party. */
+  config: 'witness.json',
+  operatorConfig: 'operator.json',
+  /** PEM: the authority that issued their TLS certificates. */
+  authority: 'witness-ca.pem',
+} as const;
+
+export const transcriptFile = (folder: string): string => join(folder, FLEET_FILES.transcript);
+
+/** @throws `missing` if the folder holds no finished fleet, `malformed` if its transcript is invalid */
+export function requireLayout(folder: string): FleetLayout {
+  return layoutOf(folder, requireParameters(folder));
+}
+
+/** @throws as `requireLayout` */
+export function requireParameters(folder: string): DevelopmentParameters {
+  const file = transcriptFile(folder);
+  const lines = existsSync(file) ? parseTranscript(readFileSync(file, 'utf8')).lines : [];
+  if (lines.at(-1)?.step !== END)
+    fail('missing', `there is no fleet in ${folder}: make one with "holdfast dev up"`);
+  return parseDevelopmentParameters(lines[0]?.facts['parameters']);
+}
+
+export const membersOf = ({ nodes, accounts, witnesses }: FleetLayout): readonly Member[] => [
+  ...nodes,
+  accounts,
+  ...witnesses,
+];
+
+/** @throws `missing` if the fleet has no member of this name */
+export function memberOf(layout: FleetLayout, name: string): Member {
+  const members = membersOf(layout);
+  const found = members.find((member) => member.name === name);
+  return (
+    found ??
+    fail('missing', `${name} is not part of this fleet`, {
+      known: members.map((member) => member.name).join(' '),
+    })
+  );
+}
+
+function layoutOf(
+  folder: string,
+  { nodes, accountsPort, vaultPagePort, overTheAir }: DevelopmentParameters,
+): FleetLayout {
+  const authorities = [
+    FLEET_FILES.authority,
+    ...(overTheAir === undefined ? [] : [TRANSPARENCY_FILES.authority]),
+  ];
+  return {
+    folder,
+    nodes: nodes.map((node) => nodeMember(folder, node)),
+    accounts: {
+      name: 'accounts',
+      folder: join(folder, 'accounts'),
+      config: join(folder, ...FLEET_FILES.accounts),
+      command: ['accounts', 'start', '--config', join(folder, ...FLEET_FILES.accounts)],
+      environment: {},
+      url: `http://127.0.0.1:${accountsPort}`,
+      ready: `http://127.0.0.1:${accountsPort}/health`,
+    },
+    ...(vaultPagePort !== undefined && { vaultPage: vaultPageUrl(vaultPagePort) }),
+    witnesses:
+      overTheAir === undefined
+        ? []
+        : [
+            witnessMember(folder, TRANSPARENCY_FILES.witness, overTheAir.witnessPort),
+            witnessMember(folder, TRANSPARENCY_FILES.thirdParty, overTheAir.thirdPartyPort),
+          ],
+    // A replacement adds one.
+    get authority() {
+      return authorities.map((name) => readFileSync(join(folder, name), 'utf8')).join('');
+    },
+  };
+}
+
+function nodeMember(fleetFolder: string, { name, url, metricsPort, module }: DevelopmentNode): Member {
+  const metrics = `http://127.0.0.1:${metricsPort}/metrics`;
+  const member = withToken(fleetFolder, name, 'node', FLEET_FILES.node);
+  const { environment, launcher } = developmentModule(module);
+  return {
+    ...member,
+    environment: environment(member.folder),
+    launcher: launcher(member.folder),
+    url,
+    ready: `${url}/ready`,
+    metrics,
+  };
+}
+
+/** Describes a witness. The third party is the same program without its own log. */
+function witnessMember(fleetFolder: string, name: string, port: number): Member {
+  const url = `https://127.0.0.1:${port}`;
+  return {
+    ...withToken(fleetFolder, name, 'witness', TRANSPARENCY_FILES.config),
+    url,
+    ready: `${url}/health`,
+  };
+}
+
+function withToken(fleetFolder: string, name: string, program: string, file: string) {
+  const folder = join(fleetFolder, name);
+  const config = join(folder, file);
+  return {
+    name,
+    folder,
+    config,
+    command: [program, 'start', '--config', config],
+    environment: tokenEnvironment(folder),
+  };
+}
+
+/**
+ * Returns the environment variables that the fleet's programs inherit. Without the compile cache, they spend
+ * half of their start compiling.
+ */
+export function inheritedEnvironment(): NodeJS.ProcessEnv {
+  const { PATH, NODE_COMPILE_CACHE } = process.env;
+  return { PATH, NODE_COMPILE_CACHE };
+}
+
+/** Returns the environment variable for SoftHSM, which has no other setting for its folder. */
+export function tokenEnvironment(folder: string): Readonly<Record<string, string>> {
+  return developmentModule().environment(folder);
+}

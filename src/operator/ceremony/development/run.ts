@@ -1,0 +1,154 @@
+/** Runs the ceremony of a development fleet: chooses its parameters, and creates its folder. */
+
+import { NEW_FLEET_NEEDED } from '#hsm/config';
+import { PAGES_DEFAULT } from '#hsm/provisioning';
+import { withFolderLock } from '#platform/deployment';
+import { fail, HoldfastError, isoSeconds, systemClock } from '#protocol/base';
+import { executePlan, type Progress } from '../run/execute.ts';
+import { END, Transcript } from '../transcript/transcript.ts';
+import { transcriptFile } from './layout.ts';
+import { developmentModule, SOFTHSM } from './modules.ts';
+import { type DevelopmentParameters, parseDevelopmentParameters } from './parameters.ts';
+import { developmentFleet } from './plan.ts';
+import { freePorts } from './ports.ts';
+import { DevelopmentWorkspace } from './workspace.ts';
+
+const NODES_DEFAULT = 5;
+const HOUR_MS = 3_600_000;
+const VALID_MS = 10 * 365 * 24 * HOUR_MS;
+
+/**
+ * How clients learn the fleet's keys: from a file that they are given, or over the air, with a proof from the
+ * log.
+ */
+export type Mode = 'pinned' | 'over-the-air';
+
+/**
+ * Chooses the parameters of a new fleet.
+ * @param firstPort the first of its ports; by default it takes any free ports
+ */
+export async function chooseParameters(
+  size = NODES_DEFAULT,
+  mode: Mode = 'pinned',
+  firstPort?: number,
+): Promise<DevelopmentParameters> {
+  const count = 3 * size + 5;
+  const ports =
+    firstPort === undefined ? await freePorts(count) : Array.from({ length: count }, (_, i) => firstPort + i);
+  const port = (i: number): number => ports[i] ?? fail('alarm', 'too few ports');
+  const now = systemClock();
+  return {
+    namespace: 'holdfast-development',
+    tenant: 'development',
+    quorum: Math.floor(size / 2) + 1,
+    validFrom: isoSeconds(now - HOUR_MS),
+    validUntil: isoSeconds(now + VALID_MS),
+    pages: PAGES_DEFAULT,
+    nodes: Array.from({ length: size }, (_, i) => ({
+      name: `node-${i + 1}`,
+      region: `region-${i + 1}`,
+      // Clients refuse a fleet in which one operator runs enough nodes to reach the threshold.
+      operator: `operator-${i + 1}`,
+      url: `https://127.0.0.1:${port(3 * i)}`,
+      publicPort: port(3 * i),
+      peerPort: port(3 * i + 1),
+      metricsPort: port(3 * i + 2),
+    })),
+    accountsPort: port(3 * size),
+    vaultPagePort: port(3 * size + 4),
+    ...(mode === 'over-the-air' && {
+      overTheAir: {
+        witnessPort: port(3 * size + 1),
+        operatorPort: port(3 * size + 2),
+        thirdPartyPort: port(3 * size + 3),
+      },
+    }),
+  };
+}
+
+export interface DevelopmentCeremonyOptions {
+  /** The number of nodes. For an existing fleet, this and the next two must match if they are given. */
+  readonly size?: number | undefined;
+  readonly firstPort?: number | undefined;
+  /** The PKCS#11 modules of the nodes, in turn (modules.ts). */
+  readonly modules?: readonly string[] | undefined;
+  readonly mode?: Mode | undefined;
+  readonly report: (progress: Progress) => void;
+  /** Runs after the ceremony, also for an existing fleet, while the folder is locked. */
+  readonly finish?: (workspace: DevelopmentWorkspace, params: DevelopmentParameters) => Promise<void>;
+}
+
+/**
+ * Creates the fleet, or finishes it after an interruption. Leaves a finished fleet as it is, even if a newer
+ * version of the plan would create another.
+ * @throws `configuration` if the folder holds a fleet that does not match the options; any error of a step
+ */
+export async function runDevelopmentCeremony(
+  folder: string,
+  options: DevelopmentCeremonyOptions,
+): Promise<void> {
+  const { size, firstPort, modules, mode, report, finish } = options;
+  for (const name of modules ?? []) developmentModule(name).requireInstalled?.();
+  const workspace = new DevelopmentWorkspace(folder);
+  await withFolderLock(folder, async () => {
+    const transcript = new Transcript(transcriptFile(folder), systemClock);
+    const [first] = transcript.lines;
+    const existing = first && parseDevelopmentParameters(first.facts['parameters']);
+    if (existing !== undefined) requireMatching(folder, existing, options);
+    const params = existing ?? withModules(await chooseParameters(size, mode, firstPort), modules);
+    workspace.useModulesOf(params.nodes);
+    try {
+      if (transcript.lines.at(-1)?.step !== END)
+        await executePlan(developmentFleet(params), workspace, transcript, { report });
+      await finish?.(workspace, params);
+    } catch (error) {
+      throw withRestartHint(error, folder);
+    } finally {
+      workspace.close();
+    }
+  });
+}
+
+function requireMatching(
+  folder: string,
+  { nodes, vaultPagePort }: DevelopmentParameters,
+  { size, firstPort, modules }: DevelopmentCeremonyOptions,
+): void {
+  // Only fleets of format version 1 have no web client.
+  if (vaultPagePort === undefined)
+    fail('configuration', `the first release made the fleet in this folder. ${NEW_FLEET_NEEDED}`, { folder });
+  const refuse = (difference: string, flag: string, evidence = {}): never =>
+    fail(
+      'configuration',
+      `the folder holds a fleet ${difference}: choose another folder with --dir, or leave ${flag} out`,
+      { folder, ...evidence },
+    );
+  if (size !== undefined && nodes.length !== size)
+    refuse('of another size', '--nodes', { nodes: nodes.length });
+  if (firstPort !== undefined && nodes[0]?.publicPort !== firstPort) refuse('with other ports', '--ports');
+  if (
+    modules !== undefined &&
+    nodes.some(({ module = SOFTHSM }, i) => module !== modules[i % modules.length])
+  )
+    refuse('with other modules', '--module');
+}
+
+function withModules(
+  params: DevelopmentParameters,
+  modules: readonly string[] = [SOFTHSM],
+): DevelopmentParameters {
+  if (modules.length > params.nodes.length)
+    fail('configuration', '--module names more modules than the fleet has nodes');
+  const nodes = params.nodes.map((node, i) => {
+    const module = modules[i % modules.length] ?? SOFTHSM;
+    return module === SOFTHSM ? node : { ...node, module };
+  });
+  return { ...params, nodes };
+}
+
+/** Adds instructions for starting over to an error. A half-finished fleet is never replaced automatically. */
+function withRestartHint(error: unknown, folder: string): unknown {
+  if (!(error instanceof HoldfastError)) return error;
+  const way = `the ceremony made no fleet: remove ${folder}, and begin the ceremony again`;
+  return new HoldfastError(error.code, `${error.message}; ${way}`, error.evidence, error);
+}

@@ -1,0 +1,99 @@
+/**
+ * The folder of a development fleet, with one sub-folder and one software token for each node.
+ *
+ *   fleet-entry.json  ca.pem  profile.json  transcript.jsonl
+ *   accounts/         accounts.json  data/  trace.log
+ *   node-1/           node.json  tls.pem  softhsm2.conf  tokens/  pin  so-pin  data/  trace.log
+ *
+ * Folders have mode 0700 and files 0600. The folder contains everything, also the PINs, so whoever can read
+ * it has the fleet.
+ */
+import { existsSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { RemoteToken } from '#hsm/provisioning';
+import { fail, type Random, systemRandom, toBase64url } from '#protocol/base';
+import { type ActionListener, Folder } from '../run/folder.ts';
+import type { TokenWorkspace } from '../steps/create-key.ts';
+import { type DevelopmentModule, developmentModule } from './modules.ts';
+import type { DevelopmentNode } from './parameters.ts';
+
+export const FLEET_FILES = {
+  entry: 'fleet-entry.json',
+  root: 'root.json',
+  authority: 'ca.pem',
+  profile: 'profile.json',
+  transcript: 'transcript.jsonl',
+  accounts: ['accounts', 'accounts.json'],
+  node: 'node.json',
+} as const;
+
+/** Whatever a module says of itself, its PIN is in the folder. */
+const SIMULATED = { class: 'host', simulated: true } as const;
+/** Prefix of folders with unfinished tokens. */
+const STAGING_PREFIX = 'making-';
+
+export class DevelopmentWorkspace extends Folder implements TokenWorkspace {
+  readonly #random: Random;
+  readonly #tokens = new Map<string, RemoteToken>();
+  #nodes: readonly Pick<DevelopmentNode, 'name' | 'module'>[] = [];
+
+  /** @param folder an absolute path */
+  constructor(folder: string, random: Random = systemRandom, onAction?: ActionListener) {
+    super(folder, onAction);
+    this.#random = random;
+  }
+
+  /** Gives these nodes the modules that they name. All other tokens are SoftHSMs. */
+  useModulesOf(nodes: readonly Pick<DevelopmentNode, 'name' | 'module'>[]): void {
+    this.#nodes = nodes;
+  }
+
+  #moduleOf(node: string): DevelopmentModule {
+    return developmentModule(this.#nodes.find(({ name }) => name === node)?.module);
+  }
+
+  /**
+   * Makes the token in a temporary folder and then moves it. So an interruption never leaves a token that
+   * refuses its PIN.
+   */
+  async initialise(node: string): Promise<void> {
+    const module = this.#moduleOf(node);
+    for (const name of ['so-pin', 'pin']) {
+      if (!existsSync(this.path(node, name)))
+        this.write([node, name], `${toBase64url(this.#random(module.pinBytes))}\n`);
+    }
+    for (const name of readdirSync(this.path(node))) {
+      if (name.startsWith(STAGING_PREFIX)) rmSync(this.path(node, name), { recursive: true, force: true });
+    }
+    const staging = mkdtempSync(this.path(node, STAGING_PREFIX));
+    try {
+      await module.initialise(this, node, staging);
+    } catch (error) {
+      const { stderr, message } = error as Error & { stderr?: string };
+      fail('configuration', `the token is not initialised: ${stderr?.trim() || message}`, { node }, error);
+    }
+    renameSync(join(staging, 'tokens'), this.path(node, 'tokens'));
+    rmSync(staging, { recursive: true });
+  }
+
+  /** @param label the token's, if it has come to this folder from another */
+  token(node: string, label = node): RemoteToken | undefined {
+    if (!existsSync(this.path(node, 'tokens'))) return undefined;
+    const [module, folder] = [this.#moduleOf(node), this.path(node)];
+    const options = {
+      environment: module.environment(folder),
+      launcher: module.launcher(folder),
+      pin: async () => ({ file: this.path(node, 'pin') }),
+      onCall: this.onAction,
+    };
+    const found =
+      this.#tokens.get(node) ??
+      new RemoteToken({ ...module.location(folder, label), claims: SIMULATED }, options);
+    this.#tokens.set(node, found);
+    return found;
+  }
+
+  close(): void {
+    for (const token of this.#tokens.values()) token.close();
+  }
+}

@@ -1,0 +1,128 @@
+/**
+ * A ceremony as data (docs/operate/ceremonies.md): steps with roles, what must be done before, and what must hold
+ * afterwards. run/execute.ts executes a plan, lint.ts checks it, `describePlan` and script/script.ts print it, and
+ * transcript/verify.ts checks its transcript. So a step's conditions are pure functions of what was read back, which
+ * anybody with the transcript can repeat.
+ */
+
+import type { Fact, Facts } from '#hsm/provisioning';
+import { type Id, utf8 } from '#protocol/base';
+import { hash } from '#protocol/formats';
+import type { Participants, Role } from './participants.ts';
+
+export type { Fact, Facts };
+
+/** The facts of recorded steps, by step id. */
+export type RecordedFacts = ReadonlyMap<string, Facts>;
+
+export interface Condition {
+  /** The condition in words, for the dry run and the error message. */
+  readonly must: string;
+  readonly holds: (facts: Facts, recorded: RecordedFacts) => boolean;
+  /** The ceremony may continue without this, if an exception with a reason is recorded. */
+  readonly excusable?: true;
+}
+
+interface ScriptTopic {
+  /** The title of its page in the script, if not that of the step. */
+  readonly topic?: string;
+}
+
+/** A statement that somebody must confirm. */
+export interface Confirmation extends ScriptTopic {
+  /** Everybody with this role must confirm. */
+  readonly by: Role;
+  readonly statement: string;
+  /**
+   * Returns what the step read, for people to compare. If this is set, they confirm after the program has
+   * shown it. Otherwise they confirm before the step.
+   * @param exceptions descriptions of the exceptions recorded so far
+   */
+  readonly shows?: (facts: Facts, exceptions: readonly string[]) => string;
+}
+
+/** A digest that the operator reads aloud as words, and that every observer compares. */
+export interface SpokenDigest extends ScriptTopic {
+  readonly what: string;
+  readonly digest: (facts: Facts) => Id;
+  /**
+   * Observers compare with words that they brought on paper. A wrong program or release would still match the
+   * screen.
+   */
+  readonly onPaper?: true;
+}
+
+/** What observers confirm after the reading. */
+export const digestConfirmation = ({ what, onPaper }: SpokenDigest): string =>
+  `the 24 words of ${what} that were read aloud are the ones shown${onPaper ? ', and the ones on the paper that I brought' : ''}`;
+
+/** @typeParam Workspace what the steps work on: folders and tokens */
+export interface Step<Workspace> {
+  /** Unique in its plan. */
+  readonly id: string;
+  readonly role: Role;
+  readonly title: string;
+  /** Instructions for people besides the confirmations, for the script and the screen. */
+  readonly instructions?: string;
+  /**
+   * Ids of the steps that must be recorded before this one. Without participants, independent steps run
+   * at the same time.
+   */
+  readonly dependsOn: readonly string[];
+  readonly confirm?: readonly Confirmation[];
+  /**
+   * What the step creates, such as "node-1: holdfast-identity" or "fleet-entry.json". No two steps of a plan
+   * create the same.
+   */
+  readonly creates?: readonly string[];
+  /** The token on which this step tries misuse. */
+  readonly misuseTarget?: string;
+  /** Absent if the step only reads. */
+  readonly execute?: (workspace: Workspace, recorded: RecordedFacts) => Promise<void>;
+  /** Returns what really exists; undefined if the step was not done. It changes nothing. */
+  readonly readBack: (workspace: Workspace, recorded: RecordedFacts) => Promise<Facts | undefined>;
+  readonly postconditions: readonly Condition[];
+  readonly readAloud?: readonly SpokenDigest[];
+  /** Operator and observers sign the transcript up to here. They always sign its end. */
+  readonly sign?: true;
+}
+
+export interface Plan<Workspace> {
+  readonly name: string;
+  readonly title: string;
+  /**
+   * Absent in a plan for development, which runs unattended and nobody signs.
+   */
+  readonly participants?: Participants;
+  /** Every choice that was made beforehand, so that the plan can be made again from its transcript. */
+  readonly parameters: Facts;
+  readonly steps: readonly Step<Workspace>[];
+  /** What to do with the results, file by file. */
+  readonly nextSteps?: readonly string[];
+}
+
+/** Describes the plan in words, to read before a ceremony, and for a golden file. */
+export function describePlan(
+  plan: Plan<never>,
+  actions: ReadonlyMap<string, readonly string[]> = new Map(),
+): string {
+  const lines = [plan.title, '', `plan: ${plan.name}`];
+  for (const [name, value] of Object.entries(plan.parameters))
+    lines.push(`${name}: ${JSON.stringify(value)}`);
+  for (const [i, step] of plan.steps.entries()) {
+    lines.push('', `${i + 1}. ${step.id} (${step.role}): ${step.title}`);
+    if (step.dependsOn.length > 0) lines.push(`   only after ${step.dependsOn.join(', ')}`);
+    for (const { by, statement } of step.confirm ?? []) lines.push(`   - ${by} confirms: ${statement}`);
+    for (const action of actions.get(step.id) ?? []) lines.push(`     > ${action}`);
+    for (const { must, excusable } of step.postconditions)
+      lines.push(`   - then ${must}${excusable ? ' (or an exception says why not)' : ''}`);
+    for (const { what } of step.readAloud ?? []) lines.push(`   - read aloud and compared: ${what}`);
+    if (step.sign) lines.push('   - operator and observers sign');
+  }
+  return `${lines.join('\n')}\n`;
+}
+
+/** Identifies a plan exactly, so that a transcript is never continued with another plan. */
+export function planDigest(plan: Plan<never>): Id {
+  return hash(utf8(describePlan(plan)));
+}

@@ -1,0 +1,160 @@
+/**
+ * The ceremony of a new fleet. Everybody sees how the nodes' tokens are made, the keys never leave them,
+ * nobody has a PIN alone, and the fleet entry is derived from the keys. docs/operate/ceremonies.md says what this
+ * proves.
+ */
+
+import { location } from '#hsm/config';
+import { isId, toId } from '#protocol/base';
+import * as v from '#protocol/schema';
+import { type Site, type Spread, spreadViolation } from '#protocol/trust';
+import {
+  attendedParameters,
+  DISTINCT_PARTICIPANTS,
+  ENOUGH_CUSTODIANS,
+  hasDistinctParticipants,
+  hasEnoughCustodians,
+} from '../participants.ts';
+import type { Plan, Step } from '../plan.ts';
+import type { CeremonyWorkspace } from '../run/workspace.ts';
+import { CUSTODY_PROOF, closingStep, custodyProofStep, handoverStep, openingStep } from '../steps/common.ts';
+import { deriveEntry, ENTRY_FILE, writeEntryStep } from '../steps/fleet-entry.ts';
+import { misuseStepId, nodeTokenSteps, pagesStepId } from '../steps/node-token.ts';
+import { prepareTokenSteps } from '../steps/prepare-token.ts';
+import { requestFile, requestStepId, requestsOf, tlsRequestStep } from '../steps/tls-request.ts';
+import { type CeremonyKind, locationsOf, namesIn } from './kind.ts';
+import { asFacts, parametersParser, shortText } from './parameters.ts';
+import { firstFleetTemplate } from './templates.ts';
+
+export const FIRST_FLEET = 'first-fleet';
+
+const second = v.isoTime();
+const node = v.strictObject({
+  name: v.pipe(v.string(), v.regex(/^[a-z0-9][a-z0-9-]{0,31}$/)),
+  region: shortText,
+  operator: shortText,
+  /** The address for clients. */
+  url: v.httpsUrl(),
+  token: location,
+});
+
+export const fleetParameters = {
+  ...attendedParameters,
+  namespace: shortText,
+  quorum: v.int(2, 7),
+  validFrom: second,
+  validUntil: second,
+  /**
+   * Measurements of the code that nodes may run. Without any, all code is allowed until an entry over the
+   * air names some.
+   */
+  measurements: v.optional(
+    v.list(
+      v.strictObject({
+        digest: v.pipe(v.string(), v.check(isId, 'expected a measurement, 64 hex digits'), v.transform(toId)),
+        rebuild: shortText,
+      }),
+      0,
+      16,
+    ),
+  ),
+  /** Pages of counters for each node (src/hsm/provisioning/creation.ts). */
+  pages: v.int(1),
+  nodes: v.pipe(
+    v.array(node),
+    v.check(({ length }) => [3, 5, 7].includes(length), 'a fleet has 3, 5 or 7 nodes'),
+  ),
+};
+
+const parameters = v.pipe(
+  v.strictObject(fleetParameters),
+  v.check((params) => hasDistinctParticipants(params), DISTINCT_PARTICIPANTS),
+  v.check((params) => hasEnoughCustodians(params, namesIn(params.nodes)), ENOUGH_CUSTODIANS),
+);
+
+/** @throws `malformed` */
+const parseFirstFleet = parametersParser(parameters);
+
+/** @throws `malformed` */
+function firstFleet(value: unknown): Plan<CeremonyWorkspace> {
+  const params = parseFirstFleet(value);
+  const names = namesIn(params.nodes);
+  return {
+    name: FIRST_FLEET,
+    title: `A fleet of ${names.length} nodes: ${params.ceremony}`,
+    participants: { ...params.people, custodians: params.custody.custodians },
+    parameters: asFacts(params),
+    steps: [
+      openingStep(params),
+      handoverStep(params, names),
+      ...prepareTokenSteps(params.nodes, true),
+      custodyProofStep(params, names),
+      ...fleetSteps(params),
+      closingStep(['fleet/entry', ...names.map(requestStepId)]),
+    ],
+    nextSteps: [
+      `Have ${names.map((name) => requestFile(name).join('/')).join(', ')} certified. Put each certificate chain where the node's configuration says (public.tlsCertificateFile).`,
+      `Install ${ENTRY_FILE} at every node (entryFile), and at clients that pin it.`,
+      `If clients get the entry over the air: name the transcript in the operator's configuration (fleets.transcript), and run "holdfast operator publish".`,
+      `Name the ceremony "${params.ceremony}" in each node's configuration (token.pin.custodians). Then custodians start the nodes with their cards.`,
+    ],
+  };
+}
+
+/** Makes the keys in the nodes' tokens, the certificate requests and the entry. */
+export function fleetSteps(params: v.Output<typeof parameters>): Step<CeremonyWorkspace>[] {
+  const names = namesIn(params.nodes);
+  return [
+    ...names.flatMap((name) =>
+      nodeTokenSteps(name, params.pages).map((step) => withDependency(step, CUSTODY_PROOF)),
+    ),
+    ...params.nodes.map(({ name, url }) => tlsRequestStep(name, url)),
+    writeEntryStep(
+      'write the fleet entry',
+      names.flatMap((name) => [misuseStepId(name), pagesStepId(name)]),
+      (recorded) => deriveEntry(params, recorded),
+    ),
+  ];
+}
+
+const withDependency = <Workspace>(step: Step<Workspace>, prerequisite: string): Step<Workspace> => ({
+  ...step,
+  dependsOn: [prerequisite, ...step.dependsOn],
+});
+
+/** Regions and operators are in the transcript for good, so say now what `publish` would refuse. */
+export function spreadWarnings(
+  { nodes, quorum }: { nodes: readonly Site[]; quorum: number },
+  spread: Spread,
+): string[] {
+  const { region, operator } = spreadViolation(nodes, quorum, spread)?.evidence ?? {};
+  if (region !== undefined)
+    return [
+      `The region ${region} has ${quorum} or more nodes. Clients can pin this fleet, but no log admits it.`,
+    ];
+  return operator === undefined
+    ? []
+    : [
+        `${operator} runs ${quorum} or more nodes. A log admits that only under a root with "spread": "regions".`,
+      ];
+}
+
+export const firstFleetKind: CeremonyKind = {
+  name: FIRST_FLEET,
+  description: "make a fleet: its nodes' tokens and keys, PIN shares, and the fleet entry",
+  plan: firstFleet,
+  derive: (parameters, recorded) => {
+    const params = parseFirstFleet(parameters);
+    const entry = deriveEntry(params, recorded);
+    return {
+      files: { [ENTRY_FILE]: `${entry.line}\n`, ...requestsOf(namesIn(params.nodes), recorded) },
+      entry,
+    };
+  },
+  attended: {
+    parse: parseFirstFleet,
+    locations: (parameters) => locationsOf(parseFirstFleet(parameters).nodes),
+    warnings: (parameters) => spreadWarnings(parseFirstFleet(parameters), 'regions-and-operators'),
+    template: firstFleetTemplate,
+  },
+};

@@ -1,0 +1,98 @@
+/**
+ * Defines a kind of ceremony: how to make its plan from parameters, and its outcome from what was read back.
+ */
+
+import type { TokenLocation } from '#hsm/config';
+import type { FleetEntry, PublishedSuccession } from '#protocol/formats';
+import { type AttendedParameters, custodiansOf } from '../participants.ts';
+import type { Facts, Plan, RecordedFacts } from '../plan.ts';
+import type { RehearsalPrompter } from '../run/rehearsal.ts';
+import type { TemplateOptions } from './templates.ts';
+
+/** The results that can be derived from a transcript alone. */
+export interface Outcome {
+  /** Texts by their file name in the ceremony's folder. */
+  readonly files: Readonly<Record<string, string>>;
+  readonly entry?: FleetEntry;
+  /** For the next entry, if a node got a spare. */
+  readonly succession?: PublishedSuccession;
+  /** The same, if the nodes of a new fleet got their spares with it. */
+  readonly successions?: readonly PublishedSuccession[];
+}
+
+/** Runs an earlier ceremony that this one depends on. @returns its derived files */
+export type RunPrerequisite = (kind: string, folder: string, parameters: unknown) => Promise<Outcome>;
+
+/** The additional parts of a ceremony that people attend. */
+interface AttendedKind {
+  readonly parse: (parameters: unknown) => AttendedParameters;
+  /** Where its tokens are, by label. */
+  readonly locations: (parameters: unknown) => Readonly<Record<string, TokenLocation>>;
+  /** For existing tokens whose cards name a ceremony of their own: that ceremony, by label. */
+  readonly cards?: (parameters: unknown) => Readonly<Record<string, string>>;
+  /** What its parameters rule out for later. */
+  readonly warnings?: (parameters: unknown) => string[];
+  /** If it replaces PINs: who has the old cards, and which ceremony those name, by label. */
+  readonly former?: (
+    parameters: unknown,
+  ) => AttendedParameters & { readonly earlier: Readonly<Record<string, string>> };
+  /** A template for the parameters, unless they come from a deployment file. */
+  readonly template?: (options: TemplateOptions) => unknown;
+  /**
+   * For a rehearsal: makes what the ceremony expects to find in its folder. @returns the parameters that name
+   * it
+   */
+  readonly prepare?: (
+    folder: string,
+    parameters: unknown,
+    attended: RehearsalPrompter,
+    prerequisite: RunPrerequisite,
+  ) => Promise<unknown>;
+}
+
+export interface CeremonyKind {
+  readonly name: string;
+  /** One line for a list. */
+  readonly description: string;
+  /** @throws `malformed` */
+  readonly plan: (parameters: unknown) => Plan<never>;
+  readonly derive: (parameters: Facts, recorded: RecordedFacts) => Outcome;
+  readonly attended?: AttendedKind;
+}
+
+/** A token in the parameters of a ceremony. */
+export interface NamedToken {
+  readonly name: string;
+  readonly token: TokenLocation;
+}
+
+/**
+ * Returns warnings about parameters that are valid but dangerous. (In 2025 an association lost the result of
+ * its election, because every keyholder was needed and one had lost the key.)
+ */
+export function warningsOf({ attended }: CeremonyKind, parameters: unknown): string[] {
+  if (attended === undefined) return [];
+  const { custody } = attended.parse(parameters);
+  const needAll = Object.keys(attended.locations(parameters))
+    .filter((token) => custodiansOf({ custody }, token).length === custody.threshold)
+    .map(
+      (token) =>
+        `Every custodian of ${token} is needed. If one card is lost, nobody can open it again. Name one custodian more.`,
+    );
+  return [...needAll, ...(attended.warnings?.(parameters) ?? [])];
+}
+
+export function locationsOf(tokens: readonly NamedToken[]): Readonly<Record<string, TokenLocation>> {
+  return Object.fromEntries(tokens.map(({ name, token }) => [name, token]));
+}
+
+/** See `AttendedKind.cards`. */
+export function cardsOf(
+  tokens: readonly { readonly name: string; readonly ceremony?: string | undefined }[],
+): Readonly<Record<string, string>> {
+  return Object.fromEntries(tokens.flatMap(({ name, ceremony }) => (ceremony ? [[name, ceremony]] : [])));
+}
+
+export function namesIn(tokens: readonly { readonly name: string }[]): string[] {
+  return tokens.map(({ name }) => name);
+}

@@ -1,0 +1,55 @@
+/** All kinds of ceremonies, by the name of their plan. */
+import { fail } from '#protocol/base';
+import { parseDevelopmentParameters } from '../development/parameters.ts';
+import { DEVELOPMENT_FLEET, developmentFleet } from '../development/plan.ts';
+import { developmentSpareKind } from '../development/succession.ts';
+import { deriveEntry, ENTRY_FILE } from '../steps/fleet-entry.ts';
+import { changeCustodyKind } from './change-custody.ts';
+import { deploymentKind } from './deployment.ts';
+import { firstFleetKind } from './first-fleet.ts';
+import type { CeremonyKind } from './kind.ts';
+import { nextRootKind } from './next-root.ts';
+import { operatorKeysKind } from './operator-keys.ts';
+import { prepareSpareKind } from './prepare-spare.ts';
+import { releaseSigningKind } from './release-signing.ts';
+import { replaceNodeKind } from './replace-node.ts';
+import { retireFleetKind } from './retire-fleet.ts';
+import { rootKeysKind } from './root-keys.ts';
+import { tlsRenewalKind } from './tls-renewal.ts';
+
+const developmentKind: CeremonyKind = {
+  name: DEVELOPMENT_FLEET,
+  description: 'make a SoftHSM fleet on this machine; nobody signs, and PINs are in files',
+  plan: developmentFleet,
+  derive: (parameters, recorded) => {
+    const entry = deriveEntry(parseDevelopmentParameters(parameters), recorded);
+    return { files: { [ENTRY_FILE]: `${entry.line}\n` }, entry };
+  },
+};
+
+export const CEREMONY_KINDS: readonly CeremonyKind[] = [
+  developmentKind,
+  firstFleetKind,
+  prepareSpareKind,
+  replaceNodeKind,
+  tlsRenewalKind,
+  retireFleetKind,
+  releaseSigningKind,
+  rootKeysKind,
+  nextRootKind,
+  changeCustodyKind,
+];
+
+/** @throws `malformed` if this version does not know the plan */
+export function kindOf(name: unknown): CeremonyKind {
+  // Only `holdfast deploy` and `holdfast dev` perform these.
+  const unlisted = [deploymentKind, operatorKeysKind, developmentSpareKind];
+  const found = [...CEREMONY_KINDS, ...unlisted].find((kind) => kind.name === name);
+  return (
+    found ??
+    fail('malformed', 'this version knows no such plan', {
+      plan: String(name),
+      known: CEREMONY_KINDS.map((kind) => kind.name).join(' '),
+    })
+  );
+}

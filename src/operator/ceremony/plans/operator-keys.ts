@@ -1,0 +1,126 @@
+/**
+ * The operator's one sitting for a logged deployment. It makes the keys that sign entries, countersign the
+ * log and sign roots, and signs the first root. The witness is not in the room: it adds its signature later
+ * (src/transparency/witness/join.ts). `holdfast deploy root` takes the parameters from the deployment file.
+ */
+import { rootKey } from '#platform/deployment';
+import { fromBase64url } from '#protocol/base';
+import { makeRoot, serialiseRoot } from '#protocol/publishing';
+import * as v from '#protocol/schema';
+import { SPREADS, tufKeyId } from '#protocol/trust';
+import {
+  ageRecipient,
+  attendedParameters,
+  DISTINCT_PARTICIPANTS,
+  ENOUGH_CUSTODIANS,
+  hasDistinctParticipants,
+  hasEnoughCustodians,
+} from '../participants.ts';
+import type { Plan, RecordedFacts } from '../plan.ts';
+import type { CeremonyWorkspace } from '../run/workspace.ts';
+import { closingStep, custodyProofStep, handoverStep, openingStep } from '../steps/common.ts';
+import { namedToken } from '../steps/existing-fleet.ts';
+import { misuseStepId } from '../steps/node-token.ts';
+import { prepareTokenSteps } from '../steps/prepare-token.ts';
+import {
+  compareRootStep,
+  ROOT_FILE,
+  ROOT_KEY,
+  signatureOf,
+  signRootStep,
+  writeRootStep,
+} from '../steps/sign-root.ts';
+import { machinePinStep, signingKeyOf, signingKeySteps } from '../steps/signing-token.ts';
+import { type CeremonyKind, locationsOf, type NamedToken, namesIn } from './kind.ts';
+import { asFacts, longVkey, parametersParser, shortText } from './parameters.ts';
+import { type KeyedToken, purposeOf, vkeyOf } from './release-signing-parameters.ts';
+
+export const OPERATOR_KEYS = 'operator-keys';
+
+const shape = v.strictObject({
+  ...attendedParameters,
+  namespace: shortText,
+  expires: v.isoTime(),
+  spread: v.picklist(SPREADS),
+  tokens: v.strictObject({ root: namedToken, entries: namedToken, operator: namedToken }),
+  /** The age recipient of the machine that countersigns from a timer. */
+  machine: ageRecipient,
+  witnessRootKey: rootKey,
+  log: shortText,
+  witness: shortText,
+  thirdParties: v.list(longVkey, 0, 32),
+});
+export type OperatorKeys = v.Output<typeof shape>;
+
+const tokensIn = ({ tokens }: OperatorKeys): NamedToken[] => [tokens.root, tokens.entries, tokens.operator];
+
+const keyed = ({ tokens, namespace }: OperatorKeys, purpose: 'entries' | 'operator'): KeyedToken => ({
+  ...tokens[purpose],
+  for: purpose,
+  keyName: `${namespace}/${purpose}`,
+});
+
+const parse = parametersParser(
+  v.pipe(
+    shape,
+    v.check((params) => hasDistinctParticipants(params), DISTINCT_PARTICIPANTS),
+    v.check((params) => hasEnoughCustodians(params, namesIn(tokensIn(params))), ENOUGH_CUSTODIANS),
+  ),
+);
+
+function bytesOf(params: OperatorKeys, recorded: RecordedFacts): Uint8Array {
+  return makeRoot({
+    ...params,
+    version: 1,
+    operatorRootKeys: [signingKeyOf(recorded, params.tokens.root.name)],
+    witnessRootKeys: [fromBase64url(params.witnessRootKey)],
+    threshold: 2,
+    release: { threshold: 1, keys: [vkeyOf(keyed(params, 'entries'), recorded).text] },
+    operator: vkeyOf(keyed(params, 'operator'), recorded).text,
+  });
+}
+
+function rootOf(params: OperatorKeys, recorded: RecordedFacts): string {
+  const { name } = params.tokens.root;
+  const keyId = tufKeyId(signingKeyOf(recorded, name));
+  return serialiseRoot(bytesOf(params, recorded), [{ keyId, signature: signatureOf(recorded, name) }]);
+}
+
+function operatorKeys(value: unknown): Plan<CeremonyWorkspace> {
+  const params = parse(value);
+  const { root, operator } = params.tokens;
+  const names = namesIn(tokensIn(params));
+  const bytes = (recorded: RecordedFacts) => bytesOf(params, recorded);
+  const machine = machinePinStep(operator.name, params.machine);
+  return {
+    name: OPERATOR_KEYS,
+    title: `The operator's keys and the first root: ${params.ceremony}`,
+    participants: { ...params.people, custodians: params.custody.custodians },
+    parameters: asFacts(params),
+    steps: [
+      openingStep(params),
+      handoverStep(params, names),
+      ...prepareTokenSteps(tokensIn(params), false),
+      custodyProofStep(params, names),
+      ...signingKeySteps(root.name, ROOT_KEY, 'that signs roots'),
+      ...[keyed(params, 'entries'), keyed(params, 'operator')].flatMap((token) =>
+        signingKeySteps(token.name, purposeOf(token).spec, purposeOf(token).description),
+      ),
+      machine,
+      compareRootStep({ version: 1, namespace: params.namespace, dependsOn: names.map(misuseStepId), bytes }),
+      signRootStep(root.name, bytes),
+      writeRootStep([root.name], "write the root with the operator's signature", (recorded) =>
+        rootOf(params, recorded),
+      ),
+      closingStep(['root/file', machine.id]),
+    ],
+  };
+}
+
+export const operatorKeysKind: CeremonyKind = {
+  name: OPERATOR_KEYS,
+  description: "make the operator's keys for a logged deployment, and sign the first root for the witness",
+  plan: operatorKeys,
+  derive: (value, recorded) => ({ files: { [ROOT_FILE]: rootOf(parse(value), recorded) } }),
+  attended: { parse, locations: (value) => locationsOf(tokensIn(parse(value))) },
+};

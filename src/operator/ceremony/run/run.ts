@@ -1,0 +1,107 @@
+/**
+ * The entry point of an attended ceremony. It wires up the plan, the workspace, the custody of PINs, the
+ * transcript and the prompter, and then executes the plan (execute.ts).
+ */
+import { chmodSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { pinFormats } from '#hsm/config';
+import { NOTE_FILE } from '#node/release';
+import { type Clock, fail, systemClock } from '#protocol/base';
+import { Custody } from '../cards/custody.ts';
+import { kindOf } from '../plans/kinds.ts';
+import { Transcript } from '../transcript/transcript.ts';
+import { type VerifiedTranscript, verifyTranscript } from '../transcript/verify.ts';
+import { executePlan, type Progress } from './execute.ts';
+import type { ActionListener } from './folder.ts';
+import { RehearsalPrompter, rehearsalParameters } from './rehearsal.ts';
+import { CeremonySession, type Prompter } from './session.ts';
+import { CeremonyWorkspace } from './workspace.ts';
+
+export const TRANSCRIPT_FILE = 'transcript.jsonl';
+
+export interface CeremonyOptions {
+  readonly kind: string;
+  /** An absolute path. The folder gets the transcript and all public files. */
+  readonly folder: string;
+  /** Ignored if the ceremony has begun already; those in its transcript count. */
+  readonly parameters: unknown;
+  readonly prompter: Prompter;
+  /** Folders with the encrypted shares of existing tokens, for cards of roles. */
+  readonly shares?: readonly string[] | undefined;
+  readonly report?: (progress: Progress) => void;
+  readonly onAction?: ActionListener;
+  readonly clock?: Clock;
+}
+
+/** Runs the ceremony, or resumes it. @throws errors of `executePlan` */
+export async function runCeremony({
+  kind: name,
+  folder,
+  parameters,
+  prompter,
+  shares,
+  report,
+  onAction,
+  clock = systemClock,
+}: CeremonyOptions): Promise<void> {
+  const kind = kindOf(name);
+  const plan = kind.plan(parameters);
+  const { participants } = plan;
+  if (kind.attended === undefined || participants === undefined)
+    return fail('configuration', 'this plan is performed by a program, without people', { plan: name });
+  const params = kind.attended.parse(plan.parameters);
+  const locations = kind.attended.locations(plan.parameters);
+  const workspace = new CeremonyWorkspace(folder, locations, onAction);
+  const transcript = new Transcript(join(folder, TRANSCRIPT_FILE), clock);
+  const session = new CeremonySession(participants, prompter, transcript);
+  const earlier = kind.attended.cards?.(plan.parameters) ?? {};
+  const former = kind.attended.former?.(plan.parameters);
+  workspace.setCustody(
+    new Custody({ ...params, earlier, shares }, pinFormats(locations), session, workspace),
+    former && new Custody({ ...former, shares }, pinFormats(locations), session, workspace),
+  );
+  try {
+    await executePlan(plan, workspace as never, transcript, { session, ...(report && { report }) });
+    writeOutcome(workspace);
+  } finally {
+    workspace.close();
+  }
+}
+
+/**
+ * Writes the files that are derived from the transcript, unless a step wrote them. It verifies the transcript
+ * first, so that everybody leaves with a valid one.
+ */
+function writeOutcome(workspace: CeremonyWorkspace): void {
+  const { files } = verifyTranscript(workspace.read(TRANSCRIPT_FILE) ?? '');
+  for (const [file, text] of Object.entries(files))
+    if (workspace.read(file) === undefined) workspace.write(file.split('/'), text);
+  // A copy keeps the mode, and the launcher reads the note as the node's user.
+  if (NOTE_FILE in files) chmodSync(workspace.path(NOTE_FILE), 0o644);
+}
+
+/**
+ * Rehearses the ceremony without people and HSMs (rehearsal.ts). If it needs an earlier ceremony, that is
+ * rehearsed first.
+ * @throws errors of `executePlan` and `verifyTranscript`
+ */
+export async function rehearse({
+  kind,
+  folder,
+  parameters,
+  ...hooks
+}: Omit<CeremonyOptions, 'prompter'>): Promise<VerifiedTranscript> {
+  const prompter = new RehearsalPrompter();
+  const runAndVerify = async (
+    name: string,
+    ownFolder: string,
+    params: unknown,
+    ownHooks: Partial<CeremonyOptions> = {},
+  ): Promise<VerifiedTranscript> => {
+    await runCeremony({ kind: name, folder: ownFolder, parameters: params, prompter, ...ownHooks });
+    return verifyTranscript(readFileSync(join(ownFolder, TRANSCRIPT_FILE), 'utf8'));
+  };
+  const prepared =
+    (await kindOf(kind).attended?.prepare?.(folder, parameters, prompter, runAndVerify)) ?? parameters;
+  return runAndVerify(kind, folder, rehearsalParameters(prepared, prompter), hooks);
+}

@@ -1,0 +1,165 @@
+/**
+ * The interaction with the participants while a plan runs: who confirms, compares, signs and brings cards.
+ * `CeremonySession` records their exceptions and signatures in the transcript at once. A `Prompter` asks the
+ * questions: on a terminal, in a rehearsal, or in a test.
+ */
+
+import type { PinId } from '#hsm/config';
+import { fail } from '#protocol/base';
+import { type Participants, type Person, type Role, signersOf, withRole } from '../participants.ts';
+import { digestConfirmation, type Facts, type SpokenDigest } from '../plan.ts';
+import { isSignedBy, type Signer } from '../transcript/signature.ts';
+import { END, EXCEPTION, type Line, SIGNATURE, type Transcript, wordRows } from '../transcript/transcript.ts';
+
+/** A deviation from the plan, and who takes responsibility for continuing. */
+export interface Exception {
+  readonly by: Person;
+  readonly text: string;
+}
+
+/** `confirmed`: whether they said yes. `exceptions`: what they reported before. */
+export interface Reply {
+  readonly confirmed: boolean;
+  readonly exceptions: readonly Exception[];
+}
+
+export interface Prompter {
+  print(text: string): void;
+  confirm(by: Person, statement: string): Promise<Reply>;
+  /**
+   * Asks whether to continue although something is wrong, and who takes responsibility. Undefined means stop.
+   */
+  requestException(problem: string, participants: Participants): Promise<Exception | undefined>;
+  /** Returns the key with which this person signs. */
+  signer(person: Person): Promise<Signer>;
+  /** Gives the custodian a file with cards. Unless it is encrypted, the file is removed afterwards. */
+  handOver(to: Person, file: string, encrypted: boolean): Promise<Reply>;
+  /**
+   * Asks for the cards of a custodian who has not brought any yet.
+   * @param wanted the PINs for which cards are needed
+   * @param accept checks and takes the text of the cards; it throws `malformed` if they do not fit, and the
+   *   person may try again
+   */
+  collectCards(
+    collected: readonly string[],
+    needed: number,
+    wanted: readonly PinId[],
+    accept: (text: string) => Promise<void>,
+  ): Promise<void>;
+}
+
+export class CeremonySession {
+  readonly participants: Participants;
+  readonly prompter: Prompter;
+  readonly #transcript: Transcript;
+
+  constructor(participants: Participants, prompter: Prompter, transcript: Transcript) {
+    this.participants = participants;
+    this.prompter = prompter;
+    this.#transcript = transcript;
+  }
+
+  /** Returns the facts of a recorded step. */
+  recorded(step: string): Line['facts'] | undefined {
+    return this.#transcript.lines.find((line) => line.step === step)?.facts;
+  }
+
+  /** Returns the exceptions on record, in words. */
+  exceptions(): string[] {
+    return this.#transcript.lines
+      .filter(({ step }) => step === EXCEPTION)
+      .map(({ who, facts }) => `${facts['text']} (${who})`);
+  }
+
+  /** Asks everybody with this role. @returns their names @throws `not-confirmed` */
+  async confirm(role: Role, statement: string, stepId: string): Promise<string[]> {
+    const confirmers = withRole(this.participants, role);
+    for (const person of confirmers)
+      this.#requireConfirmed(await this.prompter.confirm(person, statement), person, stepId);
+    return confirmers.map(({ name }) => name);
+  }
+
+  async handOver(to: Person, file: string, encrypted: boolean, stepId: string): Promise<void> {
+    this.#requireConfirmed(await this.prompter.handOver(to, file, encrypted), to, stepId);
+  }
+
+  /** The operator reads the words aloud, and every observer compares them. @returns who compared */
+  readAloud(spoken: SpokenDigest, facts: Facts, stepId: string): Promise<string[]> {
+    const digest = spoken.digest(facts);
+    this.prompter.print(
+      [`Read aloud: ${spoken.what}`, `  ${digest}`, ...wordRows(digest).map((row) => `  ${row}`)].join('\n'),
+    );
+    return this.confirm('observer', digestConfirmation(spoken), stepId);
+  }
+
+  /** @returns whether an exception was recorded; if not, the caller reports the problem */
+  async requestException(problem: string, stepId: string, must: string): Promise<boolean> {
+    const exception = await this.prompter.requestException(problem, this.participants);
+    if (exception === undefined) return false;
+    this.#record(exception, stepId, must);
+    return true;
+  }
+
+  /** Operator and observers sign. Each signs once after the line of this step. */
+  async sign(after: string): Promise<void> {
+    for (const { key, ...person } of signersOf(this.participants)) {
+      if (this.#hasSigned(person, after)) continue;
+      const signer = await this.prompter.signer(person);
+      if (signer.key !== key)
+        fail(
+          'not-confirmed',
+          `the signing key of ${person.name} is not the one in the ceremony's parameters`,
+          {
+            expected: key,
+            got: signer.key,
+          },
+        );
+      await this.#transcript.appendSignature(person, verifying(signer));
+    }
+  }
+
+  /** Continues an unfinished transcript, if somebody explains the interruption. */
+  async resume(): Promise<void> {
+    const last = this.#transcript.lines.at(-1);
+    if (last === undefined || this.#transcript.lines.some(({ step }) => step === END)) return;
+    const problem = `the ceremony was interrupted after "${last.step}", line ${last.sequence}, at ${last.time}`;
+    if (!(await this.requestException(problem, last.step, 'the ceremony is performed without interruption')))
+      fail('not-confirmed', `${problem}, and nobody gave a reason`);
+  }
+
+  #requireConfirmed({ confirmed, exceptions }: Reply, person: Person, stepId: string): void {
+    for (const exception of exceptions) this.#record(exception, stepId);
+    if (!confirmed)
+      fail('not-confirmed', `${person.name} (${person.role}) did not confirm`, { step: stepId });
+  }
+
+  #record({ by, text }: Exception, stepId: string, must?: string): void {
+    this.#transcript.append({
+      step: EXCEPTION,
+      role: by.role,
+      who: [by.name],
+      facts: { about: stepId, text, ...(must && { must }) },
+    });
+  }
+
+  #hasSigned({ role, name }: Person, after: string): boolean {
+    const { lines } = this.#transcript;
+    const since = lines.findIndex(({ step }) => step === after);
+    return lines
+      .slice(since)
+      .some((line) => line.step === SIGNATURE && line.role === role && line.who?.[0] === name);
+  }
+}
+
+/** Verifies each signature at once, so that a faulty HSM is noticed during the ceremony. */
+function verifying(signer: Signer): Signer {
+  return {
+    key: signer.key,
+    sign: async (bytes) => {
+      const signature = await signer.sign(bytes);
+      return isSignedBy(signer.key, bytes, signature)
+        ? signature
+        : fail('configuration', 'the signature does not verify under the key', { key: signer.key });
+    },
+  };
+}

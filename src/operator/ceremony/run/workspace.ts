@@ -1,0 +1,117 @@
+/**
+ * The workspace of an attended ceremony: a folder for public files, the tokens, and PINs that only
+ * several custodians together can restore.
+ */
+import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { adoptedPinFile, resolveLocation, type TokenLocation } from '#hsm/config';
+import { RemoteToken } from '#hsm/provisioning';
+import { readSecret } from '#platform/system';
+import { fail, Secret } from '#protocol/base';
+import type { Custody } from '../cards/custody.ts';
+import type { Facts } from '../plan.ts';
+import type { TokenWorkspace } from '../steps/create-key.ts';
+import { type ActionListener, Folder } from './folder.ts';
+
+export class CeremonyWorkspace extends Folder implements TokenWorkspace {
+  readonly #tokens = new Map<string, RemoteToken>();
+  readonly #locations: Readonly<Record<string, TokenLocation>>;
+  #custody: Custody | undefined;
+  #formerCustody: Custody | undefined;
+
+  /** @param folder an absolute path @param locations where the tokens are, by label */
+  constructor(folder: string, locations: Readonly<Record<string, TokenLocation>>, onAction?: ActionListener) {
+    super(folder, onAction);
+    this.#locations = locations;
+    for (const [token, configured] of Object.entries(locations)) {
+      const { location, environment } = resolveLocation(folder, token, configured);
+      const pin = async () => ({ pin: (await this.custody.pin(token, 'user')).reveal() });
+      this.#tokens.set(token, new RemoteToken(location, { environment, pin, onCall: onAction }));
+    }
+  }
+
+  setCustody(custody: Custody, former?: Custody): void {
+    this.#custody = custody;
+    this.#formerCustody = former;
+  }
+
+  /** The PINs that this ceremony replaces. */
+  get formerCustody(): Custody {
+    return this.#formerCustody ?? fail('alarm', 'the ceremony changes no custody');
+  }
+
+  get custody(): Custody {
+    return this.#custody ?? fail('alarm', 'the ceremony has no custody');
+  }
+
+  /** @throws `alarm` if the parameters do not name this token */
+  token(token: string): RemoteToken {
+    return this.#tokens.get(token) ?? fail('alarm', 'the ceremony has no such token', { token });
+  }
+
+  async initialise(token: string): Promise<void> {
+    const soPin = { pin: (await this.custody.pin(token, 'security officer')).reveal() };
+    const pin = { pin: (await this.custody.pin(token, 'user')).reveal() };
+    await this.token(token).initialise(soPin, pin);
+  }
+
+  /**
+   * Returns the PINs that makers' tools set and the ceremony cannot replace, by token. @throws `pin-refused`
+   */
+  async unchangeablePins(): Promise<Map<string, Secret<string>>> {
+    const unchangeable = new Map<string, Secret<string>>();
+    for (const [token, configured] of Object.entries(this.#locations)) {
+      if (!('module' in configured) || configured.adopt === undefined) continue;
+      const pin = new Secret(readSecret(this.#pinFile(token), 'the PIN file'));
+      // This also tries the PIN, before cards are made of it.
+      const changes = await this.token(token).changesPins({ pin: pin.reveal() });
+      if (!changes || configured.adopt.keepPin) unchangeable.set(token, pin);
+    }
+    return unchangeable;
+  }
+
+  /**
+   * Gives a token that its maker's tool initialised the custodians' PIN. The file with the old PIN goes last,
+   * so that an interrupted ceremony can continue.
+   */
+  async adopt(token: string): Promise<void> {
+    const file = this.#pinFile(token);
+    await this.token(token).adopt({ file }, { pin: (await this.custody.pin(token, 'user')).reveal() });
+    rmSync(file);
+  }
+
+  isAdopted(token: string): boolean {
+    return !existsSync(this.#pinFile(token));
+  }
+
+  #pinFile(token: string): string {
+    const configured = this.#locations[token];
+    const file = configured && adoptedPinFile(configured);
+    return file === undefined
+      ? fail('alarm', 'the parameters do not say that this token is adopted', { token })
+      : resolve(this.folder, file);
+  }
+
+  /** Opens these tokens again, with the cards that the custodians bring. */
+  async unlockWithCards(tokens: readonly string[]): Promise<Facts> {
+    const brought = await this.custody.restorePins(tokens);
+    const opened: string[] = [];
+    for (const token of tokens) {
+      const remote = this.token(token);
+      remote.close();
+      await remote.describe();
+      opened.push(token);
+    }
+    return { brought, opened };
+  }
+
+  /** Lists cards that are left in clear in the folder. */
+  cardsLeft(): string[] {
+    const folder = this.path('custody');
+    return existsSync(folder) ? readdirSync(folder).filter((name) => !name.endsWith('.age')) : [];
+  }
+
+  close(): void {
+    for (const token of this.#tokens.values()) token.close();
+  }
+}

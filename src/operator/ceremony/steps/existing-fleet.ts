@@ -1,0 +1,209 @@
+/**
+ * Shared parts of ceremonies on an existing fleet: the fleet entry with its keys, and the check that a token
+ * is the one that the entry names. A rehearsal makes such a fleet first.
+ */
+
+import { join } from 'node:path';
+import { location, NODE_KEYS } from '#hsm/config';
+import { fail, isoSeconds, toBase64url } from '#protocol/base';
+import {
+  type EntryFleet,
+  type EntryNode,
+  type FleetEntry,
+  type Incarnation,
+  parseEntry,
+  parseSuccession,
+  requireKnown,
+  type Succession,
+  verifyP256,
+  verifySuccession,
+} from '#protocol/formats';
+import * as v from '#protocol/schema';
+import type { AttendedParameters } from '../participants.ts';
+import type { Facts, Step } from '../plan.ts';
+import { FIRST_FLEET } from '../plans/first-fleet.ts';
+import { namesIn, type RunPrerequisite } from '../plans/kind.ts';
+import type { RehearsalPrompter } from '../run/rehearsal.ts';
+import { requireToken, type TokenFolder, tokenStepId } from './create-key.ts';
+
+/** Only the form is checked. The operator must know that this entry is in use. */
+export const entryLine = v.pipe(
+  v.string(),
+  v.check((line) => {
+    try {
+      return requireKnown(parseEntry(line)).line === line;
+    } catch {
+      return false;
+    }
+  }, 'expected the one line of a fleet entry'),
+);
+
+export const namedToken = v.strictObject({ name: v.nonEmptyText(32), token: location });
+
+/** A token with the ceremony that its cards name. */
+export const existingToken = v.strictObject({ ...namedToken.entries, ceremony: v.nonEmptyText(128) });
+
+/** The token in force of a node. `name` is the node's, or after a replacement the token's own. */
+export const existingNode = v.strictObject({
+  ...namedToken.entries,
+  /** The ceremony that its cards name, if that is not `custody.ceremony`. */
+  ceremony: v.optional(v.nonEmptyText(128)),
+  /** The text of the node's newest succession file, if it has a spare. */
+  succession: v.optional(v.string()),
+});
+
+/** Reads a succession file. @throws `malformed`, `wrong-fleet`, `not-signed` */
+export function successionIn(
+  { fleets }: FleetEntry,
+  text: string,
+): { node: EntryNode; succession: Succession } {
+  const succession = parseSuccession(
+    text,
+    fleets.map(({ fleet }) => fleet),
+    verifyP256,
+  );
+  const node = fleets.flatMap(({ nodes }) => nodes).find(({ id }) => id === succession.node);
+  return { node: node ?? fail('alarm', 'a succession without its node'), succession };
+}
+
+/** The succession of a node that has no spare. @throws as `nodeIn` */
+export function firstSuccessionIn(
+  entry: FleetEntry,
+  name: string,
+): { node: EntryNode; succession: Succession } {
+  const node = nodeIn(entry, name);
+  const { fleet } = entry.fleets.find(({ nodes }) => nodes.includes(node)) as EntryFleet;
+  return { node, succession: verifySuccession(fleet, node.id, [], verifyP256) };
+}
+
+type Keys = Pick<EntryNode, 'identityKey' | 'sealingKey'> & { readonly incarnation?: number };
+
+/** Finds the node of an `existingNode`, and the keys of its token in force and of its spare. */
+export function tokensIn(
+  entry: FleetEntry,
+  { name, succession: text }: { readonly name: string; readonly succession?: string | undefined },
+): { node: EntryNode; inForce: Keys; spare?: Keys } {
+  if (text === undefined) return { node: nodeIn(entry, name), inForce: nodeIn(entry, name) };
+  const { node, succession } = successionIn(entry, text);
+  const [inForce, spare] = succession.incarnations.slice(-2) as [Incarnation, Incarnation];
+  return { node, inForce, spare };
+}
+
+/**
+ * Finds a node in any fleet of the entry. @throws `malformed` if the entry does not have the name, or has it
+ * twice
+ */
+function nodeIn(entry: FleetEntry, name: string): EntryNode {
+  const [found, second] = entry.fleets.flatMap(({ nodes }) => nodes).filter((node) => node.name === name);
+  if (second !== undefined)
+    return fail(
+      'malformed',
+      'two fleets of the entry have a node of this name: give an entry with one of them',
+      { name },
+    );
+  return found ?? fail('malformed', 'the fleet entry has no node of this name', { name });
+}
+
+export const identifyStepId = (name: string): string => `${name}/identified`;
+
+/**
+ * Compares the token's keys with the entry before anything is destroyed. With the wrong HSM in the slot, a
+ * fleet would be lost.
+ */
+export function identifyNodeStep(name: string, keys: Keys): Step<TokenFolder> {
+  const expected = { identity: toBase64url(keys.identityKey), sealing: toBase64url(keys.sealingKey) };
+  const source = keys.incarnation ? 'the succession file' : 'the fleet entry';
+  return {
+    id: identifyStepId(name),
+    role: 'observer',
+    title: `compare the keys in ${name} with ${source}`,
+    dependsOn: [tokenStepId(name)],
+    readBack: async (workspace) => {
+      const found = await Promise.all(
+        (['identity', 'sealing', 'tls'] as const).map(async (role) => [
+          role,
+          await readPublicKey(workspace, name, role),
+        ]),
+      );
+      return Object.fromEntries(found) as Facts;
+    },
+    postconditions: [
+      {
+        must: `its identity key is the one that ${source} names`,
+        holds: ({ identity }) => identity === expected.identity,
+      },
+      {
+        must: `its sealing key is the one that ${source} names`,
+        holds: ({ sealing }) => sealing === expected.sealing,
+      },
+    ],
+  };
+}
+
+async function readPublicKey(
+  workspace: TokenFolder,
+  name: string,
+  role: 'identity' | 'sealing' | 'tls',
+): Promise<string> {
+  const facts = await requireToken(workspace, name).readKey(NODE_KEYS[role]);
+  return String(
+    facts?.['publicKey'] ??
+      fail('token-unsuitable', 'a key of a node is missing in the token', { node: name, role }),
+  );
+}
+
+/**
+ * For a rehearsal: makes the fleet of this entry with other keys. Its tokens are next to the folder `before`.
+ * @returns the new entry
+ */
+export async function rehearseExistingFleet(
+  folder: string,
+  params: AttendedParameters,
+  { namespace, validFrom, validUntil, fleets }: FleetEntry,
+  prompter: RehearsalPrompter,
+  prerequisite: RunPrerequisite,
+): Promise<FleetEntry> {
+  const [fleet = fail('alarm', 'an entry without a fleet')] = fleets;
+  const { entry } = await prerequisite(FIRST_FLEET, join(folder, 'before'), {
+    ...prerequisiteParameters(params, prompter, namesIn(fleet.nodes)),
+    namespace,
+    quorum: fleet.fleet.quorum,
+    validFrom: isoSeconds(validFrom),
+    validUntil: isoSeconds(validUntil),
+    pages: 1,
+    nodes: fleet.nodes.map(({ name, region, operator, url }) => ({
+      name,
+      region,
+      operator,
+      url,
+      token: { softhsm: `../${name}` },
+    })),
+  });
+  return entry ?? fail('alarm', 'a fleet without an entry');
+}
+
+/**
+ * The participants of the earlier ceremony in a rehearsal: the same people with made-up keys, and printed
+ * cards.
+ * @param tokens the tokens of the earlier ceremony; if no custodian has a token now, everybody had it then
+ */
+export function prerequisiteParameters(
+  { ceremony, custody, people: participants }: AttendedParameters,
+  prompter: RehearsalPrompter,
+  tokens: readonly string[],
+): AttendedParameters {
+  const named = custody.custodians.flatMap((custodian) => custodian.tokens ?? []);
+  const others = tokens.filter((token) => !named.includes(token));
+  const signer = ({ name }: { readonly name: string }) => ({ name, key: prompter.signerOf(name).key });
+  return {
+    ceremony: custody.ceremony ?? ceremony,
+    people: { operator: signer(participants.operator), observers: participants.observers.map(signer) },
+    custody: {
+      threshold: custody.threshold,
+      custodians: custody.custodians.map(({ name, tokens: own }) => ({
+        name,
+        ...(own && { tokens: [...own, ...others] }),
+      })),
+    },
+  };
+}

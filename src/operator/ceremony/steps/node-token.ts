@@ -1,0 +1,82 @@
+/**
+ * The steps for every node's token, in any ceremony: make four keys inside and read them back, write the
+ * counters' pages, and try misuse. The keys come before the pages, because the pages need their tags. The
+ * root object of the pages comes last.
+ */
+
+import { NODE_KEYS, type NodeRole } from '#hsm/config';
+import { fromBase64url } from '#protocol/base';
+import type { Condition, RecordedFacts, Step } from '../plan.ts';
+import { createKeyStep, misuseStep, requireToken, type TokenWorkspace, tokenStepId } from './create-key.ts';
+
+export const keyStepId = (node: string, role: NodeRole): string => `${node}/${role}`;
+export const pagesStepId = (node: string): string => `${node}/pages`;
+export const misuseStepId = (node: string): string => `${node}/misuse`;
+
+export const opensShares: Condition = {
+  must: 'a share sealed on the host is opened and evaluated inside as RFC 9497 says',
+  holds: ({ wrapping }) => wrapping !== undefined,
+};
+export const isEmpty: Condition = { must: 'there is nothing in it', holds: ({ objects }) => objects === 0 };
+
+export const KEY_PURPOSES: Readonly<Record<NodeRole, string>> = {
+  tags: 'for keyed tags of the counters',
+  identity: 'that signs the statements of the node',
+  sealing: 'that opens shares sealed for the node',
+  tls: 'for TLS',
+};
+const ROLES = ['tags', 'identity', 'sealing', 'tls'] as const;
+
+/** Makes a token without people. `initialiseTokenSteps` in common.ts makes one whose PIN nobody has. */
+export function developmentTokenStep(node: string): Step<TokenWorkspace> {
+  return {
+    id: tokenStepId(node),
+    role: 'operator',
+    title: `initialise the token of ${node} and probe what it can do`,
+    dependsOn: [],
+    creates: [node],
+    execute: (workspace) => workspace.initialise(node),
+    readBack: async (workspace) => workspace.token(node)?.probe(),
+    postconditions: [isEmpty, opensShares],
+  };
+}
+
+/** Makes everything inside a node's token. @param pages number of pages for the counters */
+export function nodeTokenSteps(node: string, pages: number): Step<TokenWorkspace>[] {
+  const keys = ROLES.map((role) => keyStepId(node, role));
+  return [
+    ...ROLES.map((role) => createKeyStep(keyStepId(node, role), node, NODE_KEYS[role], KEY_PURPOSES[role])),
+    {
+      id: pagesStepId(node),
+      role: 'operator',
+      title: `write the counters' ${pages} empty pages in ${node}, the root object last`,
+      dependsOn: keys,
+      creates: [`${node}: counters`],
+      execute: (workspace) => requireToken(workspace, node).createPages(pages),
+      readBack: (workspace) => requireToken(workspace, node).readPages(),
+      postconditions: [
+        // A token that takes no pages has none, and holds the root of a counter tree.
+        {
+          must: `${pages} pages cover the whole space, proven from their root`,
+          holds: (facts) => [pages, 0].includes(Number(facts['pages'])),
+        },
+        { must: 'nothing was ever counted', holds: (facts) => facts['sequence'] === '0' },
+      ],
+    },
+    nodeMisuseStep(node, keys),
+  ];
+}
+
+export function nodeMisuseStep(node: string, dependsOn: readonly string[]): Step<TokenWorkspace> {
+  const kinds = ROLES.map((role) => NODE_KEYS[role].kind);
+  return misuseStep(misuseStepId(node), node, dependsOn, kinds);
+}
+
+/** Returns a public key that was read back. Call it only for recorded steps. */
+export function publicKeyOf(
+  recorded: RecordedFacts,
+  node: string,
+  role: Exclude<NodeRole, 'tags'>,
+): Uint8Array {
+  return fromBase64url(String(recorded.get(keyStepId(node, role))?.['publicKey']));
+}

@@ -1,0 +1,155 @@
+/**
+ * The steps by which a spare becomes its node's token, and by which a planned replacement destroys the old
+ * one (docs/operate/replace.md).
+ */
+import { existsSync } from 'node:fs';
+import { NODE_KEYS } from '#hsm/config';
+import { fromBase64url, toBase64url } from '#protocol/base';
+import {
+  destroyedStatement,
+  type Incarnation,
+  type PublishedSuccession,
+  type Succession,
+  successionFileName,
+  verifyP256,
+} from '#protocol/formats';
+import type { RecordedFacts, Step } from '../plan.ts';
+import type { Outcome } from '../plans/kind.ts';
+import { keyConditions, requireToken, type TokenFolder } from './create-key.ts';
+import { destroyTokenSteps, goneStepId } from './destroy-token.ts';
+import { identifyNodeStep, identifyStepId } from './existing-fleet.ts';
+import { keyStepId, nodeMisuseStep } from './node-token.ts';
+import { CERTIFIED, certifiedIn, type SparePlan } from './spare.ts';
+import { requestStepId, requestsOf, tlsRequestStep } from './tls-request.ts';
+
+/** What `holdfast node export-copies` wrote, in the ceremony's folder. */
+export const COPIES_FILE = 'copies.jsonl';
+const DRILL = 'spare/drill';
+const DESTROYED = 'old/destroyed';
+
+const predecessorIn = ({ incarnations }: Succession) => incarnations.at(-2) as Incarnation;
+
+/** The successor was offline for years, so its keys are tried again. */
+export function successorSteps({ node, certifier }: SparePlan): Step<TokenFolder>[] {
+  const tls = keyStepId(certifier, 'tls');
+  return [
+    {
+      id: tls,
+      role: 'observer',
+      title: `read the TLS key of ${certifier} back`,
+      dependsOn: [identifyStepId(certifier)],
+      readBack: (workspace) => requireToken(workspace, certifier).readKey(NODE_KEYS.tls),
+      // Its own ceremony has recorded the attributes, with any exceptions.
+      postconditions: keyConditions(certifier, NODE_KEYS.tls.kind).filter(({ excusable }) => !excusable),
+    },
+    nodeMisuseStep(certifier, [tls]),
+    tlsRequestStep(certifier, node.url),
+  ];
+}
+
+/** Comes early, so that a failure leaves everything as it was, and the old token can serve again. */
+export function drillSteps({ node, succession, certifier }: SparePlan, old: string): Step<TokenFolder>[] {
+  return [
+    identifyNodeStep(old, predecessorIn(succession)),
+    {
+      id: DRILL,
+      role: 'observer',
+      title: `open in ${certifier} the copy of every share of ${node.name} (${COPIES_FILE})`,
+      dependsOn: [identifyStepId(certifier), identifyStepId(old)],
+      confirm: [
+        {
+          by: 'operator',
+          statement: `the program of ${node.name} is stopped. After that, ${COPIES_FILE} was exported at another node, which was ready`,
+        },
+        {
+          by: 'observer',
+          statement: `these are all the shares that "holdfast operator shares" counted for ${node.name}`,
+          shows: ({ opened }) => `${opened} shares opened`,
+        },
+      ],
+      readBack: (workspace) => requireToken(workspace, certifier).drill(workspace.path(COPIES_FILE)),
+      postconditions: [
+        { must: `the file was exported for ${node.name}`, holds: ({ site }) => site === node.name },
+        {
+          must: 'every copy opens to the share that its registration names',
+          holds: ({ failed }) => failed === 0,
+        },
+        // The old token may never have had a share that was deposited while it was down.
+        { must: 'no share lacks its copy', holds: ({ lacking }) => lacking === 0, excusable: true },
+      ],
+    },
+    {
+      id: 'spare/copies-removed',
+      role: 'operator',
+      title: `remove ${COPIES_FILE}, which would keep shares that the nodes erase`,
+      dependsOn: [DRILL],
+      execute: async (workspace) => workspace.remove(COPIES_FILE),
+      readBack: async (workspace) => (existsSync(workspace.path(COPIES_FILE)) ? undefined : { gone: true }),
+      postconditions: [{ must: 'the file is gone', holds: ({ gone }) => gone === true }],
+    },
+  ];
+}
+
+export function destroyOldSteps(plan: SparePlan, old: string): Step<TokenFolder>[] {
+  const { succession, certifier } = plan;
+  const predecessor = predecessorIn(succession);
+  const statement = destroyedStatement(succession.fleet.id, succession.node, predecessor);
+  const lastStatement: Step<TokenFolder> = {
+    id: DESTROYED,
+    role: 'operator',
+    title: `sign with the identity key of ${old} that its sealing key is destroyed`,
+    dependsOn: [goneStepId(old, 'sealing')],
+    readBack: async (workspace) => ({
+      signature: toBase64url(await requireToken(workspace, old).sign(NODE_KEYS.identity, statement)),
+    }),
+    postconditions: [
+      {
+        must: 'the signature verifies',
+        holds: ({ signature }) =>
+          verifyP256(predecessor.identityKey, statement, fromBase64url(String(signature))),
+      },
+    ],
+  };
+  return destroyTokenSteps(old, {
+    dependsOn: [DRILL, CERTIFIED, requestStepId(certifier)],
+    confirm: [
+      {
+        by: 'observer',
+        statement: `${certifier} takes over for good, and I know of no reason to keep ${old}`,
+      },
+    ],
+    hasSpare: true,
+  }).flatMap((step) =>
+    step.id === goneStepId(old, 'identity')
+      ? [lastStatement, { ...step, dependsOn: [...step.dependsOn, DESTROYED] }]
+      : step,
+  );
+}
+
+/** The results of a ceremony that made a spare, with or without a replacement. */
+export function spareOutcome({ node, succession, certifier }: SparePlan, recorded: RecordedFacts): Outcome {
+  const { steps, incarnations } = certifiedIn(recorded, succession);
+  const signature = recorded.get(DESTROYED)?.['signature'];
+  const published: PublishedSuccession = {
+    node: node.id,
+    tokens: steps.map(({ link, token }, i) => {
+      const { identityKey, sealingKey } = incarnations[i + 1] as Incarnation;
+      return {
+        identityKey: toBase64url(identityKey),
+        sealingKey: toBase64url(sealingKey),
+        link: toBase64url(link),
+        token,
+      };
+    }),
+    ...(signature !== undefined && {
+      destroyed: [{ incarnation: predecessorIn(succession).incarnation, signature: String(signature) }],
+    }),
+  };
+  return {
+    files: {
+      [successionFileName(node.name)]: String(recorded.get(CERTIFIED)?.['succession']),
+      ...requestsOf(succession.steps.length > 0 ? [certifier] : [], recorded),
+    },
+    succession: published,
+  };
+}

@@ -1,0 +1,217 @@
+/**
+ * The steps in which a node's token gets its spare (docs/operate/replace.md). They only read and sign with
+ * the certifying token, and add one mark to it, so its node may keep running.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { NODE_KEYS } from '#hsm/config';
+import { certifySpare, type SpareToken } from '#hsm/provisioning';
+import { concatBytes, equalBytes, toBase64url } from '#protocol/base';
+import {
+  type EntryNode,
+  encodeSuccession,
+  type Incarnation,
+  parseSuccession,
+  type SealingSuite,
+  type Succession,
+  successionFileName,
+  verifyP256,
+} from '#protocol/formats';
+import type { RecordedFacts, Step } from '../plan.ts';
+import { requireToken, type TokenFolder, tokenStepId } from './create-key.ts';
+import { identifyNodeStep, identifyStepId } from './existing-fleet.ts';
+import { tokenKindOf } from './fleet-entry.ts';
+import { misuseStepId, nodeTokenSteps, pagesStepId, publicKeyOf } from './node-token.ts';
+
+export interface SparePlan {
+  readonly node: EntryNode;
+  /** Before this ceremony. Its last incarnation certifies the new spare. */
+  readonly succession: Succession;
+  /** The names of the certifying token and of the new one. */
+  readonly certifier: string;
+  readonly spare: string;
+  readonly pages: number;
+}
+
+export const CERTIFIED = 'spare/certified';
+const unmarkedStepId = (token: string): string => `${token}/no-spare`;
+
+const lastOf = ({ incarnations }: Succession): Incarnation => incarnations.at(-1) as Incarnation;
+
+/** Comes before the spare is made, so that nobody makes one in vain. */
+export function certifierSteps({ succession, certifier }: SparePlan): Step<TokenFolder>[] {
+  return [
+    identifyNodeStep(certifier, lastOf(succession)),
+    copiesStep(certifier),
+    {
+      id: unmarkedStepId(certifier),
+      role: 'observer',
+      title: `check that ${certifier} has no spare yet`,
+      dependsOn: [identifyStepId(certifier)],
+      readBack: async (workspace) => ({
+        hasSpare: (await requireToken(workspace, certifier).readSpareMark()) !== undefined,
+      }),
+      postconditions: [
+        {
+          must: 'it never certified a spare: a token does that once',
+          holds: ({ hasSpare }) => hasSpare === false,
+        },
+      ],
+    },
+  ];
+}
+
+/** Fills the spare's token, which must be initialised, and certifies it. */
+export function spareSteps(plan: SparePlan): Step<TokenFolder>[] {
+  const { node, certifier, spare, pages } = plan;
+  const certification = { id: CERTIFIED, name: node.name, certifier, spare, planOf: () => plan };
+  return [
+    copiesStep(spare),
+    ...nodeTokenSteps(spare, pages),
+    markStep(certification, unmarkedStepId(certifier)),
+    certifyStep(certification),
+  ];
+}
+
+export const certifiedStepId = (node: string): string => `${node}/certified`;
+
+/** The same for a node whose token is made in this ceremony, and so has no spare yet. */
+export function firstSpareSteps(
+  { certifier, spare, pages }: Pick<SparePlan, 'certifier' | 'spare' | 'pages'>,
+  planOf: Certification['planOf'],
+): Step<TokenFolder>[] {
+  const certification = { id: certifiedStepId(certifier), name: certifier, certifier, spare, planOf };
+  return [
+    copiesStep(certifier),
+    copiesStep(spare),
+    ...nodeTokenSteps(spare, pages),
+    markStep(certification, misuseStepId(certifier)),
+    certifyStep(certification),
+  ];
+}
+
+interface Certification extends Pick<SparePlan, 'certifier' | 'spare'> {
+  /** Of the step that certifies. */
+  readonly id: string;
+  /** The node's. */
+  readonly name: string;
+  readonly planOf: (recorded: RecordedFacts) => SparePlan;
+}
+
+const copiesStepId = (token: string): string => `${token}/copies`;
+
+function copiesStep(token: string): Step<TokenFolder> {
+  return {
+    id: copiesStepId(token),
+    role: 'observer',
+    title: `copy a test share between temporary keys in ${token}`,
+    dependsOn: [tokenStepId(token)],
+    readBack: async (workspace) => {
+      await requireToken(workspace, token).probeCopies();
+      return { opened: true };
+    },
+    postconditions: [{ must: 'the share opens through its copy', holds: ({ opened }) => opened === true }],
+  };
+}
+
+const markStepId = (token: string): string => `${token}/marked`;
+
+function spareIn(recorded: RecordedFacts, spare: string): SpareToken {
+  return {
+    identityKey: publicKeyOf(recorded, spare, 'identity'),
+    sealingKey: publicKeyOf(recorded, spare, 'sealing'),
+    token: tokenKindOf(recorded.get(tokenStepId(spare))),
+  };
+}
+
+const keysOf = ({ identityKey, sealingKey }: Pick<SpareToken, 'identityKey' | 'sealingKey'>): Uint8Array =>
+  concatBytes(identityKey, sealingKey);
+
+/** The token remembers before it signs. So an interrupted ceremony cannot lead to two certified spares. */
+function markStep({ name, certifier, spare, planOf }: Certification, after: string): Step<TokenFolder> {
+  const isWeaker = (recorded: RecordedFacts) =>
+    spareIn(recorded, spare).token.simulated && !planOf(recorded).node.token.simulated;
+  return {
+    id: markStepId(certifier),
+    role: 'operator',
+    title: `record in ${certifier} that ${spare} is its only spare`,
+    dependsOn: [after, ...[certifier, spare].map(copiesStepId), pagesStepId(spare), misuseStepId(spare)],
+    confirm: [
+      {
+        by: 'observer',
+        statement: `${spare} will be able to open every share of ${name}. It stays with the custodians of this site, offline and in another place than the node`,
+      },
+    ],
+    creates: [`${certifier}: its spare`],
+    execute: async (workspace, recorded) => {
+      if (!isWeaker(recorded))
+        await requireToken(workspace, certifier).writeSpareMark(keysOf(spareIn(recorded, spare)));
+    },
+    readBack: async (workspace, recorded) => {
+      const mark = await requireToken(workspace, certifier).readSpareMark();
+      // The conditions then say why there is no mark.
+      if (mark === undefined) return isWeaker(recorded) ? { keys: '' } : undefined;
+      return { keys: toBase64url(mark) };
+    },
+    postconditions: [
+      {
+        must: 'the spare is in a real HSM, unless the fleet entry says that the node is simulated',
+        holds: (_, recorded) => !isWeaker(recorded),
+      },
+      {
+        must: 'the mark names the identity key and the sealing key of this spare',
+        holds: ({ keys }, recorded) => keys === toBase64url(keysOf(spareIn(recorded, spare))),
+      },
+    ],
+  };
+}
+
+/** The succession after the ceremony. @throws `not-signed`, `malformed` */
+export function certifiedIn(recorded: RecordedFacts, { fleet }: Succession): Succession {
+  return parseSuccession(String(recorded.get(CERTIFIED)?.['succession']), [fleet], verifyP256);
+}
+
+function certifyStep({ id, name, certifier, spare, planOf }: Certification): Step<TokenFolder> {
+  const file = successionFileName(name);
+  return {
+    id,
+    role: 'operator',
+    title: `sign with the identity key of ${certifier} that ${spare} succeeds it (${file})`,
+    dependsOn: [markStepId(certifier)],
+    creates: [file],
+    execute: async (workspace, recorded) => {
+      const { node, succession } = planOf(recorded);
+      const suite =
+        succession.steps.length === 0
+          ? node.sealing
+          : (await requireToken(workspace, certifier).probe())['sealing'];
+      const own = {
+        sign: (bytes: Uint8Array) => requireToken(workspace, certifier).sign(NODE_KEYS.identity, bytes),
+        sealing: (suite ?? 'aes-cbc') as SealingSuite,
+      };
+      workspace.write(
+        [file],
+        encodeSuccession(await certifySpare(succession, own, spareIn(recorded, spare))),
+      );
+    },
+    readBack: async (workspace) => {
+      const text = workspace.read(file);
+      return text === undefined ? undefined : { succession: text };
+    },
+    postconditions: [
+      {
+        must: 'every signature in the file verifies, and it adds this spare and nothing else',
+        holds: (facts, recorded) => {
+          const { succession } = planOf(recorded);
+          const after = certifiedIn(new Map([[CERTIFIED, facts]]), succession);
+          const [added, wanted] = [lastOf(after), spareIn(recorded, spare)];
+          return (
+            after.node === succession.node &&
+            isDeepStrictEqual(after.steps.slice(0, -1), succession.steps) &&
+            equalBytes(keysOf(added), keysOf(wanted)) &&
+            isDeepStrictEqual(added.token, wanted.token)
+          );
+        },
+      },
+    ],
+  };
+}

@@ -1,0 +1,293 @@
+/**
+ * Verifies a finished ceremony from its transcript alone. It makes the plan again from the parameters, and
+ * checks the chain, the order of the steps, every condition (or an exception for it), all confirmations and
+ * all signatures. Then it derives the results, such as a fleet entry or a root. It cannot detect a transcript
+ * that was rewritten with other people's keys. For that, compare the keys with what you know about these
+ * people, or the head's digest with what they wrote down.
+ */
+
+import { fail, fromBase64url, type Id } from '#protocol/base';
+import type { FleetEntry } from '#protocol/formats';
+import { lintPlan } from '../lint.ts';
+import { allParticipants, type Person, type Role, signersOf, withRole } from '../participants.ts';
+import { type Facts, type Plan, planDigest, type Step } from '../plan.ts';
+import type { Outcome } from '../plans/kind.ts';
+import { kindOf } from '../plans/kinds.ts';
+import { checkStep } from '../run/execute.ts';
+import { currentWording, planAsRecorded } from './legacy-plans.ts';
+import { bytesToSign, isSignedBy } from './signature.ts';
+import { BEGIN, END, EXCEPTION, type Line, parseTranscript, SIGNATURE } from './transcript.ts';
+
+export interface RecordedException {
+  readonly line: number;
+  readonly by: Person;
+  /** Usually a step. */
+  readonly about: string;
+  readonly text: string;
+  /** The condition that did not hold, if there was one. */
+  readonly must?: string;
+}
+
+export interface VerifiedTranscript extends Pick<Outcome, 'succession' | 'successions'> {
+  readonly plan: string;
+  /**
+   * Whether this version's plan has the same wording as the recorded one. If so, its script shows what people
+   * confirmed.
+   */
+  readonly sameWords: boolean;
+  readonly lines: number;
+  /** Digest of the last line. */
+  readonly head: Id;
+  /** Milliseconds since 1970, according to the transcript. */
+  readonly begunMs: number;
+  readonly endedMs: number;
+  /**
+   * Steps whose result was found: they were interrupted before they were recorded, or somebody else did them
+   * before the ceremony.
+   */
+  readonly found: readonly string[];
+  readonly exceptions: readonly RecordedException[];
+  /** Who signed, with their keys in the transcript. Nobody in a plan for development. */
+  readonly signers: readonly (Person & { readonly key: string; readonly signatures: number })[];
+  /** The files derived from what was read back, by name. */
+  readonly files: Readonly<Record<string, string>>;
+  /** The fleet entry, if the ceremony makes one. */
+  readonly entry?: FleetEntry;
+}
+
+/**
+ * @param published files in use, by name, to compare with the derived ones
+ * @throws `malformed` naming the line; `not-signed` naming line and signer; `alarm` if what was read back
+ *   does not fulfil the plan, or differs from what is published
+ */
+export function verifyTranscript(
+  text: string,
+  published: Readonly<Record<string, string>> = {},
+): VerifiedTranscript {
+  const { lines, head } = parseTranscript(text);
+  const [first, ...rest] = lines;
+  const end = rest.findIndex(({ step }) => step === END);
+  const last = rest[end];
+  if (first?.step !== BEGIN)
+    return fail(
+      'malformed',
+      'the transcript has no beginning: it is empty, or what it began with was cut off',
+      { lines: lines.length },
+    );
+  if (last === undefined)
+    return fail(
+      'malformed',
+      `the transcript has no end: it was cut after line ${lines.length}, or the ceremony was not finished`,
+      {
+        lines: lines.length,
+      },
+    );
+  const plan = planOf(first, rest);
+  const sameWords = planDigest(plan) === first.facts['digest'];
+  const verifier = new TranscriptVerifier(plan, sameWords);
+  for (const line of rest) verifier.verifyLine(line);
+  const recorded = verifier.finish();
+  const outcome = kindOf(plan.name).derive(plan.parameters, recorded);
+  compareOutcome(outcome, published);
+  return {
+    plan: plan.name,
+    sameWords,
+    lines: lines.length,
+    head,
+    begunMs: Date.parse(first.time),
+    endedMs: Date.parse(last.time),
+    found: rest.filter((line) => line.found).map(({ step }) => step),
+    exceptions: verifier.exceptions,
+    signers: verifier.signers(),
+    ...outcome,
+  };
+}
+
+function planOf({ facts }: Line, rest: readonly Line[]): Plan<never> {
+  const current = kindOf(facts['plan']).plan(facts['parameters']);
+  const plan = planDigest(current) === facts['digest'] ? current : planAsRecorded(current, rest);
+  const [problem] = lintPlan(plan);
+  if (problem !== undefined)
+    return fail('malformed', `the plan of the transcript is not sound: ${problem}`, { line: 1 });
+  return plan;
+}
+
+/** Checks the lines after the first one, in order. */
+class TranscriptVerifier {
+  readonly exceptions: RecordedException[] = [];
+  readonly #plan: Plan<never>;
+  readonly #sameWords: boolean;
+  readonly #recorded = new Map<string, Facts>();
+  readonly #signers: (Person & { readonly key: string })[];
+  readonly #signed = new Map<string, number>();
+  /** Those who must sign before anything else happens. */
+  #pendingSigners = new Set<string>();
+  #ended = false;
+
+  constructor(plan: Plan<never>, sameWords: boolean) {
+    this.#plan = plan;
+    this.#sameWords = sameWords;
+    this.#signers = plan.participants === undefined ? [] : signersOf(plan.participants);
+  }
+
+  verifyLine(line: Line): void {
+    if (line.step === SIGNATURE) return this.#checkSignature(line);
+    if (this.#ended)
+      fail('malformed', 'after the end of a ceremony there are only signatures', { line: line.sequence });
+    if (line.step === EXCEPTION) return this.#checkException(line);
+    const [missing] = this.#pendingSigners;
+    if (missing !== undefined)
+      fail('not-signed', `${missing} did not sign before this line`, { line: line.sequence });
+    if (line.step === END) this.#checkEnd(line);
+    else this.#checkStep(line);
+  }
+
+  finish(): ReadonlyMap<string, Facts> {
+    const [missing] = this.#pendingSigners;
+    if (missing !== undefined) fail('not-signed', `${missing} did not sign the end of the ceremony`);
+    return this.#recorded;
+  }
+
+  signers(): VerifiedTranscript['signers'] {
+    return this.#signers.map((signer) => ({ ...signer, signatures: this.#signed.get(signer.name) ?? 0 }));
+  }
+
+  #checkStep(line: Line): void {
+    const { step: id, sequence, role, facts } = line;
+    const step: Step<never> | undefined = this.#plan.steps.find((one) => one.id === id);
+    if (step === undefined || this.#recorded.has(id) || step.role !== role)
+      return fail(
+        'malformed',
+        'a line of the transcript names a step that the plan does not have, or that was done before',
+        {
+          line: sequence,
+          step: id,
+        },
+      );
+    const missing = step.dependsOn.find((prerequisite) => !this.#recorded.has(prerequisite));
+    if (missing !== undefined)
+      fail('malformed', 'a step was done before a step that it depends on', { line: sequence, missing });
+    this.#checkConfirmations(step, line);
+    const excused = this.exceptions.filter(({ about, must }) => about === id && must !== undefined);
+    checkStep(step, facts, this.#recorded, new Set(excused.map(({ must }) => currentWording(String(must)))));
+    this.#recorded.set(id, facts);
+    if (step.sign) this.#expectSignatures();
+  }
+
+  /** Checks that everybody who had to confirm or compare did, and that nobody else is named. */
+  #checkConfirmations({ id, confirm = [], readAloud = [] }: Step<never>, { sequence, who = [] }: Line): void {
+    const roles: Role[] = [
+      ...confirm.map(({ by }) => by),
+      ...(readAloud.length > 0 ? (['observer'] as const) : []),
+    ];
+    const { participants } = this.#plan;
+    const expected =
+      participants === undefined
+        ? []
+        : roles.flatMap((role) => withRole(participants, role)).map(({ name }) => name);
+    const absent = expected.find((name) => !who.includes(name));
+    if (absent !== undefined)
+      fail('malformed', `${absent} did not confirm a step`, { line: sequence, step: id });
+    // Another version of the plan may have required more confirmations.
+    const allowed =
+      this.#sameWords || participants === undefined
+        ? expected
+        : allParticipants(participants).map(({ name }) => name);
+    const unexpected = who.find((name) => !allowed.includes(name));
+    if (unexpected !== undefined)
+      fail('malformed', `${unexpected} confirmed a step that the plan did not ask them to confirm`, {
+        line: sequence,
+        step: id,
+      });
+  }
+
+  #checkException({ sequence, role, who = [], facts }: Line): void {
+    const { about, text, must } = facts;
+    const [name = ''] = who;
+    const { participants } = this.#plan;
+    const recorded =
+      participants !== undefined && withRole(participants, role).some((person) => person.name === name);
+    if (!recorded || typeof about !== 'string' || typeof text !== 'string' || text.trim() === '')
+      return fail('malformed', 'an exception lacks its reason, or names no responsible person in the room', {
+        line: sequence,
+      });
+    this.exceptions.push({
+      line: sequence,
+      by: { role, name },
+      about,
+      text,
+      ...(typeof must === 'string' && { must }),
+    });
+  }
+
+  #checkSignature({ sequence, previous, time, role, who = [], found, facts }: Line): void {
+    const [name = ''] = who;
+    const signer = this.#signers.find(
+      (one) => one.role === role && one.name === name && one.key === facts['key'],
+    );
+    if (signer === undefined || found || who.length !== 1)
+      return fail(
+        'not-signed',
+        'a signature is from someone who is not a signer of this ceremony, or was made with the wrong key',
+        {
+          line: sequence,
+          name,
+        },
+      );
+    const bytes = bytesToSign({ sequence, previous, time, role, name });
+    if (!isSignedBy(signer.key, bytes, fromBase64url(String(facts['signature']))))
+      fail('not-signed', `the signature of ${name} does not verify`, { line: sequence });
+    this.#signed.set(name, (this.#signed.get(name) ?? 0) + 1);
+    this.#pendingSigners.delete(name);
+  }
+
+  #checkEnd({ sequence, facts }: Line): void {
+    const left = this.#plan.steps.find(({ id }) => !this.#recorded.has(id));
+    if (left !== undefined)
+      fail('malformed', 'a step of the plan is not in the transcript', { step: left.id });
+    if (facts['steps'] !== this.#plan.steps.length)
+      fail('malformed', 'the last line counts a different number of steps than the plan has', {
+        line: sequence,
+      });
+    this.#ended = true;
+    this.#expectSignatures();
+  }
+
+  #expectSignatures(): void {
+    this.#pendingSigners = new Set(this.#signers.map(({ name }) => name));
+  }
+}
+
+/** Compares published files with the derived ones. @throws `alarm` naming the first member that differs */
+function compareOutcome({ files }: Outcome, published: Readonly<Record<string, string>>): void {
+  for (const [file, text] of Object.entries(published)) {
+    const derived = files[file];
+    if (derived === undefined) fail('alarm', `the transcript produces no file called ${file}`);
+    if (derived.trimEnd() === text.trimEnd()) continue;
+    const [where, follows, actual] = firstDifference(parse(derived), parse(text));
+    fail('alarm', `${file} does not match the transcript: ${where}`, { follows, published: actual });
+  }
+}
+
+function parse(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return text;
+  }
+}
+
+const isObject = (value: unknown): value is Record<string, unknown> =>
+  typeof value === 'object' && value !== null;
+const preview = (value: unknown): string =>
+  value === undefined ? 'nothing' : JSON.stringify(value).slice(0, 120);
+
+function firstDifference(a: unknown, b: unknown, path = ''): [where: string, a: string, b: string] {
+  if (isObject(a) && isObject(b)) {
+    for (const name of new Set([...Object.keys(a), ...Object.keys(b)])) {
+      if (JSON.stringify(a[name]) !== JSON.stringify(b[name]))
+        return firstDifference(a[name], b[name], path === '' ? name : `${path}.${name}`);
+    }
+  }
+  return [path || 'the text', preview(a), preview(b)];
+}

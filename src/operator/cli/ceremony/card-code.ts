@@ -1,0 +1,45 @@
+/**
+ * Lets a custodian type the code on a card row by row, so that a typing error costs one row and not all of
+ * them.
+ */
+import { isCode, readRow } from '#hsm/config';
+import { say } from '#platform/output';
+import { HoldfastError, Secret } from '#protocol/base';
+import type { LineReader } from './line-reader.ts';
+
+/** More rows than any card has. */
+const ROWS_MAX = 5;
+
+export async function readCardCode(reader: Pick<LineReader, 'ask'>): Promise<Secret<string>> {
+  say(
+    '  Type the code row by row, or scan the square on the card. The screen does not show it, unless you type "show".',
+  );
+  let hidden = true;
+  let code = '';
+  for (let row = 1; ; ) {
+    const typed = await reader.ask(`  Row ${row}> `, hidden);
+    if (typed === 'show') hidden = false;
+    // A scanner types the whole code.
+    else if (isCode(typed)) return new Secret(typed);
+    else {
+      const letters = lettersOf(typed, row);
+      if (letters === undefined) continue;
+      code += letters;
+      if (isCode(code)) return new Secret(code);
+      row += 1;
+      if (row <= ROWS_MAX) continue;
+      say('  These rows do not form a valid code. Begin again with the first row.');
+      [row, code] = [1, ''];
+    }
+  }
+}
+
+function lettersOf(typed: string, row: number): string | undefined {
+  try {
+    return readRow(typed, row);
+  } catch (error) {
+    if (!(error instanceof HoldfastError)) throw error;
+    say(`  ${error.message}`);
+    return undefined;
+  }
+}

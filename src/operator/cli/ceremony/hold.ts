@@ -1,0 +1,59 @@
+/** Holds or rehearses a ceremony on this terminal, for `holdfast ceremony` and `holdfast deploy`. */
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { withFolderLock } from '#platform/deployment';
+import { say } from '#platform/output';
+import { fail, systemClock } from '#protocol/base';
+import { warningsOf } from '../../ceremony/plans/kind.ts';
+import { kindOf } from '../../ceremony/plans/kinds.ts';
+import { type CeremonyOptions, rehearse, runCeremony, TRANSCRIPT_FILE } from '../../ceremony/run/run.ts';
+import { Transcript, wordRows } from '../../ceremony/transcript/transcript.ts';
+import { showStepProgress } from '../dev/options.ts';
+import { LineReader } from './line-reader.ts';
+import { showStep } from './output.ts';
+import { TerminalPrompter } from './terminal-prompter.ts';
+
+/** @param keyFiles the files of signing keys, by person; the others are asked for */
+export async function holdCeremony(
+  options: Pick<CeremonyOptions, 'kind' | 'folder' | 'parameters' | 'shares'>,
+  keyFiles: ReadonlyMap<string, string>,
+): Promise<void> {
+  const { kind, folder, parameters } = options;
+  const participants = kindOf(kind).plan(parameters).participants ?? fail('alarm', 'a plan without people');
+  for (const warning of warningsOf(kindOf(kind), parameters)) say(`Warning: ${warning}`);
+  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  const reader = new LineReader();
+  try {
+    const prompter = new TerminalPrompter(reader, participants, keyFiles);
+    await withFolderLock(folder, () => runCeremony({ ...options, prompter, report: showStep }));
+  } finally {
+    reader.close();
+  }
+  const { head } = new Transcript(join(folder, TRANSCRIPT_FILE), systemClock);
+  say(`\nThe ceremony is done. Write down the digest of the transcript's last line:\n  ${head}`);
+  for (const row of wordRows(head)) say(`  ${row}`);
+}
+
+/** @param keep the folder for the results; without it they are removed */
+export async function rehearseIn(name: string, parameters: unknown, keep?: string): Promise<void> {
+  const folder = keep === undefined ? mkdtempSync(join(tmpdir(), 'holdfast-rehearsal-')) : resolve(keep);
+  try {
+    for (const warning of warningsOf(kindOf(name), parameters)) say(`Warning: ${warning}`);
+    const { head, signers } = await rehearse({ kind: name, folder, parameters, report: showStepProgress });
+    say(
+      `Rehearsed and verified: ${signers.length} people would have signed. Digest of the transcript's last line: ${head}`,
+    );
+  } finally {
+    if (keep === undefined) rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+/** Reads a repeated option of the form NAME=VALUE. */
+export function collectPairs(
+  text: string,
+  before: ReadonlyMap<string, string> = new Map(),
+): ReadonlyMap<string, string> {
+  const at = text.indexOf('=');
+  return new Map([...before, [text.slice(0, at), text.slice(at + 1)]]);
+}

@@ -1,0 +1,183 @@
+/**
+ * Prompts the participants of a ceremony on one terminal. Every question names the person who answers it, and
+ * takes "yes", "no" or "exception". An exception needs a name and a reason, and is recorded before the
+ * question is asked again.
+ */
+
+import { type PinId, readCode } from '#hsm/config';
+import { say } from '#platform/output';
+import { readBytes } from '#platform/system';
+import { decodeText, fail, HoldfastError, Secret } from '#protocol/base';
+import { openCards } from '../../ceremony/cards/encryption.ts';
+import { cardOf } from '../../ceremony/cards/print.ts';
+import { identityOn } from '../../ceremony/cards/role-card.ts';
+import type { Participants, Person } from '../../ceremony/participants.ts';
+import { allParticipants, signersOf } from '../../ceremony/participants.ts';
+import type { Exception, Prompter, Reply } from '../../ceremony/run/session.ts';
+import type { Signer } from '../../ceremony/transcript/signature.ts';
+import { readCardCode } from './card-code.ts';
+import type { LineReader } from './line-reader.ts';
+import { openSigningKey } from './signing-key.ts';
+import { loadCards } from './smart-card.ts';
+
+/** Errors of cards, smart cards and signing keys, after which the person tries again. */
+const RETRYABLE: ReadonlySet<string> = new Set([
+  'malformed',
+  'missing',
+  'configuration',
+  'token-unavailable',
+  'pin-refused',
+]);
+
+export class TerminalPrompter implements Prompter {
+  readonly #reader: LineReader;
+  readonly #participants: Participants;
+  /** Files of signing keys by the person's name, from the command line. */
+  readonly #files: ReadonlyMap<string, string>;
+  readonly #signers = new Map<string, Signer>();
+
+  constructor(reader: LineReader, participants: Participants, files: ReadonlyMap<string, string>) {
+    this.#reader = reader;
+    this.#participants = participants;
+    this.#files = files;
+  }
+
+  print(text: string): void {
+    say(`\n${text}`);
+  }
+
+  async confirm({ name, role }: Person, statement: string): Promise<Reply> {
+    const exceptions: Exception[] = [];
+    for (;;) {
+      const answer = await this.#reader.ask(`\n${name} (${role}): ${statement}\n  yes, no or exception> `);
+      if (answer === 'yes') return { confirmed: true, exceptions };
+      if (answer === 'no') return { confirmed: false, exceptions };
+      if (answer === 'exception') exceptions.push(await this.#readException());
+      else say(`  "${answer}" is no answer to this question.`);
+    }
+  }
+
+  async requestException(problem: string): Promise<Exception | undefined> {
+    say(`\nNot as it must be: ${problem}`);
+    for (;;) {
+      const answer = await this.#reader.ask(
+        '  Stop here, or go on with an exception on record? stop or exception> ',
+      );
+      if (answer === 'stop') return undefined;
+      if (answer === 'exception') return this.#readException();
+      say(`  "${answer}" is no answer to this question.`);
+    }
+  }
+
+  async signer({ name, role }: Person): Promise<Signer> {
+    const found = this.#signers.get(name) ?? (await this.#open(name, role));
+    this.#signers.set(name, found);
+    await this.#reader.ask(`\n${name} (${role}) signs the transcript so far. Enter> `);
+    return found;
+  }
+
+  async handOver(to: Person, file: string, encrypted: boolean): Promise<Reply> {
+    const what = encrypted
+      ? `my cards are in ${file}, encrypted to me: I have a copy of that file`
+      : `my cards are in ${file}: I have printed or copied it, and it may be removed now`;
+    return this.confirm(to, what);
+  }
+
+  async collectCards(
+    brought: readonly string[],
+    needed: number,
+    wanted: readonly PinId[],
+    accept: (text: string) => Promise<void>,
+  ): Promise<void> {
+    say(
+      `\nCards of ${needed} custodians are needed. ${brought.length === 0 ? 'None is here yet.' : `Here: ${brought.join(', ')}.`}`,
+    );
+    await retryOnInputError(async () => {
+      const path = await this.#reader.ask(
+        '  A custodian gives the path of their cards, or "type" to type them> ',
+      );
+      await accept(path === 'type' ? await this.#readTypedCards(wanted) : await this.#fromFile(path));
+    });
+  }
+
+  async #fromFile(path: string): Promise<string> {
+    const bytes = read(path);
+    if (!bytes.toString('latin1').startsWith('age-encryption.org/'))
+      return loadCards(decodeText(bytes, path), this.#reader);
+    const identity = read(await this.#reader.ask('  Path of the age identity that opens it> '));
+    return openCards(bytes, new Secret(decodeText(identity, 'the age identity')));
+  }
+
+  async #readTypedCards(wanted: readonly PinId[]): Promise<string> {
+    const custodian = await this.#reader.ask('  Name of the custodian, as on the cards> ');
+    const { custodians } = this.#participants;
+    const { tokens } =
+      custodians.find(({ name }) => name === custodian) ??
+      fail('malformed', `the custodians are ${custodians.map(({ name }) => name).join(', ')}`);
+    const cards: string[] = [];
+    for (const entrusted of wanted.filter(({ token }) => tokens?.includes(token) ?? true)) {
+      const card = async (): Promise<string> => {
+        say(`\n  The card for ${entrusted.token}, ${entrusted.pin} PIN, or the one for its role:`);
+        const code = await readCardCode(this.#reader);
+        if (identityOn(code.reveal()) !== undefined) return code.reveal();
+        return cardOf({ ...readCode(code.reveal(), entrusted), custodian }).reveal();
+      };
+      // A wrong first card suggests that all are wrong, so another custodian can step in. Later cards get
+      // three tries.
+      const typed = await retryOnInputError(card, cards.length === 0 ? 1 : 3);
+      if (identityOn(typed) !== undefined) return typed;
+      cards.push(typed);
+    }
+    return cards.join('\n');
+  }
+
+  async #readException(): Promise<Exception> {
+    const everyone = allParticipants(this.#participants);
+    for (;;) {
+      const name = await this.#reader.ask('    Who answers for it (name)> ');
+      const by = everyone.find((person) => person.name === name);
+      if (by === undefined) {
+        say(`    In the room are: ${everyone.map((person) => person.name).join(', ')}`);
+        continue;
+      }
+      const text = await this.#reader.ask('    What happened> ');
+      if (text !== '') return { by, text };
+    }
+  }
+
+  async #open(name: string, role: string): Promise<Signer> {
+    const given = this.#files.get(name);
+    if (given !== undefined) return openSigningKey(given, this.#reader);
+    return retryOnInputError(async () => {
+      const signer = await openSigningKey(
+        await this.#reader.ask(`\n${name} (${role}): path of your signing key> `),
+        this.#reader,
+      );
+      const isTheirs = signersOf(this.#participants).some(
+        (one) => one.name === name && one.key === signer.key,
+      );
+      return isTheirs ? signer : fail('configuration', `the parameters name another key for ${name}`);
+    });
+  }
+}
+
+/** Says what is wrong and asks again, so that a typing error does not interrupt the ceremony. */
+async function retryOnInputError<T>(attempt: () => Promise<T>, tries = Infinity): Promise<T> {
+  for (let left = tries - 1; ; left -= 1) {
+    try {
+      return await attempt();
+    } catch (error) {
+      if (left === 0 || !(error instanceof HoldfastError && RETRYABLE.has(error.code))) throw error;
+      const found = Object.entries(error.evidence).map(([name, value]) => `, ${name}: ${value}`);
+      say(`  ${error.message}${found.join('')}`);
+    }
+  }
+}
+
+function read(path: string): Buffer {
+  try {
+    return readBytes(path);
+  } catch (error) {
+    return fail('malformed', (error as Error).message, {}, error);
+  }
+}

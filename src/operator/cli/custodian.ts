@@ -1,0 +1,118 @@
+/**
+ * `holdfast custodian`: for the people who each hold a share of a token's PIN, and give it when a node
+ * starts.
+ */
+import { Command } from 'commander';
+import type { UnlockState } from '#hsm/config';
+import { print, printJson, say } from '#platform/output';
+import { readText } from '#platform/system';
+import { Secret } from '#protocol/base';
+import { cardAmong } from '../ceremony/cards/print.ts';
+import { openShares } from '../ceremony/cards/share-files.ts';
+import { giveShare, readUnlockState } from '../ceremony/cards/unlock-client.ts';
+import { readCardCode } from './ceremony/card-code.ts';
+import { LineReader } from './ceremony/line-reader.ts';
+import { loadCards, storeCards } from './ceremony/smart-card.ts';
+
+interface Options {
+  readonly socket: string;
+  readonly cardFd?: number;
+  readonly shares?: string;
+  readonly json?: true;
+}
+
+/** On a node's host, and beside a deployment file. */
+const SHARE_FOLDERS = ['/etc/holdfast', 'ceremonies'];
+
+export function custodianCommands(): Command {
+  const group = new Command('custodian').description(
+    "Give your share of a token's PIN to a node, or another program, that waits for it",
+  );
+  const command = (name: string, description: string): Command =>
+    group
+      .command(name)
+      .description(description)
+      .option(
+        '--socket <path>',
+        'the socket where the program waits (for a node: token.pin.custodians.socket of its configuration)',
+        '/run/holdfast/custodians',
+      )
+      .option('--json', 'print JSON');
+  command(
+    'give',
+    'give your share: type or scan the code on your card, or read the card from a file descriptor',
+  )
+    .option(
+      '--card-fd <n>',
+      'read your cards, or the JSON that names your smart card, from this file descriptor; the matching card is used',
+      Number,
+    )
+    .option(
+      '--shares <folder>',
+      `where TOKEN.shares.json is, which a card for a role opens (default: ${SHARE_FOLDERS.join(' and ')})`,
+    )
+    .action(async ({ socket, cardFd, shares, json }: Options) => {
+      const { token, ceremony } = await readUnlockState(socket);
+      say(
+        `A program waits for the PIN of token ${token} (ceremony ${ceremony}). Is that the one that you came for?`,
+      );
+      const text = await withReader(async (reader) =>
+        cardFd === undefined ? (await readCardCode(reader)).reveal() : loadCards(readText(cardFd), reader),
+      );
+      const cards = await openShares(text, [{ ceremony, token }], shares ? [shares] : SHARE_FOLDERS);
+      const isTypedShare = cardFd === undefined && cards === text;
+      const share = isTypedShare ? new Secret(text) : cardAmong(cards, { ceremony, token, pin: 'user' });
+      const given = await giveShare(socket, share);
+      if (given.needed === 0 && !json)
+        print(`${token}: enough custodians gave their shares, and the program has its PIN`);
+      else show(given, json);
+    });
+  command('status', 'show how many custodians have given their shares, and how many are needed').action(
+    async ({ socket, json }: Options) => {
+      show(await readUnlockState(socket), json);
+    },
+  );
+  group
+    .command('keep')
+    .description('store your cards on your smart card, protected by its PIN')
+    .argument(
+      '<file>',
+      'a file that names the smart card: {"module": "/usr/lib/x86_64-linux-gnu/opensc-pkcs11.so", "label": "Eve"}',
+    )
+    .requiredOption('--card-fd <n>', 'file descriptor to read your cards from', Number)
+    .action(async (file: string, { cardFd }: { cardFd: number }) => {
+      const count = await withReader((reader) => storeCards(readText(file), readText(cardFd), reader));
+      print(`Cards in the smart card, and legible there: ${count}`);
+    });
+  return group.addHelpText(
+    'after',
+    `
+Run it as the user of the node, or as root. The program tries no PIN until enough shares agree.
+
+Examples:
+  holdfast custodian status
+  holdfast custodian give                     type the code
+  holdfast custodian give --card-fd 3 3<cards
+  age -d -i identity cards.age | holdfast custodian give --card-fd 0
+  holdfast custodian keep eve.json --card-fd 3 3<cards
+  holdfast custodian give --card-fd 3 3<eve.json`,
+  );
+}
+
+async function withReader<T>(ask: (reader: LineReader) => Promise<T>): Promise<T> {
+  const reader = new LineReader();
+  try {
+    return await ask(reader);
+  } finally {
+    reader.close();
+  }
+}
+
+function show({ token, ceremony, given, needed }: UnlockState, json: true | undefined): void {
+  if (json) return printJson({ token, ceremony, given, needed });
+  const names = given.map(({ index, custodian }) =>
+    custodian === '' ? `share ${index}` : `${custodian} (share ${index})`,
+  );
+  if (needed === 0) print(`${token}: nobody has come yet`);
+  else print(`${token}: ${given.length} of ${needed} needed have come: ${names.join(', ')}`);
+}

@@ -1,0 +1,183 @@
+/** `holdfast deploy`: holds the ceremonies of a deployment file, and generates all files from it. */
+import { copyFileSync, mkdirSync, rmSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { Command } from 'commander';
+import { print, say } from '#platform/output';
+import { fail, systemClock } from '#protocol/base';
+import { DEPLOYMENT } from '../ceremony/plans/deployment.ts';
+import { warningsOf } from '../ceremony/plans/kind.ts';
+import { kindOf } from '../ceremony/plans/kinds.ts';
+import { renderHtml } from '../ceremony/script/html.ts';
+import { buildScript } from '../ceremony/script/script.ts';
+import { COPIES_FILE } from '../ceremony/steps/replacement.ts';
+import { firstParameters } from '../deployment/first-ceremony.ts';
+import { generate, requireSameFleet } from '../deployment/generate.ts';
+import { History } from '../deployment/history.ts';
+import {
+  type Context,
+  custodyParameters,
+  replaceParameters,
+  signParameters,
+  spareParameters,
+} from '../deployment/later-ceremonies.ts';
+import { machineRecipient, writeOperatorSecrets } from '../deployment/logged/operator-secrets.ts';
+import { rootCeremony } from '../deployment/logged/root-ceremony.ts';
+import { fetchSignedRoots } from '../deployment/logged/roots.ts';
+import { DEPLOYMENT_FILE, readDeployment } from '../deployment/read.ts';
+import { noteOf, type Release, readRelease } from '../deployment/release.ts';
+import { collectPairs, holdCeremony, rehearseIn } from './ceremony/hold.ts';
+import { showGenerated } from './deploy/next-steps.ts';
+import { requireSoundDeployment } from './doctor.ts';
+
+interface Options {
+  readonly file: string;
+  readonly key?: ReadonlyMap<string, string>;
+  readonly softhsm?: ReadonlyMap<string, string>;
+  readonly script?: true;
+  readonly rehearse?: true;
+  readonly dead?: true;
+  readonly copies?: string;
+}
+
+interface Loaded extends Context {
+  readonly release: Release;
+}
+
+export function deployCommands(): Command {
+  const group = new Command('deploy').description(
+    'Hold the ceremonies of a deployment file, and write the files for hosts, clients and custodians',
+  );
+  const command = (name: string, description: string): Command =>
+    group
+      .command(name)
+      .description(description)
+      .option('--file <file>', 'the deployment file', DEPLOYMENT_FILE);
+  const ceremony = (name: string, description: string): Command =>
+    command(name, description)
+      .option('--script', 'only print the script for the people in the room, as HTML')
+      .option(
+        '--key <name=file>',
+        'the signing key of a person; may be repeated (default: ask)',
+        collectPairs,
+      );
+  const onNodes = (name: string, description: string): Command =>
+    ceremony(name, description).option(
+      '--softhsm <node=folder>',
+      'for a node on SoftHSM: the folder with the softhsm2.conf that it runs with; may be repeated',
+      collectPairs,
+    );
+
+  ceremony('ceremony', "in one sitting, sign the release and make the nodes' keys and spares; or resume that")
+    .option('--rehearse', 'only try it on SoftHSM, without people, in a temporary folder')
+    .action(async (options: Options) => {
+      const loaded = await load(options);
+      const parameters = firstParameters(loaded.deployment, loaded.release, systemClock());
+      if (options.rehearse) return rehearseIn(DEPLOYMENT, parameters);
+      if (loaded.history.nextNumber > 1 && !options.script)
+        fail(
+          'not-allowed',
+          'this deployment has its fleet: "holdfast deploy generate" writes its files again',
+        );
+      return hold(loaded, DEPLOYMENT, parameters, options);
+    });
+  command('generate', 'write the files again, after a change to the deployment file').action(
+    async (options: Options) => {
+      const loaded = await load(options);
+      try {
+        await fetchSignedRoots(loaded.deployment, loaded.history);
+      } finally {
+        // The other files do not wait for the witness.
+        await generateAll(loaded);
+      }
+    },
+  );
+  ceremony('sign', 'sign the new release that the file names').action(async (options: Options) => {
+    const loaded = await load(options);
+    const parameters = signParameters(loaded, loaded.release);
+    if (noteOf(loaded.release, loaded.history) !== undefined) return generateAll(loaded);
+    return hold(loaded, 'release-signing', parameters, options);
+  });
+  ceremony('root', "for the level logged: make the operator's keys and sign the first root, or sign the next")
+    .option('--renew', 'sign a next root although only its date changes')
+    .action(async (options: Options & { renew?: true }) => {
+      const loaded = await load(options);
+      const wanted = await rootCeremony(loaded, options.renew === true, systemClock());
+      if (wanted !== undefined) return hold(loaded, wanted.kind, wanted.parameters, options);
+      print('The newest root has the partners in the file. For a later date, give --renew.');
+      return generateAll(loaded);
+    });
+  onNodes('spare <node>', 'make a spare for a node that has none').action(
+    async (node: string, options: Options) => {
+      const loaded = await load(options);
+      return hold(loaded, 'prepare-spare', spareParameters(loaded, node), options);
+    },
+  );
+  onNodes('replace <node>', "make a node's spare its token, and give it a new spare")
+    .option('--dead', 'the old token does not work any more')
+    .option('--copies <file>', 'if it works: what "holdfast node export-copies" wrote')
+    .action(async (node: string, options: Options, self: Command) => {
+      if ((options.dead === undefined) === (options.copies === undefined))
+        self.error('error: expected either --dead or --copies');
+      const loaded = await load(options);
+      return hold(loaded, 'replace-node', replaceParameters(loaded, node, options.dead === true), options);
+    });
+  onNodes(
+    'custody <role>',
+    'give new PINs to the tokens of a role, and new cards to its custodians in the file',
+  ).action(async (role: string, options: Options) => {
+    const loaded = await load(options);
+    const machine = role === 'publishing' ? await machineRecipient(loaded.deployment) : undefined;
+    return hold(loaded, 'change-custody', custodyParameters(loaded, role, machine), options);
+  });
+  return group.addHelpText(
+    'after',
+    `
+Examples:
+  holdfast deploy ceremony --script > script.html
+  holdfast deploy ceremony
+  holdfast deploy replace node-2 --dead`,
+  );
+}
+
+async function load({ file, softhsm = new Map() }: Options): Promise<Loaded> {
+  const deployment = readDeployment(file);
+  const history = new History(deployment);
+  if (history.nextNumber > 1) requireSameFleet(deployment, history);
+  const softHsms = new Map([...softhsm].map(([node, folder]) => [node, resolve(folder)]));
+  return { deployment, history, softHsms, release: await readRelease(deployment) };
+}
+
+async function generateAll({ deployment, release }: Loaded): Promise<void> {
+  const history = new History(deployment);
+  await writeOperatorSecrets(deployment, history);
+  generate(deployment, history, release);
+  showGenerated(deployment, history);
+}
+
+async function hold(loaded: Loaded, kind: string, wanted: object, options: Options): Promise<void> {
+  const { history, release } = loaded;
+  const plan = kindOf(kind).plan(wanted);
+  if (options.script) return print(renderHtml(buildScript(plan, warningsOf(kindOf(kind), wanted))).trimEnd());
+  // Afterwards the files are generated, which needs the signature.
+  if (!('release' in wanted) && noteOf(release, history) === undefined)
+    fail('configuration', `${release.file} is not signed yet: run "holdfast deploy sign" first`);
+  const begun = history.unfinished;
+  if (begun !== undefined && (begun.plan !== kind || undated(begun.parameters) !== undated(plan.parameters)))
+    fail(
+      'configuration',
+      `the ceremony in ${begun.folder} is unfinished, and began with another command or file. Finish it with those. If it has not touched a token yet, you can remove that folder instead`,
+    );
+  if (begun === undefined) await requireSoundDeployment(loaded.deployment, kind === DEPLOYMENT);
+  const folder = begun?.folder ?? join(history.folder, `${history.nextNumber}-${kind}`);
+  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  if (options.copies !== undefined) copyFileSync(options.copies, join(folder, COPIES_FILE));
+  const parameters = begun?.parameters ?? wanted;
+  await holdCeremony({ kind, folder, parameters, shares: [history.folder] }, options.key ?? new Map());
+  rmSync(join(folder, COPIES_FILE), { force: true });
+  // The same command would begin another ceremony.
+  say('\nIf the files cannot be written now, mend the cause and run "holdfast deploy generate".');
+  await generateAll(loaded);
+}
+
+const undated = (parameters: object): string =>
+  JSON.stringify({ ...parameters, validFrom: '', validUntil: '' });

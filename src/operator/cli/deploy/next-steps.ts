@@ -1,0 +1,51 @@
+/** Says what was generated, and what to do with it. */
+import { existsSync } from 'node:fs';
+import { relative } from 'node:path';
+import { readRequest, requestDigest } from '#platform/deployment';
+import { print } from '#platform/output';
+import type { Deployment } from '../../deployment/deployment.ts';
+import type { History } from '../../deployment/history.ts';
+import {
+  CEREMONIES,
+  CLIENTS,
+  GIVE_TO_PUBLISH,
+  HOSTS,
+  OPERATOR,
+  REQUEST_FILE,
+  SHEETS,
+} from '../../deployment/layout.ts';
+import { pendingRoot, signedRoots } from '../../deployment/logged/roots.ts';
+
+export function showGenerated(deployment: Deployment, history: History): void {
+  const { at, sites, runtime, level } = deployment;
+  const shown = (path: string): string => relative('.', at(path));
+  const uncertified = sites.filter(({ name }) => !existsSync(at(`${HOSTS}/${name}/tls.pem`)));
+  const install = runtime === 'kubernetes' ? 'kubectl apply -k NODE' : 'sh NODE/install.sh';
+  const isPublished = existsSync(at(`${OPERATOR}/state/bundle.json`));
+  const toPublish = [
+    `Run "holdfast operator publish --config ${shown(`${OPERATOR}/operator.json`)}". If it waits, custodians run: ${GIVE_TO_PUBLISH}`,
+    ...(isPublished ? [] : [`Install the timer, as root: sh ${shown(`${OPERATOR}/install.sh`)}`]),
+  ];
+  const toLog =
+    signedRoots(deployment).length > 0
+      ? toPublish
+      : ['The fleet is pinned until you run "holdfast deploy root".'];
+  const toSign = () => [
+    `Send ${shown(REQUEST_FILE)} to the witness and the third parties, who run "holdfast witness join".`,
+    `Tell them its digest on another channel: ${requestDigest(readRequest(at(REQUEST_FILE)))}`,
+    'When the witness runs, get its signature: holdfast deploy generate',
+  ];
+  const steps = [
+    `Keep copies of ${shown(CEREMONIES)} in two places. Without it, the cards open no token.`,
+    ...uncertified.map(
+      ({ name }) =>
+        `Have ${shown(`${HOSTS}/${name}/tls.csr`)} certified, and put the chain beside it as tls.pem.`,
+    ),
+    `Bring each folder of ${shown(HOSTS)} to its host, and run there: ${install}`,
+    ...(level === 'logged' ? toLog : []),
+    `Give users the folder ${shown(CLIENTS)}, and each custodian their sheet from ${shown(SHEETS)}.`,
+  ];
+  print(
+    `\nThe files are written. Next:\n${(pendingRoot(deployment, history) ? [steps[0], ...toSign()] : steps).map((step) => `  * ${step}`).join('\n')}`,
+  );
+}

@@ -1,0 +1,207 @@
+/** `holdfast dev`: a fleet on this machine, for development, tests and demonstrations. */
+
+import { resolve } from 'node:path';
+import { Command } from 'commander';
+import { HttpClient } from '#platform/http';
+import { type Cell, print, printJson, printTable, say } from '#platform/output';
+import { fail, NO_ID } from '#protocol/base';
+import { memberOf, requireLayout } from '../ceremony/development/layout.ts';
+import type { ReportedEvent } from '../dev/accounts/notices.ts';
+import { type Stopped, stop } from '../dev/fleet/processes.ts';
+import { prepareSpares, publishTokens, replaceNode } from '../dev/fleet/replace.ts';
+import { startFleet, startMember, stopFleet } from '../dev/fleet/start.ts';
+import { type FleetStatus, fleetStatus, type MemberStatus } from '../dev/fleet/status.ts';
+import { folderOption, moduleOption, nodesOption, portsOption, showStepProgress } from './dev/options.ts';
+import { requireSoftHsm } from './dev/prerequisites.ts';
+
+interface Common {
+  readonly dir: string;
+  readonly json?: true;
+}
+
+interface UpOptions extends Common {
+  readonly nodes?: number;
+  readonly ports?: number;
+  readonly pinned?: true;
+  readonly module?: string[];
+}
+
+export function devCommands(): Command {
+  const group = new Command('dev').description(
+    'Run a fleet on this machine, for development: SoftHSM stands in for the security modules, so it protects nothing',
+  );
+  const command = (name: string, description: string): Command =>
+    group.command(name).description(description).addOption(folderOption()).option('--json', 'print JSON');
+
+  command('up', 'make the fleet if there is none, start what does not run, wait until all are ready')
+    .addOption(nodesOption())
+    .addOption(portsOption())
+    .addOption(moduleOption())
+    .option('--pinned', 'make a new fleet without a log: people get the fleet entry in a file')
+    .action(async ({ nodes, ports, dir, json, pinned, module }: UpOptions) => {
+      requireSoftHsm();
+      const mode = pinned ? 'pinned' : 'over-the-air';
+      showStatus(
+        await startFleet(resolve(dir), {
+          size: nodes,
+          firstPort: ports,
+          mode,
+          modules: module,
+          report: showStepProgress,
+          say,
+        }),
+        json,
+      );
+    });
+  command('down', 'stop everything; the fleet stays as it is and can come up again').action(
+    async ({ dir, json }: Common) => {
+      showStopped(await stopFleet(resolve(dir)), json);
+    },
+  );
+  command('status', 'show what is running, what is ready, and what each node reports').action(
+    async ({ dir, json }: Common) => {
+      showStatus(await fleetStatus(requireLayout(resolve(dir))), json);
+    },
+  );
+  command('events', 'list the account events that the nodes sent to the account service').action(
+    ({ dir, json }: Common) => showEvents(resolve(dir), json),
+  );
+  command('start', 'start one of its programs')
+    .argument('<name>', 'node-1, node-2, ..., accounts, witness or third-party')
+    .option('--heal', 'rebuild a lost store from the other nodes before voting')
+    .option('--resync', 'if its token is in quarantine, take the counters of the other nodes and vote again')
+    .action(async (name: string, { dir, json, heal, resync }: Common & { heal?: true; resync?: true }) => {
+      const flags = [...(heal ? ['--heal'] : []), ...(resync ? ['--resync'] : [])];
+      const layout = requireLayout(resolve(dir));
+      showStatus(await startMember(layout, memberOf(layout, name), ...flags), json);
+    });
+  command('stop', 'stop one of its programs')
+    .argument('<name>', 'node-1, node-2, ..., accounts, witness or third-party')
+    .option('--kill', 'kill it at once, as a power cut would')
+    .action(async (name: string, { dir, json, kill }: Common & { kill?: true }) => {
+      const layout = requireLayout(resolve(dir));
+      showStopped(new Map([[name, await stop(memberOf(layout, name), kill)]]), json);
+    });
+  const progress = { report: showStepProgress, say };
+  command('spare', 'make a spare token for each of these running nodes, and wait until it has their shares')
+    .argument('<node...>', 'node-1, node-2, ...')
+    .action(async (names: string[], { dir, json }: Common) => {
+      await prepareSpares(resolve(dir), names, progress);
+      showStatus(await publishTokens(resolve(dir), progress), json);
+    });
+  command('replace', "destroy a node's token and store, and wait until its spare votes in its place")
+    .argument('<node>', 'node-1, node-2, ...')
+    .option('--dead', 'as after a fire: the old token is lost, and cannot prove that it is destroyed')
+    .action(async (name: string, { dir, json, dead }: Common & { dead?: true }) => {
+      await replaceNode(resolve(dir), name, dead === true, progress);
+      showStatus(await publishTokens(resolve(dir), progress), json);
+    });
+  return group.addHelpText(
+    'after',
+    `
+Examples:
+  holdfast dev up                      5 nodes in .holdfast
+  holdfast dev up --nodes 3 --pinned --dir /tmp/fleet
+  holdfast dev up --nodes 3 --module softhsm,opencryptoki,nss --dir /tmp/mixed
+  holdfast dev status --json
+  holdfast dev events
+  holdfast dev stop node-2 --kill      and see the others go on
+  holdfast dev start node-2
+  holdfast dev spare node-2
+  holdfast dev replace node-2 --dead
+  holdfast dev down`,
+  );
+}
+
+/** Explains the states in which a node runs but does not vote. */
+const HINTS: Readonly<Record<string, string>> = {
+  quarantined:
+    'its token was rolled back: it answers certified attempts, and votes only on what was registered since',
+  starting:
+    'it votes once enough voting nodes, or all other nodes, have told it what they know of its token: start them',
+};
+
+function showStatus(status: FleetStatus, json: true | undefined): void {
+  for (const { name, membership } of status.members) {
+    const hint = membership === undefined ? undefined : HINTS[membership];
+    if (hint !== undefined) say(`note: ${name} is ${membership}: ${hint}`);
+  }
+  if (json) {
+    printJson(status);
+    return;
+  }
+  printTable(
+    ['NAME', 'PROCESS', 'READY', 'MEMBERSHIP', 'SEQUENCE', 'IN REACH', 'CODE', 'ADDRESS'],
+    status.members.map(row),
+  );
+  const pinned =
+    status.rootFile === undefined
+      ? `Fleet entry for clients: ${status.entryFile}`
+      : `Root for clients:        ${status.rootFile}`;
+  say(`${pinned}\nTheir TLS authority:     ${status.authorityFile}`);
+  if (status.vaultPage !== undefined) say(`Web client:              ${status.vaultPage}`);
+}
+
+function row({
+  name,
+  pid,
+  ready,
+  why,
+  membership,
+  sequence,
+  inReach,
+  quorum,
+  measurement,
+  url,
+}: MemberStatus): Cell[] {
+  return [
+    { text: name },
+    pid === undefined ? { text: 'down', colour: 'red' } : { text: `${pid}` },
+    ready ? { text: 'yes', colour: 'green' } : { text: 'no', colour: 'red' },
+    { text: membership ?? '-', ...(membership === 'quarantined' && { colour: 'red' as const }) },
+    { text: sequence ?? '-' },
+    { text: inReach === undefined ? '-' : `${inReach}, needs ${quorum}` },
+    codeCell(measurement),
+    { text: pid !== undefined && why !== undefined ? `${url} (${why})` : url },
+  ];
+}
+
+/** Formats the measurement that a node reports. The node could lie: it is for comparison, not proof. */
+function codeCell(measurement: string | undefined): Cell {
+  if (measurement === undefined) return { text: '-' };
+  return measurement === NO_ID
+    ? { text: 'DEVELOPMENT', colour: 'yellow' }
+    : { text: measurement.slice(0, 12) };
+}
+
+function showStopped(stopped: ReadonlyMap<string, Stopped>, json: true | undefined): void {
+  if (json) printJson(Object.fromEntries(stopped));
+  else for (const [name, how] of stopped) print(`${name}: ${how}`);
+}
+
+/** @throws `unreachable` if the account service does not run */
+async function showEvents(folder: string, json: true | undefined): Promise<void> {
+  const { accounts, nodes } = requireLayout(folder);
+  const { body } = await new HttpClient()
+    .read(`${accounts.url}/events`)
+    .catch((error: unknown) =>
+      fail('unreachable', 'the account service of this fleet does not run: holdfast dev up', {}, error),
+    );
+  const events = JSON.parse(body.toString()) as readonly ReportedEvent[];
+  if (json) return printJson(events);
+  if (events.length === 0) return print('Nothing happened to any account since the account service started.');
+  printTable(
+    ['TIME', 'PERSON', 'EVENT', 'WAY IN', 'TOLD BY'],
+    events.map(({ time, person, event, way, attempt, skipped, nodes: by }) =>
+      [
+        new Date(time).toISOString().replace('T', ' ').slice(0, 19),
+        person,
+        attempt > 0
+          ? `${event} ${attempt}${skipped ? ` (a readmission skipped ${skipped} numbers)` : ''}`
+          : event,
+        way,
+        `${by.length} of ${nodes.length} nodes`,
+      ].map((text) => ({ text })),
+    ),
+  );
+}

@@ -1,0 +1,56 @@
+/** Command-line options that the commands for development fleets share. */
+import { resolve } from 'node:path';
+import { InvalidArgumentError, Option } from 'commander';
+import { progressLine, say } from '#platform/output';
+import { DEFAULT_FOLDER } from '../../ceremony/development/layout.ts';
+import { MODULE_NAMES } from '../../ceremony/development/modules.ts';
+import type { Progress } from '../../ceremony/run/execute.ts';
+
+export function nodesOption(): Option {
+  return new Option('--nodes <n>', 'how many nodes a new fleet gets: 3, 5 or 7 (default: 5)').argParser(
+    parseSize,
+  );
+}
+
+export function moduleOption(): Option {
+  const names = `${MODULE_NAMES.join(', ')}, or the path of a module in front of SoftHSM`;
+  const text = `PKCS#11 module of a new fleet's nodes: ${names}; several, with commas, go to the nodes in turn (default: softhsm)`;
+  return new Option('--module <names>', text).argParser((list) => list.split(',').map(parseModule));
+}
+
+function parseModule(text: string): string {
+  if (MODULE_NAMES.includes(text)) return text;
+  if (text.includes('/')) return resolve(text);
+  throw new InvalidArgumentError(`Expected ${MODULE_NAMES.join(', ')} or a path.`);
+}
+
+export function folderOption(): Option {
+  return new Option('--dir <folder>', "the fleet's folder").default(
+    DEFAULT_FOLDER,
+    '.holdfast in the checkout; if holdfast is installed, in the current folder',
+  );
+}
+
+export function portsOption(): Option {
+  return new Option(
+    '--ports <first>',
+    'ports of a new fleet: this one and those after it (default: any free ones)',
+  ).argParser(parsePort);
+}
+
+function parsePort(text: string): number {
+  if (!/^\d{4,5}$/.test(text) || Number(text) < 1024 || Number(text) > 65_000)
+    throw new InvalidArgumentError('Expected 1024 to 65000.');
+  return Number(text);
+}
+
+function parseSize(text: string): number {
+  if (!['3', '5', '7'].includes(text)) throw new InvalidArgumentError('A fleet has 3, 5 or 7 nodes.');
+  return Number(text);
+}
+
+export function showStepProgress({ number, steps, step, title, status }: Progress): void {
+  if (status === 'found') say(`${step}: was done already, before it was recorded`);
+  if (number < steps) progressLine(`[${number}/${steps}] ${step}: ${title}`);
+  else say(`All ${steps} steps of the ceremony are on record.`);
+}

@@ -1,0 +1,146 @@
+/** `holdfast doctor`: finds mistakes before they cost anything, and lists what people must do by when. */
+import { execFile, spawnSync } from 'node:child_process';
+import { resolve } from 'node:path';
+import { Command, Option } from 'commander';
+import { type Cell, EXIT, print, printJson, printTable, say } from '#platform/output';
+import { readJson } from '#platform/system';
+import { fail } from '#protocol/base';
+import type { Deployment } from '../deployment/deployment.ts';
+import { DEPLOYMENT_FILE } from '../deployment/read.ts';
+import { checkCustodians, checkPlanned } from '../doctor/deployment.ts';
+import { examine, kindOf } from '../doctor/doctor.ts';
+import { PARTS, type Part } from '../doctor/host.ts';
+import { type Finding, type Level, Report } from '../doctor/report.ts';
+import { parseNodeUrl } from './operator/page.ts';
+
+interface Options {
+  readonly metrics?: ReadonlyMap<string, string>;
+  readonly part?: Part;
+  readonly release: string;
+  readonly json?: true;
+}
+
+export function doctorCommand(): Command {
+  return new Command('doctor')
+    .description('Check a deployment, a host or a running fleet without a PIN, and list the duties')
+    .argument(
+      '[file]',
+      'deployment file, node.json, operator.json, profile or Kubernetes manifest',
+      DEPLOYMENT_FILE,
+    )
+    .option(
+      '--metrics <node=url...>',
+      'metrics listeners of a running fleet: they know details and spares',
+      parseNodeUrl,
+    )
+    .addOption(new Option('--part <part>', 'on a host: check only this process, as this user').choices(PARTS))
+    .option('--release <folder>', 'on a host: the installed release', '/opt/holdfast/current')
+    .option('--json', 'print JSON')
+    .action(async (file: string, { metrics = new Map(), part, release, json }: Options) => {
+      const parts = part === undefined ? PARTS : [part];
+      const report =
+        part === undefined && hasServiceUsers(file)
+          ? await asServiceUsers(resolve(file), resolve(release))
+          : await examine(file, { metrics, parts, release });
+      const { findings, duties, errors } = report;
+      if (json) printJson({ findings, duties });
+      else show(report);
+      if (errors > 0) process.exitCode = EXIT.failure;
+    })
+    .addHelpText(
+      'after',
+      `
+It changes nothing, and ends with 1 if it finds an error or a missed duty.
+
+Examples:
+  holdfast doctor                            # holdfast.yaml: before the ceremony, and of the running fleet after it
+  holdfast doctor /etc/holdfast/node.json    # a host, as root
+  holdfast doctor profile.json --metrics node-1=http://10.0.1.5:9464/metrics`,
+    );
+}
+
+/**
+ * Runs before a ceremony, and prints what is not in order.
+ * @param isFirst later ceremonies may be urgent repairs, so nothing else may hold them up
+ * @throws `configuration` if there is an error
+ */
+export async function requireSoundDeployment(deployment: Deployment, isFirst: boolean): Promise<void> {
+  const report = new Report();
+  if (isFirst) await checkPlanned(report, deployment);
+  else checkCustodians(report, deployment);
+  const duties = report.duties.map(({ level, what, due, otherwise }): Finding => {
+    return { level, subject: what, message: due === undefined ? otherwise : `after ${due}, ${otherwise}` };
+  });
+  for (const { level, subject, message } of [...report.findings, ...duties])
+    if (level !== 'ok') say(`${level}: ${subject}: ${message}`);
+  if (report.errors > 0)
+    fail('configuration', 'nothing was done: correct these errors, and check again with holdfast doctor');
+}
+
+/** deploy/holdfast.sysusers.conf */
+const USERS: Readonly<Record<Part, string>> = { core: 'holdfast', server: 'holdfast-server' };
+
+/** Root may read everything, so its checks would pass where the services fail. */
+function hasServiceUsers(file: string): boolean {
+  try {
+    const isSplit = kindOf(file) === 'host' && Object(readJson(file)).core !== undefined;
+    return isSplit && process.getuid?.() === 0 && spawnSync('id', Object.values(USERS)).status === 0;
+  } catch {
+    // The checks name what is wrong with the file.
+    return false;
+  }
+}
+
+async function asServiceUsers(file: string, release: string): Promise<Report> {
+  const report = new Report();
+  for (const part of PARTS) {
+    const user = USERS[part];
+    const self = [process.execPath, ...process.execArgv, ...process.argv.slice(1, 2)];
+    const args = [...self, 'doctor', file, '--part', part, '--release', release, '--json'];
+    const [out, err] = await new Promise<readonly [string, string]>((done) => {
+      const ids = [`--reuid=${user}`, `--regid=${user}`, '--init-groups'];
+      execFile('setpriv', [...ids, ...args], { cwd: '/' }, (error, stdout, stderr) =>
+        done([stdout, stderr || `${error}`]),
+      );
+    });
+    if (!out.startsWith('{')) {
+      report.add('error', part, `the checks do not run as ${user}: ${err.trim().slice(0, 500)}`);
+      continue;
+    }
+    const { findings, duties } = JSON.parse(out) as Report;
+    for (const { level, subject, message, next } of findings)
+      report.add(level, subject, message.replace('this user', `the user ${user}`), next);
+    report.duties.push(...duties);
+  }
+  return report;
+}
+
+const COLOURS = { ok: 'green', warning: 'yellow', error: 'red' } as const;
+const cellOf = (level: Level): Cell => ({ text: level, colour: COLOURS[level] });
+
+function show({ findings, duties, errors }: Report): void {
+  const rows = findings.flatMap(({ level, subject, message, next }) => [
+    // The reader of the deployment file gives each problem a line.
+    ...(subject === 'file' ? message.split('\n') : [message]).map((text) => [
+      cellOf(level),
+      { text: subject },
+      { text },
+    ]),
+    ...(next === undefined ? [] : [[{ text: '' }, { text: '' }, { text: `next: ${next}` }]]),
+  ]);
+  printTable(['', 'CHECK', 'RESULT'], rows);
+  if (duties.length > 0) {
+    print('');
+    printTable(
+      ['', 'DUTY', 'DUE', 'OTHERWISE', 'HOW'],
+      duties.map(({ level, what, due, otherwise, command }) => [
+        cellOf(level),
+        ...[what, due?.slice(0, 10) ?? (level === 'ok' ? '-' : 'now'), otherwise, command].map((text) => ({
+          text,
+        })),
+      ]),
+    );
+  }
+  const warnings = [...findings, ...duties].filter(({ level }) => level === 'warning').length;
+  print(`\nErrors: ${errors}. Warnings: ${warnings}.`);
+}

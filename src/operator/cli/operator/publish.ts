@@ -1,0 +1,182 @@
+/**
+ * `holdfast operator publish`, `refresh` and `retire`: publish the keys of an operator's fleets, so that
+ * clients learn them over the air (docs/spec/transparency.md). Each can be interrupted anywhere and run again.
+ */
+import { mkdirSync } from 'node:fs';
+import { Command, Option } from 'commander';
+import { useFilesBeside } from '#hsm/config';
+import { withFolderLock } from '#platform/deployment';
+import { print, printJson, say, stderrLogger } from '#platform/output';
+import { fail, type Id } from '#protocol/base';
+import { readOperatorConfig } from '../../config.ts';
+import type { OperatorContext, Progress } from '../../publish/context.ts';
+import { withContext } from '../../publish/open-context.ts';
+import { type PublishResult, publish, refresh } from '../../publish/publish.ts';
+
+interface AbsenceOptions {
+  readonly without?: readonly string[];
+  readonly counting?: readonly string[];
+}
+
+interface ReadmissionOptions {
+  readonly readmit?: readonly string[];
+  readonly endReadmission?: true;
+}
+
+const without = (): Option =>
+  new Option(
+    '--without <node...>',
+    'nodes that are lost: the entry states that they do not sign it, now and until --counting',
+  );
+const counting = (): Option => new Option('--counting <node...>', 'nodes that were lost and sign again');
+
+const absenceIn = (
+  context: OperatorContext,
+  { without: lost = [], counting: back = [] }: AbsenceOptions,
+): { without: Id[]; counting: Id[] } => ({
+  without: lost.map((name) => nodeNamed(context, name)),
+  counting: back.map((name) => nodeNamed(context, name)),
+});
+
+const readmission = (
+  context: OperatorContext,
+  { readmit, endReadmission }: ReadmissionOptions,
+): { readmit?: Id[] } => {
+  if (endReadmission) return { readmit: [] };
+  return readmit === undefined ? {} : { readmit: readmit.map((name) => nodeNamed(context, name)) };
+};
+
+interface Options {
+  readonly config: string;
+  readonly json?: true;
+}
+
+export function publishCommands(): readonly Command[] {
+  const command = (name: string, description: string): Command =>
+    new Command(name)
+      .description(description)
+      .requiredOption(
+        '--config <file>',
+        "the operator's configuration (docs/reference/operator-configuration.md)",
+      )
+      .option('--json', 'print JSON');
+  return [
+    command(
+      'publish',
+      'publish the fleets of the configuration in the log, countersign it, and hand the bundle to the nodes',
+    )
+      .option('--renew', 'publish a new entry even if nothing changed, to extend its validity')
+      .addOption(without())
+      .addOption(counting())
+      .option(
+        '--readmit <node...>',
+        'let these nodes vote again, although they are in quarantine or too few vouch for them; allows up to three extra guesses at each passcode',
+      )
+      .option('--end-readmission', 'end the effect of an earlier --readmit')
+      .action((options: Options & AbsenceOptions & ReadmissionOptions & { renew?: true }) => {
+        const renew = options.renew ?? (options.readmit !== undefined || options.endReadmission);
+        return run(options, (context) =>
+          publish(context, { renew, ...absenceIn(context, options), ...readmission(context, options) }),
+        );
+      })
+      .addHelpText(
+        'after',
+        example(
+          'holdfast operator publish --config /etc/holdfast/operator.json',
+          'holdfast operator publish --renew --without node-3 --config operator.json',
+          'holdfast operator publish --without node-3 --readmit node-1 node-2 --config operator.json',
+        ),
+      ),
+    command(
+      'refresh',
+      'countersign the log again, and hand a bundle with fresh cosignatures to the nodes; run it weekly from a timer',
+    )
+      .action((options: Options) => run(options, refresh))
+      .addHelpText('after', example('holdfast operator refresh --config /etc/holdfast/operator.json --json')),
+    command('retire', 'publish that a fleet is retiring: clients move their keys to an active fleet')
+      .argument('<fleet>', 'the id of the fleet, or a prefix of it')
+      .option(
+        '--retired',
+        'publish that its sealing keys are destroyed: nothing can be recovered from it any more',
+      )
+      .addOption(without())
+      .addOption(counting())
+      .action((fleet: string, options: Options & AbsenceOptions & { retired?: true }) =>
+        run(options, (context) => {
+          const change = {
+            fleet: fleetNamed(context, fleet),
+            to: options.retired ? 'retired' : 'retiring',
+          } as const;
+          return publish(context, { change, ...absenceIn(context, options) });
+        }),
+      )
+      .addHelpText(
+        'after',
+        example(
+          'holdfast operator retire 3b4c2f6a --config operator.json',
+          'holdfast operator retire 3b4c2f6a --retired --config operator.json',
+        ),
+      ),
+  ];
+}
+
+const example = (...lines: readonly string[]): string =>
+  `\nExamples:\n${lines.map((line) => `  ${line}`).join('\n')}`;
+
+async function run(
+  { config: file, json }: Options,
+  work: (context: OperatorContext) => Promise<PublishResult>,
+): Promise<void> {
+  useFilesBeside(file);
+  const config = readOperatorConfig(file);
+  mkdirSync(config.stateDir, { recursive: true, mode: 0o700 });
+  const report = ({ message }: Progress) => say(message);
+  const published = await withFolderLock(config.stateDir, () =>
+    withContext(config, { report, trace: stderrLogger() }, work),
+  );
+  for (const warning of published.warnings) say(`warning: ${warning}`);
+  if (json) return printJson(published);
+  const { sequence, entry, bundle, size, admitted, serving, silent, validUntil } = published;
+  print(`${admitted ? 'Published' : 'Handed out again:'} entry ${sequence} of ${size}: ${entry}`);
+  print(`Bundle:  ${bundle}`);
+  print(`Valid until ${validUntil}`);
+  print(`Served by ${serving.join(', ')}`);
+  for (const { node, why } of silent) say(`note: ${node} will get the bundle from the other nodes: ${why}`);
+}
+
+/**
+ * Finds a fleet by the beginning of its id.
+ * @throws `missing` unless exactly one matches
+ */
+function fleetNamed({ fleets }: OperatorContext, wanted: string): Id {
+  return requireSingle(
+    fleets.filter(({ id }) => id.startsWith(wanted)),
+    'operator',
+    wanted,
+  );
+}
+
+/**
+ * Finds a node by its name or the beginning of its id. Two fleets may have nodes of the same name: then only
+ * the id works.
+ * @throws `missing` unless exactly one matches
+ */
+function nodeNamed({ fleets }: OperatorContext, wanted: string): Id {
+  const nodes = fleets.flatMap((fleet) => fleet.nodes);
+  return requireSingle(
+    nodes.filter(({ id, name }) => name === wanted || id.startsWith(wanted)),
+    'node',
+    wanted,
+  );
+}
+
+function requireSingle(found: readonly { readonly id: unknown }[], what: string, wanted: string): Id {
+  const [one] = found;
+  if (one === undefined || found.length > 1)
+    return fail(
+      'missing',
+      `${found.length === 0 ? 'no' : 'more than one'} ${what} of the configuration has this name`,
+      { wanted },
+    );
+  return one.id as Id;
+}

@@ -1,0 +1,84 @@
+/**
+ * `holdfast operator shares`: reports how many backups a fleet that lost nodes can still open. One of its
+ * nodes counts them (server/share-counts.ts).
+ */
+import { resolve } from 'node:path';
+import { Command } from 'commander';
+import { print, printJson, printTable } from '#platform/output';
+import { requireLayout } from '../../ceremony/development/layout.ts';
+import { type Counts, fetchCounts } from '../../clients/shares.ts';
+import { folderOption } from '../dev/options.ts';
+
+interface Options {
+  readonly dir: string;
+  readonly metrics?: string;
+  readonly json?: true;
+}
+
+export function shares(): Command {
+  return new Command('shares')
+    .description(
+      'count the backup keys that still have all shares, and those that have fewer; use it after losing a node',
+    )
+    .addOption(folderOption())
+    .option(
+      '--metrics <url>',
+      "the metrics listener of any node, if it is not this machine's development fleet: http://127.0.0.1:9464",
+    )
+    .option('--json', 'print JSON')
+    .action(async ({ dir, metrics, json }: Options) => {
+      const listeners =
+        metrics === undefined
+          ? requireLayout(resolve(dir)).nodes.flatMap((node) => node.metrics ?? [])
+          : [metrics];
+      const counted = await fetchCounts(listeners.map((url) => new URL('/shares', url).href));
+      if (json) printJson(counted);
+      else {
+        show(counted);
+        if (counted.spares) showSpares(counted.spares);
+      }
+    })
+    .addHelpText('after', '\nExample:\n  holdfast operator shares --metrics http://127.0.0.1:9464');
+}
+
+function show({ nodes, threshold, slots, erased, deleted, moved, silent }: Counts): void {
+  const rows = slots.map((count, held) => ({ held, count })).reverse();
+  printTable(
+    ['SHARES', 'BACKUP KEYS', ''],
+    rows.map(({ held, count }) => [
+      { text: `${held} of ${nodes}` },
+      { text: `${count}`, ...(count > 0 && held < threshold && { colour: 'red' as const }) },
+      { text: count === 0 ? '' : meaning(held, nodes, threshold) },
+    ]),
+  );
+  print(
+    `Locked and erased: ${erased}. Deleted by their owners: ${deleted}. Moved to another fleet: ${moved}.`,
+  );
+  const left = slots.reduce((sum, count) => sum + count, 0);
+  if (left === 0 && silent.length === 0 && moved > 0)
+    print('No backup key is left here: once it is retired, this fleet may be destroyed.');
+  else if (moved > 0) print(`Still here: ${left}. Do not destroy this fleet before they have moved.`);
+  if (silent.length > 0) print(`Not counted, because they did not answer: ${silent.join(', ')}`);
+}
+
+function showSpares(spares: NonNullable<Counts['spares']>): void {
+  print('');
+  printTable(
+    ['SITE', 'REPLACED', 'SPARE'],
+    spares.map(({ name, incarnation, hasSpare, lacking }) => [
+      { text: name },
+      { text: incarnation === 0 ? 'never' : incarnation === 1 ? 'once' : `${incarnation} times` },
+      hasSpare && lacking === 0
+        ? { text: 'current', colour: 'green' as const }
+        : { text: hasSpare ? `shares without a copy: ${lacking}` : 'none', colour: 'red' as const },
+    ]),
+  );
+}
+
+function meaning(held: number, nodes: number, threshold: number): string {
+  if (held === nodes) return 'whole';
+  if (held > threshold) return `can lose ${held - threshold} more`;
+  return held === threshold
+    ? 'one more loss, and these are gone'
+    : 'cannot be recovered, unless the missing nodes come back';
+}

@@ -1,0 +1,96 @@
+/**
+ * `holdfast tenant`: lets two people of a tenant erase an account, or free one that a stranger registered.
+ */
+
+import { existsSync } from 'node:fs';
+import { Command, InvalidArgumentError } from 'commander';
+import { print } from '#platform/output';
+import { readJsonLine, readSecret, writeAtomically } from '#platform/system';
+import { fail, fromBase64url, Secret, systemClock, systemRandom, toBase64url } from '#protocol/base';
+import {
+  encodeScalar,
+  parseEntry,
+  publicKeyOf,
+  readClaim,
+  SCALAR_SEED_BYTES,
+  scalarFromSeed,
+  signReset,
+} from '#protocol/formats';
+
+const WEEK_SECONDS = 7 * 86_400;
+
+interface FreeOptions {
+  readonly key: string;
+  readonly entry: string;
+  readonly tenant: string;
+  readonly issuer: string;
+  readonly user: string;
+  readonly claim: string;
+  readonly within: number;
+}
+
+function seconds(text: string): number {
+  const value = Number(text);
+  if (!Number.isInteger(value) || value < 0) throw new InvalidArgumentError('expected seconds');
+  return value;
+}
+
+export function tenantCommands(): Command {
+  const group = new Command('tenant').description(
+    'Erase an account, or free one that a stranger registered: two people of the tenant sign it',
+  );
+  group
+    .command('key')
+    .description(
+      'make a key for one person, and print its public key for `supportKeys` or `erasureKeys` of the tenant',
+    )
+    .argument('<file>', 'where the key is kept; give it to nobody')
+    .addHelpText('after', '\nExample:\n  holdfast tenant key ada.key')
+    .action((file: string) => {
+      if (existsSync(file)) fail('path', `${file} is there already`);
+      const key = new Secret(encodeScalar(scalarFromSeed(systemRandom(SCALAR_SEED_BYTES))));
+      writeAtomically(file, `${toBase64url(key.reveal())}\n`);
+      print(toBase64url(publicKeyOf(key)));
+    });
+  group
+    .command('free')
+    .description(
+      "sign an act that voids an account's registrations after the waiting time; it opens no backup",
+    )
+    .requiredOption('--key <file>', 'the key of the person who signs')
+    .requiredOption('--entry <file>', 'the fleet entry')
+    .requiredOption('--tenant <name>', 'as in the configuration of the nodes')
+    .requiredOption('--issuer <name>', 'as in the configuration of the nodes')
+    .requiredOption('--user <name>', 'whose account: `sub` in the passes')
+    .requiredOption(
+      '--claim <text>',
+      'what `holdfast key --claim` prints on their device; have them read it to you',
+    )
+    .option(
+      '--within <seconds>',
+      'how soon the person must present the act, at most the longest waiting time',
+      seconds,
+      WEEK_SECONDS,
+    )
+    .addHelpText(
+      'after',
+      `
+Examples:
+  holdfast key --claim                             # by the person, on the device that shows the act later
+  holdfast tenant free --key ada.key --entry fleet-entry.json --tenant acme --issuer https://login.acme.org \\
+    --user carol --claim claim1qg... >> act
+  holdfast passcode set --new-key --freed act      # by the person, once two have signed`,
+    )
+    .action(({ key, entry, within, claim, ...whose }: FreeOptions) => {
+      const scalar = new Secret(fromBase64url(readSecret(key, '--key').trim()));
+      const until = Math.floor(systemClock() / 1000) + within;
+      process.stdout.write(
+        signReset(
+          parseEntry(readJsonLine(entry, '--entry')),
+          { ...whose, owner: readClaim(claim), until },
+          scalar,
+        ),
+      );
+    });
+  return group;
+}

@@ -1,0 +1,97 @@
+/** A deployment with its defaults filled in, as ceremonies and generated files need it. */
+import { dirname, resolve } from 'node:path';
+import type { TokenLocation } from '#hsm/config';
+import type { NamedToken } from '../ceremony/plans/kind.ts';
+import type { DeploymentFile } from './schema.ts';
+
+export const SOFTHSM = 'softhsm';
+/** The name of the token with the release signing key. */
+export const SIGNING_TOKEN = 'code-1';
+
+/** The roles on cards, besides the names of sites that have their own custodians. */
+export const RELEASE_ROLE = 'release';
+export const SHARED_ROLE = 'nodes';
+/** The tokens of a logged deployment, by role. Only the card for `publishing` is typed on a machine that is online. */
+export const LOGGED_ROLES = { root: ['root-1'], publishing: ['entries-1', 'operator-1'] } as const;
+
+export interface Keeper {
+  readonly name: string;
+  /** An age recipient, to whom the card is encrypted. Without one it is printed. */
+  readonly recipient?: string | undefined;
+}
+
+export interface Site {
+  readonly name: string;
+  readonly region: string;
+  readonly operator: string;
+  readonly url: string;
+  /** host:port, as is `metrics`. */
+  readonly peer: string;
+  readonly metrics: string;
+  readonly custodians: readonly Keeper[];
+  /** The role on the cards of its custodians. */
+  readonly role: string;
+  readonly token: NamedToken;
+  readonly spare?: NamedToken;
+  readonly node: Readonly<Record<string, unknown>>;
+}
+
+export interface Deployment extends Omit<DeploymentFile, 'sites' | 'signing' | 'people'> {
+  /** Absolute paths of the file and of its folder. */
+  readonly file: string;
+  readonly folder: string;
+  /** Makes a path of the file absolute. */
+  readonly at: (path: string) => string;
+  readonly people: Omit<DeploymentFile['people'], 'custodians'> & { readonly custodians: readonly Keeper[] };
+  readonly signing: NamedToken;
+  readonly sites: readonly Site[];
+}
+
+const keepersOf = (custodians: DeploymentFile['people']['custodians']): Keeper[] =>
+  custodians.map((one) => (typeof one === 'string' ? { name: one } : one));
+
+/** @param name the token's. A SoftHSM is in the folder of the ceremony that makes it. */
+export function locateToken(
+  { modules, at }: Pick<Deployment, 'modules' | 'at'>,
+  name: string,
+  { module, adopt, ...slot }: DeploymentFile['signing'],
+): NamedToken {
+  const found = Object.hasOwn(modules, module) ? modules[module] : undefined;
+  if (found === undefined) return { name, token: { softhsm: name } };
+  const { path, ...settings } = found;
+  const token: TokenLocation = {
+    module: path,
+    ...settings,
+    ...slot,
+    ...(adopt && { adopt: { ...adopt, pinFile: at(adopt.pinFile) } }),
+  };
+  return { name, token };
+}
+
+/** @param file an absolute path */
+export function deploymentOf(parsed: DeploymentFile, file: string): Deployment {
+  const folder = dirname(file);
+  const base = { ...parsed, file, folder, at: (path: string) => resolve(folder, path) };
+  const custodians = keepersOf(parsed.people.custodians);
+  const sites = parsed.sites.map(
+    ({ name, region, url, node, ...site }): Site => ({
+      name,
+      region,
+      operator: site.operator ?? parsed.organisation ?? '',
+      url: url.replace(/\/$/, ''),
+      peer: site.peer ?? `${new URL(url).hostname}:8444`,
+      metrics: site.metrics ?? '127.0.0.1:9464',
+      custodians: site.custodians === undefined ? custodians : keepersOf(site.custodians),
+      role: site.custodians === undefined ? SHARED_ROLE : name,
+      token: locateToken(base, name, site.token),
+      ...(site.spare && { spare: locateToken(base, `${name}-spare-1`, site.spare) }),
+      node,
+    }),
+  );
+  return {
+    ...base,
+    people: { ...parsed.people, custodians },
+    signing: locateToken(base, SIGNING_TOKEN, parsed.signing),
+    sites,
+  };
+}

@@ -1,0 +1,71 @@
+/** The parameters of a deployment's first ceremony, and what all its ceremonies have in common. */
+
+import { PAGES_DEFAULT } from '#hsm/provisioning';
+import { isoSeconds } from '#protocol/base';
+import type { AttendedParameters, Custodian } from '../ceremony/participants.ts';
+import type { DeploymentParameters } from '../ceremony/plans/deployment.ts';
+import { type Deployment, type Keeper, RELEASE_ROLE } from './deployment.ts';
+import type { Release } from './release.ts';
+
+/** Clients that pin the entry keep it for as long as the fleet lives. */
+const VALID_MS = 10 * 365 * 86_400_000;
+
+/** Tokens with the same custodians. */
+export interface Holding {
+  readonly role: string;
+  readonly tokens: readonly string[];
+  readonly custodians: readonly Keeper[];
+}
+
+export function attendedOf(
+  { people: { operator, observers, threshold }, network }: Deployment,
+  ceremony: string,
+  holdings: readonly Holding[],
+): AttendedParameters {
+  const custodians = new Map<string, Custodian>();
+  for (const { tokens, custodians: keepers } of holdings)
+    for (const keeper of keepers) {
+      const before = custodians.get(keeper.name);
+      custodians.set(keeper.name, { ...before, ...keeper, tokens: [...(before?.tokens ?? []), ...tokens] });
+    }
+  const roles = [...Map.groupBy(holdings, ({ role }) => role)].map(([name, all]) => ({
+    name,
+    tokens: all.flatMap(({ tokens }) => tokens),
+  }));
+  return {
+    ceremony,
+    ...(network !== undefined && { network }),
+    people: { operator, observers },
+    custody: { threshold, custodians: [...custodians.values()], roles },
+  };
+}
+
+export const keyNameOf = ({ name }: Deployment): string => `${name}/holdfast-code`;
+
+export function firstParameters(
+  deployment: Deployment,
+  { version, platform, measurement }: Release,
+  nowMs: number,
+): DeploymentParameters {
+  const { name, signing, sites, people, pages = PAGES_DEFAULT } = deployment;
+  const holdings = [
+    { role: RELEASE_ROLE, tokens: [signing.name], custodians: people.custodians },
+    ...sites.map(({ role, token, spare, custodians }) => ({
+      role,
+      tokens: [token.name, ...(spare ? [spare.name] : [])],
+      custodians,
+    })),
+  ];
+  return {
+    ...attendedOf(deployment, name, holdings),
+    namespace: name,
+    quorum: Math.floor(sites.length / 2) + 1,
+    validFrom: isoSeconds(nowMs),
+    validUntil: isoSeconds(nowMs + VALID_MS),
+    pages,
+    nodes: sites.map(({ token, region, operator, url }) => ({ ...token, region, operator, url })),
+    spares: sites.flatMap(({ name: node, spare }) => (spare ? [{ ...spare, node }] : [])),
+    signing: { ...signing, keyName: keyNameOf(deployment) },
+    release: { version, platform, measurement },
+  };
+}

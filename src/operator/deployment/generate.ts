@@ -1,0 +1,114 @@
+/** Writes every file that follows from a deployment file and its ceremonies. It can run any number of times. */
+import { cpSync, existsSync, linkSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { readText } from '#platform/system';
+import { fail } from '#protocol/base';
+import { ENTRY_FILE } from '../ceremony/steps/fleet-entry.ts';
+import { ROOT_FILE } from '../ceremony/steps/sign-root.ts';
+import { clientProfile } from './configs.ts';
+import { type Deployment, LOGGED_ROLES } from './deployment.ts';
+import type { History } from './history.ts';
+import { hostFiles } from './hosts.ts';
+import {
+  CLIENTS,
+  type Files,
+  HOSTS,
+  jsonText,
+  LOGIN_CA,
+  RELEASE_KEYS,
+  readAuthority,
+  SHEETS,
+  within,
+} from './layout.ts';
+import { loggedFiles } from './logged/operator-files.ts';
+import { proposedRoots, signedRoots } from './logged/roots.ts';
+import { noteOf, type Release, releaseKeyOf } from './release.ts';
+import { sheets } from './sheets.ts';
+
+/** @throws `configuration` if the file contradicts the fleet entry, or its release is not signed */
+export function generate(deployment: Deployment, history: History, release: Release): void {
+  const { at, sites, signing } = deployment;
+  requireSameFleet(deployment, history);
+  const note =
+    noteOf(release, history) ??
+    fail('configuration', `${release.file} is not signed yet: run "holdfast deploy sign"`);
+  const tokens = sites.flatMap(({ name }) => {
+    const { inForce, spare } = history.tokensOf(name);
+    return spare === undefined ? [inForce] : [inForce, spare];
+  });
+  const logged = proposedRoots(history).length > 0 ? Object.values(LOGGED_ROLES).flat() : [];
+  const custody = [signing.name, ...tokens, ...logged].map((token) => history.custodyOf(token));
+  const files: Files = Object.assign(
+    { [RELEASE_KEYS]: `${releaseKeyOf(history)}\n`, [`${release.file}.note`]: note },
+    loggedFiles(deployment, history, release),
+    within(CLIENTS, clientFiles(deployment, history)),
+    within(SHEETS, sheets(deployment, custody)),
+    ...sites.map((site) =>
+      within(`${HOSTS}/${site.name}`, hostFiles(deployment, history, site, { ...release, note })),
+    ),
+  );
+  for (const { name } of sites) clearHost(at(`${HOSTS}/${name}`), files[`${HOSTS}/${name}/tls.csr`]);
+  rmSync(at(SHEETS), { recursive: true, force: true });
+  for (const [path, content] of Object.entries(files)) write(at(path), content);
+}
+
+function clientFiles(deployment: Deployment, { entry }: History): Files {
+  const { at, tls, login } = deployment;
+  const isSimulated = entry.fleets.some(({ nodes }) => nodes.some(({ token }) => token.simulated));
+  // An HSM that counts as simulated by mistake must not make clients accept simulated ones.
+  const isTrial = deployment.sites.some(({ token }) => 'softhsm' in token.token);
+  const root = signedRoots(deployment).at(-1);
+  return {
+    'profile.json': jsonText(clientProfile(deployment, isSimulated && isTrial, root !== undefined)),
+    ...(root && { [ROOT_FILE]: root.text }),
+    [ENTRY_FILE]: `${entry.line}\n`,
+    ...(tls.caFile !== undefined && { 'ca.pem': readAuthority(at(tls.caFile), 'tls.caFile') }),
+    ...(login.caFile !== undefined && { [LOGIN_CA]: readAuthority(at(login.caFile), 'login.caFile') }),
+  };
+}
+
+/** @throws `configuration` naming what changed in the file, although the fleet entry has it for good */
+export function requireSameFleet({ file, name, sites }: Deployment, { entry }: History): void {
+  const nodes = entry.fleets[0]?.nodes ?? [];
+  const names = (all: readonly { readonly name: string }[]) =>
+    all
+      .map((one) => one.name)
+      .sort()
+      .join(', ');
+  const pairs = [
+    ['name', name, entry.namespace],
+    ['sites', names(sites), names(nodes)],
+    ...sites.flatMap((site, i) =>
+      (['region', 'operator', 'url'] as const).map((key) => [
+        `sites.${i}.${key}`,
+        site[key],
+        nodes.find((node) => node.name === site.name)?.[key],
+      ]),
+    ),
+  ];
+  const [key, , made] = pairs.find(([, wanted, found]) => wanted !== found) ?? [];
+  if (key !== undefined)
+    fail('configuration', `${file}: ${key}: the fleet was made with "${made}", and that cannot change`);
+}
+
+/** Removes what earlier runs wrote, and sets a certificate aside if the node has another key now. */
+function clearHost(folder: string, request: unknown): void {
+  for (const name of ['etc', 'units', 'softhsm', 'launcher'])
+    rmSync(`${folder}/${name}`, { recursive: true, force: true });
+  const [before, certificate] = [`${folder}/tls.csr`, `${folder}/tls.pem`];
+  if (existsSync(before) && existsSync(certificate) && readText(before) !== request)
+    renameSync(certificate, `${certificate}.old`);
+}
+
+function write(file: string, content: Files[string]): void {
+  mkdirSync(dirname(file), { recursive: true });
+  rmSync(file, { force: true });
+  if (typeof content === 'string') return writeFileSync(file, content);
+  try {
+    // A release is large, and every host gets it.
+    if (file.endsWith('.tar')) return linkSync(content.copyOf, file);
+  } catch {
+    // It is on another file system.
+  }
+  cpSync(content.copyOf, file, { recursive: true, dereference: true });
+}

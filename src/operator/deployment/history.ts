@@ -1,0 +1,129 @@
+/**
+ * What the ceremonies of a deployment have made. The file says what is wanted; their transcripts say what
+ * there is.
+ */
+import { existsSync, readdirSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import type { TokenLocation } from '#hsm/config';
+import { readText } from '#platform/system';
+import { fail, HoldfastError, utf8 } from '#protocol/base';
+import { type FleetEntry, hash, successionFileName } from '#protocol/formats';
+import { HANDOVER } from '../ceremony/cards/custody.ts';
+import { readShareFiles, type ShareFile, shareFileName } from '../ceremony/cards/share-files.ts';
+import type { Facts } from '../ceremony/plan.ts';
+import { kindOf } from '../ceremony/plans/kinds.ts';
+import { TRANSCRIPT_FILE } from '../ceremony/run/run.ts';
+import { successionIn } from '../ceremony/steps/existing-fleet.ts';
+import { END, parseTranscript, SIGNATURE } from '../ceremony/transcript/transcript.ts';
+import { type VerifiedTranscript, verifyTranscript } from '../ceremony/transcript/verify.ts';
+import type { Deployment } from './deployment.ts';
+import { CEREMONIES, jsonText } from './layout.ts';
+
+export interface Ceremony {
+  readonly folder: string;
+  readonly plan: string;
+  readonly parameters: Facts;
+  /** Of the files with shares that it wrote, by token. */
+  readonly shareDigests: Facts;
+  /** Absent while it is unfinished. */
+  readonly verified?: VerifiedTranscript;
+}
+
+export class History {
+  /** Oldest first. */
+  readonly ceremonies: readonly Ceremony[];
+  readonly folder: string;
+
+  /** @throws errors of `verifyTranscript` */
+  constructor({ at }: Pick<Deployment, 'at'>) {
+    this.folder = at(CEREMONIES);
+    const names = existsSync(this.folder) ? readdirSync(this.folder) : [];
+    this.ceremonies = names
+      .filter((name) => /^\d+-/.test(name))
+      .sort((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10))
+      .flatMap((name) => readCeremony(join(this.folder, name)) ?? []);
+  }
+
+  get unfinished(): Ceremony | undefined {
+    return this.ceremonies.find(({ verified }) => verified === undefined);
+  }
+
+  /** Newest first. */
+  get #finished(): Ceremony[] {
+    return this.ceremonies.filter(({ verified }) => verified !== undefined).reverse();
+  }
+
+  /** The number of the ceremony that is next, or unfinished. */
+  get nextNumber(): number {
+    return this.#finished.length + 1;
+  }
+
+  /** @throws `missing` before the first ceremony */
+  get entry(): FleetEntry {
+    return (
+      this.#finished.find(({ verified }) => verified?.entry)?.verified?.entry ??
+      fail('missing', `${this.folder} holds no finished ceremony of a fleet: run "holdfast deploy ceremony"`)
+    );
+  }
+
+  /** The texts that ceremonies derived under this name, newest first. */
+  files(name: string): string[] {
+    return this.#finished.flatMap(({ verified }) => verified?.files[name] ?? []);
+  }
+
+  /** @returns the names of a node's token in force and of its spare, and how often it was replaced */
+  tokensOf(node: string): { inForce: string; spare?: string; succession?: string; replaced: number } {
+    const [succession] = this.files(successionFileName(node));
+    if (succession === undefined) return { inForce: node, replaced: 0 };
+    const spares = successionIn(this.entry, succession).succession.steps.length;
+    const inForce = spares === 1 ? node : `${node}-spare-${spares - 1}`;
+    return { inForce, spare: `${node}-spare-${spares}`, succession, replaced: spares - 1 };
+  }
+
+  /** Where the ceremony that made a token found it. @throws `missing` */
+  locationOf(token: string): TokenLocation {
+    for (const { folder, plan, parameters } of this.#finished.reverse()) {
+      const found = kindOf(plan).attended?.locations(parameters)[token];
+      if (found !== undefined)
+        return 'softhsm' in found ? { softhsm: resolve(folder, found.softhsm) } : found;
+    }
+    return fail('missing', `no ceremony in ${this.folder} made the token ${token}`);
+  }
+
+  /** The newest shares of a token's PINs, which also say who holds them. @throws `missing` */
+  custodyOf(token: string): ShareFile {
+    const made =
+      this.#finished.find(({ shareDigests }) => Object.hasOwn(shareDigests, token)) ??
+      fail('missing', `no ceremony in ${this.folder} gave out cards for ${token}`);
+    const file = readShareFiles([made.folder]).find((one) => one.token === token);
+    if (file !== undefined && hash(utf8(jsonText(file))) === made.shareDigests[token]) return file;
+    return fail(
+      'missing',
+      `${join(made.folder, shareFileName(token))} is missing, or differs from the transcript: restore it from a copy`,
+    );
+  }
+}
+
+function readCeremony(folder: string): Ceremony | undefined {
+  const file = join(folder, TRANSCRIPT_FILE);
+  const text = existsSync(file) ? readText(file) : '';
+  try {
+    const { lines } = parseTranscript(text);
+    const [first] = lines;
+    if (first === undefined) return undefined;
+    const shareDigests = (lines.find(({ step }) => step === HANDOVER)?.facts['shareFiles'] ?? {}) as Facts;
+    const begun = {
+      folder,
+      plan: String(first.facts['plan']),
+      parameters: first.facts['parameters'] as Facts,
+      shareDigests,
+    };
+    const end = lines.findIndex(({ step }) => step === END);
+    const signatures = lines.slice(end).filter(({ step }) => step === SIGNATURE).length;
+    const observers = kindOf(begun.plan).attended?.parse(begun.parameters).people.observers.length ?? 0;
+    return end < 0 || signatures <= observers ? begun : { ...begun, verified: verifyTranscript(text) };
+  } catch (error) {
+    if (!(error instanceof HoldfastError)) throw error;
+    throw new HoldfastError(error.code, `${file}: ${error.message}`, error.evidence, error);
+  }
+}

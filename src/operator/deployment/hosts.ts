@@ -1,0 +1,125 @@
+/** The folder that is brought to a node's host: its configuration, and what runs it. */
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { NOTE_FILE } from '#node/release';
+import { readText } from '#platform/system';
+import { successionFileName } from '#protocol/formats';
+import { shareFileName } from '../ceremony/cards/share-files.ts';
+import { ENTRY_FILE } from '../ceremony/steps/fleet-entry.ts';
+import { ROOT_FILE } from '../ceremony/steps/sign-root.ts';
+import { nodeConfig, tokenConfig } from './configs.ts';
+import { composeFiles, kubernetesFiles } from './containers.ts';
+import type { Deployment, Site } from './deployment.ts';
+import type { History } from './history.ts';
+import { type Files, jsonText, LOGIN_CA, PROJECT, RELEASE_KEYS, readAuthority, within } from './layout.ts';
+import { signedRoots } from './logged/roots.ts';
+import { type Release, releaseKeyOf } from './release.ts';
+
+export interface SignedRelease extends Release {
+  readonly note: string;
+}
+
+export function hostFiles(
+  deployment: Deployment,
+  history: History,
+  site: Site,
+  release: SignedRelease,
+): Files {
+  const { inForce, succession, replaced } = history.tokensOf(site.name);
+  const made = history.locationOf(inForce);
+  const custody = history.custodyOf(inForce);
+  const request = history.files(`${inForce}/tls.csr`)[0] ?? '';
+  const token = { name: inForce, token: site.token.token };
+  const { caFile } = deployment.login;
+  const [root] = signedRoots(deployment);
+  const etc: Files = {
+    'node.json': jsonText(
+      nodeConfig(deployment, site.name, tokenConfig(token, custody.ceremony), root !== undefined),
+    ),
+    // The first: bundles bring the later ones, without a restart.
+    ...(root && { [ROOT_FILE]: root.text }),
+    [ENTRY_FILE]: `${history.entry.line}\n`,
+    // Not the spare's: a node could ask its custodians for those.
+    [shareFileName(inForce)]: jsonText(custody),
+    ...(succession !== undefined && { [successionFileName(site.name)]: succession }),
+    ...(caFile !== undefined && { [LOGIN_CA]: readAuthority(deployment.at(caFile), 'login.caFile') }),
+  };
+  const environment = ('module' in token.token && token.token.environment) || {};
+  const common: Files = {
+    'tls.csr': request,
+    ...within('etc', etc),
+    ...('softhsm' in made &&
+      existsSync(made.softhsm) && { 'softhsm/tokens': { copyOf: join(made.softhsm, 'tokens') } }),
+  };
+  if (deployment.runtime === 'compose') return { ...common, ...composeFiles(deployment, site, environment) };
+  if (deployment.runtime === 'kubernetes')
+    return { ...common, ...kubernetesFiles(deployment, site, environment, Object.keys(etc)) };
+  const settings = {
+    node: `${site.name} of the fleet ${history.entry.fleets[0]?.fleet.id}`,
+    replaced,
+    release: `${release.version}-${release.measurement.slice(0, 12)}`,
+    sha256: release.sha256,
+  };
+  return {
+    ...common,
+    'install.sh': readText(join(PROJECT, 'deploy/install.sh')),
+    // Schemas allow no quote in these values.
+    'install.env': Object.entries(settings)
+      .map(([name, value]) => `${name}='${value}'\n`)
+      .join(''),
+    'release.tar': { copyOf: release.file },
+    [NOTE_FILE]: release.note,
+    [`etc/${RELEASE_KEYS}`]: `${releaseKeyOf(history)}\n`,
+    'etc/tls.csr': request,
+    ...launcherFiles(),
+    ...acmeFiles(deployment),
+    ...unitFiles('softhsm' in made ? { SOFTHSM2_CONF: '/var/lib/holdfast/softhsm2.conf' } : environment),
+  };
+}
+
+/** What scripts/install-launcher installs. A package has that in share/, because its own sources are compiled. */
+function launcherFiles(): Files {
+  const isCheckout = import.meta.filename.endsWith('.ts');
+  const sourceOf = (path: string) =>
+    isCheckout ? join('src', path.replace(/^release/, 'node/release')) : join('share/launcher', path);
+  const files = new Map([['release/launch.ts', '']]);
+  for (const path of files.keys()) {
+    const text = readText(join(PROJECT, sourceOf(path))).replace(
+      /(?<=')#protocol\/errors/,
+      '../protocol/base/errors.ts',
+    );
+    files.set(path, text);
+    for (const [, name = ''] of text.matchAll(/ from '(\.[^']+)';$/gm))
+      if (!files.has(join(dirname(path), name))) files.set(join(dirname(path), name), '');
+  }
+  return within('launcher', { ...Object.fromEntries(files), 'package.json': '{"type":"module"}\n' });
+}
+
+function acmeFiles({ tls: { acme, caFile }, at }: Deployment): Files {
+  if (acme === undefined) return {};
+  const authority = acme.server && caFile && at(caFile);
+  const settings = [
+    `ACME_EMAIL=${acme.email}\n`,
+    acme.server ? `ACME_SERVER=${acme.server}\n` : '',
+    authority ? 'LEGO_CA_CERTIFICATES=/etc/holdfast/acme-certificates.pem\n' : '',
+  ];
+  const units = ['holdfast-certificate.service', 'holdfast-certificate.timer'];
+  return {
+    'etc/acme.env': settings.join(''),
+    ...(authority && { 'etc/acme-certificates.pem': readAuthority(authority, 'tls.caFile') }),
+    ...Object.fromEntries(units.map((unit) => [`units/${unit}`, readText(join(PROJECT, 'deploy', unit))])),
+  };
+}
+
+function unitFiles(environment: Readonly<Record<string, string>>): Files {
+  const units = ['holdfast-core.service', 'holdfast-server.service'];
+  // systemd reads the escapes of JSON, and expands %.
+  const lines = Object.entries(environment).map(
+    ([name, value]) => `Environment=${JSON.stringify(`${name}=${value}`).replaceAll('%', '%%')}\n`,
+  );
+  return {
+    'holdfast.sysusers.conf': readText(join(PROJECT, 'deploy/holdfast.sysusers.conf')),
+    ...Object.fromEntries(units.map((unit) => [`units/${unit}`, readText(join(PROJECT, 'deploy', unit))])),
+    'units/holdfast-core.service.d/module.conf': `[Service]\n${lines.join('')}`,
+  };
+}

@@ -1,0 +1,154 @@
+/** The parameters of the ceremonies on a deployment that exists: from its file, and from its history. */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { adoptedPinFile, type TokenLocation } from '#hsm/config';
+import { PAGES_DEFAULT } from '#hsm/provisioning';
+import { fail } from '#protocol/base';
+import type { AttendedParameters } from '../ceremony/participants.ts';
+import { type Deployment, LOGGED_ROLES, RELEASE_ROLE, type Site } from './deployment.ts';
+import { attendedOf, keyNameOf } from './first-ceremony.ts';
+import type { History } from './history.ts';
+import { type Release, releaseKeyOf } from './release.ts';
+
+export interface Context {
+  readonly deployment: Deployment;
+  readonly history: History;
+  /** For a node on SoftHSM, by its name: the folder with the softhsm2.conf of the token that it uses. */
+  readonly softHsms: ReadonlyMap<string, string>;
+}
+
+export const ceremonyName = ({ deployment, history }: Context): string =>
+  `${deployment.name} ${history.nextNumber}`;
+
+function siteNamed({ deployment: { sites } }: Context, name: string): Site {
+  const known = sites.map((site) => site.name).join(', ');
+  return sites.find((site) => site.name === name) ?? fail('configuration', `${name} is none of ${known}`);
+}
+
+/** A token of an earlier ceremony. It has its label now, and may be in another slot. */
+export function existing({ history }: Context, name: string) {
+  const made = history.locationOf(name);
+  const token: TokenLocation = 'module' in made ? { ...made, slot: undefined, adopt: undefined } : made;
+  return { name, ceremony: history.custodyOf(name).ceremony, token };
+}
+
+/** A node runs on a copy of its SoftHSM, so the one in the ceremony's folder is outdated. */
+function inForce(context: Context, node: string) {
+  const found = existing(context, context.history.tokensOf(node).inForce);
+  if ('module' in found.token) return found;
+  const softhsm = context.softHsms.get(node);
+  if (softhsm !== undefined && existsSync(join(softhsm, 'softhsm2.conf')))
+    return { ...found, token: { softhsm } };
+  return fail(
+    'configuration',
+    `${node} runs on its own copy of a SoftHSM: name the folder with its softhsm2.conf, as in --softhsm ${node}=/var/lib/holdfast`,
+  );
+}
+
+function newSpare(site: Site, number: number) {
+  const name = `${site.name}-spare-${number}`;
+  const { token } =
+    site.spare ?? fail('configuration', `give ${site.name} a blank token as "spare" in the file`);
+  return { name, token: 'softhsm' in token ? { softhsm: name } : token };
+}
+
+/** The people who hold the first of these tokens now. They keep their cards, also for a new token. */
+export function attendedByHolders(
+  context: Context,
+  tokens: readonly [string, ...string[]],
+): AttendedParameters {
+  const { role, threshold, shares } = context.history.custodyOf(tokens[0]);
+  const custodians = shares.map(({ custodian }) => ({ name: custodian }));
+  const attended = attendedOf(context.deployment, ceremonyName(context), [{ role, tokens, custodians }]);
+  const recipients = Object.fromEntries(shares.map(({ custodian, recipient }) => [custodian, recipient]));
+  return {
+    ...attended,
+    custody: { threshold, custodians, roles: [{ name: role, tokens: [...tokens], recipients }] },
+  };
+}
+
+export function spareParameters(context: Context, name: string): object {
+  const site = siteNamed(context, name);
+  if (context.history.tokensOf(name).spare !== undefined)
+    fail('not-allowed', `${name} has a spare, and a token certifies no second one`);
+  const spare = newSpare(site, 1);
+  return {
+    ...attendedByHolders(context, [name, spare.name]),
+    entry: context.history.entry.line,
+    node: inForce(context, name),
+    spare,
+    pages: context.deployment.pages ?? PAGES_DEFAULT,
+  };
+}
+
+/** @param isDead whether the token in force is gone */
+export function replaceParameters(context: Context, name: string, isDead: boolean): object {
+  const site = siteNamed(context, name);
+  const { spare: successor, succession, replaced } = context.history.tokensOf(name);
+  if (successor === undefined)
+    return fail('not-allowed', `${name} has no spare: "holdfast deploy spare" makes one`);
+  const spare = newSpare(site, replaced + 2);
+  const old = isDead ? undefined : inForce(context, name);
+  return {
+    ...attendedByHolders(context, [successor, spare.name, ...(old ? [old.name] : [])]),
+    entry: context.history.entry.line,
+    succession,
+    successor: existing(context, successor),
+    old,
+    spare,
+    pages: context.deployment.pages ?? PAGES_DEFAULT,
+  };
+}
+
+export function signParameters(context: Context, { version, platform, measurement }: Release): object {
+  const { ceremony, ...token } = existing(context, context.deployment.signing.name);
+  const attended = attendedByHolders(context, [token.name]);
+  return {
+    ...attended,
+    custody: { ceremony, ...attended.custody },
+    keys: 'there',
+    tokens: [
+      { ...token, for: 'code', keyName: keyNameOf(context.deployment), vkey: releaseKeyOf(context.history) },
+    ],
+    release: { version, platform, measurement },
+  };
+}
+
+/** Everybody who has this role in the file gets a new card, and its tokens get new PINs. */
+export function custodyParameters(context: Context, role: string, machine?: string): object {
+  const { deployment, history } = context;
+  const sites = deployment.sites.filter((site) => site.role === role);
+  const signing = new Map<string, readonly string[]>([
+    [RELEASE_ROLE, [deployment.signing.name]],
+    ...(deployment.level === 'logged' ? Object.entries(LOGGED_ROLES) : []),
+  ]);
+  const roles = [...new Set([...signing.keys(), ...deployment.sites.map((site) => site.role)])];
+  if (!roles.includes(role)) fail('configuration', `${role} is none of the roles ${roles.join(', ')}`);
+  const tokens =
+    signing.get(role)?.map((name) => existing(context, name)) ??
+    sites.flatMap(({ name }) => {
+      const { spare } = history.tokensOf(name);
+      return [inForce(context, name), ...(spare === undefined ? [] : [existing(context, spare)])];
+    });
+  const before = tokens.map(({ name }) => history.custodyOf(name));
+  const former = before.map(({ token, role: held, shares }) => ({
+    role: held,
+    tokens: [token],
+    custodians: shares.map(({ custodian }) => ({ name: custodian })),
+  }));
+  const custodians = sites[0]?.custodians ?? deployment.people.custodians;
+  return {
+    ...attendedOf(deployment, ceremonyName(context), [
+      { role, tokens: tokens.map(({ name }) => name), custodians },
+    ]),
+    former: {
+      ...attendedOf(deployment, '', former).custody,
+      threshold: Math.max(...before.map(({ threshold }) => threshold)),
+    },
+    tokens: tokens.map((token) => ({
+      ...token,
+      ...(token.name === LOGGED_ROLES.publishing[1] && { machine }),
+      securityOfficer: adoptedPinFile(history.locationOf(token.name)) === undefined ? 'cards' : 'elsewhere',
+    })),
+  };
+}

@@ -1,0 +1,42 @@
+/** Where things are: beside the deployment file, and on a node's host. */
+import { join } from 'node:path';
+import { readConfiguredFile } from '#platform/system';
+import { fail } from '#protocol/base';
+
+export const CEREMONIES = 'ceremonies';
+export const HOSTS = 'hosts';
+export const CLIENTS = 'clients';
+export const SHEETS = 'sheets';
+/** Of a logged deployment. */
+export const ROOTS = 'roots';
+export const OPERATOR = 'operator';
+export const ATTESTATIONS = 'attestations';
+export const REQUEST_FILE = 'request.json';
+export const GIVE_TO_PUBLISH = `holdfast custodian give --socket ${OPERATOR}/desk/custodians --shares ${CEREMONIES}`;
+export const RELEASE_KEYS = 'release-keys';
+/** The authority of the OpenID provider, beside node.json and the profile. */
+export const LOGIN_CA = 'login-ca.pem';
+
+export const CUSTODIANS_SOCKET = '/run/holdfast/custodians';
+
+/** The checkout, package or release of this program, which has deploy/ and the launcher. */
+export const PROJECT = join(import.meta.dirname, '../../..');
+
+/** Generated files by their relative paths: a text, or a file or folder to copy. */
+export type Files = Readonly<Record<string, string | { readonly copyOf: string }>>;
+
+export const within = (folder: string, files: Files): Files =>
+  Object.fromEntries(Object.entries(files).map(([name, content]) => [`${folder}/${name}`, content]));
+
+/** Reads certificates that others get. @throws `configuration`, also if the file has a private key */
+export function readAuthority(file: string, key: string): string {
+  const text = readConfiguredFile(file, key);
+  if (text.includes('PRIVATE KEY'))
+    fail(
+      'configuration',
+      `${key}: ${file} has a private key, and would be handed out: name only the certificate`,
+    );
+  return text;
+}
+
+export const jsonText = (value: unknown): string => `${JSON.stringify(value, undefined, 2)}\n`;

@@ -1,0 +1,144 @@
+/** The generated files of a logged deployment: the request to the partners, and the folder `operator`. */
+import { X509Certificate } from 'node:crypto';
+import { globSync } from 'node:fs';
+import { userInfo } from 'node:os';
+import { join, relative, resolve } from 'node:path';
+import { REQUEST, type Request } from '#platform/deployment';
+import { spkiDigest } from '#platform/server';
+import { readText } from '#platform/system';
+import { fail, toId } from '#protocol/base';
+import { TRANSCRIPT_FILE } from '../../ceremony/run/run.ts';
+import type { OperatorConfig } from '../../config.ts';
+import { VALID_DAYS_MAX } from '../../publish/draft.ts';
+import { tokenConfig } from '../configs.ts';
+import { type Deployment, LOGGED_ROLES } from '../deployment.ts';
+import type { History } from '../history.ts';
+import { ATTESTATIONS, type Files, jsonText, OPERATOR, REQUEST_FILE, ROOTS, within } from '../layout.ts';
+import type { Release } from '../release.ts';
+import { CREDENTIAL } from './operator-secrets.ts';
+import { loggedOf, readPartners } from './partners.ts';
+import { proposedRoots } from './roots.ts';
+
+type FleetConfig = OperatorConfig['fleets'][number];
+
+/** Empty until the operator has signed a root. */
+export function loggedFiles(deployment: Deployment, history: History, release: Release): Files {
+  const [root] = deployment.level === 'logged' ? proposedRoots(history) : [];
+  if (root === undefined) return {};
+  const { witness, thirdParties } = readPartners(deployment);
+  const request: Request = {
+    type: REQUEST,
+    root: root.text,
+    client: spkiDigest(new X509Certificate(readText(deployment.at(`${OPERATOR}/tls.pem`)))),
+    thirdParties: thirdParties.map(({ type: _, log: __, ...cosigner }) => cosigner),
+  };
+  const place = history.locationOf(LOGGED_ROLES.publishing[1]);
+  return {
+    [REQUEST_FILE]: jsonText(request),
+    ...within(OPERATOR, {
+      'operator.json': jsonText(operatorConfig(deployment, history, release)),
+      ...(witness.authority !== undefined && { 'witness-ca.pem': witness.authority }),
+      ...('softhsm' in place && {
+        'softhsm2.conf': `directories.tokendir = ${join(place.softhsm, 'tokens')}\n`,
+      }),
+      ...timerFiles(deployment, ('module' in place && place.environment) || {}),
+    }),
+  };
+}
+
+/** @param path spells a path; by default it stays absolute */
+export function fleetConfig(
+  deployment: Deployment,
+  { ceremonies }: History,
+  measurements: readonly string[],
+  path = (file: string): string => file,
+): FleetConfig {
+  const transcripts = (what: 'entry' | 'succession'): string[] =>
+    ceremonies.flatMap(({ folder, verified }) =>
+      verified?.[what] ? path(join(folder, TRANSCRIPT_FILE)) : [],
+    );
+  const { attestationsUrl } = loggedOf(deployment);
+  const attestations = globSync('*/*', { cwd: deployment.at(ATTESTATIONS) }).sort();
+  if (attestations.length > 0 && attestationsUrl === undefined)
+    fail('configuration', `${deployment.file}: logged.attestationsUrl: say where ${ATTESTATIONS}/ is served`);
+  return {
+    transcript: transcripts('entry')[0] ?? '',
+    successions: transcripts('succession'),
+    measurements: [...new Set(measurements)].map((one) => ({
+      digest: toId(one),
+      rebuild: 'npm run release',
+    })),
+    evidence: [],
+    attestations: attestations.map((name) => ({
+      format: name.split('/')[0] ?? '',
+      url: [attestationsUrl?.replace(/\/$/, ''), ...name.split('/').map(encodeURIComponent)].join('/'),
+      file: path(deployment.at(`${ATTESTATIONS}/${name}`)),
+    })),
+  };
+}
+
+function operatorConfig(deployment: Deployment, history: History, { measurement }: Release): object {
+  const { at, tls } = deployment;
+  const { url, log, authority } = readPartners(deployment).witness;
+  const path = (file: string): string => relative(at(OPERATOR), at(file));
+  const tokenOf = (name: string) =>
+    tokenConfig(
+      { name, token: history.locationOf(name) },
+      history.custodyOf(name).ceremony,
+      'desk/custodians',
+    );
+  const [entries, operator] = LOGGED_ROLES.publishing;
+  const measurements = [measurement, ...loggedOf(deployment).measurements];
+  return {
+    stateDir: 'state',
+    rootsDir: path(ROOTS),
+    token: { ...tokenOf(operator), pin: { credential: CREDENTIAL } },
+    release: [tokenOf(entries)],
+    tls: { certificateFile: 'tls.pem', keyFile: 'tls-key.pem' },
+    witness: { url, operatorUrl: log.operatorUrl, authorityFile: authority && 'witness-ca.pem' },
+    nodesAuthorityFile: tls.caFile && path(tls.caFile),
+    // Custodians come once a year.
+    validDays: VALID_DAYS_MAX,
+    fleets: [fleetConfig(deployment, history, measurements, path)],
+  };
+}
+
+/** systemd reads the escapes of JSON, and expands %. */
+const quoted = (text: string): string => JSON.stringify(text).replaceAll('%', '%%');
+
+function timerFiles({ at }: Deployment, environment: Readonly<Record<string, string>>): Files {
+  const command = resolve(process.env['HOLDFAST_COMMAND'] ?? '/usr/local/bin/holdfast');
+  const config = at(`${OPERATOR}/operator.json`).replaceAll('$', '$$$$');
+  const variables = Object.entries(environment).map((pair) => `Environment=${quoted(pair.join('='))}\n`);
+  return {
+    'holdfast-refresh.service': `[Unit]
+Description=Holdfast: renew the cosignatures of the fleet's keys
+Wants=network-online.target
+After=network-online.target
+
+[Service]
+Type=oneshot
+User=${userInfo().username}
+${variables.join('')}ExecStart=${quoted(command)} operator refresh --config ${quoted(config)}
+UMask=0077
+LimitCORE=0
+NoNewPrivileges=yes
+`,
+    // Cosignatures last two weeks, so thirteen runs in a row may fail.
+    'holdfast-refresh.timer': `[Timer]
+OnCalendar=daily
+Persistent=true
+
+[Install]
+WantedBy=timers.target
+`,
+    'install.sh': `#!/bin/sh
+# Installs the timer that runs "holdfast operator refresh". Run it as root.
+set -eu
+cd "$(dirname "$0")"
+install -m 0644 holdfast-refresh.service holdfast-refresh.timer /etc/systemd/system
+systemctl daemon-reload
+systemctl enable --now holdfast-refresh.timer
+`,
+  };
+}

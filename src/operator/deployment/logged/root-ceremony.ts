@@ -1,0 +1,129 @@
+/** The parameters of `holdfast deploy root`: the operator's keys with the first root, or a later root. */
+
+import { equalBytes, fail, fromBase64url, isoSeconds } from '#protocol/base';
+import { makeRoot, serialiseRoot } from '#protocol/publishing';
+import { checkSpread, type Root, type Spread } from '#protocol/trust';
+import { OPERATOR_KEYS, type OperatorKeys } from '../../ceremony/plans/operator-keys.ts';
+import { checkAttested } from '../../publish/attestations.ts';
+import { nextEntry } from '../../publish/draft.ts';
+import { plannedOf } from '../../publish/open-context.ts';
+import { type Deployment, LOGGED_ROLES, locateToken } from '../deployment.ts';
+import { attendedOf } from '../first-ceremony.ts';
+import type { History } from '../history.ts';
+import { attendedByHolders, type Context, ceremonyName, existing } from '../later-ceremonies.ts';
+import { fleetConfig } from './operator-files.ts';
+import { machineRecipient } from './operator-secrets.ts';
+import { loggedOf, readPartners } from './partners.ts';
+import { proposedRoots, signedRoots } from './roots.ts';
+
+/** Each root takes a sitting. A key that is lost or stolen is replaced by a new root at any time. */
+const VALID_MS = 5 * 365 * 86_400_000;
+
+const [[ROOT_TOKEN], [ENTRIES_TOKEN, OPERATOR_TOKEN]] = [LOGGED_ROLES.root, LOGGED_ROLES.publishing];
+
+/**
+ * @param renew whether a root is wanted that differs only in its date
+ * @returns the ceremony that is due or unfinished; undefined if the newest root fits the file
+ */
+export async function rootCeremony(
+  context: Context,
+  renew: boolean,
+  nowMs: number,
+): Promise<{ readonly kind: string; readonly parameters: object } | undefined> {
+  const { deployment, history } = context;
+  const [last] = proposedRoots(history);
+  const kind = last === undefined ? OPERATOR_KEYS : 'next-root';
+  if (history.unfinished?.plan === kind) return { kind, parameters: history.unfinished.parameters };
+  if (last === undefined) {
+    requirePublishable(context);
+    return { kind, parameters: operatorKeysParameters(context, await machineRecipient(deployment), nowMs) };
+  }
+  return renew || !isCurrent(context, last)
+    ? { kind, parameters: nextRootParameters(context, last, nowMs) }
+    : undefined;
+}
+
+/** Drafts the first entry as `publish` will. The deployment file's rules have checked the spread. */
+function requirePublishable({ deployment, history }: Context): void {
+  const { namespace, validFrom: nowMs } = history.entry;
+  const fleets = plannedOf(fleetConfig(deployment, history, []));
+  for (const fleet of nextEntry(undefined, { namespace, fleets, validDays: 1, nowMs }).fleets) {
+    const violation = checkAttested(fleet);
+    if (violation !== undefined) fail('configuration', violation.words, violation.evidence);
+  }
+}
+
+/** A root demands as much as the fleet has. */
+const spreadOf = ({ entry }: History): Spread =>
+  entry.fleets.some((fleet) => checkSpread(fleet, 'regions-and-operators'))
+    ? 'regions'
+    : 'regions-and-operators';
+
+function partnerKeys(deployment: Deployment, history: History) {
+  const { witness, thirdParties } = readPartners(deployment);
+  return {
+    namespace: deployment.name,
+    spread: spreadOf(history),
+    log: witness.log.vkey,
+    witness: witness.vkey,
+    witnessRootKey: witness.log.rootKey,
+    thirdParties: thirdParties.map(({ vkey }) => vkey),
+  };
+}
+
+/** @param machine the age recipient of this machine */
+function operatorKeysParameters(context: Context, machine: string, nowMs: number): OperatorKeys {
+  const { deployment, history } = context;
+  const { tokens } = loggedOf(deployment);
+  const locate = (name: string, key: 'root' | 'entries' | 'operator') => {
+    const found = locateToken(deployment, name, tokens?.[key] ?? { module: 'softhsm' });
+    // `publish` opens these two in one process, which has one SoftHSM.
+    return 'softhsm' in found.token && key !== 'root' ? { name, token: { softhsm: 'publishing' } } : found;
+  };
+  const { custodians } = deployment.people;
+  const holdings = Object.entries(LOGGED_ROLES).map(([role, held]) => ({ role, tokens: held, custodians }));
+  return {
+    ...attendedOf(deployment, ceremonyName(context), holdings),
+    ...partnerKeys(deployment, history),
+    expires: isoSeconds(nowMs + VALID_MS),
+    tokens: {
+      root: locate(ROOT_TOKEN, 'root'),
+      entries: locate(ENTRIES_TOKEN, 'entries'),
+      operator: locate(OPERATOR_TOKEN, 'operator'),
+    },
+    machine,
+  };
+}
+
+/** The operator's keys of `last`, with the partners in the file. */
+function bytesAfter({ deployment, history }: Context, last: Root, version: number, expiresMs: number) {
+  const { witnessRootKey, ...partners } = partnerKeys(deployment, history);
+  return makeRoot({
+    ...partners,
+    version,
+    expires: isoSeconds(expiresMs),
+    operatorRootKeys: last.sides.operator.flatMap((id) => last.keys.get(id) ?? []),
+    witnessRootKeys: [fromBase64url(witnessRootKey)],
+    threshold: last.threshold,
+    release: { threshold: last.release.threshold, keys: last.release.keys.map(({ text }) => text) },
+    operator: last.operator.text,
+  });
+}
+
+/** Whether the root names exactly the partners in the file. */
+const isCurrent = (context: Context, last: Root): boolean =>
+  equalBytes(bytesAfter(context, last, last.version, last.expires), last.signedBytes);
+
+/** @param last the operator's newest root. If the witness has not signed it, the new one takes its place. */
+function nextRootParameters(context: Context, last: Root, nowMs: number): object {
+  const signed = signedRoots(context.deployment);
+  const { ceremony, ...token } = existing(context, ROOT_TOKEN);
+  const attended = attendedByHolders(context, [ROOT_TOKEN]);
+  return {
+    ...attended,
+    custody: { ceremony, ...attended.custody },
+    before: (signed.at(-1) ?? last).text,
+    signed: serialiseRoot(bytesAfter(context, last, signed.length + 1, nowMs + VALID_MS), []),
+    tokens: [token],
+  };
+}

@@ -1,0 +1,55 @@
+/**
+ * The roots of a logged deployment. The operator signs each in a ceremony, and the witness afterwards. Only
+ * those that both have signed are in the folder `roots`.
+ */
+import { existsSync } from 'node:fs';
+import { readRoots } from '#platform/deployment';
+import { writeAtomically } from '#platform/system';
+import { equalBytes, fail, fromUtf8 } from '#protocol/base';
+import { openRoot, parseRoot, type Root, verifyNextRoot } from '#protocol/trust';
+import { ROOT_FILE } from '../../ceremony/steps/sign-root.ts';
+import { Web } from '../../clients/https.ts';
+import type { Deployment } from '../deployment.ts';
+import type { History } from '../history.ts';
+import { REQUEST_FILE, ROOTS } from '../layout.ts';
+import { readPartners } from './partners.ts';
+
+/** Oldest first. While there is none, the deployment is pinned. */
+export function signedRoots({ at, level }: Deployment): readonly Root[] {
+  return level === 'logged' && existsSync(at(`${ROOTS}/1.root.json`)) ? readRoots(at(ROOTS), ROOTS) : [];
+}
+
+/** The roots as the operator signed them, newest first. */
+export const proposedRoots = (history: History): Root[] => history.files(ROOT_FILE).map(parseRoot);
+
+/** The root that waits for the witness's signature, if there is one. */
+export function pendingRoot(deployment: Deployment, history: History): Root | undefined {
+  const [newest] = deployment.level === 'logged' ? proposedRoots(history) : [];
+  return newest !== undefined && newest.version > signedRoots(deployment).length ? newest : undefined;
+}
+
+/**
+ * Gets the signatures that the witness has added. A root counts only if a ceremony of this deployment signed
+ * the same bytes.
+ * @throws `missing` while the witness has not signed; `unreachable`; `alarm` if it serves another root
+ */
+export async function fetchSignedRoots(deployment: Deployment, history: History): Promise<void> {
+  while (pendingRoot(deployment, history) !== undefined) {
+    const { url, authority } = readPartners(deployment).witness;
+    const before = signedRoots(deployment).at(-1);
+    const name = `${(before?.version ?? 0) + 1}.root.json`;
+    const web = new Web({ authority, who: `the witness, which must have joined with ${REQUEST_FILE},` });
+    const bytes = await web.get(`${url}/roots/${name}`).finally(() => web.close());
+    if (bytes === undefined)
+      return fail(
+        'missing',
+        `the witness has no ${name} yet: it must join with ${REQUEST_FILE}, and restart`,
+      );
+    const root = openRoot(fromUtf8(bytes));
+    const isOurs = proposedRoots(history).some((one) => equalBytes(one.signedBytes, root.signedBytes));
+    if (!isOurs || name !== `${root.version}.root.json`)
+      fail('alarm', `the witness serves a ${name} that no ceremony of this deployment signed`);
+    if (before !== undefined) verifyNextRoot(before, root);
+    writeAtomically(deployment.at(`${ROOTS}/${name}`), root.text, { isPublic: true });
+  }
+}

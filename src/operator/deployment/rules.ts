@@ -1,0 +1,200 @@
+/** The rules between the keys of a deployment file. They need no other file, no token and no network. */
+
+import { configSchema } from '#node/config';
+import { publishedSchema } from '#platform/deployment';
+import * as v from '#protocol/schema';
+import { spreadViolation } from '#protocol/trust';
+import { clientProfile, innerPorts, nodeConfig, tokenConfig } from './configs.ts';
+import {
+  type Deployment,
+  LOGGED_ROLES,
+  RELEASE_ROLE,
+  SHARED_ROLE,
+  SIGNING_TOKEN,
+  SOFTHSM,
+} from './deployment.ts';
+import type { DeploymentFile } from './schema.ts';
+
+type Path = readonly unknown[];
+export interface Problem {
+  readonly path: Path;
+  readonly message: string;
+}
+type Keyed = readonly [path: Path, value: string];
+
+export function problemsOf(file: DeploymentFile, deployment: Deployment): Problem[] {
+  return [
+    ...siteProblems(file, deployment),
+    ...tokenProblems(file),
+    ...peopleProblems(file, deployment),
+    ...loggedProblems(file, deployment),
+    ...generatedProblems(deployment),
+  ];
+}
+
+/** Keys that are passed through are checked by the schemas of the programs that will read them. */
+function generatedProblems(deployment: Deployment): Problem[] {
+  const check = (name: string, schema: v.Schema, value: unknown, key: string): Problem[] =>
+    (v.examine(schema, JSON.parse(JSON.stringify(value))).issues ?? []).map((issue) => {
+      const { path, message } = v.explain(issue);
+      const isLogin = path.includes('accountServices') || path[0] === 'accounts';
+      return {
+        path: isLogin ? ['login'] : key.split('.'),
+        message: `${name} would be invalid: ${path.join('.') || 'the file'}: ${message}`,
+      };
+    });
+  return [
+    ...deployment.sites.flatMap((site, i) => {
+      const config = nodeConfig(deployment, site.name, tokenConfig(site.token, deployment.name));
+      const key = Object.keys(site.node).length > 0 ? `sites.${i}.node` : 'node';
+      return check('node.json', configSchema, config, key);
+    }),
+    ...check('profile.json', publishedSchema, clientProfile(deployment, false), 'profile'),
+  ];
+}
+
+const when = (isWrong: boolean, path: Path, message: string): Problem[] =>
+  isWrong ? [{ path, message }] : [];
+
+/** Reports each value that occurred before. */
+function repeated(all: readonly Keyed[], message: (value: string, first: string) => string): Problem[] {
+  return all.flatMap((one) => {
+    const first = all.find(([, value]) => value === one[1]) ?? one;
+    return when(first !== one, one[0], message(one[1], first[0].join('.')));
+  });
+}
+
+function siteProblems(
+  file: DeploymentFile,
+  { sites, organisation, runtime, image, tls }: Deployment,
+): Problem[] {
+  const addresses = sites.flatMap(({ url, peer }, i): Keyed[] => [
+    [['sites', i, 'url'], new URL(url).host],
+    [['sites', i, 'peer'], peer],
+  ]);
+  const tokens = sites.flatMap(({ name }, i): Keyed[] => [[['sites', i, 'name'], name]]);
+  return [
+    ...when(![3, 5, 7].includes(sites.length), ['sites'], `a fleet has 3, 5 or 7 sites, not ${sites.length}`),
+    ...when(runtime !== 'systemd' && image === undefined, ['runtime'], `${runtime} needs "image"`),
+    ...when(runtime !== 'systemd' && tls.acme !== undefined, ['tls', 'acme'], 'only for the runtime systemd'),
+    ...repeated([[['signing'], SIGNING_TOKEN], ...tokens], (name, first) => `${name} is taken by ${first}`),
+    ...sites.flatMap((site, i) =>
+      when(
+        new Set(Object.values(innerPorts(runtime, site))).size < 3,
+        ['sites', i],
+        '"url", "peer" and "metrics" need three different ports',
+      ),
+    ),
+    ...repeated(addresses, (address, first) => `${address} is also the address of ${first}`),
+    ...file.sites.flatMap(({ name, operator, url, peer, metrics }, i) => [
+      ...when(
+        /-spare-\d+$/.test(name) || [RELEASE_ROLE, SHARED_ROLE].includes(name),
+        ['sites', i, 'name'],
+        'this name is reserved',
+      ),
+      ...when(
+        new URL(url).href !== `${new URL(url).origin}/`,
+        ['sites', i, 'url'],
+        'expected only a host and a port',
+      ),
+      ...Object.entries({ peer, metrics }).flatMap(([key, address]) => {
+        const port = Number(address?.split(':').at(-1) ?? 1024);
+        return when(port < 1024 || port > 65_535, ['sites', i, key], 'expected a port from 1024 to 65535');
+      }),
+      ...when(
+        organisation === undefined && operator === undefined,
+        ['sites', i],
+        'name its "operator", or declare the one "organisation" that runs all sites',
+      ),
+      ...when(
+        organisation !== undefined && (operator ?? organisation) !== organisation,
+        ['sites', i, 'operator'],
+        `"organisation" says that ${organisation} runs all sites: remove one of the two`,
+      ),
+    ]),
+  ];
+}
+
+function loggedProblems({ signing, logged }: DeploymentFile, { level, sites }: Deployment): Problem[] {
+  const crowded = spreadViolation(sites, Math.floor(sites.length / 2) + 1, 'regions');
+  const names: readonly string[] = Object.entries(LOGGED_ROLES).flat(2);
+  return [
+    ...when(
+      level === 'logged' && crowded !== undefined,
+      ['level'],
+      `a logged fleet has no majority in one region, and this one has it in ${crowded?.evidence['region']}`,
+    ),
+    ...when(
+      logged !== undefined && logged.tokens === undefined && signing.module !== SOFTHSM,
+      ['logged'],
+      'name three blank tokens in "tokens": root, entries and operator',
+    ),
+    ...sites.flatMap(({ name }, i) =>
+      when(names.includes(name), ['sites', i, 'name'], "this name is kept for the operator's keys"),
+    ),
+  ];
+}
+
+function tokenProblems({ modules, signing, sites, logged }: DeploymentFile): Problem[] {
+  const tokens = [
+    { path: ['signing'], token: signing },
+    ...Object.entries(logged?.tokens ?? {}).map(([key, token]) => ({
+      path: ['logged', 'tokens', key],
+      token,
+    })),
+    ...sites.flatMap(({ token, spare }, i) => [
+      { path: ['sites', i, 'token'], token },
+      ...(spare ? [{ path: ['sites', i, 'spare'], token: spare }] : []),
+    ]),
+  ];
+  const known = [SOFTHSM, ...Object.keys(modules)];
+  const inHsms = tokens.filter(({ token }) => Object.hasOwn(modules, token.module));
+  return [
+    ...tokens.flatMap(({ path, token: { module } }) =>
+      when(!known.includes(module), [...path, 'module'], `expected one of ${known.join(', ')}`),
+    ),
+    ...repeated(
+      inHsms.map(({ path, token: { module, slot, serial, label } }) => {
+        const { path: library, initString, environment } = modules[module] ?? {};
+        return [path, JSON.stringify([library, initString, environment, slot ?? [serial, label]])];
+      }),
+      (_, first) => `this is the same token as ${first}: give each a slot of its own`,
+    ),
+  ];
+}
+
+function peopleProblems(file: DeploymentFile, { people, sites, organisation }: Deployment): Problem[] {
+  const signers = [
+    { path: ['people', 'operator'], ...people.operator },
+    ...people.observers.map((one, i) => ({ path: ['people', 'observers', i], ...one })),
+  ];
+  const ownGroups = sites.flatMap(({ custodians }, i) =>
+    file.sites[i]?.custodians ? [{ path: ['sites', i, 'custodians'], custodians }] : [],
+  );
+  const groups = [{ path: ['people', 'custodians'], custodians: people.custodians }, ...ownGroups];
+  const namesIn = ({ path, custodians }: (typeof groups)[number]): Keyed[] =>
+    custodians.map(({ name }, i) => [[...path, i], name]);
+  const signerNames = signers.map(({ path, name }): Keyed => [path, name]);
+  const twice = (name: string, first: string) => `${name} is also ${first}, and cannot be both`;
+  const shared = 'each site has its own custodians, unless the file declares one "organisation"';
+  return [
+    ...repeated(
+      signers.map(({ path, key }) => [[...path, 'key'], key]),
+      (_, first) => `this is the same key as ${first}`,
+    ),
+    ...groups.flatMap((group) => [
+      ...repeated([...signerNames, ...namesIn(group)], twice),
+      ...when(
+        group.custodians.length < people.threshold,
+        group.path,
+        `${people.threshold} custodians are needed to open a token, and here are fewer`,
+      ),
+    ]),
+    ...(organisation === undefined
+      ? [
+          ...file.sites.flatMap(({ custodians }, i) => when(custodians === undefined, ['sites', i], shared)),
+          ...repeated(ownGroups.flatMap(namesIn), (name, first) => `${name} is also ${first}: ${shared}`),
+        ]
+      : []),
+  ];
+}

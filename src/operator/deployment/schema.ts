@@ -1,0 +1,150 @@
+/**
+ * The deployment file, holdfast.yaml: the one file that an operator writes (docs/operate/production.md).
+ * read.ts checks what a schema cannot say.
+ */
+
+import { hsmLocation } from '#hsm/config';
+import { word } from '#platform/system';
+import * as v from '#protocol/schema';
+import { ageRecipient, personName, signer } from '../ceremony/participants.ts';
+
+/** Adds the text that editors show from the JSON Schema. */
+const described = <T extends v.Schema>(schema: T, description: string): T => ({
+  ...schema,
+  description,
+});
+
+const matching = (pattern: RegExp, expected: string) => v.pipe(v.string(), v.regex(pattern, expected));
+const path = v.nonEmptyText(4096);
+const address = matching(/^(\[[0-9a-fA-F:]+\]|[A-Za-z0-9.-]+):[0-9]{1,5}$/, 'expected host:port');
+const extraKeys = (target: string) =>
+  described(v.optional(v.looseObject({}), {}), `More keys for ${target}. They replace generated ones.`);
+
+const custodians = v.list(
+  v.union([personName, v.strictObject({ name: personName, recipient: v.optional(ageRecipient) })]),
+  2,
+  16,
+);
+
+const { module: modulePath, slot, label, serial, adopt, ...moduleKeys } = hsmLocation.entries;
+
+const token = v.strictObject({
+  module: described(word, 'A name from `modules`, or `softhsm`, which protects nothing.'),
+  slot: described(slot, 'The slot of the blank token, if the module has several.'),
+  label: described(label, 'The label of the token, if the HSM dictates it.'),
+  serial: described(serial, 'The serial number of the token, if several have its label.'),
+  adopt: described(adopt, "For a token that its maker's tool has initialised."),
+});
+
+const site = v.strictObject({
+  name: described(
+    // A token's label has 32 bytes, and a spare's ends in "-spare-14".
+    matching(/^[a-z0-9][a-z0-9-]{0,22}$/, 'expected up to 23 small letters, digits and -'),
+    'Name of the node and of its token. Permanent.',
+  ),
+  region: described(word, 'Where the node is. Permanent.'),
+  operator: described(v.optional(word), 'Who runs the node, unless `organisation` runs all. Permanent.'),
+  url: described(v.httpsUrl(255), 'Where clients reach the node. For a port below 1024, it listens on 8443.'),
+  peer: described(v.optional(address), 'Where other nodes reach it. Default: the host of `url`, port 8444.'),
+  metrics: described(v.optional(address), 'Where it serves /metrics and /ready. Default: 127.0.0.1:9464.'),
+  custodians: described(v.optional(custodians), "Who keeps the cards of this site's tokens."),
+  token: described(token, "The node's token."),
+  spare: described(
+    v.optional(token),
+    'A second token, kept offline. Without one, a site cannot be repaired.',
+  ),
+  node: extraKeys("this site's node.json"),
+});
+
+const logged = v.strictObject({
+  witness: described(path, 'The offer.json of the witness, which keeps the log.'),
+  thirdParties: described(v.list(path, 1, 16), 'The offer.json of each third party.'),
+  tokens: v.optional(
+    v.strictObject({
+      root: described(token, 'The token that signs roots. Keep it offline.'),
+      entries: described(token, 'The token that signs fleet entries.'),
+      operator: described(token, 'The token that countersigns the log from a timer.'),
+    }),
+  ),
+  measurements: described(
+    v.optional(v.list(matching(/^[0-9a-f]{64}$/, 'expected a measurement'), 0, 15), []),
+    'Releases that nodes may run besides `release`: during an upgrade, the one before.',
+  ),
+  attestationsUrl: described(v.optional(v.httpsUrl(160)), 'Where you serve the folder `attestations`.'),
+});
+
+export const deploymentSchema = v.strictObject({
+  name: described(
+    matching(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/, 'expected a name such as vault.example.org'),
+    'The namespace of all accounts. Permanent.',
+  ),
+  level: described(
+    v.picklist(['pinned', 'logged']),
+    'pinned: clients get the fleet keys in a file. logged: they get them from a log that others cosign.',
+  ),
+  organisation: described(v.optional(word), 'The one organisation that runs all sites, if there is one.'),
+  release: described(path, 'The archive that `npm run release` built.'),
+  runtime: described(
+    v.optional(v.picklist(['systemd', 'compose', 'kubernetes']), 'systemd'),
+    'What runs the nodes.',
+  ),
+  image: described(
+    v.optional(matching(/^[a-z0-9][\w./:@-]*$/, 'expected the name of an image')),
+    'The image of the release, for compose and kubernetes.',
+  ),
+  network: described(
+    v.optional(v.nonEmptyText(128)),
+    "What the ceremony's machine must be connected to, if anything.",
+  ),
+  pages: described(v.optional(v.int(1)), 'Room for counters in each new token.'),
+  people: v.strictObject({
+    operator: described(signer, 'Who types in ceremonies, with the key from `holdfast ceremony key`.'),
+    observers: described(v.list(signer, 1, 8), 'Who compares and signs in ceremonies.'),
+    custodians: described(
+      custodians,
+      'Who keeps the cards of the release signing key, and with `organisation` those of the sites.',
+    ),
+    threshold: described(v.optional(v.int(2, 16), 2), 'How many custodians open a token.'),
+  }),
+  modules: described(
+    v.optional(v.record(v.string(), v.strictObject({ path: modulePath, ...moduleKeys })), {}),
+    'The PKCS#11 modules, by names of your choice.',
+  ),
+  signing: described(token, 'The token of the release signing key.'),
+  sites: v.list(site, 1, 7),
+  login: v.strictObject({
+    issuer: described(v.httpUrl(255), 'The OpenID provider, exactly as its tokens name it. Permanent.'),
+    clientId: described(word, 'The public client that you registered there.'),
+    audience: described(word, '`aud` of its access tokens.'),
+    tenant: described(v.optional(v.nonEmptyText(64), 'default'), 'The name of the tenant. Permanent.'),
+    caFile: described(
+      v.optional(path),
+      "PEM: the authority of the provider's certificate, if it is your own.",
+    ),
+    node: extraKeys("the nodes' account service"),
+    client: extraKeys('`accounts` in the profile'),
+  }),
+  tls: v.optional(
+    v.strictObject({
+      caFile: described(
+        v.optional(path),
+        "PEM: the authority of the nodes' certificates, if it is your own.",
+      ),
+      acme: described(
+        v.optional(
+          v.strictObject({
+            email: matching(/^[\w.+-]+@[\w.-]+$/, 'expected an email address'),
+            server: v.optional(matching(/^https:\/\/[\w.:/[\]~-]+$/, 'expected an https URL')),
+          }),
+        ),
+        "Each host renews its certificate by ACME. `server` is the directory, by default Let's Encrypt's.",
+      ),
+    }),
+    {},
+  ),
+  logged: v.optional(logged),
+  node: extraKeys('every node.json'),
+  profile: extraKeys("the clients' profile"),
+});
+
+export type DeploymentFile = v.Output<typeof deploymentSchema>;

@@ -1,0 +1,241 @@
+/**
+ * The account service for development. It gives a pass to anybody, under any name. A real deployment has its
+ * own login instead, and the nodes only need its public keys. It refuses to run in production.
+ *
+ *   POST /login {"user", "clientKey": public JWK}    -> {"pass": JWT}
+ *   GET  /.well-known/jwks.json                       the public key
+ *   openid.ts                                         the same for web pages, by OpenID Connect
+ *   notices.ts                                        the nodes' notices about accounts
+ *
+ * A pass (RFC 7519) is signed with ES256, is valid for 15 minutes, and names the client key by its thumbprint
+ * (`cnf.jkt`, RFC 9449, section 6.1).
+ */
+import { mkdir, open, readFile } from 'node:fs/promises';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import {
+  calculateJwkThumbprint,
+  exportJWK,
+  generateKeyPair,
+  importJWK,
+  type JWK,
+  jwtVerify,
+  SignJWT,
+} from 'jose';
+import { readBody } from '#platform/http';
+import { codes, fail, HoldfastError } from '#protocol/base';
+import * as v from '#protocol/schema';
+import { Notices } from './notices.ts';
+import { OpenId, type OpenIdOptions, type Reply } from './openid.ts';
+
+export interface AccountsConfig {
+  readonly host: string;
+  /** 0 picks any free port. */
+  readonly port: number;
+  readonly issuer: string;
+  readonly audience: string;
+  /** The folder of the signing key, which is created at the first start. */
+  readonly dataDir: string;
+  /** The fleet entry that verifies the nodes' notices. */
+  readonly entryFile: string;
+  /** Web origins whose pages may log in. Browsers hide passes from other origins. */
+  readonly origins: readonly string[];
+}
+
+export interface RunningAccounts {
+  readonly url: string;
+  close(): Promise<void>;
+}
+
+const PASS_LIFETIME = '15 minutes';
+const BODY_BYTES_MAX = 4096;
+const NOTICES_BYTES_MAX = 65_536;
+const KEY_FILE = 'signing-key.json';
+
+const login = v.strictObject({
+  user: v.nonEmptyText(64),
+  clientKey: v.strictObject({
+    kty: v.literal('EC'),
+    crv: v.literal('P-256'),
+    x: v.pipe(v.string(), v.length(43)),
+    y: v.pipe(v.string(), v.length(43)),
+  }),
+});
+
+/**
+ * Returns the public keys with which nodes verify passes, as a JWK set. Makes the signing key if there is
+ * none.
+ */
+export async function publicKeys(dataDir: string): Promise<{ keys: JWK[] }> {
+  const { kty, crv, x, y, kid, alg } = await signingKey(dataDir);
+  return { keys: [{ kty, crv, x, y, kid, alg, use: 'sig' } as JWK] };
+}
+
+/** @throws `configuration` in production */
+export async function startAccounts(config: AccountsConfig): Promise<RunningAccounts> {
+  if (process.env['NODE_ENV'] === 'production') {
+    fail(
+      'configuration',
+      'the development account service gives passes to anyone, and does not run with NODE_ENV=production',
+    );
+  }
+  const key = await signingKey(config.dataDir);
+  const notices = new Notices(config.entryFile, config.issuer);
+  const tokens = tokensOf(config, key, notices);
+  const openId = new OpenId({ ...config, ...tokens });
+  const server = createServer((request, response) => {
+    allowOrigin(request, response, config.origins);
+    if (request.method === 'OPTIONS') return void response.writeHead(204).end();
+    handle(request, { config, tokens, openId, notices }).then(
+      (reply) => send(response, reply),
+      (error: unknown) => sendError(response, error),
+    );
+  });
+  server.requestTimeout = 10_000;
+  await new Promise<void>((done, failed) =>
+    server.once('error', failed).listen(config.port, config.host, done),
+  );
+  const { port } = server.address() as AddressInfo;
+  return {
+    url: `http://${config.host}:${port}`,
+    close: () =>
+      new Promise((done) => {
+        server.close(() => done());
+        server.closeAllConnections();
+      }),
+  };
+}
+
+interface Parts {
+  readonly config: AccountsConfig;
+  readonly tokens: Tokens;
+  readonly openId: OpenId;
+  readonly notices: Notices;
+}
+
+async function handle(request: IncomingMessage, { config, tokens, openId, notices }: Parts): Promise<Reply> {
+  const { pathname, searchParams } = new URL(request.url ?? '/', config.issuer);
+  switch (`${request.method} ${pathname}`) {
+    case 'GET /.well-known/jwks.json':
+      return { json: await publicKeys(config.dataDir) };
+    case 'GET /health':
+      return { json: { alive: true } };
+    case 'GET /.well-known/openid-configuration':
+      return openId.metadata();
+    case 'GET /authorize':
+      return openId.authorize(searchParams);
+    case 'GET /logout':
+      return openId.logout(searchParams);
+    case 'POST /token':
+      return openId.token(
+        new URLSearchParams(await readBody(request, BODY_BYTES_MAX)),
+        String(request.headers['dpop'] ?? ''),
+      );
+    case 'GET /events':
+      return { json: notices.events };
+    case 'POST /events': {
+      await notices.receive({ headers: request.headers, body: await readBody(request, NOTICES_BYTES_MAX) });
+      return { json: {} };
+    }
+    case 'POST /login':
+      return { json: { pass: await logIn(await readBody(request, BODY_BYTES_MAX), config, tokens) } };
+    default:
+      return fail(
+        'not-found',
+        'only POST /login, GET /.well-known/jwks.json and GET /.well-known/openid-configuration',
+      );
+  }
+}
+
+async function logIn(body: string, { audience }: AccountsConfig, { sign }: Tokens): Promise<string> {
+  const input = v.examine(login, parseJson(body));
+  if (!input.success) return fail('malformed', v.describeIssue(input.issues[0]));
+  const { user, clientKey } = input.output;
+  return sign(
+    { sub: user, aud: audience, cnf: { jkt: await calculateJwkThumbprint(clientKey) } },
+    PASS_LIFETIME,
+  );
+}
+
+type Tokens = Pick<OpenIdOptions, 'sign' | 'verify'>;
+
+/** Signs and verifies this service's JWTs, including passes. */
+function tokensOf({ issuer }: AccountsConfig, key: JWK, notices: Notices): Tokens {
+  const { d: _, ...publicKey } = key;
+  return {
+    sign: async (claims, lifetime) => {
+      notices.addUser(claims.sub ?? '');
+      return new SignJWT(claims)
+        .setProtectedHeader({ alg: 'ES256', kid: key.kid ?? '', typ: 'JWT' })
+        .setIssuer(issuer)
+        .setIssuedAt()
+        .setExpirationTime(lifetime)
+        .sign(await importJWK(key, 'ES256'));
+    },
+    verify: async (token, audience) =>
+      (await jwtVerify(token, await importJWK(publicKey, 'ES256'), { issuer, audience })).payload,
+  };
+}
+
+/**
+ * Sets the CORS headers (Fetch standard). Without these headers, a browser does not send a page's login, or
+ * hides the answer from it.
+ */
+function allowOrigin(
+  { headers: { origin } }: IncomingMessage,
+  response: ServerResponse,
+  origins: readonly string[],
+): void {
+  response.setHeader('vary', 'origin');
+  if (origin === undefined || !origins.includes(origin)) return;
+  response.setHeader('access-control-allow-origin', origin);
+  response.setHeader('access-control-allow-methods', 'GET, POST');
+  response.setHeader('access-control-allow-headers', 'content-type, dpop');
+  response.setHeader('access-control-expose-headers', 'dpop-nonce');
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return fail('malformed', 'the body is not JSON');
+  }
+}
+
+async function signingKey(dataDir: string): Promise<JWK> {
+  const file = join(dataDir, KEY_FILE);
+  const text = await readFile(file, 'utf8').catch(() => undefined);
+  if (text !== undefined) return JSON.parse(text) as JWK;
+  const { privateKey } = await generateKeyPair('ES256', { extractable: true });
+  const jwk = await exportJWK(privateKey);
+  const key = { ...jwk, alg: 'ES256', kid: await calculateJwkThumbprint(jwk) };
+  await mkdir(dataDir, { recursive: true, mode: 0o700 });
+  const handle = await open(file, 'wx', 0o600);
+  try {
+    await handle.writeFile(JSON.stringify(key));
+  } finally {
+    await handle.close();
+  }
+  return key;
+}
+
+function send(response: ServerResponse, reply: Reply): void {
+  response.setHeader('cache-control', 'no-store');
+  if ('json' in reply && reply.dpopNonce !== undefined) response.setHeader('dpop-nonce', reply.dpopNonce);
+  if ('location' in reply) response.writeHead(303, { location: reply.location }).end();
+  else if ('html' in reply)
+    response.writeHead(reply.status ?? 200, { 'content-type': 'text/html' }).end(reply.html);
+  else
+    response
+      .writeHead(reply.status ?? 200, { 'content-type': 'application/json' })
+      .end(JSON.stringify(reply.json));
+}
+
+function sendError(response: ServerResponse, error: unknown): void {
+  const { code, message } =
+    error instanceof HoldfastError
+      ? error
+      : { code: 'alarm' as const, message: 'the account service failed' };
+  send(response, { status: codes[code].http, json: { error: { code, message } } });
+}

@@ -1,0 +1,159 @@
+/**
+ * Creates a development fleet. Its ceremony makes the nodes. For keys over the air, this file adds the
+ * operator's folder, a witness with its log, a third party, and the root that clients pin. In production these
+ * are three organisations, each with its own ceremony. Here one program plays all three, but each has its own
+ * token and process, so that every check of production runs.
+ *
+ *   root.json  roots/1.root.json  witness-ca.pem
+ *   operator/       operator.json  softhsm2.conf  tokens/  tls.pem  tls-key.pem  state/
+ *   witness/        witness.json   softhsm2.conf  tokens/  tls.pem  tls-key.pem  data/  trace.log
+ *   third-party/    witness.json   softhsm2.conf  tokens/  tls.pem  tls-key.pem  data/  trace.log
+ *
+ * After an interruption it makes only what is missing. It writes the operator's configuration last.
+ */
+
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import type { RemoteToken } from '#hsm/provisioning';
+import { fail, fromBase64url } from '#protocol/base';
+import * as v from '#protocol/schema';
+import { parseVkey, type Vkey } from '#protocol/trust';
+import { makeKeyFile } from '#transparency/witness';
+import { makeTlsCertificates } from '../../ceremony/development/certificates.ts';
+import {
+  inheritedEnvironment,
+  MAIN,
+  TRANSPARENCY_FILES,
+  tokenEnvironment,
+} from '../../ceremony/development/layout.ts';
+import type { DevelopmentParameters } from '../../ceremony/development/parameters.ts';
+import { type Mode, runDevelopmentCeremony } from '../../ceremony/development/run.ts';
+import { type DevelopmentWorkspace, FLEET_FILES } from '../../ceremony/development/workspace.ts';
+import type { Progress } from '../../ceremony/run/execute.ts';
+import { signRoot, type WitnessVkeys } from './root.ts';
+import { operatorConfig, TLS_KEY, witnessConfigs } from './transparency-configs.ts';
+
+/** Creates the fleet unless the folder has one. The parameters are those of `runDevelopmentCeremony`. */
+export function createFleet(
+  folder: string,
+  size: number | undefined,
+  report: (progress: Progress) => void,
+  mode?: Mode,
+  firstPort?: number,
+  modules?: readonly string[],
+): Promise<void> {
+  return runDevelopmentCeremony(folder, {
+    size,
+    report,
+    mode,
+    firstPort,
+    modules,
+    finish: setUpTransparency,
+  });
+}
+
+/** @throws errors of the tokens, and of a witness's setup */
+async function setUpTransparency(
+  workspace: DevelopmentWorkspace,
+  params: DevelopmentParameters,
+): Promise<void> {
+  const ports = params.overTheAir;
+  if (
+    ports === undefined ||
+    workspace.read(TRANSPARENCY_FILES.operator, TRANSPARENCY_FILES.operatorConfig) !== undefined
+  )
+    return;
+  const [operator, witness] = await Promise.all(
+    [TRANSPARENCY_FILES.operator, TRANSPARENCY_FILES.witness, TRANSPARENCY_FILES.thirdParty].map((name) =>
+      ensureToken(workspace, name),
+    ),
+  );
+  if (operator === undefined || witness === undefined) return fail('alarm', 'a side has no token');
+  const operatorTls = makeKeyFile(workspace.path(TRANSPARENCY_FILES.operator, TLS_KEY));
+  const write = (others: Partial<Pick<WitnessVkeys, 'log' | 'thirdParty'>>) => {
+    const configs = witnessConfigs(ports, operatorTls, others);
+    workspace.write([TRANSPARENCY_FILES.witness, TRANSPARENCY_FILES.config], formatJson(configs.witness));
+    workspace.write(
+      [TRANSPARENCY_FILES.thirdParty, TRANSPARENCY_FILES.config],
+      formatJson(configs.thirdParty),
+    );
+  };
+  // The witness and the third party each name the other's key in their configuration, and each setup makes
+  // its own key. So write the configurations without these keys, run both setups, and write them again with
+  // the keys.
+  write({});
+  const [kept, other] = await Promise.all([
+    runWitnessSetup(workspace, TRANSPARENCY_FILES.witness),
+    runWitnessSetup(workspace, TRANSPARENCY_FILES.thirdParty),
+  ]);
+  const vkeys = {
+    log: kept.log ?? fail('alarm', 'the witness was set up without its log'),
+    witness: kept.witness,
+    thirdParty: other.witness,
+  };
+  write(vkeys);
+  await certify(workspace, params, [
+    { name: TRANSPARENCY_FILES.operator, tlsKey: operatorTls },
+    { name: TRANSPARENCY_FILES.witness, tlsKey: kept.tlsKey },
+    { name: TRANSPARENCY_FILES.thirdParty, tlsKey: other.tlsKey },
+  ]);
+  const root = await signRoot(params, operator, witness, vkeys);
+  workspace.write(['roots', '1.root.json'], root);
+  workspace.write([FLEET_FILES.root], root);
+  workspace.write(
+    [TRANSPARENCY_FILES.operator, TRANSPARENCY_FILES.operatorConfig],
+    formatJson(operatorConfig(ports)),
+  );
+}
+
+const formatJson = (value: object): string => `${JSON.stringify(value, undefined, 2)}\n`;
+
+async function ensureToken(workspace: DevelopmentWorkspace, name: string): Promise<RemoteToken> {
+  if (workspace.token(name) === undefined) await workspace.initialise(name);
+  return workspace.token(name) ?? fail('alarm', 'a token that was initialised is not there', { name });
+}
+
+const setupOutput = v.looseObject({ witness: v.string(), log: v.optional(v.string()), tlsKey: v.string() });
+
+interface WitnessSetup {
+  readonly witness: Vkey;
+  readonly log?: Vkey;
+  readonly tlsKey: Uint8Array;
+}
+
+/** Runs a witness's setup in a child process: SoftHSM reads only once per process where its tokens are. */
+async function runWitnessSetup(workspace: DevelopmentWorkspace, name: string): Promise<WitnessSetup> {
+  const config = workspace.path(name, TRANSPARENCY_FILES.config);
+  const { stdout } = await promisify(execFile)(
+    process.execPath,
+    [MAIN, 'witness', 'setup', '--config', config, '--json'],
+    {
+      env: { ...inheritedEnvironment(), ...tokenEnvironment(workspace.path(name)) },
+    },
+  );
+  const { witness, log, tlsKey } = v.parse(setupOutput, JSON.parse(stdout));
+  return {
+    witness: parseVkey(witness),
+    ...(log !== undefined && { log: parseVkey(log) }),
+    tlsKey: fromBase64url(tlsKey),
+  };
+}
+
+/**
+ * Makes the TLS certificates. Writes the authority's file last: if it is missing, all certificates are made
+ * again.
+ */
+async function certify(
+  workspace: DevelopmentWorkspace,
+  { validFrom, validUntil }: DevelopmentParameters,
+  sides: Parameters<typeof makeTlsCertificates>[0],
+): Promise<void> {
+  if (workspace.read(TRANSPARENCY_FILES.authority) !== undefined) return;
+  const { authority, servers } = await makeTlsCertificates(
+    sides,
+    Date.parse(validFrom),
+    Date.parse(validUntil),
+  );
+  for (const [name, certificate] of servers) workspace.write([name, 'tls.pem'], certificate);
+  workspace.write([TRANSPARENCY_FILES.authority], authority);
+}

@@ -1,0 +1,124 @@
+/**
+ * Runs the fleet's programs as detached processes and finds them again by their pid files. The system reuses
+ * pids, so a pid counts only if its process runs with this member's configuration.
+ */
+import { spawn } from 'node:child_process';
+import { closeSync, existsSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { LOW_MEMORY_ENVIRONMENT, LOW_MEMORY_FLAGS } from '#node/release';
+import { fail } from '#protocol/base';
+import { inheritedEnvironment, MAIN, type Member, PROJECT } from '../../ceremony/development/layout.ts';
+
+const POLL_MS = 50;
+/** Time that a node has to finish its running requests after SIGTERM. Then it is killed. */
+const STOP_MS = 30_000;
+
+/**
+ * Options of Node that trade memory for a start without garbage collections. Unlike most flags of V8, these
+ * do not void Node's own code cache.
+ */
+export const QUICK_START: readonly string[] = [
+  '--min-semi-space-size=32',
+  '--max-semi-space-size=32',
+  '--single-threaded-gc',
+  '--v8-pool-size=1',
+];
+
+/** Members run as in production, unless HOLDFAST_LEAN=0. */
+const [NODE_FLAGS, NODE_ENVIRONMENT] =
+  process.env['HOLDFAST_LEAN'] === '0' ? [QUICK_START, {}] : [LOW_MEMORY_FLAGS, LOW_MEMORY_ENVIRONMENT];
+
+const pidFile = ({ folder }: Member): string => join(folder, 'pid');
+export const logFile = ({ folder }: Member): string => join(folder, 'trace.log');
+
+/** Returns the pid of the member's process, or undefined if it does not run. */
+export function pidOf(member: Member): number | undefined {
+  const file = pidFile(member);
+  if (!existsSync(file)) return undefined;
+  const pid = Number(readFileSync(file, 'utf8'));
+  return isRunning(pid, member) ? pid : undefined;
+}
+
+function isRunning(pid: number, { config }: Member): boolean {
+  try {
+    const state = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]?.[0];
+    if (state === 'Z') return false;
+    const command = readFileSync(`/proc/${pid}/cmdline`, 'utf8');
+    // For a moment, a program that was just started has no arguments yet. The kernel's own threads have no
+    // `exe`.
+    return command === '' ? existsSync(`/proc/${pid}/exe`) : command.split('\0').includes(config);
+  } catch {
+    return false;
+  }
+}
+
+/**
+ * Starts a member.
+ * @param more arguments to append to its command
+ * @returns false if it runs already
+ */
+export function start(member: Member, ...more: readonly string[]): boolean {
+  if (pidOf(member) !== undefined) return false;
+  // SoftHSM and the store create their files with the umask of the process.
+  const umask = process.umask(0o077);
+  const trace = openSync(logFile(member), 'a', 0o600);
+  try {
+    const [program, ...before] = [...(member.launcher ?? []), process.execPath];
+    const child = spawn(program, [...before, ...NODE_FLAGS, MAIN, ...member.command, ...more], {
+      cwd: PROJECT,
+      env: { ...inheritedEnvironment(), ...NODE_ENVIRONMENT, ...member.environment },
+      stdio: ['ignore', trace, trace],
+      detached: true,
+    });
+    if (child.pid === undefined)
+      return fail('configuration', `${member.name} does not start`, { command: program });
+    writeFileSync(pidFile(member), `${child.pid}\n`, { mode: 0o600 });
+    child.unref();
+    return true;
+  } finally {
+    closeSync(trace);
+    process.umask(umask);
+  }
+}
+
+export type Stopped = 'stopped' | 'killed' | 'was down';
+
+/** @param kill true to kill the process at once, as a power cut would */
+export async function stop(member: Member, kill = false): Promise<Stopped> {
+  const pid = pidOf(member);
+  if (pid === undefined) return 'was down';
+  signal(pid, kill ? 'SIGKILL' : 'SIGTERM');
+  const asked = await ended(pid, member, STOP_MS);
+  if (!asked) {
+    signal(pid, 'SIGKILL');
+    await ended(pid, member, STOP_MS);
+  }
+  rmSync(pidFile(member), { force: true });
+  return asked && !kill ? 'stopped' : 'killed';
+}
+
+function signal(pid: number, name: NodeJS.Signals): void {
+  try {
+    // A node's server is in the group of its core. SIGTERM goes to the core alone, which stops its server.
+    process.kill(name === 'SIGKILL' ? -pid : pid, name);
+  } catch (error) {
+    // The process ended by itself in the meantime.
+    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
+  }
+}
+
+async function ended(pid: number, member: Member, waitMs: number): Promise<boolean> {
+  for (let left = waitMs; isRunning(pid, member); left -= POLL_MS) {
+    if (left <= 0) return false;
+    await sleep(POLL_MS);
+  }
+  return true;
+}
+
+/** Returns the last lines that a member wrote, to explain why it did not start. */
+export function logTail(member: Member, lines = 5): string {
+  const file = logFile(member);
+  if (!existsSync(file)) return '';
+  return readFileSync(file, 'utf8').trimEnd().split('\n').slice(-lines).join('\n');
+}

@@ -1,0 +1,55 @@
+/**
+ * Publishes a development fleet when it starts, or refreshes its bundle. Runs the operator's command in a
+ * child process, because SoftHSM reads only once per process where its tokens are.
+ */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { fail, systemClock } from '#protocol/base';
+import {
+  type FleetLayout,
+  inheritedEnvironment,
+  MAIN,
+  TRANSPARENCY_FILES,
+  tokenEnvironment,
+} from '../../ceremony/development/layout.ts';
+
+/** Age at which the bundle is refreshed: half of what clients accept. */
+const REFRESH_AFTER_MS = 7 * 24 * 3_600_000;
+
+/**
+ * @param say called for each line that the command prints
+ * @throws `configuration` with the last line if the command fails
+ */
+export async function publishOrRefresh({ folder }: FleetLayout, say: (line: string) => void): Promise<void> {
+  const operator = join(folder, TRANSPARENCY_FILES.operator);
+  const bundle = statSync(join(operator, 'state', 'bundle.json'), { throwIfNoEntry: false });
+  if (bundle !== undefined && systemClock() - bundle.mtimeMs < REFRESH_AFTER_MS) return;
+  await runOperator(folder, bundle === undefined ? 'publish' : 'refresh', say);
+}
+
+/** @throws as `publishOrRefresh` */
+export async function runOperator(
+  folder: string,
+  command: 'publish' | 'refresh',
+  say: (line: string) => void,
+): Promise<void> {
+  const operator = join(folder, TRANSPARENCY_FILES.operator);
+  const config = join(operator, TRANSPARENCY_FILES.operatorConfig);
+  const child = spawn(process.execPath, [MAIN, 'operator', command, '--config', config], {
+    env: { ...inheritedEnvironment(), ...tokenEnvironment(operator) },
+    stdio: ['ignore', 'ignore', 'pipe'],
+  });
+  let last = '';
+  createInterface(child.stderr).on('line', (line) => {
+    if (line.startsWith('error:')) last = line;
+    say(line);
+  });
+  const [code] = (await once(child, 'close')) as [number | null];
+  if (code !== 0)
+    fail('configuration', `the fleet's keys are not published: ${last}`, {
+      again: `holdfast operator publish --config ${config}`,
+    });
+}

@@ -1,0 +1,161 @@
+/** `holdfast dev spare` and `holdfast dev replace`: what a site's people do around the ceremony. */
+import { execFile } from 'node:child_process';
+import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { withFolderLock } from '#platform/deployment';
+import { HttpClient } from '#platform/http';
+import { writeAtomically } from '#platform/system';
+import { fail } from '#protocol/base';
+import {
+  type FleetLayout,
+  inheritedEnvironment,
+  MAIN,
+  type Member,
+  memberOf,
+  requireLayout,
+  requireParameters,
+  TRANSPARENCY_FILES,
+} from '../../ceremony/development/layout.ts';
+import { FLEET_FILES } from '../../ceremony/development/workspace.ts';
+import type { Progress } from '../../ceremony/run/execute.ts';
+import { COPIES_FILE } from '../../ceremony/steps/replacement.ts';
+import type { OperatorConfigFile } from '../../config.ts';
+import { logFile, logTail, pidOf, start, stop } from './processes.ts';
+import { runOperator } from './publish.ts';
+import { Site } from './spare-ceremony.ts';
+import { type FleetStatus, fleetStatus, type MemberStatus } from './status.ts';
+
+const POLL_MS = 500;
+const WAIT_MS = 180_000;
+
+interface Output {
+  readonly report: (progress: Progress) => void;
+  readonly say: (line: string) => void;
+}
+
+/** Leaves a node that has a spare as it is. @throws `missing`, `timeout`; errors of the ceremony */
+export function prepareSpares(folder: string, names: readonly string[], output: Output): Promise<void> {
+  const layout = requireLayout(folder);
+  return withFolderLock(folder, async () => {
+    const nodes = [...new Set(names)].map((name) => ({ name, site: siteOf(folder, name) }));
+    for (const { name } of nodes) requireRunning(memberOf(layout, name));
+    for (const { site } of nodes.filter((node) => node.site.spares === 0))
+      await holdCeremony(layout, site, false, output);
+    for (const { name, site } of nodes) await spareIsCurrent(layout, name, Math.max(1, site.spares), output);
+  });
+}
+
+/** @param dead whether the old token is lost, and not destroyed by the ceremony */
+export function replaceNode(folder: string, name: string, dead: boolean, output: Output): Promise<void> {
+  const layout = requireLayout(folder);
+  return withFolderLock(folder, async () => {
+    const [site, member] = [siteOf(folder, name), memberOf(layout, name)];
+    if (site.spares === 0)
+      fail('not-allowed', `${name} has no spare. While its token works: holdfast dev spare ${name}`);
+    const others = layout.nodes.filter((node) => node !== member && pidOf(node) !== undefined);
+    const needed = layout.nodes.length - requireParameters(folder).quorum + 1;
+    if (others.length < needed)
+      fail('no-quorum', `a successor gets its counters from ${needed} other nodes: start them first`);
+    // A successor that does not vote yet vouches for nobody, so one replacement too many would end the fleet.
+    await waitFor(
+      `${needed} other nodes vote`,
+      output,
+      async () => (await votersAmong(layout, others)).length >= needed,
+    );
+    // The old token may be half destroyed, so only the same ceremony can go on.
+    const isBegun = existsSync(join(site.folder, FLEET_FILES.transcript));
+    if (!dead && !isBegun) await spareIsCurrent(layout, name, site.spares, output);
+    await stop(member, dead);
+    if (!dead) await exportCopies(others[0] as Member, name, site.folder);
+    await holdCeremony(layout, site, !dead, output);
+    rmSync(join(site.folder, COPIES_FILE), { force: true });
+    start(member);
+    await waitFor(`${name} votes`, output, async () => {
+      if (pidOf(member) === undefined)
+        fail('configuration', `${name} ended at its start: ${logTail(member)}`, { trace: logFile(member) });
+      return (await votersAmong(layout, [member])).some(({ ready }) => ready);
+    });
+    await spareIsCurrent(layout, name, site.spares + 1, output);
+  });
+}
+
+/** A status costs each program a TLS handshake and a scrape, so only these nodes are asked. */
+async function votersAmong(layout: FleetLayout, nodes: readonly Member[]): Promise<MemberStatus[]> {
+  const { members } = await fleetStatus({ ...layout, nodes, witnesses: [] });
+  return members.filter(({ membership }) => membership === 'voting');
+}
+
+function siteOf(folder: string, name: string): Site {
+  const params = requireParameters(folder);
+  const node =
+    params.nodes.find((one) => one.name === name) ?? fail('missing', `${name} is no node of this fleet`);
+  return new Site(folder, params, node);
+}
+
+function requireRunning(member: Member): void {
+  if (pidOf(member) === undefined)
+    fail('unreachable', `${member.name} must run to copy its shares: holdfast dev start ${member.name}`);
+}
+
+/** Names the transcript to the operator first, so that an interruption cannot lose it. */
+async function holdCeremony(layout: FleetLayout, site: Site, destroysOld: boolean, { report }: Output) {
+  if (layout.witnesses.length > 0) {
+    const operator = join(layout.folder, TRANSPARENCY_FILES.operator);
+    const file = join(operator, TRANSPARENCY_FILES.operatorConfig);
+    const config = JSON.parse(readFileSync(file, 'utf8')) as OperatorConfigFile;
+    const transcript = relative(operator, join(site.folder, FLEET_FILES.transcript));
+    const fleets = config.fleets.map((fleet, i) =>
+      i > 0 ? fleet : { ...fleet, successions: [...new Set([...(fleet.successions ?? []), transcript])] },
+    );
+    writeAtomically(file, `${JSON.stringify({ ...config, fleets }, undefined, 2)}\n`);
+  }
+  await site.holdCeremony(destroysOld, report);
+}
+
+async function exportCopies({ config }: Member, site: string, folder: string): Promise<void> {
+  const out = join(folder, COPIES_FILE);
+  rmSync(out, { force: true });
+  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  const command = ['node', 'export-copies', '--config', config, '--site', site, '--out', out];
+  await promisify(execFile)(process.execPath, [MAIN, ...command], { env: inheritedEnvironment() }).catch(
+    (error: Error & { stderr?: string }) =>
+      fail('unreachable', `the copies are not exported: ${error.stderr?.trim() || error.message}`),
+  );
+}
+
+/** Asks another node, because the copies must outlive this one. */
+function spareIsCurrent(layout: FleetLayout, name: string, spare: number, output: Output): Promise<void> {
+  return waitFor(`the spare of ${name} lacks no share`, output, async () => {
+    const other = layout.nodes.find((node) => node.name !== name && pidOf(node) !== undefined);
+    const url = new URL(
+      '/shares',
+      other?.metrics ?? fail('no-quorum', 'no other node runs to keep the copies'),
+    );
+    const answer = await new HttpClient().read(url.href).catch(() => undefined);
+    if (answer?.status !== 200) return false;
+    const { spares = [] } = JSON.parse(answer.body.toString()) as {
+      readonly spares?: readonly { name: string; incarnation: number; hasSpare: boolean; lacking: number }[];
+    };
+    return spares.some(
+      (one) => one.name === name && one.incarnation === spare - 1 && one.hasSpare && one.lacking === 0,
+    );
+  });
+}
+
+async function waitFor(what: string, { say }: Output, holds: () => Promise<boolean>): Promise<void> {
+  say(`Waiting until ${what}.`);
+  for (const endMs = performance.now() + WAIT_MS; !(await holds()); await sleep(POLL_MS))
+    if (performance.now() > endMs) fail('timeout', `waited in vain until ${what}: see "holdfast dev status"`);
+}
+
+/** Publishes the next entry, if the fleet has a log. */
+export async function publishTokens(folder: string, { say }: Output): Promise<FleetStatus> {
+  const layout = requireLayout(folder);
+  const down = [...layout.nodes, ...layout.witnesses].find((member) => pidOf(member) === undefined);
+  if (layout.witnesses.length > 0 && down === undefined) await runOperator(layout.folder, 'publish', say);
+  else if (layout.witnesses.length > 0)
+    say(`note: no new entry is published while ${down?.name} is down. Later: holdfast operator publish`);
+  return fleetStatus(layout);
+}

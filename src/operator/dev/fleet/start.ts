@@ -1,0 +1,156 @@
+/** Starts and stops a whole development fleet, for the command line, the demonstration and tests. */
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { requireSafeNode } from '#platform/system';
+import { fail, systemClock } from '#protocol/base';
+import {
+  type FleetLayout,
+  type Member,
+  membersOf,
+  requireLayout,
+} from '../../ceremony/development/layout.ts';
+import type { Mode } from '../../ceremony/development/run.ts';
+import type { Progress } from '../../ceremony/run/execute.ts';
+import { createFleet } from './create.ts';
+import { logFile, logTail, pidOf, type Stopped, start, stop } from './processes.ts';
+import { publishOrRefresh } from './publish.ts';
+import { type FleetStatus, fleetStatus, type MemberStatus } from './status.ts';
+
+const POLL_MS = 250;
+/**
+ * Maximum time for a fleet to become ready: each node proves its counters and asks its peers about them
+ * first, which takes a minute on a very busy machine.
+ */
+const READY_MS = 180_000;
+/** Maximum time to wait for a node that cannot vote yet, because too many others are down. */
+const NO_QUORUM_MS = 15_000;
+
+export interface FleetUpOptions {
+  /** Number of nodes, if the fleet is new. */
+  readonly size?: number | undefined;
+  /** How clients learn the keys, if the fleet is new. */
+  readonly mode: Mode;
+  /** The first port, if the fleet is new. By default it takes any free ports. */
+  readonly firstPort?: number | undefined;
+  /** The nodes' PKCS#11 modules, if the fleet is new. By default all have SoftHSM. */
+  readonly modules?: readonly string[] | undefined;
+  /** Called for each step of the ceremony. */
+  readonly report: (progress: Progress) => void;
+  /** Called for each line that the operator's command prints. */
+  readonly say: (line: string) => void;
+}
+
+/**
+ * Makes the fleet if there is none, starts the members that do not run, and waits until all are ready.
+ * Changes nothing if they all are already. If it fails, it stops the members that it started.
+ *
+ * @param folder absolute path
+ * @throws `timeout` naming a member that does not become ready; `configuration` with the last output of a
+ *   member that ended
+ */
+export async function startFleet(
+  folder: string,
+  { size, mode, firstPort, modules, report, say }: FleetUpOptions,
+): Promise<FleetStatus> {
+  requireSafeNode();
+  await createFleet(folder, size, report, mode, firstPort, modules);
+  const layout = requireLayout(folder);
+  const members = membersOf(layout);
+  const started: Member[] = [];
+  try {
+    for (const member of members) if (start(member)) started.push(member);
+    const status = await ready(layout, members, Number.POSITIVE_INFINITY);
+    if (layout.witnesses.length > 0) await publishOrRefresh(layout, say);
+    return status;
+  } catch (error) {
+    await Promise.allSettled(started.map((member) => stop(member)));
+    throw error;
+  }
+}
+
+/**
+ * Starts one member, while others may be down.
+ * @param extraArguments arguments to append to its command
+ */
+export async function startMember(
+  layout: FleetLayout,
+  member: Member,
+  ...extraArguments: readonly string[]
+): Promise<FleetStatus> {
+  start(member, ...extraArguments);
+  return ready(layout, [member], NO_QUORUM_MS);
+}
+
+/** @param noQuorumMs how long to wait for a node that cannot rejoin, because too few others run */
+async function ready(
+  layout: FleetLayout,
+  awaited: readonly Member[],
+  noQuorumMs: number,
+): Promise<FleetStatus> {
+  const beganMs = systemClock();
+  for (;;) {
+    const waitForExit = awaited.find((member) => pidOf(member) === undefined);
+    if (waitForExit !== undefined)
+      fail('configuration', `${waitForExit.name} ended at its start: ${logTail(waitForExit)}`, {
+        trace: logFile(waitForExit),
+      });
+    const spentMs = systemClock() - beganMs;
+    // A status costs each node a TLS handshake and a scrape, which slows the start of the others.
+    if (spentMs <= READY_MS && (await Promise.all(awaited.map(listens))).includes(false)) {
+      await sleep(POLL_MS);
+      continue;
+    }
+    const status = await fleetStatus(layout);
+    const isSettled = (one: MemberStatus) =>
+      // A quarantined node answers but never votes.
+      one.ready ||
+      one.membership === 'quarantined' ||
+      (one.membership === 'starting' && spentMs > noQuorumMs && !canVote(layout, status, one));
+    const waiting = status.members.find(
+      (member) => awaited.some(({ name }) => name === member.name) && !isSettled(member),
+    );
+    if (waiting === undefined) return status;
+    if (spentMs > READY_MS)
+      fail(
+        'timeout',
+        `${waiting.name} does not become ready: ${waiting.why ?? waiting.membership ?? 'it does not say why'}`,
+      );
+    await sleep(POLL_MS);
+  }
+}
+
+function listens({ ready }: Member): Promise<boolean> {
+  const { hostname, port } = new URL(ready);
+  const socket = connect(Number(port), hostname);
+  return once(socket, 'connect')
+    .then(
+      () => true,
+      () => false,
+    )
+    .finally(() => socket.destroy());
+}
+
+/**
+ * Tells whether enough other nodes run for this one to rejoin (docs/spec/protocol.md, "Rule 1: ask before voting").
+ */
+function canVote(
+  { nodes }: FleetLayout,
+  { members }: FleetStatus,
+  { name, quorum = 0 }: MemberStatus,
+): boolean {
+  const others = nodes.filter(
+    (node) =>
+      node.name !== name && members.some((member) => member.name === node.name && member.pid !== undefined),
+  );
+  return others.length > nodes.length - quorum;
+}
+
+/** Stops all members at the same time: asks them to end, and kills those that do not. */
+export async function stopFleet(folder: string): Promise<ReadonlyMap<string, Stopped>> {
+  const members = membersOf(requireLayout(folder));
+  const stopped = await Promise.all(
+    members.map(async (member) => [member.name, await stop(member)] as const),
+  );
+  return new Map(stopped);
+}

@@ -1,0 +1,78 @@
+/** Reports what a fleet on this machine is doing: which processes run, and what each says when asked. */
+
+import { join } from 'node:path';
+import type { HttpClient } from '#platform/http';
+import { withStanding } from '#protocol/formats';
+import { type FleetLayout, type Member, membersOf } from '../../ceremony/development/layout.ts';
+import { FLEET_FILES } from '../../ceremony/development/workspace.ts';
+import { fetchReadiness, probeClient } from '../../clients/readiness.ts';
+import { pidOf } from './processes.ts';
+
+export interface MemberStatus {
+  readonly name: string;
+  /** Absent if the process does not run. */
+  readonly pid?: number;
+  readonly ready: boolean;
+  /** Why it is not ready. */
+  readonly why?: string;
+  readonly url: string;
+  /** Whether a node votes, and if not, why. */
+  readonly membership?: string | undefined;
+  /** The old name of `membership`. */
+  readonly standing?: string | undefined;
+  /** Number of the last commit of the node's token. It only rises while the node runs. */
+  readonly sequence?: string;
+  /** Number of nodes that this node heard from recently, itself included. */
+  readonly inReach?: number | undefined;
+  readonly quorum?: number | undefined;
+  /** Measurement of the code that the node says it runs. All zeros in development. */
+  readonly measurement?: string | undefined;
+}
+
+export interface FleetStatus {
+  readonly folder: string;
+  readonly entryFile: string;
+  /** The root.json that clients pin, if the keys are published over the air. */
+  readonly rootFile?: string;
+  readonly authorityFile: string;
+  /** URL of the web client. */
+  readonly vaultPage?: string;
+  readonly members: readonly MemberStatus[];
+}
+
+export async function fleetStatus(layout: FleetLayout): Promise<FleetStatus> {
+  const client = probeClient(layout.authority);
+  try {
+    const members = await Promise.all(membersOf(layout).map((member) => memberStatus(member, client)));
+    return {
+      folder: layout.folder,
+      entryFile: join(layout.folder, FLEET_FILES.entry),
+      ...(layout.witnesses.length > 0 && { rootFile: join(layout.folder, FLEET_FILES.root) }),
+      authorityFile: join(layout.folder, FLEET_FILES.authority),
+      ...(layout.vaultPage !== undefined && { vaultPage: layout.vaultPage }),
+      members,
+    };
+  } finally {
+    await client.close();
+  }
+}
+
+async function memberStatus(member: Member, client: HttpClient): Promise<MemberStatus> {
+  const { name, url } = member;
+  const pid = pidOf(member);
+  if (pid === undefined) return { name, ready: false, why: 'it does not run', url };
+  try {
+    const readiness = await fetchReadiness(member.ready, client);
+    const sequence =
+      member.metrics === undefined
+        ? undefined
+        : sequenceIn((await client.read(member.metrics)).body.toString());
+    return { name, pid, url, ...withStanding(readiness), ...(sequence && { sequence }) };
+  } catch (error) {
+    return { name, pid, ready: false, why: `it does not answer: ${(error as Error).message}`, url };
+  }
+}
+
+function sequenceIn(metrics: string): string | undefined {
+  return /^holdfast_commit_sequence (\d+)$/m.exec(metrics)?.[1];
+}

@@ -1,0 +1,95 @@
+/** The configurations of a development fleet's operator, witness and third party. */
+
+import { SOFTHSM_MODULE } from '#hsm/config';
+import { spkiOf } from '#platform/system';
+import { hash } from '#protocol/formats';
+import type { Vkey } from '#protocol/trust';
+import type { ConfigFile } from '#transparency/witness';
+import { TRANSPARENCY_FILES } from '../../ceremony/development/layout.ts';
+import type { DevelopmentParameters } from '../../ceremony/development/parameters.ts';
+import { FLEET_FILES } from '../../ceremony/development/workspace.ts';
+import type { OperatorConfigFile } from '../../config.ts';
+
+const LOOPBACK = '127.0.0.1';
+export const TLS_KEY = 'tls-key.pem';
+const NAMES = {
+  log: 'holdfast.localhost/log',
+  witness: 'witness.localhost/holdfast',
+  thirdParty: 'third-party.localhost/holdfast',
+};
+
+export type OverTheAir = NonNullable<DevelopmentParameters['overTheAir']>;
+
+/**
+ * @param operatorTls the public key of the operator's TLS certificate, 33 bytes: the log's operator listener
+ * accepts it
+ */
+export function witnessConfigs(
+  ports: OverTheAir,
+  operatorTls: Uint8Array,
+  { log, thirdParty }: { readonly log?: Vkey; readonly thirdParty?: Vkey },
+): { readonly witness: ConfigFile; readonly thirdParty: ConfigFile } {
+  const witnesses = thirdParty === undefined ? [] : [thirdPartyOf(thirdParty, ports)];
+  const witnessed = log === undefined ? [] : [{ vkey: log.text }];
+  return {
+    witness: {
+      ...witnessConfig(NAMES.witness, TRANSPARENCY_FILES.witness, ports.witnessPort),
+      log: { ...logConfig(ports, operatorTls), witnesses },
+    },
+    thirdParty: {
+      ...witnessConfig(NAMES.thirdParty, TRANSPARENCY_FILES.thirdParty, ports.thirdPartyPort),
+      witnessed,
+    },
+  };
+}
+
+function witnessConfig(name: string, folder: string, port: number): ConfigFile {
+  return {
+    name,
+    dataDir: 'data',
+    token: { module: SOFTHSM_MODULE, label: folder, pinFile: 'pin' },
+    // All clients have the same address here, so a limit for each address would stop them.
+    public: {
+      host: LOOPBACK,
+      port,
+      tlsCertificateFile: 'tls.pem',
+      tlsKeyFile: TLS_KEY,
+      requestsPerMinute: 1_000_000,
+    },
+  };
+}
+
+function logConfig({ operatorPort }: OverTheAir, operatorTls: Uint8Array): NonNullable<ConfigFile['log']> {
+  return {
+    origin: NAMES.log,
+    rootsDir: '../roots',
+    operator: { host: LOOPBACK, port: operatorPort, clients: [hash(spkiOf(operatorTls))] },
+    evidenceInternal: true,
+  };
+}
+
+function thirdPartyOf({ text }: Vkey, { thirdPartyPort }: OverTheAir) {
+  return {
+    vkey: text,
+    url: `https://${LOOPBACK}:${thirdPartyPort}`,
+    authorityFile: `../${TRANSPARENCY_FILES.authority}`,
+  };
+}
+
+export function operatorConfig({ witnessPort, operatorPort }: OverTheAir): OperatorConfigFile {
+  const place = { module: SOFTHSM_MODULE, label: TRANSPARENCY_FILES.operator, pinFile: 'pin' };
+  return {
+    stateDir: 'state',
+    rootsDir: '../roots',
+    token: place,
+    release: [place],
+    tls: { certificateFile: 'tls.pem', keyFile: TLS_KEY },
+    witness: {
+      url: `https://${LOOPBACK}:${witnessPort}`,
+      operatorUrl: `https://${LOOPBACK}:${operatorPort}`,
+      authorityFile: `../${TRANSPARENCY_FILES.authority}`,
+    },
+    nodesAuthorityFile: `../${FLEET_FILES.authority}`,
+    fleets: [{ transcript: `../${FLEET_FILES.transcript}` }],
+  };
+}

@@ -1,0 +1,49 @@
+/** Compares certificates with the names that people use, and lists when they end. */
+import { isIP } from 'node:net';
+import { type Certificates, readCertificates } from '#platform/system';
+import { hostOf } from './network.ts';
+import { DAY_MS, type Report } from './report.ts';
+
+export function certificateDuty(report: Report, node: string, endsMs: number): void {
+  report.expiresAt(endsMs, 'tls', { what: `certificate of ${node}`, otherwise: 'devices refuse this node' });
+}
+
+export function databaseDuty(report: Report, endsMs: number): void {
+  report.expiresAt(endsMs, 'database', {
+    what: 'certificate of the database',
+    otherwise: 'the node cannot connect to it',
+  });
+}
+
+/** @param url where clients reach the node; undefined if a proxy may show them another certificate */
+export function checkChain(report: Report, node: string, chain: Certificates, url: string | undefined): void {
+  const [leaf] = chain;
+  const subject = `certificate of ${node}`;
+  const host = url && hostOf(url);
+  if (host && (isIP(host) ? leaf.checkIP(host) : leaf.checkHost(host)) === undefined)
+    report.add(
+      'error',
+      subject,
+      `it is for ${leaf.subjectAltName ?? leaf.subject}, but clients go to ${url}`,
+    );
+  else if (leaf.validFromDate.getTime() > Date.now())
+    report.add(
+      'error',
+      subject,
+      `it is valid only from ${leaf.validFromDate.toISOString()}, or the clock is wrong`,
+    );
+  else if (host) report.add('ok', subject, `it is for ${host}`);
+  certificateDuty(report, node, Math.min(...chain.map(({ validToDate }) => validToDate.getTime())));
+}
+
+/** A file may name several authorities during a change, so the last to end counts. @returns whether it reads */
+export async function checkAuthorities(report: Report, subject: string, file: string): Promise<boolean> {
+  const all = await report.check(subject, () => readCertificates(file, 'caFile'));
+  if (all === undefined) return false;
+  report.dueAt(Math.max(...all.map(({ validToDate }) => validToDate.getTime())), 180 * DAY_MS, {
+    what: `authority of the ${subject}`,
+    otherwise: 'its certificates are refused',
+    command: `add the next authority to ${file}, and to every copy of it`,
+  });
+  return true;
+}

@@ -1,0 +1,74 @@
+/** Checks a deployment file against the world. Its reader has checked the file in itself. */
+import { existsSync } from 'node:fs';
+import { SOFTHSM_MODULE } from '#hsm/config';
+import { asRefusal, chooseProfile, findToken, Module } from '#hsm/token';
+import { fail } from '#protocol/base';
+import { type Deployment, RELEASE_ROLE, type Site } from '../deployment/deployment.ts';
+import { checkAuthorities } from './certificates.ts';
+import { spareDuty } from './fleet.ts';
+import { checkNames } from './network.ts';
+import { checkProvider } from './provider.ts';
+import type { Report } from './report.ts';
+import { checkSpread } from './spread.ts';
+
+/** Checks all that the first ceremony makes permanent, or needs. */
+export async function checkPlanned(report: Report, deployment: Deployment): Promise<void> {
+  const { sites, organisation, level, login, tls, signing, at } = deployment;
+  const spread = organisation === undefined ? 'regions-and-operators' : 'regions';
+  checkSpread(report, sites, spread, level === 'logged' ? 'error' : 'warning');
+  checkCustodians(report, deployment);
+  for (const token of [signing, ...sites.flatMap(({ token, spare }) => (spare ? [token, spare] : [token]))])
+    await report.check(`token ${token.name}`, () => lookForBlank(token));
+  for (const { name, spare } of sites) if (spare === undefined) spareDuty(report, name, 'none');
+  if (tls.caFile !== undefined) await checkAuthorities(report, 'nodes', at(tls.caFile));
+  await checkNames(
+    report,
+    'sites',
+    sites.flatMap(({ url, peer }) => [url, peer]),
+  );
+  const { jwksUrl, jwksFile } = login.node;
+  const provider = {
+    issuer: login.issuer,
+    jwksUrl: typeof jwksUrl === 'string' ? jwksUrl : undefined,
+    caFile: login.caFile && at(login.caFile),
+  };
+  const bindsTokens = login.client['exchange'] === undefined;
+  if (jwksFile === undefined) await checkProvider(report, provider, { mayBeOffline: true, bindsTokens });
+}
+
+export function checkCustodians(report: Report, { people, sites }: Deployment): void {
+  const groups = [{ role: RELEASE_ROLE, custodians: people.custodians }, ...sites];
+  for (const { role, custodians } of groups)
+    if (custodians.length === people.threshold)
+      report.add(
+        'warning',
+        'custodians',
+        `all of the role "${role}" are needed, so one lost card locks its tokens for good: name one more`,
+      );
+}
+
+/** The ceremony finds out whether the token is blank, and asks before it changes one. */
+function lookForBlank({ token }: Site['token']): void {
+  if ('softhsm' in token) {
+    if (!existsSync(SOFTHSM_MODULE)) fail('configuration', `${SOFTHSM_MODULE} is missing: install softhsm2`);
+    return;
+  }
+  const { module: path, initString, environment = {}, slot, serial, profile } = token;
+  const before = Object.keys(environment).map((name) => [name, process.env[name]] as const);
+  Object.assign(process.env, environment);
+  try {
+    const module = new Module(path, initString);
+    try {
+      if (slot !== undefined || serial !== undefined)
+        chooseProfile(findToken(module, { slot, serial }).info, profile);
+    } finally {
+      module.finalize();
+    }
+  } catch (error) {
+    throw asRefusal(error);
+  } finally {
+    for (const [name, value] of before)
+      if (value === undefined) delete process.env[name];
+      else process.env[name] = value;
+  }
+}

@@ -1,0 +1,82 @@
+/** Tells from its content what a file describes, and runs the checks for that. None needs a PIN. */
+import { existsSync } from 'node:fs';
+import { readPublishedProfile } from '#platform/deployment';
+import { readCertificates, readJson, readText } from '#platform/system';
+import { fail } from '#protocol/base';
+import { CLIENTS, HOSTS } from '../deployment/layout.ts';
+import { readDeployment } from '../deployment/read.ts';
+import { readRelease } from '../deployment/release.ts';
+import { checkChain } from './certificates.ts';
+import { checkCustodians, checkPlanned } from './deployment.ts';
+import { checkFleet } from './fleet.ts';
+import { checkHost, type HostOptions } from './host.ts';
+import { checkManifest } from './kubernetes.ts';
+import { checkOperator } from './operator.ts';
+import { checkProvider } from './provider.ts';
+import { Report } from './report.ts';
+
+export interface DoctorOptions extends HostOptions {
+  /** The addresses of the nodes' metrics, by name. */
+  readonly metrics: ReadonlyMap<string, string>;
+}
+
+type Kind = 'deployment' | 'manifest' | 'host' | 'operator' | 'profile';
+
+/** Any of these keys will do, so that the right reader names a misspelt one. */
+const KEYS: readonly (readonly [Kind, ...string[]])[] = [
+  ['deployment', 'sites', 'people'],
+  ['host', 'self', 'peers'],
+  ['operator', 'stateDir', 'rootsDir'],
+  ['profile', 'accounts', 'allowSimulated'],
+];
+
+/** @throws `configuration` */
+export function kindOf(file: string): Kind {
+  const text = readText(file);
+  if (!text.trimStart().startsWith('{')) return /^apiVersion:/m.test(text) ? 'manifest' : 'deployment';
+  const json = Object(readJson(file));
+  return (
+    KEYS.find(([, ...keys]) => keys.some((key) => Object.hasOwn(json, key)))?.[0] ??
+    fail('configuration', `${file} is no deployment file, node.json, operator.json or profile`)
+  );
+}
+
+export async function examine(file: string, options: DoctorOptions): Promise<Report> {
+  const report = new Report();
+  const checks: Readonly<Record<Kind, () => unknown>> = {
+    deployment: () => checkDeployment(report, file, options),
+    manifest: () => checkManifest(report, readText(file)),
+    host: () => checkHost(report, file, options),
+    operator: () => checkOperator(report, file, options.metrics),
+    profile: () => checkProfile(report, file, options),
+  };
+  await report.check('file', () => checks[kindOf(file)]());
+  return report;
+}
+
+async function checkProfile(report: Report, file: string, { metrics }: DoctorOptions): Promise<void> {
+  const profile = await readPublishedProfile(file);
+  const { accounts } = profile;
+  if (typeof accounts !== 'string') {
+    const provider = { ...accounts, caFile: accounts.caFile ?? profile.caFile };
+    await checkProvider(report, provider, { bindsTokens: accounts.exchange === undefined });
+  }
+  await checkFleet(report, profile, metrics);
+}
+
+/** After the ceremony, the generated files say what there is. */
+async function checkDeployment(report: Report, file: string, options: DoctorOptions): Promise<void> {
+  const deployment = readDeployment(file);
+  await report.check('release', () => readRelease(deployment), `${deployment.release} is whole`);
+  const profile = deployment.at(`${CLIENTS}/profile.json`);
+  if (!existsSync(profile)) return checkPlanned(report, deployment);
+  checkCustodians(report, deployment);
+  await checkProfile(report, profile, options);
+  // A node that runs has shown its certificate, which may be newer than the operator's copy.
+  for (const { name, url } of deployment.sites) {
+    const [subject, pem] = [`certificate of ${name}`, deployment.at(`${HOSTS}/${name}/tls.pem`)];
+    if (!existsSync(pem) || report.duties.some(({ what }) => what === subject)) continue;
+    const chain = await report.check(subject, () => readCertificates(pem, 'tls.pem'));
+    if (chain !== undefined) checkChain(report, name, chain, url);
+  }
+}

@@ -1,0 +1,177 @@
+/** Asks the nodes of a running fleet what they publish, as the status page does, and lists the duties. */
+import { learnFleet, memoryKnown } from '#client';
+import { fetchWith } from '#client/node';
+import { type Address, HttpClient } from '#platform/http';
+import { fastVerify } from '#platform/openssl';
+import { readAuthorities, readJsonLine } from '#platform/system';
+import { REMEDIES, remedyFor, troubleName } from '#protocol/base';
+import { type FleetEntry, isAbsent, parseEntry, parseReadyJson, readiness } from '#protocol/formats';
+import { type Expiry, type NodeState, stateProblem } from '#protocol/publishing';
+import { parse } from '#protocol/schema';
+import { describeSpread } from '#protocol/trust';
+import { fetchCounts } from '../clients/shares.ts';
+import { fetchCertificate } from '../clients/tls-certificate.ts';
+import { FleetMonitor } from '../status-page/monitor.ts';
+import { certificateDuty, checkAuthorities } from './certificates.ts';
+import { checkClock, hostOf, isExample } from './network.ts';
+import type { Report } from './report.ts';
+
+const ANSWER_MS = 10_000;
+
+/** The members of a client's profile that say which fleet it trusts. */
+export type Pinned = { readonly caFile?: string | undefined } & (
+  | { readonly entryFile: string }
+  | { readonly rootFile: string; readonly urls: readonly string[]; readonly thirdParties?: number }
+);
+
+/** @param metrics the addresses of the nodes' metrics, by name */
+export async function checkFleet(report: Report, pinned: Pinned, metrics: ReadonlyMap<string, string>) {
+  const { caFile } = pinned;
+  if (caFile !== undefined && !(await checkAuthorities(report, 'nodes', caFile))) return;
+  const ca = caFile && readAuthorities(caFile, 'caFile');
+  const keys = await report.check('fleet keys', () => keysOf(pinned, ca));
+  if (keys === undefined) return listCertificates(report, 'urls' in pinned ? pinned.urls : []);
+  const client = new HttpClient({ tls: { ca }, timeoutMs: ANSWER_MS, proxy: true });
+  const read = async (url: string) => {
+    const askedMs = Date.now();
+    const { status, headers, body } = await client.read(url);
+    if (url.startsWith('https:') && url.endsWith('/ready'))
+      checkClock(report, new URL(url).host, headers.date, askedMs);
+    return { status, text: body.toString() };
+  };
+  const running = keys.entry.fleets.filter(({ state }) => state !== 'retired');
+  for (const [i, listed] of running.entries()) {
+    const fleet = { ...listed, nodes: listed.nodes.filter((node) => !isAbsent(listed, node)) };
+    report.add('ok', 'spread', describeSpread(listed.nodes, listed.fleet.threshold));
+    if (fleet.nodes.some(({ url }) => isExample(hostOf(url)))) {
+      report.add('warning', 'nodes', 'they have names for examples, and were not asked');
+      continue;
+    }
+    // All fleets share one bundle.
+    const root = i === 0 ? keys.root : undefined;
+    const monitor = new FleetMonitor({ fleet, metrics, root, read, clock: Date.now });
+    await monitor.poll();
+    const { nodes = [], endings = [], keysFault } = monitor.overview ?? {};
+    for (const node of nodes) reportNode(report, node.name, node);
+    if (keysFault !== undefined)
+      report.add('error', 'fleet keys', `nobody can register: ${keysFault}`, REMEDIES['bundle-old']);
+    for (const ending of endings) addDuty(report, ending);
+  }
+  await client.close();
+  await checkSpares(report, [...metrics.values()]);
+}
+
+/** If no node gave the keys, their certificates are a likely cause. */
+async function listCertificates(report: Report, urls: readonly string[]): Promise<void> {
+  const shown = await Promise.all(urls.map((url) => fetchCertificate(url).catch(() => undefined)));
+  for (const [i, one] of shown.entries())
+    if (one !== undefined) certificateDuty(report, urls[i] ?? '', one.validToDate.getTime());
+}
+
+async function keysOf(pinned: Pinned, ca: string | undefined): Promise<{ entry: FleetEntry; root?: string }> {
+  if ('entryFile' in pinned) return { entry: parseEntry(readJsonLine(pinned.entryFile, 'entryFile')) };
+  const root = readJsonLine(pinned.rootFile, 'rootFile');
+  const web = fetchWith(ca);
+  const { trusted } = await learnFleet({
+    root,
+    urls: pinned.urls,
+    policy: { thirdParties: pinned.thirdParties ?? 1, allowSimulated: true },
+    known: memoryKnown(),
+    purpose: { kind: 'recover', fleet: 'active' },
+    fetch: web.fetch,
+    verify: fastVerify(),
+  }).finally(() => web.close());
+  return { entry: trusted.entry, root };
+}
+
+function reportNode(report: Report, name: string, node: NodeState): void {
+  const { ready, silent, troubles = [], membership, metricsFault } = node;
+  // Metrics have a finding of their own, and catching up is no fault.
+  const problem = stateProblem({ ...node, metricsFault: undefined, behind: 0 });
+  const why = [
+    ...(silent === undefined ? [] : [silent || 'it does not answer']),
+    ...troubles,
+    ...(problem === undefined || silent !== undefined
+      ? []
+      : [problem === membership ? `its membership is ${membership}` : problem]),
+  ];
+  const next = [problem ?? '', ...troubles.map(troubleName)].flatMap((one) => remedyFor(one) ?? []);
+  const advice = [...new Set(next)].join(' ');
+  if (ready) report.add(why.length > 0 ? 'warning' : 'ok', name, ['ready', ...why].join('; '), advice);
+  else report.add('error', name, `not ready: ${why.join('; ')}`, advice);
+  if (metricsFault !== undefined)
+    report.add('warning', name, `no metrics: ${metricsFault}`, REMEDIES['metrics-unreadable']);
+}
+
+const NO_REGISTRATIONS = 'people can recover, but not register';
+
+function addDuty(report: Report, { what, node = '', atMs }: Expiry): void {
+  if (what === 'tls') return certificateDuty(report, node, atMs);
+  report.expiresAt(atMs, what, { what, otherwise: NO_REGISTRATIONS });
+}
+
+export function spareDuty(report: Report, site: string, state: 'current' | 'none' | number): void {
+  const otherwise = 'if the token dies, its shares are gone';
+  if (state === 'none')
+    report.duties.push({
+      level: 'warning',
+      what: `spare of ${site}: none`,
+      otherwise,
+      command: REMEDIES['spare-missing'].replace('SITE', site),
+    });
+  else if (state === 'current')
+    report.duties.push({
+      level: 'ok',
+      what: `spare of ${site}: current`,
+      otherwise: 'a damaged spare goes unnoticed',
+      command: 'holdfast token drill',
+    });
+  else
+    report.duties.push({
+      level: 'warning',
+      what: `spare of ${site}: lacks ${state} shares`,
+      otherwise,
+      command: REMEDIES['spare-behind'],
+    });
+}
+
+async function checkSpares(report: Report, metrics: readonly string[]): Promise<void> {
+  if (metrics.length === 0)
+    return void report.duties.push({
+      level: 'ok',
+      what: 'spares: not asked',
+      otherwise: 'only the metrics listeners know them',
+      command: 'holdfast doctor FILE --metrics NODE=URL',
+    });
+  const counts = await report.check('spares', () =>
+    fetchCounts(metrics.map((url) => new URL('/shares', url).href)),
+  );
+  if (counts === undefined) return;
+  if (counts.spares === undefined) spareDuty(report, 'SITE', 'none');
+  for (const { name, hasSpare, lacking } of counts.spares ?? [])
+    spareDuty(report, name, hasSpare ? lacking || 'current' : 'none');
+}
+
+/** Asks the node on this machine. @returns whether it runs */
+export async function checkRunningNode(
+  report: Report,
+  name: string,
+  { host, port }: Address,
+): Promise<boolean> {
+  const local = ['0.0.0.0', '::'].includes(host) ? '127.0.0.1' : host;
+  const url = `http://${local.includes(':') ? `[${local}]` : local}:${port}`;
+  const client = new HttpClient({ timeoutMs: ANSWER_MS });
+  const state = await client
+    .read(`${url}/ready`)
+    .then(({ body }) => parse(readiness, parseReadyJson(body.toString())))
+    .catch(() => undefined);
+  await client.close();
+  if (state === undefined) return false;
+  const { ready, troubles = [] } = state;
+  // That is the moment to run this command, and no mistake.
+  if (troubles[0]?.startsWith('waits-for-custodians'))
+    report.add('warning', name, troubles[0], REMEDIES['waits-for-custodians']);
+  else reportNode(report, name, state);
+  if (ready) await checkSpares(report, [url]);
+  return true;
+}

@@ -1,0 +1,76 @@
+/** What `holdfast doctor` has found: the result of each check, and what people must do by which date. */
+import { EXPIRIES, HoldfastError, REMEDIES } from '#protocol/base';
+
+export type Level = 'ok' | 'warning' | 'error';
+
+export interface Finding {
+  readonly level: Level;
+  /** What was checked. */
+  readonly subject: string;
+  readonly message: string;
+  /** What to do, for a problem of a running node. */
+  readonly next?: string;
+}
+
+export interface Duty {
+  readonly level: Level;
+  readonly what: string;
+  /** ISO 8601. Absent if no date ends it. */
+  readonly due?: string;
+  /** What happens if nobody does it. */
+  readonly otherwise: string;
+  readonly command: string;
+}
+
+export const DAY_MS = 86_400_000;
+
+export class Report {
+  readonly findings: Finding[] = [];
+  readonly duties: Duty[] = [];
+
+  get errors(): number {
+    return [...this.findings, ...this.duties].filter(({ level }) => level === 'error').length;
+  }
+
+  add(level: Level, subject: string, message: string, next?: string): void {
+    const isKnown = this.findings.some((one) => one.subject === subject && one.message === message);
+    if (!isKnown) this.findings.push({ level, subject, message, ...(next && { next }) });
+  }
+
+  /**
+   * Runs a check of one of the programs, and records its error instead of stopping there.
+   * @param passed what to say if it passes; by default nothing
+   * @returns undefined if it failed
+   */
+  async check<T>(subject: string, work: () => T | Promise<T>, passed?: string): Promise<T | undefined> {
+    try {
+      const result = await work();
+      if (passed !== undefined) this.add('ok', subject, passed);
+      return result;
+    } catch (error) {
+      this.add('error', subject, describe(error));
+      return undefined;
+    }
+  }
+
+  expiresAt(dueMs: number, kind: keyof typeof EXPIRIES, duty: Pick<Duty, 'what' | 'otherwise'>): void {
+    const { problem, warnDays } = EXPIRIES[kind];
+    this.dueAt(dueMs, warnDays * DAY_MS, { ...duty, command: REMEDIES[problem] });
+  }
+
+  /** @param warnMs how long before `dueMs` somebody should begin */
+  dueAt(dueMs: number, warnMs: number, duty: Omit<Duty, 'level' | 'due'>): void {
+    const leftMs = dueMs - Date.now();
+    const level = leftMs <= 0 ? 'error' : leftMs < warnMs ? 'warning' : 'ok';
+    this.duties.push({ level, ...duty, due: new Date(dueMs).toISOString() });
+  }
+}
+
+export function describe(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  // If a name has several addresses, the error of all of them has a code and no message.
+  const message = error.message || String((error as NodeJS.ErrnoException).code);
+  const evidence = Object.entries(error instanceof HoldfastError ? error.evidence : {});
+  const details = evidence.map((one) => one.join(': ')).join(', ');
+  return details === '' ? message : `${message} (${details})`;
+}

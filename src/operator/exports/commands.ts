@@ -1,0 +1,62 @@
+/** The commands that make and look after a service. */
+import { existsSync } from 'node:fs';
+import type { Command } from 'commander';
+import type { Commands } from '#platform/output';
+
+export const operatorCommands: Commands = {
+  init: {
+    about: 'write the file that describes a new deployment',
+    load: async () => (await import('../cli/init.ts')).initCommand(),
+  },
+  deploy: {
+    about: 'make keys and configurations from that file',
+    load: async () => (await import('../cli/deploy.ts')).deployCommands(),
+  },
+  custodian: {
+    about: "give your share of a token's PIN",
+    load: async () => (await import('../cli/custodian.ts')).custodianCommands(),
+  },
+  operator: {
+    about: 'publish fleets, and look after their nodes',
+    load: async () => (await import('../cli/operator.ts')).operatorCommands(),
+  },
+  doctor: {
+    about: 'check a deployment, and list its duties',
+    load: async () => (await import('../cli/doctor.ts')).doctorCommand(),
+  },
+  ceremony: {
+    about: 'make keys in tokens, with observers',
+    load: async () => (await import('../cli/ceremony.ts')).ceremonyCommands(),
+  },
+  token: {
+    about: 'test a security module',
+    load: async () => (await import('../cli/token.ts')).tokenCommands(),
+  },
+  tenant: {
+    about: "free or erase a user's account",
+    load: async () => (await import('../cli/tenant.ts')).tenantCommands(),
+  },
+};
+
+/** Undefined in a release, which has no services for development (scripts/release/stage.ts). */
+export const developmentCommands: Commands | undefined = existsSync(new URL('../dev', import.meta.url))
+  ? {
+      dev: {
+        about: 'run a fleet on this machine',
+        load: async () => {
+          // The modules of `dev` cannot even be imported without the addons.
+          (await import('../cli/dev/prerequisites.ts')).buildAddons();
+          return (await import('../cli/dev.ts')).devCommands();
+        },
+      },
+      accounts: {
+        about: 'run an account service that trusts everybody',
+        load: async () => (await import('../cli/accounts.ts')).accountsCommands(),
+      },
+    }
+  : undefined;
+
+/** `holdfast fleet`, which `--help` does not list. @param words the program's arguments */
+export async function loadOldFleetCommand(words: readonly string[]): Promise<Command> {
+  return (await import('../cli/old-names.ts')).fleet({ ...operatorCommands, ...developmentCommands }, words);
+}

@@ -1,0 +1,2 @@
+/** Checks a ceremony's transcript against its plan, for `holdfast verify`. */
+export * from '../ceremony/transcript/verify.ts';

@@ -1,0 +1,137 @@
+/**
+ * Assesses the fleet's health for an operator on call: whether the fleet works, and what to do, worst
+ * first.
+ */
+
+import type { Tone } from '#platform/look';
+import { EXPIRIES, REMEDIES, remedyFor, troubleName } from '#protocol/base';
+import { type Expiry, type NodeOverview, type Overview, stateProblem } from '#protocol/publishing';
+
+const DAY_MS = 24 * 60 * 60 * 1000;
+/** Older numbers do not describe the present: the page, or the process behind it, lost its connection. */
+const OLD_MS = 60_000;
+
+export interface Alert {
+  readonly tone: Exclude<Tone, 'good'>;
+  readonly words: string;
+  /** What to do. */
+  readonly next: string;
+}
+
+export interface Assessment {
+  readonly tone: Tone;
+  readonly title: string;
+  readonly words: string;
+  readonly matters: readonly Alert[];
+}
+
+export function assess(overview: Overview, nowMs: number): Assessment {
+  const { nodes, quorum, takenMs } = overview;
+  const matters = [
+    ...nodes.flatMap(nodeAlerts),
+    ...troubleAlerts(nodes),
+    ...(overview.keysFault === undefined
+      ? []
+      : [
+          {
+            tone: 'bad',
+            words: `New devices may refuse the fleet's keys. ${overview.keysFault}`,
+            next: REMEDIES['bundle-old'],
+          } as const,
+        ]),
+    ...overview.endings.flatMap((one) => expiryAlerts(one, nowMs)),
+  ].toSorted((one, other) => RANK.indexOf(one.tone) - RANK.indexOf(other.tone));
+  const voting = nodes.filter(isVoting).length;
+  const spare = voting - quorum;
+  const voters = `${voting} of ${nodes.length} nodes vote, and ${quorum} must.`;
+  if (nowMs - takenMs > OLD_MS) {
+    const words = `The last numbers are from ${new Date(takenMs).toLocaleTimeString()}. Check that "holdfast operator page" runs, and check your connection.`;
+    return { tone: 'warn', title: 'No current data', words, matters };
+  }
+  if (spare < 0)
+    return {
+      tone: 'bad',
+      title: 'The fleet does not work',
+      words: `${voters} Nobody can make or restore a backup.`,
+      matters,
+    };
+  if (spare === 0 && nodes.length > quorum)
+    return {
+      tone: 'warn',
+      title: 'The fleet works, with none to spare',
+      words: `${voters} If one more fails, nobody can restore a backup.`,
+      matters,
+    };
+  if (matters.some(({ tone }) => tone !== 'info'))
+    return { tone: 'warn', title: 'The fleet works, but needs attention', words: voters, matters };
+  return { tone: 'good', title: 'The fleet works', words: voters, matters };
+}
+
+const RANK: readonly Tone[] = ['bad', 'warn', 'info'];
+
+export const isVoting = ({ ready, membership }: NodeOverview): boolean => ready && membership === 'voting';
+
+const STOPS_SERVICE: readonly string[] = ['deaf', 'disk-full'];
+/** The page shows these with the other dates, from `endings`. */
+const OF_DATES: readonly string[] = ['certificate-expired', 'certificate-ends', 'bundle-old'];
+
+function troubleAlerts(nodes: readonly NodeOverview[]): readonly Alert[] {
+  const silent = nodes
+    .filter((node) => node.silent !== undefined)
+    .map(({ name }) => `peer-unreachable: ${name}:`);
+  const isUnreported = (trouble: string) => !silent.some((known) => trouble.startsWith(known));
+  return nodes.flatMap(({ name, troubles = [] }) =>
+    troubles.filter(isUnreported).flatMap((trouble): Alert[] => {
+      const kind = troubleName(trouble);
+      const next = remedyFor(kind);
+      if (next === undefined || OF_DATES.includes(kind)) return [];
+      return [{ tone: STOPS_SERVICE.includes(kind) ? 'bad' : 'warn', words: `${name}: ${trouble}`, next }];
+    }),
+  );
+}
+
+const STATES = {
+  'node-silent': ['bad', 'does not answer.'],
+  'token-unavailable': ['bad', 'cannot reach its security module.'],
+  'store-unavailable': ['bad', 'cannot reach the database of its store.'],
+  quarantined: ['bad', 'is quarantined: its token was rolled back.'],
+  starting: ['warn', 'is starting.'],
+  'too-few-peers': ['bad', 'reaches too few other nodes.'],
+  'metrics-unreadable': ['warn', 'works, but its metrics cannot be read.'],
+  'token-full': ['warn', 'takes no new accounts: its token is full.'],
+  'catching-up': ['info', 'catches up.'],
+} as const;
+
+function nodeAlerts(node: NodeOverview): readonly Alert[] {
+  const problem = stateProblem(node);
+  if (problem === undefined) return [];
+  const [tone, words] = STATES[problem];
+  const details: Partial<Record<typeof problem, string | undefined>> = {
+    'node-silent': node.silent,
+    'metrics-unreadable': node.metricsFault,
+    'catching-up': `${node.behind} changes to go`,
+  };
+  const detail = details[problem] ? ` (${details[problem]})` : '';
+  return [{ tone, words: `${node.name} ${words}`, next: `${REMEDIES[problem]}${detail}` }];
+}
+
+const EXPIRY_NAMES: Readonly<Record<Expiry['what'], string>> = {
+  tls: 'TLS certificate',
+  cosignatures: 'Cosignatures of the keys',
+  entry: 'Fleet entry',
+  root: 'Root',
+};
+
+export const expiryName = ({ what, node }: Expiry): string =>
+  node === undefined ? EXPIRY_NAMES[what] : `${node}: ${EXPIRY_NAMES[what]}`;
+export const daysUntil = ({ atMs }: Expiry, nowMs: number): number => Math.floor((atMs - nowMs) / DAY_MS);
+
+function expiryAlerts(expiry: Expiry, nowMs: number): readonly Alert[] {
+  const days = daysUntil(expiry, nowMs);
+  const { problem, warnDays } = EXPIRIES[expiry.what];
+  const next = REMEDIES[problem];
+  if (days < 0) return [{ tone: 'bad', words: `${expiryName(expiry)}: expired.`, next }];
+  return days < warnDays
+    ? [{ tone: 'warn', words: `${expiryName(expiry)}, ${days} ${days === 1 ? 'day' : 'days'} left.`, next }]
+    : [];
+}

@@ -1,0 +1,42 @@
+/** The script of the operator's page. It fetches the overview regularly and shows it. It changes nothing. */
+
+import { element, verdict } from '#platform/look';
+import type { Overview } from '#protocol/publishing';
+import { expiryCard, statusParts } from './cards.ts';
+import { makePlots } from './plots.ts';
+
+const EVERY_MS = 15_000;
+
+const byId = (id: string): HTMLElement => document.getElementById(id) as HTMLElement;
+const { cards, draw } = makePlots();
+let overview: Overview | undefined;
+
+function show(): void {
+  if (overview === undefined) return;
+  byId('subtitle').textContent =
+    `${overview.namespace}, fleet ${overview.fleet.slice(0, 8)}, at ${new Date(overview.takenMs).toLocaleTimeString()}`;
+  byId('now').replaceChildren(...statusParts(overview, Date.now()));
+  byId('endings').replaceChildren(expiryCard(overview, Date.now()));
+  byId('plots').hidden = false;
+  draw(overview.samples);
+}
+
+async function refresh(): Promise<void> {
+  try {
+    const response = await fetch('overview.json');
+    if (response.ok) overview = (await response.json()) as Overview;
+  } catch {
+    // The page keeps the last overview, and says how old it is.
+    if (overview === undefined) {
+      const words = 'Nothing answers. Check that "holdfast operator page" still runs.';
+      byId('now').replaceChildren(verdict('warn', 'No current data', element('p', {}, words)));
+    }
+  }
+  show();
+}
+
+byId('plots').append(...cards);
+matchMedia('(prefers-color-scheme: dark)').addEventListener('change', show);
+window.addEventListener('resize', show);
+setInterval(() => void refresh(), EVERY_MS);
+void refresh();

@@ -1,0 +1,152 @@
+/**
+ * Plots the numbers of the last day, in steps of ten minutes. uPlot draws on a canvas, in the page's own
+ * colours.
+ */
+import uPlot from 'uplot';
+import { element } from '#platform/look';
+import type { Sample } from '#protocol/publishing';
+
+type Key = Exclude<keyof Sample, 'atMs'>;
+
+interface Line {
+  readonly key: Key;
+  readonly label: string;
+  /** A custom property of skeleton.ts. */
+  readonly colour: string;
+  readonly dash?: number[];
+}
+
+const PLOTS: readonly { readonly title: string; readonly lines: readonly Line[] }[] = [
+  {
+    title: 'Guesses',
+    lines: [
+      { key: 'guesses', label: 'guesses', colour: '--plot-blue' },
+      { key: 'successes', label: 'right', colour: '--plot-orange', dash: [6, 3] },
+    ],
+  },
+  {
+    title: 'Lock-outs and refusals',
+    lines: [
+      { key: 'locked', label: 'lock-outs', colour: '--plot-red' },
+      { key: 'refused', label: 'refused requests', colour: '--plot-teal', dash: [6, 3] },
+    ],
+  },
+  { title: 'Waiting calls', lines: [{ key: 'waiting', label: 'waiting', colour: '--plot-purple' }] },
+];
+
+const HEIGHT = 180;
+const HOUR_SECONDS = 3600;
+/** The time between two samples. */
+const STEP_SECONDS = 600;
+
+/**
+ * @returns a card for each plot, and `draw`. Call `draw` when the cards are in the page, and again when size
+ *   or colours change.
+ */
+export function makePlots(): {
+  readonly cards: readonly HTMLElement[];
+  readonly draw: (samples: readonly Sample[]) => void;
+} {
+  const containers = PLOTS.map(({ title }) => ({
+    title,
+    place: element('div', { class: 'plot' }),
+    words: element('p', { class: 'muted small' }),
+  }));
+  const cards = containers.map(({ title, place: container, words }) =>
+    element('section', { class: 'card' }, element('h2', {}, title), container, words),
+  );
+  let plots: readonly uPlot[] = [];
+  const draw = (samples: readonly Sample[]): void => {
+    for (const plot of plots) plot.destroy();
+    plots = containers.map(({ place: container, words }, i) => {
+      const lines = PLOTS[i]?.lines ?? [];
+      words.textContent = `Last hour: ${lines.map((line) => lastHour(line, samples)).join(', ')}.`;
+      return plotOf(lines, samples, container);
+    });
+  };
+  return { cards, draw };
+}
+
+/** Describes a plot for people who cannot see it. */
+function lastHour({ key, label }: Line, samples: readonly Sample[]): string {
+  const numbers = samples.slice(-6).map((one) => one[key]);
+  return key === 'waiting'
+    ? `at most ${Math.max(0, ...numbers)} ${label}`
+    : `${numbers.reduce((sum, one) => sum + one, 0)} ${label}`;
+}
+
+/** As the operator's browser writes them. Minutes are shown only if the ticks need them. */
+function timesOf(ticks: readonly number[], stepSeconds: number): string[] {
+  const format = { hour: 'numeric', minute: stepSeconds < HOUR_SECONDS ? '2-digit' : undefined } as const;
+  return ticks.map((seconds) => new Date(seconds * 1000).toLocaleTimeString(undefined, format));
+}
+
+/** From the first sample to the last. A single one stands in the middle. */
+function timeRange(samples: readonly Sample[]): [number, number] {
+  const [first, last] = [samples[0], samples.at(-1)].map((one) => (one?.atMs ?? Date.now()) / 1000) as [
+    number,
+    number,
+  ];
+  return first < last ? [first, last] : [last - STEP_SECONDS, last + STEP_SECONDS];
+}
+
+function plotOf(lines: readonly Line[], samples: readonly Sample[], container: HTMLElement): uPlot {
+  const colour = (name: string) => getComputedStyle(probe(name, container)).color;
+  const axis = {
+    stroke: colour('--muted'),
+    grid: { stroke: colour('--line'), width: 1 },
+    ticks: { show: false },
+    font: '12px system-ui',
+  };
+  const data = [
+    samples.map(({ atMs }) => atMs / 1000),
+    ...lines.map(({ key }) => samples.map((one) => one[key])),
+  ] as uPlot.AlignedData;
+  return new uPlot(
+    {
+      width: container.clientWidth,
+      height: HEIGHT,
+      cursor: { show: false },
+      legend: { live: false },
+      // Room for the last time on the axis.
+      padding: [8, 28, 0, 0],
+      scales: {
+        x: { range: timeRange(samples) },
+        y: { range: (_, __, max) => [0, Math.max(4, max * 1.1)] },
+      },
+      axes: [
+        {
+          ...axis,
+          space: 64,
+          incrs: [1, 2, 3, 6, 12, 18, 36, 72].map((steps) => steps * STEP_SECONDS),
+          values: (_, ticks, __, ___, step) => timesOf(ticks, step),
+        },
+        { ...axis, size: 44, incrs: [1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000] },
+      ],
+      series: [
+        {},
+        ...lines.map(({ label, colour: name, dash }) => ({
+          label,
+          stroke: colour(name),
+          width: 2,
+          ...(dash && { dash }),
+          points: { show: samples.length < 6 },
+        })),
+      ],
+    },
+    data,
+    container,
+  );
+}
+
+/**
+ * Computes a colour with an element, because a canvas supports neither custom properties nor light-dark().
+ */
+function probe(name: string, container: HTMLElement): HTMLElement {
+  const made =
+    container.querySelector<HTMLElement>(`[data-colour="${name}"]`) ??
+    element('span', { 'data-colour': name, hidden: '' });
+  made.style.color = `var(${name})`;
+  container.append(made);
+  return made;
+}

@@ -1,0 +1,7 @@
+/** Curve arithmetic and signatures through OpenSSL, where JavaScript is too slow. */
+
+export { compress, GENERATOR, uncompress } from '../openssl/curve.ts';
+export { verifyMlDsa44 } from '../openssl/ml-dsa.ts';
+export { multiplyWithOpenSsl } from '../openssl/multiply.ts';
+export { fastIsProven } from '../openssl/proven.ts';
+export { fastVerify } from '../openssl/verify.ts';

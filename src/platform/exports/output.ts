@@ -1,0 +1,19 @@
+/** What commands print, and how they end. */
+export type { Commands } from '../terminal/command-list.ts';
+export { BUILD_ADDONS, NO_PKCS11JS, plain, plainLine, plainPath } from '../terminal/error-codes.ts';
+export {
+  type Cell,
+  type Colour,
+  EXIT,
+  EXIT_CODES,
+  exitCodeOf,
+  jsonOf,
+  print,
+  printError,
+  printJson,
+  printStyled,
+  printTable,
+  progressLine,
+  say,
+  stderrLogger,
+} from '../terminal/report.ts';

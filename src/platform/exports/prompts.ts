@@ -1,0 +1,18 @@
+/** Asking people at a terminal, and showing progress. */
+
+export { seconds } from '../terminal/arguments.ts';
+export {
+  beginWaiting,
+  endWaiting,
+  Stopped,
+  stoppable,
+  tellWaiting,
+  whileAsking,
+} from '../terminal/progress.ts';
+export {
+  askFor,
+  askForNew,
+  confirmed,
+  type NewSecretPrompt,
+  type Prompt,
+} from '../terminal/secret-prompt.ts';

@@ -1,0 +1,21 @@
+/** HTTPS listeners with their limits, logs and metrics. */
+export { type LogOutput, openLogOutput } from '../files/log-output.ts';
+export {
+  type KnownClientsOptions,
+  requireClientKey,
+  serveKnownClients,
+  spkiDigest,
+} from '../http/client-certificates.ts';
+export { createApp, type HttpsServerOptions, limitRate, serveHttps } from '../http/https-server.ts';
+export { type Answer, HEALTH_PAGE, metricsPage, processRegistry, servePages } from '../http/metrics.ts';
+export { requestId, withRequestId, withTraceparent } from '../http/request-id.ts';
+export {
+  type Diagnostics,
+  errorHandler,
+  errorResponse,
+  isJson,
+  jsonBody,
+  notFoundHandler,
+  textBody,
+} from '../http/responses.ts';
+export { tokenBucket } from '../http/token-bucket.ts';

@@ -1,0 +1,41 @@
+/** Files, configuration, certificates and timers. */
+
+export { type Certificates, readAuthorities, readCertificates } from '../certificates.ts';
+export { Closers } from '../closers.ts';
+export { type FetchDocument, fetchTrusting } from '../fetch-trusting.ts';
+export { Files, sync, writeAtomically } from '../files/atomic-write.ts';
+export {
+  count,
+  daemonKeys,
+  documented,
+  ms,
+  port,
+  proxies,
+  readConfiguration,
+  readConfiguredFile,
+  word,
+} from '../files/configuration.ts';
+export { readBytes, readJson, readJsonLine, readSecret, readText } from '../files/input.ts';
+export {
+  isObject,
+  type Json,
+  type Listening,
+  type Path,
+  type Refuse,
+  type Translated,
+  translating,
+  type WithProxyCount,
+  withProxyCount,
+} from '../files/old-keys.ts';
+export { requireSafeNode } from '../files/runtime.ts';
+export { requireWritableFolder } from '../files/writable.ts';
+export {
+  CHAIN_HEADER,
+  type SignedHttpMessage,
+  type Signer,
+  signedHeaders,
+  signerOf,
+} from '../http/message-signatures.ts';
+export { type Loop, startLoop } from '../loop.ts';
+export { systemTimer, type Timer, withTimeout } from '../timers.ts';
+export { keyObject, NO_END_MS, spkiOf, writeCertificate } from '../x509.ts';

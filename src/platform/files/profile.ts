@@ -1,0 +1,91 @@
+/** profile.json, in which an operator names a fleet for devices (docs/reference/profile.md). */
+import { existsSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { fail, parseJsonFile } from '#protocol/base';
+import * as v from '#protocol/schema';
+import { readText } from './input.ts';
+
+/** An OpenID provider (docs/integrate/login.md). */
+const openId = v.strictObject({
+  issuer: v.url(),
+  clientId: v.pipe(v.string(), v.minLength(1)),
+  scope: v.optional(v.string(), 'openid offline_access'),
+  exchange: v.exactOptional(v.url()),
+  audience: v.exactOptional(v.nonEmptyText()),
+  subjectClaim: v.exactOptional(v.nonEmptyText()),
+  clientSecret: v.exactOptional(v.nonEmptyText()),
+  caFile: v.exactOptional(v.string()),
+});
+
+const commonFields = {
+  /**
+   * A certification authority for the nodes' web addresses that the system does not know. For development.
+   */
+  caFile: v.exactOptional(v.string()),
+  /** What issues passes: an account service that answers at `/login`, or an OpenID provider. */
+  accounts: v.union([v.url(), openId]),
+  /** The address of the web client, which adds and uses passkeys. */
+  webClient: v.exactOptional(v.pipe(v.url(), v.regex(/^https?:/i))),
+  /** For apps that connect with the same file (client/front/profile.ts). */
+  passkeyOrigins: v.exactOptional(v.array(v.string())),
+  tenant: v.pipe(v.string(), v.minLength(1), v.maxLength(64)),
+  /** Accepts tokens that protect nothing. */
+  allowSimulated: v.boolean(),
+};
+/** With a pinned entry, whoever provides it decides which fleet this device trusts. */
+const pinned = v.strictObject({ entryFile: v.string(), ...commonFields });
+/** Fleet keys over the air (docs/spec/transparency.md). The device trusts what verifies under this root. */
+const overTheAir = v.strictObject({
+  /** root.json, of any version. */
+  rootFile: v.string(),
+  /** Nodes to ask first. Later the nodes of the last verified entry are asked too. */
+  urls: v.pipe(v.array(v.pipe(v.url(), v.regex(/^https:/i))), v.minLength(1), v.maxLength(64)),
+  /**
+   * How many third parties must have cosigned the log. Default one. With none, operator and witness together
+   * could publish keys that nobody else sees.
+   */
+  thirdParties: v.exactOptional(v.int(0, 32)),
+  ...commonFields,
+});
+/** Chooses the form by a member, so that an error can name what is wrong with that form. */
+const isPinned = (value: unknown): boolean => Object.hasOwn(value ?? {}, 'entryFile');
+
+/** The profile with more members, as a device stores it. */
+export function profileWith<T extends Record<string, v.Schema>>(more: T) {
+  return v.lazy((value) =>
+    isPinned(value)
+      ? v.strictObject({ ...pinned.entries, ...more })
+      : v.strictObject({ ...overTheAir.entries, ...more }),
+  );
+}
+
+export const publishedSchema = profileWith({});
+export type PublishedProfile = v.Output<typeof publishedSchema>;
+
+/** @throws `configuration` */
+export function parseAs<T>(schema: v.Schema<T>, text: string, file: string): T {
+  const value = parseJsonFile(text, file);
+  const read = v.examine(schema, value);
+  return read.success
+    ? read.output
+    : fail('configuration', `${file}: ${v.describeIssue(read.issues[0], 'the file')}`);
+}
+
+export function parsePublishedProfile(text: string, file: string): PublishedProfile {
+  return parseAs(publishedSchema, text, file);
+}
+
+/**
+ * Makes the names of files beside the profile absolute: later commands run in other folders.
+ * @throws `configuration`
+ */
+export async function readPublishedProfile(file: string): Promise<PublishedProfile> {
+  const located = <T extends object>(part: T): T => {
+    const names = Object.entries(part).filter(([key]) => key.endsWith('File'));
+    const paths = names.map(([key, name]) => [key, resolve(dirname(file), name)] as const);
+    return { ...part, ...Object.fromEntries(paths.filter(([, path]) => existsSync(path))) };
+  };
+  const profile = located(parsePublishedProfile(readText(file), file));
+  const { accounts } = profile;
+  return typeof accounts === 'string' ? profile : { ...profile, accounts: located(accounts) };
+}

@@ -1,0 +1,161 @@
+/** Prints results on stdout and everything else on stderr, with colours only on a terminal. */
+import { styleText } from 'node:util';
+import { type Code, codes, type Evidence, escapeInvisibleJson, type HoldfastError } from '#protocol/base';
+import { coded, plain, plainLine } from './error-codes.ts';
+import { detailsOf, nextStep } from './error-text.ts';
+
+export const EXIT = {
+  ok: 0,
+  failure: 1,
+  usage: 2,
+  wrongPasscode: 3,
+  locked: 4,
+  noQuorum: 5,
+  waiting: 6,
+  pinRefused: 7,
+  tooSoon: 8,
+  incomplete: 9,
+  keyAtRisk: 10,
+} as const;
+
+export const EXIT_CODES = `Exit codes:
+  0  done
+  1  failed: the message names what to do next
+  2  wrong usage
+  3  the passcode (or recovery code) is wrong
+  4  locked: all guesses are used up
+  5  too few nodes answered: try again later, nothing is lost
+  6  announced: it takes effect after a waiting time, unless the owner objects
+  7  the token refused its PIN: a service manager must not try it again
+  8  too soon after wrong guesses or many requests: the message says how long to wait
+  9  incomplete: a backup or restore is done, except for what the command lists
+ 10  the backup is made, but its key is at risk: the warning says what to do`;
+
+const exits: Partial<Readonly<Record<Code, number>>> = {
+  'wrong-passcode': EXIT.wrongPasscode,
+  locked: EXIT.locked,
+  'no-quorum': EXIT.noQuorum,
+  overloaded: EXIT.noQuorum,
+  quarantined: EXIT.noQuorum,
+  'cooling-off': EXIT.waiting,
+  'pin-refused': EXIT.pinRefused,
+  'rate-limited': EXIT.tooSoon,
+};
+
+export function exitCodeOf(error: unknown): number {
+  return exits[coded(error).code] ?? EXIT.failure;
+}
+
+/**
+ * Formats `error: CODE: what happened (details)`, and the next step if the message does not give it. For a
+ * bug of this program it adds the stack trace.
+ */
+function describeError(error: HoldfastError): string {
+  const { code, message, cause } = error;
+  const [details, next] = [describeEvidence(detailsOf(error)), nextStep(code)];
+  const where =
+    code === 'alarm' && cause instanceof Error
+      ? `\n${(cause.stack ?? '').split('\n').slice(1).join('\n')}`
+      : '';
+  return plain(
+    `error: ${code}: ${message}${details && ` (${details})`}${next && `\n  next: ${next}`}${where}`,
+  );
+}
+
+function describeEvidence(evidence: Evidence): string {
+  return Object.entries(evidence)
+    .map(([name, value]) => plainLine(`${name}: ${value}`))
+    .join(', ');
+}
+
+/** @param json print one object with code, message, evidence and next step */
+export function printError(error: unknown, json: boolean): void {
+  const holdfastError = coded(error);
+  const { code, message, evidence } = holdfastError;
+  if (json)
+    return say(
+      escapeInvisibleJson(JSON.stringify({ error: { code, message, evidence, next: codes[code].next } })),
+    );
+  clearLine();
+  process.stderr.write(`${styleText('red', describeError(holdfastError), { stream: process.stderr })}\n`);
+}
+
+export function say(text: string): void {
+  clearLine();
+  process.stderr.write(`${plain(text)}\n`);
+}
+
+/** Returns a logger that prints what a long wait reports. It prints each message once. */
+export function stderrLogger(): Readonly<Record<'info' | 'warn', (fields: object, words: string) => void>> {
+  const printed = new Set<string>();
+  const once = ({ evidence, ...fields }: { readonly evidence?: object }, words: string): void => {
+    const text = `${words} (${describeEvidence({ ...fields, ...evidence } as Evidence)})`;
+    if (!printed.has(text)) say(text);
+    printed.add(text);
+  };
+  return { info: once, warn: once };
+}
+
+/**
+ * Escapes what a terminal would obey or hide, because results quote the names that people and servers chose.
+ */
+export function print(text: string): void {
+  printStyled(text.split('\t').map(plain).join('\t'));
+}
+
+/** Prints text with colours. The caller has escaped its words. */
+export function printStyled(text: string): void {
+  clearLine();
+  process.stdout.write(`${text}\n`);
+}
+
+export function printJson(value: unknown): void {
+  print(escapeInvisibleJson(jsonOf(value)));
+}
+
+export function jsonOf(value: unknown): string {
+  return JSON.stringify(value, (_, one: unknown) => (typeof one === 'bigint' ? `${one}` : one), 2);
+}
+
+export type Colour = 'green' | 'yellow' | 'red';
+
+/** A cell of a table. The colour only repeats the text, so readers who cannot see it lose nothing. */
+export interface Cell {
+  readonly text: string;
+  readonly colour?: Colour;
+}
+
+export function printTable(headings: readonly string[], cells: readonly (readonly Cell[])[]): void {
+  const rows = cells.map((row) => row.map((cell) => ({ ...cell, text: plainLine(cell.text) })));
+  const widths = headings.map((heading, i) =>
+    Math.max(heading.length, ...rows.map((row) => row[i]?.text.length ?? 0)),
+  );
+  const line = (row: readonly Cell[]): string =>
+    row
+      .map(({ text, colour }, i) => {
+        const padded = text.padEnd(widths[i] ?? 0);
+        return colour === undefined ? padded : styleText(colour, padded, { stream: process.stdout });
+      })
+      .join('  ')
+      .trimEnd();
+  print(line(headings.map((text) => ({ text }))));
+  for (const row of rows) printStyled(line(row));
+}
+
+const COLUMNS = 80;
+let isLineShown = false;
+
+/**
+ * Shows one line on a terminal and overwrites it at the next call. Any other output clears it. Prints nothing
+ * if stderr is not a terminal.
+ */
+export function progressLine(text: string): void {
+  if (!process.stderr.isTTY || (text === '' && !isLineShown)) return;
+  // Some terminals report zero columns.
+  process.stderr.write(`\r\x1b[K${plainLine(text).slice(0, (process.stderr.columns || COLUMNS) - 1)}`);
+  isLineShown = text !== '';
+}
+
+function clearLine(): void {
+  progressLine('');
+}

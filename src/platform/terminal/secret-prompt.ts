@@ -1,0 +1,216 @@
+/**
+ * Asks a person for a secret: typed on the terminal without echo, or read from a file descriptor. Never takes
+ * it from an argument or the environment, which other processes of the machine can read.
+ */
+import { closeSync, openSync } from 'node:fs';
+import { createInterface } from 'node:readline';
+import { Writable } from 'node:stream';
+import { isatty, ReadStream } from 'node:tty';
+import { fail, HoldfastError, secretLines } from '#protocol/base';
+import { readBytes, SECRET_BYTES_MAX } from '../files/input.ts';
+import { plain } from './error-codes.ts';
+import { Stopped, whileAsking } from './progress.ts';
+import { say } from './report.ts';
+
+/** Asks the person for a secret, when it is needed. */
+export interface Prompt {
+  (): Promise<string>;
+  /**
+   * Asks for the bytes as they came, before invisible marks are removed. A passcode of an earlier release may
+   * need them.
+   */
+  readonly raw?: () => Promise<Uint8Array>;
+}
+
+/**
+ * Asks the person for a new secret.
+ * @param check throws the reason if the secret is not acceptable, so that the person can be asked again at
+ *   once
+ */
+export type NewSecretPrompt = (check: (typed: string) => Promise<unknown>) => Promise<string>;
+
+const TRIES_MAX = 3;
+const NOTHING_TYPED = new HoldfastError('malformed', 'nothing was typed: nothing was done');
+
+const RULES = `Choose a passcode: at least 6 digits or 8 characters, and no date, sequence or common word.
+Ten wrong guesses lock it for good, and nobody can reset it. If you forget it, you lose your backups,
+unless you also have a recovery code (holdfast recovery-code generate) or a passkey.`;
+
+/**
+ * The letters and digits of the secrets that have a fixed length, by option. Mail and editors wrap such long
+ * lines.
+ */
+const LENGTHS: Readonly<Record<string, number>> = {
+  '--recovery-code-fd': 30,
+  '--key64-fd': 64,
+  '--key-fd': 64,
+};
+const AGE_IDENTITY_LENGTH = 73;
+
+/** Whether the text is only the beginning of the secret of this option. */
+function isPartial(text: string, option: string): boolean {
+  const length = LENGTHS[option];
+  return (
+    length !== undefined &&
+    text.replace(/[^\p{L}\p{N}]/gu, '').length < (/^\s*age-/i.test(text) ? AGE_IDENTITY_LENGTH : length)
+  );
+}
+
+/** Returns the first line that is not blank, and the following ones if it was wrapped. */
+function secretIn(bytes: Uint8Array, what: string, option: string): string {
+  const isCode = option in LENGTHS;
+  const name = `the ${what.replace(/^New /, '').replace(/^[A-Z](?=[a-z])/, (letter) => letter.toLowerCase())}`;
+  const lines = secretLines(bytes, name, { orLatin1: isCode });
+  // A file of age identities has comments.
+  const [first = '', ...rest] = isCode ? lines.filter((line) => !line.startsWith('#')) : lines;
+  return rest.reduce((text, line) => (isPartial(text, option) ? text.trim() + line.trim() : text), first);
+}
+
+function readDescriptor(fd: number, option: string): Buffer {
+  const bytes = readBytes(fd, { key: option, bytesMax: SECRET_BYTES_MAX });
+  return bytes.length > 0 ? bytes : fail('malformed', `${option}: file descriptor ${fd} is empty`);
+}
+
+/**
+ * A descriptor that is the terminal would show the secret, and wait for the end of the input without a
+ * prompt.
+ */
+const isPiped = (fd: number | undefined): fd is number => fd !== undefined && !isatty(fd);
+
+/**
+ * Returns a function that asks for an existing secret.
+ * @param what name of the secret in the prompt, such as "Passcode"
+ * @param fd file descriptor from an option
+ * @param option name of that option
+ */
+export function askFor(what: string, fd: number | undefined, option: string): Prompt {
+  const raw = async (): Promise<Uint8Array> =>
+    isPiped(fd)
+      ? readDescriptor(fd, option)
+      : withTerminal(fd, option, (input) => askHidden(input, `${plain(what)}: `, option));
+  return Object.assign(async () => secretIn(await raw(), what, option), { raw });
+}
+
+/**
+ * Returns a function that asks for a new passcode: on a terminal twice. It checks the passcode at once and
+ * asks again if it is refused, so that a typing error does not lose the work done so far.
+ */
+export function askForNew(what: string, fd: number | undefined, option: string): NewSecretPrompt {
+  return async (check) => {
+    if (isPiped(fd)) return secretIn(readDescriptor(fd, option), what, option);
+    return withTerminal(fd, option, async (input) => {
+      const ask = async (prompt: string) => secretIn(await askHidden(input, prompt, option), what, option);
+      say(RULES);
+      for (let tries = 1; ; tries += 1) {
+        try {
+          const first = await ask(`${what}: `);
+          await check(first);
+          return (await ask('Again: ')).normalize() === first.normalize()
+            ? first
+            : fail('malformed', 'the two passcodes differ');
+        } catch (error) {
+          if (tries === TRIES_MAX || !(error instanceof HoldfastError) || error === NOTHING_TYPED)
+            throw error;
+          say(error.message);
+        }
+      }
+    });
+  };
+}
+
+/**
+ * Opens the terminal itself, so that the standard input can be something else (`holdfast key | age -d -i -`).
+ */
+function withTerminal<T>(
+  given: number | undefined,
+  option: string,
+  work: (input: ReadStream) => Promise<T>,
+): Promise<T> {
+  return whileAsking(async () => {
+    if (!given && process.stdin.isTTY) return work(process.stdin);
+    const input = openTerminal(given ? `/dev/fd/${given}` : '/dev/tty', option);
+    try {
+      return await work(input);
+    } finally {
+      input.destroy();
+    }
+  });
+}
+
+function openTerminal(path: string, option: string): ReadStream {
+  let fd: number;
+  try {
+    fd = openSync(path, 'r');
+  } catch {
+    return fail('configuration', `there is no terminal to ask at: give ${option}`);
+  }
+  try {
+    return new ReadStream(fd);
+  } catch {
+    closeSync(fd);
+    return fail('configuration', `the terminal cannot be used: give ${option}`);
+  }
+}
+
+/** The lines of one paste arrive within this time. */
+const PASTE_MS = 100;
+
+/** @throws `Stopped` after Ctrl-C */
+function askHidden(input: ReadStream, prompt: string, option: string): Promise<Uint8Array> {
+  const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
+  const lines = createInterface({ input, output: nowhere, terminal: true, historySize: 0 });
+  // The terminal stops echoing only now: print the prompt after that.
+  process.stderr.write(prompt);
+  let typed = '';
+  let ending: Error | undefined = NOTHING_TYPED;
+  let pause: NodeJS.Timeout | undefined;
+  const end = (error?: Error): void => {
+    ending = error;
+    lines.close();
+  };
+  const endUnlessPasting = (): void => {
+    if (lines.line !== '') return;
+    if (typed.trim() === '') process.stderr.write(`\n${prompt}`);
+    else end();
+  };
+  return new Promise((resolve, reject) => {
+    lines.on('line', (line) => {
+      typed += `${line}\n`;
+      clearTimeout(pause);
+      // The rest of a wrapped paste must not go to the shell.
+      if (typed.trim() === '' || isPartial(typed, option)) pause = setTimeout(endUnlessPasting, PASTE_MS);
+      else end();
+    });
+    lines.once('SIGINT', () => end(new Stopped('SIGINT')));
+    lines.once('close', () => {
+      clearTimeout(pause);
+      say('');
+      if (ending === undefined) resolve(Buffer.from(typed.replace(/^\s*\n/, '')));
+      else reject(ending);
+    });
+  });
+}
+
+/**
+ * Asks a yes-or-no question.
+ * @returns undefined if there is no terminal to ask at
+ * @throws `Stopped` after Ctrl-C
+ */
+export async function confirmed(question: string): Promise<boolean | undefined> {
+  if (!process.stdin.isTTY || !process.stderr.isTTY) return undefined;
+  return whileAsking(async () => {
+    const lines = createInterface({ input: process.stdin, output: process.stderr });
+    try {
+      return await new Promise<boolean>((resolve, reject) => {
+        lines.once('SIGINT', () => {
+          say('');
+          reject(new Stopped('SIGINT'));
+        });
+        lines.once('close', () => resolve(false));
+        lines.question(`${plain(question)} [y/N] `, (answer) => resolve(/^y(es)?$/i.test(answer.trim())));
+      });
+    } finally {
+      lines.close();
+    }
+  });
+}

@@ -1,0 +1,123 @@
+/**
+ * The succession file of a member: all that its tokens have certified. Each ceremony that makes a spare adds
+ * a step. The file holds no secret and is the same for the token in force and for its spare, because a token
+ * finds its own incarnation by its identity key (docs/spec/formats.md, "Succession file").
+ */
+import { concatBytes, equalBytes, type Id } from '../base/bytes.ts';
+import { fail } from '../base/errors.ts';
+import * as v from '../base/schema.ts';
+import { decodeText, encodeJson } from '../codec/json.ts';
+import { binary, id, signedStatement } from '../codec/values.ts';
+import { tokenKind } from '../fleet/entry-fields.ts';
+import { type Fleet, nodeOf } from '../fleet/fleet.ts';
+import { verifyNodeStatement } from '../quorum/certificate.ts';
+import type { Spare } from '../quorum/spares.ts';
+import { followChain, INCARNATION_MAX } from '../statements/chain.ts';
+import type { Verify } from '../statements/signed.ts';
+
+/** Step k is what incarnation k signed about incarnation k+1. */
+const step = v.strictObject({
+  /** `node/spare`. */
+  spare: signedStatement,
+  /** The signature over `node/successor`. */
+  link: binary(64),
+  /** The same link as an X.509 certificate in PEM, for the TLS of peers. */
+  certificate: v.text(2048),
+  /** What the ceremony recorded about the spare's token. */
+  token: tokenKind,
+});
+
+const TYPE = 'holdfast/succession/v1';
+const file = v.strictObject({
+  type: v.literal(TYPE),
+  fleet: id,
+  node: id,
+  steps: v.list(step, 1, INCARNATION_MAX),
+});
+
+export type SuccessionStep = v.Output<typeof step>;
+
+/** One token of a member. */
+export interface Incarnation {
+  readonly incarnation: number;
+  readonly identityKey: Uint8Array;
+  readonly sealingKey: Uint8Array;
+  /** Goes with its statements. Undefined for incarnation 0. */
+  readonly chain: Uint8Array | undefined;
+  /** What follows its TLS certificate, in PEM. */
+  readonly certificates: readonly string[];
+  /** Undefined for incarnation 0, which the entry describes. */
+  readonly token: SuccessionStep['token'] | undefined;
+  /** Its own `node/spare`. Undefined for the last incarnation. */
+  readonly spare: Spare | undefined;
+}
+
+export interface Succession {
+  readonly fleet: Fleet;
+  readonly node: Id;
+  readonly steps: readonly SuccessionStep[];
+  /** One more than `steps`. */
+  readonly incarnations: readonly Incarnation[];
+}
+
+/** A node looks for this file in the folder of its `entryFile`. @param name the node's name in the entry */
+export const successionFileName = (name: string): string => `${name}.succession.json`;
+
+/**
+ * Verifies all statements and links. Without steps, it gives the succession of a member that has no spare.
+ * @throws `not-signed`, `malformed`, `wrong-fleet`
+ */
+export function verifySuccession(
+  fleet: Fleet,
+  node: Id,
+  steps: readonly SuccessionStep[],
+  verify: Verify,
+): Succession {
+  const member = nodeOf(fleet, node) ?? fail('wrong-fleet', 'the succession is of no node of this fleet');
+  const { identityKey, sealingKey } = member;
+  const incarnations: Incarnation[] = [];
+  let last: Incarnation = {
+    ...{ incarnation: 0, identityKey, sealingKey, certificates: [] },
+    ...{ chain: undefined, token: undefined, spare: undefined },
+  };
+  for (const { spare: signed, link, certificate, token } of steps) {
+    const spare = verifyNodeStatement('node/spare', signed, fleet, verify);
+    const { incarnation } = last;
+    const isOfLast =
+      spare.signer === node &&
+      equalBytes(followChain(fleet, member, signed.chain, verify), last.identityKey) &&
+      spare.incarnation === incarnation &&
+      equalBytes(spare.sealingKey, last.sealingKey);
+    if (!isOfLast) fail('not-signed', 'a step of the succession is of another token', { incarnation });
+    incarnations.push({ ...last, spare: { ...spare, signed } });
+    const chain = concatBytes(last.chain ?? new Uint8Array(), spare.spareIdentityKey, link);
+    last = {
+      incarnation: incarnation + 1,
+      identityKey: followChain(fleet, member, chain, verify),
+      sealingKey: spare.spareSealingKey,
+      chain,
+      certificates: [certificate, ...last.certificates],
+      token,
+      spare: undefined,
+    };
+  }
+  return { fleet, node, steps, incarnations: [...incarnations, last] };
+}
+
+/** @throws as `verifySuccession` */
+export function parseSuccession(text: string, fleets: readonly Fleet[], verify: Verify): Succession {
+  const read = decodeText(file, text, 'the succession file');
+  const fleet =
+    fleets.find((one) => one.id === read.fleet) ??
+    fail('wrong-fleet', 'the succession file belongs to a fleet that the entry does not name');
+  return verifySuccession(fleet, read.node, read.steps, verify);
+}
+
+export function encodeSuccession({ fleet, node, steps }: Succession): string {
+  const json = encodeJson(file, { type: TYPE, fleet: fleet.id, node, steps: [...steps] });
+  return `${JSON.stringify(json, undefined, 2)}\n`;
+}
+
+export function incarnationWith(succession: Succession, identityKey: Uint8Array): Incarnation | undefined {
+  return succession.incarnations.find((one) => equalBytes(one.identityKey, identityKey));
+}

@@ -1,0 +1,46 @@
+/** Bytes, errors, secrets, clocks and text: the basic types of every package. */
+
+export { fromBase64, toBase64 } from '../base/base64.ts';
+export {
+  concatBytes,
+  equalBytes,
+  fromBase64url,
+  fromUtf8,
+  type Id,
+  idFromBytes,
+  idToBytes,
+  isId,
+  NO_ID,
+  startsWith,
+  toBase64url,
+  toHex,
+  toId,
+  utf8,
+} from '../base/bytes.ts';
+export { alarm, assert, type Code, codes, type Evidence, fail, HoldfastError } from '../base/errors.ts';
+export { readAtMost, whyFetchFailed } from '../base/fetch.ts';
+export { LruCache } from '../base/lru-cache.ts';
+export {
+  type Clock,
+  describeClock,
+  isoSeconds,
+  type Random,
+  systemClock,
+  systemRandom,
+} from '../base/ports.ts';
+export { EXPIRIES, REMEDIES, remedyFor, type Trouble, troubleName } from '../base/remedies.ts';
+export { Secret } from '../base/secret.ts';
+export {
+  asConfiguration,
+  type Decoding,
+  decodeText,
+  FILE_BYTES_MAX,
+  nonBlankLines,
+  refuseSize,
+  refuseUnreadable,
+  secretLines,
+  withoutInvisible,
+} from '../base/text/decode.ts';
+export { escapeInvisible, escapeInvisibleJson } from '../base/text/escape.ts';
+export { jsonLineOf, parseJsonFile, parseJsonText } from '../base/text/json.ts';
+export { capitalised, sentence } from '../base/text/sentence.ts';

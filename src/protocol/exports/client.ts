@@ -1,0 +1,63 @@
+/** A device's side of the protocol: secrets, dealing shares, and the machines that deposit and recover. */
+
+export { homeOf } from '../fleet/home.ts';
+export { blind, evaluate, finalize, reblind } from '../oprf/oprf.ts';
+export { combineElements, type PartialEvaluation } from '../oprf/sharing.ts';
+export { verifiedStatements } from '../quorum/client/calls.ts';
+export { type Announced, cancel, type Objected, type Objector } from '../quorum/client/cancel.ts';
+export { type Authority, type Deposited, deposit, type Permission } from '../quorum/client/deposit.ts';
+export {
+  type Answer,
+  type Call,
+  type CallResult,
+  type Client,
+  type ClientEffect,
+  type ClientMachine,
+  type Feed,
+  type Memo,
+  type NewRegistration,
+  type Opened,
+  type OpenResult,
+  type Owner,
+  perform,
+} from '../quorum/client/effects.ts';
+export { type AccountEvents, fetchEvents, type SeenEvent } from '../quorum/client/events.ts';
+export { fetchGuessDelay } from '../quorum/client/guess-delay.ts';
+export { type MissingNodes, missingForLock } from '../quorum/client/missing-nodes.ts';
+export { fetchOwners } from '../quorum/client/owners.ts';
+export { fetchNonces, type RecoveredByPasskey, recoverWithAssertion } from '../quorum/client/passkey.ts';
+export { guessesLeft, type Recovered, recover } from '../quorum/client/recover.ts';
+export {
+  explainRefusals,
+  failWithCause,
+  mostCommonCause,
+  REQUEST_LIFETIME_SECONDS,
+  type Refusals,
+} from '../quorum/client/refusals.ts';
+export { pushActivation, pushConfirmation } from '../quorum/client/resend.ts';
+export {
+  credibleMax,
+  fetchProvenStatus,
+  fetchStatus,
+  isHidden,
+  nextNumber,
+  type SlotStatus,
+  type Status,
+} from '../quorum/client/status.ts';
+export { type DealtKey, deal, sealAll } from '../registration/deal.ts';
+export { copyForSpares } from '../registration/depositor-copies.ts';
+export {
+  type Argon2id,
+  HARDENED_BYTES,
+  harden,
+  portableArgon2id,
+  type WayInKeys,
+} from '../registration/hardening.ts';
+export { openKept, sealKept } from '../registration/kept-keys.ts';
+export { ownerScalar } from '../registration/owner-key.ts';
+export { choosePasscode, normalisePasscode } from '../registration/passcode.ts';
+export { passcodeInputs, passcodeSalt } from '../registration/passcode-encoding.ts';
+export { guessesNeeded } from '../registration/passcode-strength.ts';
+export { isSignedByPasskey, readPasskeyKey } from '../registration/passkey-signature.ts';
+export { canonicalCode, generateRecoveryCode, readRecoveryCode } from '../registration/recovery-code.ts';
+export { openSecret, sealSecret } from '../registration/secretbox.ts';

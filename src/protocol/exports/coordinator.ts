@@ -1,0 +1,8 @@
+/** How a node's server gathers votes for a client, and the description of its API. */
+
+export { openApi } from '../codec/openapi.ts';
+export { type AttemptOutcome, coordinateAttempt } from '../quorum/coordinator/attempt.ts';
+export { coordinateConfirm } from '../quorum/coordinator/confirm.ts';
+export { coordinateLock } from '../quorum/coordinator/lock.ts';
+export { eventsMatcher, type QuorumRequest, replyMatcher } from '../quorum/coordinator/match-reply.ts';
+export { coordinateStatus } from '../quorum/coordinator/status.ts';

@@ -1,0 +1,104 @@
+/** A node's side of the protocol: its records, and the rules by which it votes. */
+
+export {
+  CHANGES_MAX,
+  PEER_BODY_BYTES_MAX,
+  PEER_REPLY_BYTES_MAX,
+  type PeerOperation,
+  type PeerRequest,
+  peerOperations,
+  summary,
+} from '../codec/peer-api.ts';
+export {
+  type Arrival,
+  type CoordinatorEffect,
+  type CoordinatorMachine,
+  gather,
+  type Replies,
+  type Timeouts,
+} from '../quorum/coordinator/gather.ts';
+export { answersToRejoin, rejoin } from '../quorum/coordinator/rejoin.ts';
+export {
+  type Effect,
+  type EffectKind,
+  type Machine,
+  type Membership,
+  perform,
+  type ResultOf,
+  type SlotState,
+} from '../quorum/effects.ts';
+export { accountSlots } from '../quorum/member/authority.ts';
+export { cancel } from '../quorum/member/cancel.ts';
+export { learn } from '../quorum/member/catch-up.ts';
+export { passedMs, SAVE_PROGRESS_MS, startWaiting, withProgress } from '../quorum/member/cooling-off.ts';
+export { keepOwnCopy } from '../quorum/member/copy.ts';
+export { handleRequest, type StatementRequest } from '../quorum/member/handler.ts';
+export { appendEvent, type NewEvent } from '../quorum/member/history.ts';
+export { erase, learnLock } from '../quorum/member/lock.ts';
+export { raiseForReadmission, skippedIn } from '../quorum/member/readmission.ts';
+export { restoreCounters } from '../quorum/member/restore-counters.ts';
+export { mergeEvidence } from '../quorum/member/rollback.ts';
+export { signStatement } from '../quorum/member/sign.ts';
+export { reportEvents } from '../quorum/member/status.ts';
+export type {
+  CancelOutcome,
+  CoordinatorPort,
+  EventsOutcome,
+  Holding,
+  InventoryPage,
+  MemberPort,
+  PeersPort,
+  ShareCounts,
+  SpareCount,
+  StatusOutcome,
+} from '../quorum/ports.ts';
+export type {
+  Announcement,
+  Cancelled,
+  Certified,
+  Change,
+  ChangePage,
+  Confirmed,
+  EventKind,
+  Evidence,
+  Moment,
+  Proof,
+  ProvenRegistration,
+  SlotRecord,
+  Summary,
+  WaitProgress,
+} from '../quorum/record.ts';
+export {
+  type Caller,
+  type EventsReply,
+  isRefusal,
+  type Limits,
+  type Member,
+  type MemberRequest,
+  type Refusal,
+  type Reply,
+  refuse,
+  type SignedRequest,
+  type TenantRules,
+} from '../quorum/requests.ts';
+export {
+  acceptRequest,
+  type CountersReply,
+  type Entry,
+  encodeEntries,
+  OBSTACLES,
+  type Obstacle,
+  PAGE_ENTRIES,
+  type Page,
+  resyncNonce,
+  verifyPage,
+} from '../quorum/resync/list.ts';
+export {
+  lacksProof,
+  mergeHeads,
+  mergeSlot,
+  plausible,
+  raiseSlot,
+  type Target,
+} from '../quorum/resync/merge.ts';
+export { decodeEvidence, epochOf, helloNonce, startsId } from '../quorum/rollback-evidence.ts';

@@ -1,0 +1,2 @@
+/** Schemas for JSON from outside: `import * as v from '#protocol/schema'`. */
+export * from '../base/schema.ts';

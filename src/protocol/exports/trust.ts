@@ -1,0 +1,137 @@
+/** Roots, bundles and transparency logs: why a client accepts the keys of a fleet. */
+
+export {
+  type Checkpoint,
+  checkpointText,
+  openCheckpoint,
+  openCheckpointWith,
+  parseCheckpoint,
+  parseDecimal,
+  parseHash,
+  type SignedCheckpoint,
+  type TreeHead,
+} from '../tlog/checkpoint.ts';
+export {
+  type Algorithms,
+  type LogSubtree,
+  mayHaveMlDsa,
+  subtreeMessage,
+  u64,
+  wholeTree,
+} from '../tlog/cosignature-format.ts';
+export { type VerifyBytes, verifyEd25519 } from '../tlog/ed25519.ts';
+export { isWellFormed } from '../tlog/ed25519-points.ts';
+export {
+  consistencyProof,
+  type HashReader,
+  inclusionProof,
+  isSubtree,
+  leafHash,
+  MemoryTree,
+  nodeHash,
+  type Subtree,
+  treeRoot,
+  verifyConsistency,
+  verifyInclusion,
+  verifySubtree,
+} from '../tlog/merkle.ts';
+export {
+  formatNote,
+  formatSignatureLine,
+  isSignedBy,
+  NOTE_BYTES_MAX,
+  type Note,
+  type NoteSignature,
+  parseNote,
+  parseSignatureLine,
+  signaturesOf,
+  signNote,
+} from '../tlog/note.ts';
+export { formatProof, parseProof } from '../tlog/proof.ts';
+export {
+  encodeEntries,
+  LEAF_BYTES_MAX,
+  narrowed,
+  newTiles,
+  parseEntries,
+  parseTilePath,
+  TILE_WIDTH,
+  type Tile,
+  tileBytes,
+  tilePath,
+  tileReader,
+} from '../tlog/tile.ts';
+export {
+  COSIGNATURE_KEY,
+  ML_DSA_COSIGNATURE_KEY,
+  makeVkey,
+  NOTE_KEY,
+  parseVkey,
+  type SignBytes,
+  VKEY_LENGTH_MAX,
+  type Vkey,
+  type VkeyType,
+} from '../tlog/vkey.ts';
+export { BUNDLE_BYTES_MAX, type Bundle, makeBundle, parseBundle } from '../trust/bundle.ts';
+export { isNewer, type Rank, rankOf } from '../trust/bundle-rank.ts';
+export { type Check, Checklist, type CheckName, type CheckResult, checkNames } from '../trust/check.ts';
+export { CHECK_SUMMARIES } from '../trust/check-summaries.ts';
+export { checkFleetSpread, checkSimulated, type Purpose } from '../trust/entry-checks.ts';
+export {
+  checkAbsent,
+  checkContinuity,
+  checkKeys,
+  checkPresent,
+  checkPrevious,
+  checkReadmitted,
+  checkSequence,
+  checkSuccessions,
+  checkValidity,
+  isoTime,
+  type RuleResult,
+} from '../trust/entry-rules.ts';
+export { FRESHNESS_MS } from '../trust/log-checks.ts';
+export { parseRoot, ROOT_BYTES_MAX, type Root, tufKeyId } from '../trust/root.ts';
+export { openRoot, openRoots, verifyNextRoot } from '../trust/root-chain.ts';
+export {
+  compareViews,
+  findSplit,
+  formatSeen,
+  parseSeen,
+  type Seen,
+  type SourcedView,
+  type Split,
+  viewOf,
+} from '../trust/seen.ts';
+export {
+  entryText,
+  isSignedByNode,
+  lastSignedBy,
+  linesOf,
+  makeSignedEntry,
+  nodeSignature,
+  nodeStatement,
+  parseSignedEntry,
+  releaseSigners,
+  type SignedEntry,
+  signerOf,
+  signingFleets,
+} from '../trust/signed-entry.ts';
+export {
+  checkSpread,
+  describeSpread,
+  type Site,
+  SPREADS,
+  type Spread,
+  sharedOrganisation,
+  spreadViolation,
+} from '../trust/spread.ts';
+export {
+  type Policy,
+  requireTrusted,
+  type Trusted,
+  type Verdict,
+  type VerifyOptions,
+  verifyBundleWith,
+} from '../trust/verdict.ts';
+export { verifyBundle } from '../trust/verify.ts';

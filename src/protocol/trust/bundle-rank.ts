@@ -1,0 +1,47 @@
+/**
+ * Decides which of two verified bundles is newer. Clients use the newest bundle, and nodes serve it.
+ *
+ * The later entry wins. For the same entry, the larger tree wins, and then the later cosignatures, the
+ * operator's first. If these are equal, the bundle with more third parties and roots wins. (Attack: anybody
+ * may offer a bundle to a node. Somebody removes from one everything that this node does not need, so that it
+ * serves a bundle that clients refuse.)
+ */
+import type { Id } from '../base/bytes.ts';
+import { openCheckpointWith } from '../tlog/checkpoint.ts';
+import { type Algorithms, cosignatureTimeWith } from '../tlog/cosignature-format.ts';
+import { parseProof } from '../tlog/proof.ts';
+import type { Vkey } from '../tlog/vkey.ts';
+import type { Trusted } from './verdict.ts';
+
+export interface Rank {
+  readonly sequence: number;
+  readonly entry: Id;
+  /**
+   * Compared from the left; the first difference decides: size of the tree, cosignature times of operator and
+   * witness, number of third parties, number of roots.
+   */
+  readonly marks: readonly number[];
+}
+
+export function rankOf(
+  { bundle, entry, roots }: Pick<Trusted, 'bundle' | 'entry' | 'roots'>,
+  algorithms: Algorithms,
+): Rank {
+  const { note, size } = openCheckpointWith(
+    parseProof(bundle.proof).checkpoint,
+    roots.log,
+    algorithms.ed25519,
+  );
+  const at = (vkey: Vkey): number => cosignatureTimeWith(note, vkey, algorithms) ?? 0;
+  const thirdParties = roots.thirdParties.filter((vkey) => at(vkey) > 0).length;
+  const marks = [size, at(roots.operator), at(roots.witness), thirdParties, bundle.roots.length];
+  return { sequence: entry.sequence, entry: entry.digest, marks };
+}
+
+/** If two entries have the same sequence, the history is split, and neither is newer. */
+export function isNewer(one: Rank, other: Rank): boolean {
+  if (one.sequence !== other.sequence) return one.sequence > other.sequence;
+  if (one.entry !== other.entry) return false;
+  const at = one.marks.findIndex((rank, i) => rank !== other.marks[i]);
+  return at >= 0 && (one.marks[at] as number) > (other.marks[at] as number);
+}

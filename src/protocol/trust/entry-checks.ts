@@ -1,0 +1,164 @@
+/**
+ * The checks of the entry and its signatures. verdict.ts calls them in order. Each throws a HoldfastError
+ * whose message says what does not hold.
+ */
+import type { Id } from '../base/bytes.ts';
+import {
+  activeFleet,
+  type EntryFleet,
+  type FleetEntry,
+  fleetById,
+  simulatedNodes,
+} from '../fleet/entry.ts';
+import { isAbsent } from '../fleet/tokens.ts';
+import type { Verify } from '../statements/signed.ts';
+import type { Algorithms } from '../tlog/cosignature-format.ts';
+import { isSignedByWith } from '../tlog/note.ts';
+import { failCheck, type Passed } from './check.ts';
+import { checkPresent, isoTime } from './entry-rules.ts';
+import type { Root } from './root.ts';
+import type { Seen } from './seen.ts';
+import { isSignedByNode, parseSignedEntry, type SignedEntry, signingFleets } from './signed-entry.ts';
+import { checkSpread, describeSpread } from './spread.ts';
+
+/**
+ * What the client is about to do: seal new shares, or open those of the fleet that its backup names. Without
+ * a fleet it registers with the first active one.
+ */
+export type Purpose =
+  | { readonly kind: 'register'; readonly fleet?: Id }
+  | { readonly kind: 'recover'; readonly fleet: Id };
+
+export function checkEntryForm(text: string): Passed<SignedEntry> {
+  const signed = parseSignedEntry(text);
+  const { sequence, fleets, digest, ignored } = signed.entry;
+  const evidence = { sequence, fleets: fleets.length, digest };
+  const words = 'The entry is well formed, and its ids match its keys.';
+  if (ignored.length === 0) return { value: signed, words, evidence };
+  const later = `A later release added members that this one does not know. The entry says that they may be ignored: ${ignored.join(', ')}.`;
+  return { value: signed, words: `${words} ${later}`, evidence, warning: true };
+}
+
+/** The entry must have the namespace of the roots. Keys of one deployment must not count in another. */
+export function checkNamespace({ namespace }: FleetEntry, roots: Root): Passed<true> {
+  if (namespace !== roots.namespace)
+    failCheck('the entry belongs to another namespace', { got: namespace, expected: roots.namespace });
+  return { value: true, words: `The entry is of the namespace ${namespace}, as the roots are.` };
+}
+
+export function checkReleaseSignatures(
+  { note }: SignedEntry,
+  { release }: Root,
+  { ed25519 }: Algorithms,
+): Passed<true> {
+  const signers = release.keys.filter((one) => isSignedByWith(note, one, ed25519)).map(({ name }) => name);
+  const evidence = { got: signers.length, expected: release.threshold, signers: signers.join(', ') };
+  if (signers.length < release.threshold) failCheck('too few release keys signed the entry', evidence);
+  return {
+    value: true,
+    words: `The operator released the entry: ${signers.length} of its release keys signed.`,
+    evidence,
+  };
+}
+
+/**
+ * Checks the nodes' signatures under the keys in the entry. If somebody exchanges a key, that node's
+ * signature no longer verifies. The same holds for absent nodes: their older signature is for a fleet with
+ * exactly these keys.
+ */
+export function checkNodeSignatures(signed: SignedEntry, verify: Verify): Passed<true> {
+  const fleets = signingFleets(signed.entry);
+  for (const fleet of fleets) {
+    const violation = checkPresent(fleet);
+    if (violation !== undefined) failCheck(violation.words, violation.evidence);
+    for (const node of fleet.nodes) {
+      const evidence = { node: node.name, fleet: fleet.fleet.id };
+      if (!isSignedByNode(signed, fleet, node, verify))
+        failCheck('a node did not sign the entry that names it', evidence);
+    }
+  }
+  const nodes = fleets.reduce((count, fleet) => count + fleet.nodes.length, 0);
+  const absent = fleets.flatMap((fleet) =>
+    fleet.nodes.filter((node) => isAbsent(fleet, node)).map(({ name }) => name),
+  );
+  if (absent.length === 0)
+    return {
+      value: true,
+      words: `Each of the ${nodes} nodes of fleets in use signed the entry with its own key.`,
+      evidence: { nodes },
+    };
+  return {
+    value: true,
+    words: `${nodes - absent.length} of the ${nodes} nodes of fleets in use signed the entry with their own keys. Absent nodes, which signed an earlier entry under the same keys: ${absent.join(', ')}.`,
+    evidence: { nodes, absent: absent.join(', ') },
+    warning: true,
+  };
+}
+
+/**
+ * Never accepts an older entry, or another one with the same sequence. A direct successor must name the
+ * digest of the seen entry.
+ */
+export function checkNotOlder(
+  { sequence, digest, previous }: FleetEntry,
+  seen: Seen | undefined,
+): Passed<true> {
+  if (seen === undefined)
+    return {
+      value: true,
+      words: 'This is the first entry that is shown here, so there is none to compare with.',
+    };
+  const evidence = { got: sequence, seen: seen.sequence };
+  if (sequence < seen.sequence) failCheck('the entry is older than one that was shown here before', evidence);
+  if (sequence === seen.sequence && digest !== seen.digest)
+    failCheck('another entry of the same sequence was shown here before', evidence);
+  if (sequence === seen.sequence + 1 && previous !== seen.digest)
+    failCheck('the entry does not follow the one that was shown here before', evidence);
+  return { value: true, words: 'The entry is not older than any that was shown here before.', evidence };
+}
+
+export function checkValidNow({ validFrom, validUntil }: FleetEntry, nowMs: number): Passed<true> {
+  const evidence = { validFrom: isoTime(validFrom), validUntil: isoTime(validUntil) };
+  if (nowMs < validFrom) failCheck('the entry is not valid yet', evidence);
+  if (nowMs >= validUntil) failCheck('the entry is not valid any more', evidence);
+  return { value: true, words: `The entry is valid until ${evidence.validUntil}.`, evidence };
+}
+
+export function checkFleet(entry: FleetEntry, purpose: Purpose): Passed<EntryFleet> {
+  // Another check handles simulated tokens.
+  const tolerance = { allowSimulated: true };
+  const value =
+    purpose.fleet === undefined ? activeFleet(entry, tolerance) : fleetById(entry, purpose.fleet, tolerance);
+  const evidence = { fleet: value.fleet.id, state: value.state };
+  if (purpose.kind === 'register' && value.state !== 'active')
+    failCheck('the fleet takes no registrations any more', evidence);
+  if (purpose.kind === 'register')
+    return { value, words: 'The entry names a fleet that takes registrations.', evidence };
+  return {
+    value,
+    words: `The entry names the fleet that the backup asks for; it is ${value.state}.`,
+    evidence,
+  };
+}
+
+/** @param root undefined if the roots were refused: only what every root demands is checked then */
+export function checkFleetSpread(fleet: EntryFleet, root: Root | undefined): Passed<true> {
+  const violation = checkSpread(fleet, root?.spread ?? 'regions');
+  if (violation !== undefined) failCheck(violation.words, { ...violation.evidence, fleet: fleet.fleet.id });
+  return { value: true, words: describeSpread(fleet.nodes, fleet.fleet.threshold) };
+}
+
+export function checkSimulated(fleet: EntryFleet, allowSimulated: boolean): Passed<true> {
+  const names = simulatedNodes(fleet).map((one) => one.name);
+  if (names.length === 0)
+    return { value: true, words: 'No node of the fleet keeps its keys in a simulated token.' };
+  const evidence = { nodes: names.join(', ') };
+  if (!allowSimulated)
+    failCheck('nodes of this fleet keep keys in simulated tokens, which protect nothing', evidence);
+  return {
+    value: true,
+    words: 'Nodes keep keys in simulated tokens, which protect nothing; that was allowed here.',
+    evidence,
+    warning: true,
+  };
+}

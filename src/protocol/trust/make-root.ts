@@ -1,0 +1,114 @@
+/**
+ * Makes a `root.json` for root ceremonies. `makeRoot` returns the bytes that both sides sign with keys in
+ * their own tokens, and `assembleRoot` adds the signatures. Both refuse a root that clients would refuse.
+ */
+import { canonicalize } from '@tufjs/canonical-json';
+import { fromUtf8, type Id, toHex } from '../base/bytes.ts';
+import { fail } from '../base/errors.ts';
+import { parseVkey } from '../tlog/vkey.ts';
+import { parseRoot, type Root, tufKey, tufKeyId } from './root.ts';
+import { openRoot, verifyNextRoot } from './root-chain.ts';
+import type { Spread } from './spread.ts';
+
+export interface RootPlan {
+  readonly version: number;
+  /** UTC with seconds: 2030-01-01T00:00:00Z. */
+  readonly expires: string;
+  readonly namespace: string;
+  /**
+   * The Ed25519 public keys of both sides, 32 bytes each. `threshold` is how many of them must sign the next
+   * root.
+   */
+  readonly operatorRootKeys: readonly Uint8Array[];
+  readonly witnessRootKeys: readonly Uint8Array[];
+  readonly threshold: number;
+  /** The following keys are vkeys as text: type 0x01 for release and log, type 0x04 for the others. */
+  readonly release: { readonly threshold: number; readonly keys: readonly string[] };
+  readonly log: string;
+  readonly witness: string;
+  readonly operator: string;
+  readonly thirdParties: readonly string[];
+  /** By default `regions-and-operators`. */
+  readonly spread?: Spread | undefined;
+}
+
+/**
+ * @returns the bytes that the root keys sign
+ * @throws `malformed` if clients would refuse the root
+ */
+export function makeRoot(plan: RootPlan): Uint8Array {
+  const sides = {
+    operator: plan.operatorRootKeys.map(tufKeyId),
+    witness: plan.witnessRootKeys.map(tufKeyId),
+  };
+  const releaseKeys = plan.release.keys.map((one) => parseVkey(one).key);
+  const role = (keys: readonly Id[], threshold: number) => ({ keyids: keys, threshold });
+  const release = role(releaseKeys.map(tufKeyId), plan.release.threshold);
+  const keys = [...plan.operatorRootKeys, ...plan.witnessRootKeys, ...releaseKeys];
+  const signed = {
+    _type: 'root',
+    spec_version: '1.0.31',
+    version: plan.version,
+    expires: plan.expires,
+    consistent_snapshot: true,
+    keys: Object.fromEntries(keys.map((one) => [tufKeyId(one), tufKey(one)])),
+    roles: {
+      root: role([...sides.operator, ...sides.witness], plan.threshold),
+      timestamp: release,
+      snapshot: release,
+      targets: release,
+    },
+    holdfast: {
+      namespace: plan.namespace,
+      sides,
+      release: plan.release,
+      log: plan.log,
+      witness: plan.witness,
+      operator: plan.operator,
+      thirdParties: plan.thirdParties,
+    },
+    ...(plan.spread === 'regions' && { holdfast_spread: plan.spread }),
+  };
+  return parseRoot(canonicalize({ signatures: [], signed })).signedBytes;
+}
+
+export interface RootSignature {
+  readonly publicKey: Uint8Array;
+  /** Ed25519, 64 bytes. */
+  readonly signature: Uint8Array;
+}
+
+/**
+ * @param before the previous root, if there is one
+ * @returns the text of `root.json`
+ * @throws `malformed`; `not-signed` unless enough of its own keys and of the previous root's keys signed
+ */
+export function assembleRoot(
+  signedBytes: Uint8Array,
+  signatures: readonly RootSignature[],
+  before?: Root,
+): string {
+  const text = serialiseRoot(
+    signedBytes,
+    signatures.map(({ publicKey, signature }) => ({ keyId: tufKeyId(publicKey), signature })),
+  );
+  const root = openRoot(text);
+  if (before !== undefined) verifyNextRoot(before, root);
+  return text;
+}
+
+/** @returns the text with these signatures, which may be too few */
+export function serialiseRoot(signedBytes: Uint8Array, signatures: Root['signatures']): string {
+  return canonicalize({
+    signatures: signatures.map(({ keyId, signature }) => ({ keyid: keyId, sig: toHex(signature) })),
+    signed: parseSigned(signedBytes),
+  });
+}
+
+function parseSigned(signedBytes: Uint8Array): unknown {
+  try {
+    return JSON.parse(fromUtf8(signedBytes));
+  } catch {
+    return fail('malformed', 'the bytes to sign are not those of a root');
+  }
+}

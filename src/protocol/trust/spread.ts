@@ -1,0 +1,67 @@
+/**
+ * How the nodes of a fleet are spread over regions and organisations, and what a root demands of that
+ * (docs/spec/transparency.md, "Spread"). All names are the operator's own claims.
+ */
+import type { EntryFleet } from '../fleet/entry.ts';
+import type { RuleResult } from './entry-rules.ts';
+
+/** What must not have t or more nodes of a fleet. With `regions`, one organisation may run all of them. */
+export const SPREADS = ['regions-and-operators', 'regions'] as const;
+export type Spread = (typeof SPREADS)[number];
+
+export interface Site {
+  readonly region: string;
+  readonly operator: string;
+}
+
+/** @returns the first group of t or more names that have the same key; else none */
+function crowded(names: readonly string[], threshold: number, keyOf = (name: string) => name): string[] {
+  const groups = names.map((name) => names.filter((other) => keyOf(other) === keyOf(name)));
+  return groups.find(({ length }) => length >= threshold) ?? [];
+}
+
+/** `spread`. Whoever controls t nodes can open keys. */
+export function spreadViolation(sites: readonly Site[], threshold: number, spread: Spread): RuleResult {
+  for (const what of spread === 'regions' ? (['region'] as const) : (['region', 'operator'] as const)) {
+    const names = sites.map((site) => site[what]);
+    const [name, ...more] = crowded(names, threshold);
+    if (name !== undefined)
+      return {
+        words: `one ${what} has enough nodes of the fleet to reach the threshold`,
+        evidence: { [what]: name, nodes: 1 + more.length, threshold },
+      };
+  }
+  return undefined;
+}
+
+export const checkSpread = ({ fleet, nodes }: EntryFleet, spread: Spread): RuleResult =>
+  spreadViolation(nodes, fleet.threshold, spread);
+
+/** Drops numbers, punctuation and a last single letter: "Acme 1", "ACME-2" and "Acme C" are all "acme". */
+const stemOf = (name: string): string =>
+  name
+    .toLowerCase()
+    .replace(/[\s_-]\p{L}$/u, '')
+    .replace(/\P{L}/gu, '') || name;
+
+/**
+ * Finds t or more nodes that seem to be run by one organisation. It is a heuristic, so it decides nothing.
+ * @returns their operators, one for each node; none if there are no such nodes
+ */
+export function sharedOrganisation(sites: readonly Site[], threshold: number): readonly string[] {
+  const operators = sites.map(({ operator }) => operator);
+  return crowded(operators, threshold, stemOf);
+}
+
+/** Says what there is, whatever the root demands. */
+export function describeSpread(sites: readonly Site[], threshold: number): string {
+  const count = (what: keyof Site): number => new Set(sites.map((site) => site[what])).size;
+  const shared = sharedOrganisation(sites, threshold);
+  const names = [...new Set(shared)];
+  const where = `By the operator's own claims, ${sites.length} nodes are in ${count('region')} regions`;
+  const most = `${shared.length} of them, and ${threshold} are enough to open keys`;
+  if (names.length === 0) return `${where} and run by ${count('operator')} organisations.`;
+  return names.length === 1
+    ? `${where}. One organisation, ${names[0]}, runs ${most}.`
+    : `${where}. ${names.join(', ')} read like one organisation. It runs ${most}.`;
+}

@@ -1,0 +1,29 @@
+/**
+ * Writes what this project demands of a checkpoint as a policy that other tools read (c2sp.org/tlog-policy):
+ * the log's signature, and cosignatures of the witness, the operator and some third parties. A policy says
+ * nothing about how fresh they must be.
+ */
+import { fail } from '../base/errors.ts';
+import type { Root } from './root.ts';
+
+/**
+ * @param wanted how many third parties must have cosigned
+ * @returns the text of a policy file
+ * @throws `malformed` if the roots name fewer third parties
+ */
+export function policyOf({ log, witness, operator, thirdParties, version }: Root, wanted: number): string {
+  if (wanted > thirdParties.length)
+    fail('malformed', 'the roots name fewer third parties', { got: thirdParties.length, expected: wanted });
+  const others = thirdParties.map(({ text }, i) => [`third-party-${i + 1}`, text] as const);
+  const lines = [
+    `# From version ${version} of root.json`,
+    `log ${log.text}`,
+    `witness witness ${witness.text}`,
+    `witness operator ${operator.text}`,
+    ...others.map((one) => `witness ${one.join(' ')}`),
+    ...(wanted === 0 ? [] : [`group third-parties ${wanted} ${others.map(([name]) => name).join(' ')}`]),
+    `group everybody all witness operator${wanted === 0 ? '' : ' third-parties'}`,
+    'quorum everybody',
+  ];
+  return lines.map((line) => `${line}\n`).join('');
+}

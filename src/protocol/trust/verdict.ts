@@ -1,0 +1,176 @@
+import { fail } from '../base/errors.ts';
+import type { EntryFleet, FleetEntry } from '../fleet/entry.ts';
+import type { Verify } from '../statements/signed.ts';
+import type { Algorithms } from '../tlog/cosignature-format.ts';
+import { type Bundle, parseBundle } from './bundle.ts';
+import { type Check, Checklist, NEEDED_TO_RECOVER, type Passed } from './check.ts';
+import {
+  checkEntryForm,
+  checkFleet,
+  checkFleetSpread,
+  checkNamespace,
+  checkNodeSignatures,
+  checkNotOlder,
+  checkReleaseSignatures,
+  checkSimulated,
+  checkValidNow,
+  type Purpose,
+} from './entry-checks.ts';
+import { isoTime } from './entry-rules.ts';
+import {
+  checkCosignature,
+  checkFreshness,
+  checkInclusion,
+  checkLogConsistency,
+  checkThirdParties,
+  FRESHNESS_MS,
+} from './log-checks.ts';
+import type { Root } from './root.ts';
+import { openRootsWith } from './root-chain.ts';
+import { type Seen, viewOf } from './seen.ts';
+
+/** The requirements of a client that may vary. */
+export interface Policy {
+  /**
+   * How many different third parties must have cosigned. Clients use one by default. With none, operator and
+   * witness together could publish keys that nobody else sees.
+   */
+  readonly thirdParties: number;
+  /** Accept fleets whose tokens are simulated, which protect nothing. Only for development. */
+  readonly allowSimulated: boolean;
+  /** Maximum age of cosignatures in milliseconds. Default 14 days. */
+  readonly freshnessMs?: number;
+}
+
+/** Options of `verifyBundle`. */
+export interface VerifyOptions {
+  /** The text of the pinned root.json, of any version. */
+  readonly roots: string;
+  readonly policy: Policy;
+  /** The current time, in milliseconds since 1970. */
+  readonly nowMs: number;
+  /** What the keys are for. Some checks are only needed to register. */
+  readonly purpose: Purpose;
+  /** What this client has seen before: `seenAfter` of its last trusted bundle. */
+  readonly seen?: Seen | undefined;
+  /** A consistency proof from the seen tree to this one, if the caller fetched it. */
+  readonly consistency?: readonly Uint8Array[] | undefined;
+  /** Verifies ECDSA P-256, such as `verifyP256`. */
+  readonly verify: Verify;
+}
+
+/** The verified keys and what belongs to them. */
+export interface Trusted {
+  readonly bundle: Bundle;
+  /** The fleet entry in force. */
+  readonly entry: FleetEntry;
+  /** The fleet that takes registrations, or the one that the backup names. */
+  readonly fleet: EntryFleet;
+  /** The latest root: the pinned one, or a later version that it signed. */
+  readonly roots: Root;
+  /** Save this before you use the keys. */
+  readonly seenAfter: Seen;
+}
+
+/** The result of `verifyBundle`: every check, and the keys if none failed. */
+export interface Verdict extends Partial<Trusted> {
+  /** All of `checkNames`, in order. */
+  readonly checks: readonly Check[];
+  /** Whether no needed check failed. Only then entry, fleet, roots and seenAfter are present. */
+  readonly trusted: boolean;
+  /** For showing a refused bundle. Do not rely on it. */
+  readonly unverified: { readonly entry?: FleetEntry; readonly roots?: Root };
+}
+
+/** As `verifyBundle` of verify.ts, with the caller's algorithms. */
+export function verifyBundleWith(text: string, options: VerifyOptions, algorithms: Algorithms): Verdict {
+  const { policy, nowMs, purpose, seen, verify } = options;
+  const checklist = new Checklist((name) => purpose.kind === 'register' || NEEDED_TO_RECOVER.includes(name));
+  const bundle = checklist.check('bundle-form', [], () => checkBundleForm(text));
+  const roots = checklist.check('roots', [bundle], (b) => checkRoots(b, options, algorithms));
+  const signed = checklist.check('entry-form', [bundle], (b) => checkEntryForm(b.entry));
+  checklist.check('namespace', [signed, roots], ({ entry }, root) => checkNamespace(entry, root));
+  checklist.check('release', [signed, roots], (one, root) => checkReleaseSignatures(one, root, algorithms));
+  checklist.check('nodes', [signed], (one) => checkNodeSignatures(one, verify));
+  const included = checklist.check('inclusion', [bundle, roots], (b, root) =>
+    checkInclusion(b, root, algorithms),
+  );
+  const witness = checklist.check('witness', [included, roots], (log, root) =>
+    checkCosignature('witness', log, root.witness, algorithms),
+  );
+  const operator = checklist.check('operator', [included, roots], (log, root) =>
+    checkCosignature('operator', log, root.operator, algorithms),
+  );
+  const others = checklist.check('third-parties', [included, roots], (log, root) =>
+    checkThirdParties(log, root, policy.thirdParties, nowMs, algorithms),
+  );
+  checklist.check('sequence', [signed], ({ entry }) => checkNotOlder(entry, seen));
+  checklist.check('log-forward', [included], (log) => checkLogConsistency(log, seen, options.consistency));
+  checklist.check('validity', [signed], ({ entry }) => checkValidNow(entry, nowMs));
+  checklist.check(
+    'freshness',
+    [included, witness, operator, others],
+    (log, byWitness, byOperator, byOthers) =>
+      checkFreshness(log, [byWitness, byOperator, ...byOthers.slice(0, policy.thirdParties)], {
+        nowMs,
+        freshnessMs: policy.freshnessMs ?? FRESHNESS_MS,
+      }),
+  );
+  const fleet = checklist.check('fleet', [signed], ({ entry }) => checkFleet(entry, purpose));
+  checklist.check('spread', [fleet], (one) => checkFleetSpread(one, roots));
+  checklist.check('simulated', [fleet], (one) => checkSimulated(one, policy.allowSimulated));
+
+  const { checks, trusted } = checklist;
+  const unverified = { ...(signed && { entry: signed.entry }), ...(roots && { roots }) };
+  if (!(trusted && bundle && signed && roots && included && fleet))
+    return { checks, trusted: false, unverified };
+  const { entry } = signed;
+  // If a recovery used an older view than the one that was seen, keep the newer one.
+  const isForward =
+    checklist.resultOf('sequence') === 'passed' && checklist.resultOf('log-forward') === 'passed';
+  const seenAfter = seen !== undefined && !isForward ? seen : viewOf(entry, included.checkpoint, roots);
+  return { checks, trusted, unverified, bundle, entry, fleet, roots, seenAfter };
+}
+
+/**
+ * Takes the keys from a verdict, if no check failed.
+ * @param verdict the result of `verifyBundle`
+ * @returns the verified keys, and `seenAfter`: save it before you use them
+ * @throws `untrusted-bundle` naming the first check that failed
+ * @example
+ * const { fleet, seenAfter } = requireTrusted(verdict);
+ */
+export function requireTrusted({ checks, bundle, entry, fleet, roots, seenAfter }: Verdict): Trusted {
+  const failed = checks.find(({ result }) => result === 'failed');
+  if (failed !== undefined)
+    return fail(
+      'untrusted-bundle',
+      `the fleet keys are not to be trusted (${failed.name}): ${failed.words}`,
+      {
+        ...failed.evidence,
+        check: failed.name,
+      },
+    );
+  if (!(bundle && entry && fleet && roots && seenAfter))
+    return fail('alarm', 'a bundle without a failed check was not verified as a whole');
+  return { bundle, entry, fleet, roots, seenAfter };
+}
+
+function checkBundleForm(text: string): Passed<Bundle> {
+  const bundle = parseBundle(text);
+  return { value: bundle, words: 'The bundle is well formed.', evidence: { digest: bundle.digest } };
+}
+
+function checkRoots(
+  bundle: Bundle,
+  { roots, seen, nowMs, purpose }: VerifyOptions,
+  { ed25519 }: Algorithms,
+): Passed<Root> {
+  const root = openRootsWith({ pinned: roots, seen: seen?.roots, chain: bundle.roots }, ed25519);
+  const evidence = { version: root.version, expires: isoTime(root.expires) };
+  const words = `Roots version ${root.version} follow from the ones this client knows, by signatures of operator and witness.`;
+  if (nowMs < root.expires) return { value: root, words, evidence };
+  if (purpose.kind === 'register')
+    fail('untrusted-bundle', 'the roots have expired: a newer bundle or app brings newer ones', evidence);
+  return { value: root, words: `${words} They have expired.`, evidence, warning: true };
+}

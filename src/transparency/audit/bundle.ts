@@ -1,0 +1,111 @@
+/**
+ * Audits one bundle: makes every check that a client makes before it registers (src/protocol/trust), and
+ * reports findings. A check that fails only because time has passed counts as stale, not as bad.
+ */
+import type { Id } from '#protocol/base';
+import type { FleetEntry } from '#protocol/formats';
+import {
+  type Check,
+  Checklist,
+  type CheckName,
+  checkFleetSpread,
+  checkSimulated,
+  sharedOrganisation,
+  signingFleets,
+  type Trusted,
+  type Verdict,
+  type VerifyOptions,
+  verifyBundle,
+} from '#protocol/trust';
+import { auditNames } from './confusable-names.ts';
+import { type Finding, finding } from './report.ts';
+import { auditTokens } from './tokens.ts';
+
+/** The result of auditing one bundle. */
+export interface BundleAudit {
+  readonly findings: readonly Finding[];
+  /** Only if a client would recover with this bundle. The keys are then certain, even if they are stale. */
+  readonly trusted?: Pick<Trusted, 'bundle' | 'entry' | 'roots' | 'seenAfter'>;
+  /** For showing a refused bundle. Do not rely on it. */
+  readonly unverified: Verdict['unverified'];
+}
+
+/** What even a good bundle does not prove. Show this with the findings. */
+export const BUNDLE_PROVES_NOT: readonly string[] = [
+  'that a node runs the code it names: each node reports its own measurement, and a compromised node can report anything. Fewer compromised nodes than the threshold still learn nothing of any key.',
+  'that a security module does what its maker says. The attestation, where the entry names one, is as good as its maker.',
+  'that the operators and regions named in the entry are independent of each other: the witness checked only that the names differ.',
+  'that the organisations that sign are honest: together they could show you a log made for you alone. Compare the keys with other people.',
+  'that nobody guesses your passcode: a thief who signs in as you has ten tries. Choose a long passcode.',
+];
+
+/** Checks that may fail just because time has passed. */
+const TIME: readonly CheckName[] = ['roots', 'validity', 'freshness'];
+
+/**
+ * Audits a fleet bundle. It makes every check that a client makes, and describes the results in words.
+ * @param text the bundle, from anyone
+ * @param options the pinned root, the policy, the time, and what was seen before
+ * @returns the findings; `trusted` only if the keys are certain
+ * @throws nothing: an invalid bundle or root gives findings
+ * @example
+ * const { findings } = auditBundle(text, { roots, policy, nowMs: Date.now(), verify: verifyP256 });
+ * console.log(reportOf(findings, BUNDLE_PROVES_NOT).outcome);
+ */
+export function auditBundle(text: string, options: Omit<VerifyOptions, 'purpose'>): BundleAudit {
+  const registering = verifyBundle(text, { ...options, purpose: { kind: 'register' } });
+  const fleet = anyFleet(registering.unverified.entry);
+  const recovering = fleet && verifyBundle(text, { ...options, purpose: { kind: 'recover', fleet } });
+  const ofFleets = checkFleets(registering.unverified, options);
+  const findings = registering.checks.map((check) =>
+    findingOf(
+      worst([check, ...ofFleets.filter(({ name }) => name === check.name)]),
+      recovering?.checks.find(({ name }) => name === check.name),
+    ),
+  );
+  const { bundle, entry, roots, seenAfter } = recovering ?? registering;
+  if (entry !== undefined) findings.push(...auditNames(entry), ...auditTokens(entry));
+  const trusted = bundle && entry && roots && seenAfter ? { bundle, entry, roots, seenAfter } : undefined;
+  return { findings, unverified: registering.unverified, ...(trusted && { trusted }) };
+}
+
+/** Makes the checks of one fleet for each fleet in use. A client makes them for the one that it chose. */
+function checkFleets(
+  { entry, roots }: Verdict['unverified'],
+  { policy }: Pick<VerifyOptions, 'policy'>,
+): readonly Check[] {
+  const checklist = new Checklist(() => true);
+  for (const fleet of entry === undefined ? [] : signingFleets(entry)) {
+    checklist.check('spread', [fleet], (one) => ({
+      ...checkFleetSpread(one, roots),
+      // The root may allow one organisation, and numbered names pass. A reader must still be told.
+      ...(sharedOrganisation(one.nodes, one.fleet.threshold).length > 0 && { warning: true as const }),
+    }));
+    checklist.check('simulated', [fleet], (one) => checkSimulated(one, policy.allowSimulated));
+  }
+  return checklist.checks;
+}
+
+const worst = (checks: readonly [Check, ...Check[]]): Check =>
+  checks.find(({ result }) => result === 'failed') ??
+  checks.find(({ result }) => result === 'warning') ??
+  checks[0];
+
+function anyFleet(entry: FleetEntry | undefined): Id | undefined {
+  const fleets = entry?.fleets ?? [];
+  return (fleets.find(({ state }) => state === 'active') ?? fleets[0])?.fleet.id;
+}
+
+function findingOf({ name, result, words, evidence }: Check, recovering: Check | undefined): Finding {
+  const found = (as: Finding['result']) => finding(name, as, words, evidence);
+  switch (result) {
+    case 'passed':
+      return found('good');
+    case 'warning':
+      return found('noted');
+    case 'skipped':
+      return found('unknown');
+    case 'failed':
+      return found(TIME.includes(name) && recovering?.result === 'warning' ? 'stale' : 'bad');
+  }
+}

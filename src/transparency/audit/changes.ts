@@ -1,0 +1,131 @@
+/**
+ * Describes what changed from one fleet entry to the next: fleets that were added, removed or changed, with
+ * their keys.
+ */
+import { toHex } from '#protocol/base';
+import {
+  type EntryFleet,
+  type EntryNode,
+  type FleetEntry,
+  isAbsent,
+  replacementsOf,
+  successionOf,
+  tokensOf,
+} from '#protocol/formats';
+import { lastSignedBy } from '#protocol/trust';
+
+/**
+ * Describes in words what changed from one entry to the next.
+ * @param before undefined for the first entry
+ * @param after the entry that follows it
+ * @returns one line for each change
+ * @throws nothing
+ * @example
+ * for (const line of changesBetween(parseEntry(old), parseEntry(text))) console.log(line);
+ */
+export function changesBetween(before: FleetEntry | undefined, after: FleetEntry): readonly string[] {
+  const lines: string[] = [];
+  for (const fleet of after.fleets) {
+    const old = before?.fleets.find((one) => one.fleet.id === fleet.fleet.id);
+    lines.push(...(old === undefined ? added(fleet) : changed(old, fleet)));
+  }
+  for (const { fleet } of before?.fleets ?? []) {
+    if (!after.fleets.some((one) => one.fleet.id === fleet.id))
+      lines.push(`- fleet ${fleet.id} is not listed any more`);
+  }
+  return lines;
+}
+
+/**
+ * Describes a new fleet with its keys. They never change, because the fleet's id is their hash, so they are
+ * shown only here.
+ */
+function added({ fleet, state, nodes, measurements }: EntryFleet): readonly string[] {
+  const { quorum, threshold } = fleet;
+  return [
+    `+ fleet ${fleet.id}: ${state}, ${nodes.length} nodes, quorum ${quorum}, threshold ${threshold}`,
+    ...nodes.flatMap((node) => [
+      `+   node ${node.name} of ${node.operator} in ${node.region}, ${tokenOf(node)}`,
+      `+     identity key ${toHex(node.identityKey)}`,
+      `+     sealing key  ${toHex(node.sealingKey)}`,
+    ]),
+    ...measurements.map(({ digest }) => `+   may run the code ${digest}`),
+  ];
+}
+
+function changed(old: EntryFleet, now: EntryFleet): readonly string[] {
+  const name = `fleet ${now.fleet.id}`;
+  const codes = (fleet: EntryFleet) => fleet.measurements.map(({ digest }) => digest as string);
+  return [
+    ...(old.state === now.state ? [] : [`  ${name}: ${old.state} -> ${now.state}`]),
+    ...codes(now)
+      .filter((one) => !codes(old).includes(one))
+      .map((one) => `+ ${name} may run the code ${one}`),
+    ...codes(old)
+      .filter((one) => !codes(now).includes(one))
+      .map((one) => `- ${name} may not run the code ${one} any more`),
+    ...readmissionChange(name, old, now),
+    ...now.nodes.flatMap((node) => absenceChange(name, old, now, node)),
+    ...now.nodes.flatMap((node) => tokenChanges(`${name}, node ${node.name}`, old, now, node)),
+    ...now.nodes.flatMap((node, i) => nodeChanges(name, old.nodes[i], node)),
+  ];
+}
+
+function absenceChange(fleet: string, old: EntryFleet, now: EntryFleet, node: EntryNode): readonly string[] {
+  if (isAbsent(old, node) === isAbsent(now, node)) return [];
+  if (isAbsent(old, node)) return [`+ ${fleet}, node ${node.name}: signs again`];
+  const last = replacementsOf(now, node) > 0 ? '' : `; signed last ${lastSignedBy(now, node)}`;
+  return [`- ${fleet}, node ${node.name}: absent, does not sign${last}`];
+}
+
+function tokenChanges(name: string, old: EntryFleet, now: EntryFleet, node: EntryNode): readonly string[] {
+  const known = tokensOf(old, node).length;
+  const [before = [], after = []] = [old, now].map((fleet) =>
+    successionOf(fleet, node)?.destroyed?.map(({ incarnation }) => incarnation),
+  );
+  const inForce = replacementsOf(now, node);
+  return [
+    ...(inForce === replacementsOf(old, node) ? [] : [`  ${name}: token ${inForce} has taken over`]),
+    ...tokensOf(now, node)
+      .slice(known)
+      .flatMap((token, i) => [
+        `+ ${name}: spare token ${known + i}, ${tokenOf(token)}`,
+        `+     identity key ${toHex(token.identityKey)}`,
+        `+     sealing key  ${toHex(token.sealingKey)}`,
+      ]),
+    ...after.filter((one) => !before.includes(one)).map((one) => `- ${name}: token ${one} is destroyed`),
+  ];
+}
+
+function readmissionChange(
+  fleet: string,
+  { readmitted: before }: EntryFleet,
+  { readmitted, nodes }: EntryFleet,
+): readonly string[] {
+  if (before !== undefined && readmitted === undefined)
+    return [`- ${fleet}: the readmission of nodes has ended`];
+  if (readmitted === undefined || before?.entry === readmitted.entry) return [];
+  const names = nodes.filter(({ id }) => readmitted.nodes.includes(id)).map(({ name }) => name);
+  return [
+    `+ ${fleet}: ${names.join(', ')} vote again with what their tokens hold; it may cost three guesses at every passcode`,
+  ];
+}
+
+function nodeChanges(fleet: string, old: EntryNode | undefined, now: EntryNode): readonly string[] {
+  if (old === undefined) return [];
+  const facts = (node: EntryNode) => ({
+    name: node.name,
+    address: node.url,
+    region: node.region,
+    operator: node.operator,
+    token: tokenOf(node),
+  });
+  const [before, after] = [facts(old), facts(now)];
+  return (Object.keys(after) as (keyof typeof after)[])
+    .filter((key) => before[key] !== after[key])
+    .map((key) => `  ${fleet}, node ${now.name}: ${key} ${before[key]} -> ${after[key]}`);
+}
+
+function tokenOf({ token }: Pick<EntryNode, 'token'>): string {
+  return `${token.model} (class ${token.class}${token.simulated ? ', SIMULATED' : ''})`;
+}

@@ -1,0 +1,75 @@
+/**
+ * Reads a log (c2sp.org/tlog-tiles) from a web server, a mirror or a folder. The caller compares everything
+ * with a signed root.
+ */
+
+import { fromUtf8, HoldfastError, sentence } from '#protocol/base';
+import {
+  openCheckpoint,
+  parseEntries,
+  type SignedCheckpoint,
+  TILE_WIDTH,
+  tilePath,
+  type Vkey,
+} from '#protocol/trust';
+import { type Finding, finding } from './report.ts';
+
+/** Where a log's files are read from: an address or a folder. */
+export interface LogSource {
+  /** The address or folder, for messages. */
+  readonly name: string;
+  /**
+   * Reads one file.
+   * @param path a path below the log's root, such as `checkpoint` or `tile/...`
+   * @returns the bytes; undefined if there is no such file
+   * @throws if it cannot be read
+   * @example
+   * const checkpoint = await source.read('checkpoint');
+   */
+  read(path: string): Promise<Uint8Array | undefined>;
+}
+
+/** A file is missing or cannot be read, so the audit cannot tell. */
+export class Unreadable extends Error {
+  override readonly name = 'Unreadable';
+}
+
+/**
+ * Reports an error of reading: `unknown` if a file is unreadable, `bad` if it is invalid. Rethrows others.
+ */
+export function errorFinding(name: string, error: unknown): Finding {
+  if (error instanceof Unreadable) return finding(name, 'unknown', sentence(error.message));
+  if (error instanceof HoldfastError) return finding(name, 'bad', sentence(error.message), error.evidence);
+  throw error;
+}
+
+export async function readOptional(source: LogSource, path: string): Promise<Uint8Array | undefined> {
+  try {
+    return await source.read(path);
+  } catch (error) {
+    throw new Unreadable(
+      `${source.name}: ${path} cannot be read: ${error instanceof Error ? error.message : 'unknown'}`,
+      { cause: error },
+    );
+  }
+}
+
+export async function readWhole(source: LogSource, path: string): Promise<Uint8Array> {
+  const bytes = await readOptional(source, path);
+  if (bytes === undefined) throw new Unreadable(`${source.name}: there is no ${path}`);
+  return bytes;
+}
+
+/** @throws `not-signed`, `malformed`; `Unreadable` */
+export async function readCheckpoint(source: LogSource, log: Vkey): Promise<SignedCheckpoint> {
+  return openCheckpoint(fromUtf8(await readWhole(source, 'checkpoint')), log);
+}
+
+/** Yields all leaves of a tree of this size, in order. @throws `malformed`; `Unreadable` */
+export async function* readLeaves(source: LogSource, size: number): AsyncGenerator<Uint8Array> {
+  for (let first = 0; first < size; first += TILE_WIDTH) {
+    const width = Math.min(TILE_WIDTH, size - first);
+    const path = tilePath({ level: 'entries', index: first / TILE_WIDTH, width });
+    yield* parseEntries(await readWhole(source, path), width);
+  }
+}

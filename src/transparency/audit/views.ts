@@ -1,0 +1,68 @@
+/**
+ * Compares bundles from several places: whether they show one history of the log, and which is the newest.
+ */
+
+import { findSplit, openCheckpoint, parseProof, type Seen, viewOf } from '#protocol/trust';
+import type { BundleAudit } from './bundle.ts';
+import { type Finding, finding } from './report.ts';
+
+/** An audited bundle, and where it came from. */
+export interface Audited extends BundleAudit {
+  readonly from: string;
+}
+
+/** Returns what a bundle shows of the log. */
+export function viewIn({ entry, bundle, roots }: NonNullable<BundleAudit['trusted']>): Seen {
+  return viewOf(entry, openCheckpoint(parseProof(bundle.proof).checkpoint, roots.log), roots);
+}
+
+/**
+ * Compares the views of the log in several bundles.
+ * @param audited results of `auditBundle`, each with the place that served the bundle
+ * @returns a finding, or none if there is only one view to compare
+ * @throws nothing
+ * @example
+ * const audited = served.map(({ url, text }) => ({ from: url, ...auditBundle(text, options) }));
+ * const findings = compareBundles(audited);
+ */
+export function compareBundles(audited: readonly Audited[]): readonly Finding[] {
+  const views = audited.flatMap(({ from, trusted }) => (trusted ? [{ from, view: viewIn(trusted) }] : []));
+  if (views.length < 2) return [];
+  const split = findSplit(views);
+  if (split !== undefined) {
+    const words =
+      'These places show two different histories of one log, each fully signed: the view is split. Keep both bundles as proof.';
+    return [finding('views', 'bad', words, { one: split[0].from, other: split[1].from })];
+  }
+  const sequences = new Set(views.map(({ view }) => view.sequence));
+  if (sequences.size === 1)
+    return [finding('views', 'good', 'All places show the same entry.', { places: views.length })];
+  const words = 'Some places lag behind and show an older entry. The checks below are about the newest.';
+  return [
+    finding('views', 'noted', words, {
+      places: views.length,
+      entries: [...sequences].sort((a, b) => a - b).join(', '),
+    }),
+  ];
+}
+
+/**
+ * Chooses the bundle that an audit goes on with.
+ * @param audited results of `auditBundle`, each with the place that served the bundle
+ * @returns the bundle with the highest sequence whose keys are certain, a fresh one before a stale one, or
+ *   else the first one; undefined for an empty list
+ * @throws nothing
+ * @example
+ * const audited = served.map(({ url, text }) => ({ from: url, ...auditBundle(text, options) }));
+ * const entry = newestAudited(audited)?.trusted?.entry;
+ */
+export function newestAudited(audited: readonly Audited[]): Audited | undefined {
+  const sequence = ({ trusted }: Audited) => trusted?.entry.sequence ?? 0;
+  const aged = ({ findings }: Audited) => findings.filter(({ result }) => result === 'stale').length;
+  const isNewer = (one: Audited, best: Audited) =>
+    (sequence(one) - sequence(best) || (one.trusted ? aged(best) - aged(one) : 0)) > 0;
+  return audited.reduce<Audited | undefined>(
+    (best, one) => (best === undefined || isNewer(one, best) ? one : best),
+    undefined,
+  );
+}

@@ -1,0 +1,129 @@
+/** `holdfast witness init` and `join`: all that a witness or a third party does to take part in a deployment. */
+import { createPrivateKey, sign } from 'node:crypto';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { Command, Option } from 'commander';
+import { useFilesBeside } from '#hsm/config';
+import { requestCertificate } from '#hsm/provisioning';
+import { OFFER, type Offer, readRequest, requestDigest } from '#platform/deployment';
+import { print, say, stderrLogger } from '#platform/output';
+import { confirmed, Stopped } from '#platform/prompts';
+import { readConfiguredFile } from '#platform/system';
+import { fail, toBase64url } from '#protocol/base';
+import { isoTime, type Root } from '#protocol/trust';
+import { type Config, readConfig } from '../../witness/config.ts';
+import { firstConfig, type InitOptions, makeTrialTokens, parseAddress } from '../../witness/init.ts';
+import { joinDeployment } from '../../witness/join.ts';
+import { withRootKey } from '../../witness/keys/root.ts';
+import { setUpWitness } from '../../witness/setup.ts';
+
+const configOption = (): Option =>
+  new Option('--config <file>', 'its configuration; the other files are beside it').default('witness.json');
+const pinOptions = () => ({ trace: stderrLogger(), stop: new AbortController().signal });
+const formatJson = (value: object): string => `${JSON.stringify(value, undefined, 2)}\n`;
+
+export function partnerCommands(): Command[] {
+  const init = new Command('init')
+    .description('make the configuration, the keys, a certificate request, and the offer for the operator')
+    .requiredOption('--url <url>', 'where others reach it: https://witness.example.org')
+    .option('--log', 'keep the log, as the witness (default: only cosign it, as a third party)')
+    .option('--operator-port <port>', 'with --log: where the operator submits', Number, 8444)
+    .option('--module <path>', 'the PKCS#11 module with the tokens "witness" and, with --log, "witness-root"')
+    .option(
+      '--ceremony <name>',
+      'custodians with cards of this ceremony give the PINs (default: files LABEL.pin)',
+    )
+    .addOption(
+      new Option('--softhsm', 'make the tokens in SoftHSM, which protects nothing').conflicts([
+        'module',
+        'ceremony',
+      ]),
+    )
+    .option('--ca <file>', 'the authority of its TLS certificate, if that is not a public one')
+    .addOption(configOption())
+    .action(initialise);
+  const joining = new Command('join')
+    .description("take the operator's request: sign its root, or as a third party cosign its log")
+    .argument('<request>', 'request.json from the operator')
+    .option('--yes', 'do not ask for confirmation')
+    .addOption(configOption())
+    .action(async (file: string, { config, yes }: { config: string; yes?: true }) => {
+      useFilesBeside(config);
+      const request = readRequest(file);
+      const confirm = async (root: Root): Promise<void> => {
+        showRoot(root, requestDigest(request));
+        if (!yes) await requireConsent();
+      };
+      await joinDeployment(config, request, { ...pinOptions(), confirm });
+      say('Joined. Now start it, or restart it: holdfast witness start');
+    });
+  return [init, joining];
+}
+
+async function initialise(options: InitOptions & { config: string; softhsm?: true; ca?: string }) {
+  const { config: file, softhsm, module, ca } = options;
+  const [folder, address] = [dirname(file), parseAddress(options.url)];
+  const authority = ca && readConfiguredFile(ca, '--ca');
+  if (!existsSync(file)) {
+    if (!softhsm && module === undefined) fail('configuration', 'give --module, or --softhsm for a trial');
+    const first = firstConfig(options);
+    mkdirSync(folder, { recursive: true });
+    if (softhsm) await makeTrialTokens(resolve(folder), options);
+    writeFileSync(file, formatJson(first));
+  } else say(`${file} exists, and is used as it is.`);
+  useFilesBeside(file);
+  const config = readConfig(file);
+  if (options.log && config.log === undefined)
+    fail('configuration', `${file} is that of a third party: take another folder for a log`);
+  const { witness, log, tls } = await setUpWitness(config, pinOptions());
+  const offer: Offer = {
+    type: OFFER,
+    vkey: witness.text,
+    url: address.origin,
+    ...(authority && { authority }),
+    ...(config.log &&
+      log && {
+        log: {
+          vkey: log.text,
+          operatorUrl: `https://${address.hostname}:${config.log.operator.port}`,
+          rootKey: await withRootKey(config.log, pinOptions(), ({ publicKey }) => toBase64url(publicKey)),
+        },
+      }),
+  };
+  const [offerFile, csrFile] = [join(folder, 'offer.json'), join(folder, 'tls.csr')];
+  writeFileSync(offerFile, formatJson(offer));
+  const csr = await certificateRequest(config, tls, address.origin);
+  if (csr !== undefined) writeFileSync(csrFile, csr);
+  say(
+    `Send the operator this file.${csr ? ` Have ${csrFile} certified, and save the result as tls.pem.` : ''}`,
+  );
+  print(offerFile);
+}
+
+async function certificateRequest({ public: { tlsKeyFile } }: Config, publicKey: Uint8Array, url: string) {
+  if (tlsKeyFile === undefined) return undefined;
+  const key = createPrivateKey(readFileSync(tlsKeyFile));
+  return requestCertificate(publicKey, url, async (bytes) =>
+    sign('sha256', bytes, { key, dsaEncoding: 'ieee-p1363' }),
+  );
+}
+
+function showRoot(
+  { version, namespace, expires, spread, log, release, thirdParties }: Root,
+  digest: string,
+): void {
+  const names = (keys: Root['thirdParties']): string => keys.map(({ name }) => name).join(', ') || 'none';
+  const nodes = spread === 'regions' ? 'ONE organisation may run all' : 'no organisation may run a majority';
+  say(`Root ${version} of ${namespace}, until ${isoTime(expires)}`);
+  say(`  log:            ${log.name}`);
+  say(`  nodes:          ${nodes}`);
+  say(`  release keys:   ${release.threshold} of ${names(release.keys)}`);
+  say(`  third parties:  ${names(thirdParties)}`);
+  say(`  request:        ${digest}`);
+}
+
+async function requireConsent(): Promise<void> {
+  const answer = await confirmed('Did the operator tell you this digest of the request, and do you agree?');
+  if (answer === undefined) fail('configuration', 'there is no terminal to confirm at: give --yes');
+  if (!answer) throw new Stopped('SIGINT');
+}

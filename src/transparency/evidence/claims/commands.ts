@@ -1,0 +1,108 @@
+/**
+ * Shell commands by which readers check a publication in its own folder. They use coreutils, OpenSSL 3 and
+ * grep, so that readers have to trust few of our own programs. What their output means, the claims say.
+ */
+import { toBase64 } from '#protocol/base';
+import { COSIGNATURE_KEY } from '#protocol/trust';
+import type { Signer } from '../derived.ts';
+import { LIST_NOTE_FILE } from '../publication.ts';
+
+/** What OpenSSL prints for a signature by Ed25519. */
+export const VERIFIED = 'Signature Verified Successfully';
+/** What OpenSSL prints for a signature by P-256. */
+export const VERIFIED_OK = 'Verified OK';
+
+/** Quotes data for a shell, so that it cannot act as code. */
+export function quoted(text: string): string {
+  return `'${text.replaceAll("'", "'\\''")}'`;
+}
+
+export const digestOf = (file: string): string => `sha256sum ${file} | cut -c1-64`;
+
+/** The digest of the entry's line, without its line feed. */
+export const ENTRY_DIGEST = 'head -c -1 entry.json | sha256sum | cut -c1-64';
+
+export function verifySignature({ file, text }: Signer): string {
+  return `openssl pkeyutl -verify -pubin -inkey signatures/${file}.pem -rawin -in ${text} -sigfile signatures/${file}.sig`;
+}
+
+/** Writes to a temporary folder, because nothing may be added to the publication's folder. */
+export const VERIFY_LIST_NOTE = [
+  'here=$(mktemp -d)',
+  `sed -n 's/^— [^ ]* //p' ${LIST_NOTE_FILE} | base64 -d | tail -c 72 > $here/timed`,
+  'tail -c 64 $here/timed > $here/sig',
+  `(printf 'cosignature/v1\\ntime %s\\n' $((0x$(head -c 8 $here/timed | od -An -v -tx1 | tr -d ' \\n'))); sed '/^$/,$d' ${LIST_NOTE_FILE}) > $here/text`,
+  'openssl pkeyutl -verify -pubin -inkey signatures/operator.pem -rawin -in $here/text -sigfile $here/sig',
+].join('; ');
+
+/**
+ * Counts the lines of a root that hold the signer's vkey, which is made here from its PEM file.
+ * @param member the member of root.json that holds only this key; undefined if the key is in a list
+ */
+export function countVkey({ file, vkey }: Signer, root: string, member?: string): string {
+  const type = vkey.type === COSIGNATURE_KEY ? '004' : '001';
+  const key = `$( (printf '\\${type}'; openssl pkey -pubin -in signatures/${file}.pem -outform DER | tail -c 32) | base64)`;
+  const before = member === undefined ? '"' : `"${member}":"`;
+  return `grep -c -F ${quoted(`${before}${vkey.name}+${vkey.keyId}+`)}"${key}" ${root}`;
+}
+
+/** Prints a public key of P-256, in the DER that comes in, as the entry and transcripts spell it. */
+const TO_BASE64URL = `-ec_conv_form compressed | tail -c 33 | base64 | tr '+/' '-_'`;
+const encodedKey = (pem: string): string => `openssl pkey -pubin -in ${pem} -outform DER ${TO_BASE64URL}`;
+const encodedKeyOfCertificate = (pem: string): string =>
+  `openssl x509 -in ${pem} -noout -pubkey | openssl pkey -pubin -outform DER ${TO_BASE64URL}`;
+
+/** Counts the lines of a JSON file in which the member is the key of this PEM file. */
+export const countKey = (member: string, pem: string, file: string): string =>
+  countText(member, encodedKey(pem), file);
+export const countCertifiedKey = (member: string, certificate: string, file: string): string =>
+  countText(member, encodedKeyOfCertificate(certificate), file);
+
+function countText(member: string, command: string, file: string): string {
+  return `grep -c -F "\\"${member}\\":\\"$(${command})\\"" ${file}`;
+}
+
+/** @param digest of the entry that the statement ends with, as a word of a shell */
+export function verifyNodeStatement(folder: string, digest: string): string {
+  const ending = `$(tail -c 32 ${folder}/entry.statement | od -An -v -tx1 | tr -d ' \\n')`;
+  return [
+    `grep -q -a -F holdfast/v1/node/fleet-entry ${folder}/entry.statement`,
+    `test "${ending}" = ${digest}`,
+    `openssl dgst -sha256 -verify ${folder}/identity.pem -signature ${folder}/entry.sig ${folder}/entry.statement`,
+  ].join(' && ');
+}
+
+interface InclusionPath {
+  readonly index: number;
+  readonly size: number;
+  readonly hashes: readonly Uint8Array[];
+}
+
+/**
+ * Verifies the inclusion proof of the entry (RFC 9162, section 2.1.3.2). The command hashes from the leaf up,
+ * with each hash of the proof on the side where that section puts it, and prints the root in base64.
+ */
+export function inclusionCommand({ index, size, hashes }: InclusionPath): string {
+  const sides = sidesOf(index, size, hashes.length);
+  const steps = hashes.map((beside, i) => {
+    const sibling = `echo ${toBase64(beside)} | base64 -d`;
+    return `(printf '\\001'; ${sides[i] === 'left' ? `${sibling}; cat` : `cat; ${sibling}`}) | ${HASH}`;
+  });
+  return ["(printf '\\000'; cat entry.note)", HASH, ...steps, 'base64'].join(' | ');
+}
+
+const HASH = 'openssl sha256 -binary';
+
+/** For each hash of the proof, its side of the running hash. */
+function sidesOf(index: number, size: number, length: number): readonly ('left' | 'right')[] {
+  let [at, last] = [index, size - 1];
+  const up = (): void => {
+    [at, last] = [Math.floor(at / 2), Math.floor(last / 2)];
+  };
+  return Array.from({ length }, () => {
+    const left = at % 2 === 1 || at === last;
+    if (left) while (at % 2 === 0 && at !== 0) up();
+    up();
+    return left ? 'left' : 'right';
+  });
+}

@@ -1,0 +1,33 @@
+/** Texts that the page, VERIFY.txt and the feed share. */
+import { escapeInvisible } from '#protocol/base';
+
+export const DEVELOPMENT =
+  'THIS IS A DEVELOPMENT FLEET. Its tokens are simulated and protect nothing: anyone with access to the machine has every key. It is published so that publishing can be tried. Do not trust it with a backup.';
+
+export const ABOUT_PAGE =
+  'A page that the audited party serves proves less than the command run from elsewhere: anyone who can replace the evidence can also replace the page that checks it. Take the page from a publication whose digest you know, or better run "holdfast verify" from a copy of the program that you did not get here.';
+
+/** For a publication without the operator's signature. */
+export const UNSIGNED =
+  'NOBODY SIGNED THE LIST: this was published without the operator\'s key. What follows from the bundle is checked by its own signatures; these pages, certificates and transcripts rest on the list alone. So "holdfast verify" says that it could not tell.';
+
+const WIDTH = 110;
+
+/**
+ * Replaces control characters. (Attack: a line feed in an entry's text adds a line of its own, such as an
+ * expected output.)
+ */
+export function oneLine(text: string): string {
+  return escapeInvisible(text.replace(/\p{Cc}/gu, ' '));
+}
+
+/** Wraps text, and indents no line. (Attack: spaces in a name make its rest look like a command to run.) */
+export function wrapped(text: string): readonly string[] {
+  const lines: string[] = [];
+  for (const word of oneLine(text).split(/\s+/)) {
+    const last = lines.at(-1);
+    if (last === undefined || last.length + 1 + word.length > WIDTH) lines.push(word);
+    else lines[lines.length - 1] = `${last} ${word}`;
+  }
+  return lines;
+}

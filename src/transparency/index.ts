@@ -1,0 +1,39 @@
+/**
+ * Verifies and audits fleets: `@holdfast/verify`. `holdfast verify` and the page that verifies use the same
+ * functions. They run in browsers and in Node, and take clock, network and randomness as parameters.
+ * @module verify
+ */
+
+export { type Code, HoldfastError } from '#protocol/base';
+export { type FleetEntry, parseEntry, verifyP256 } from '#protocol/formats';
+export {
+  type Bundle,
+  type Check,
+  type CheckName,
+  type CheckResult,
+  checkNames,
+  compareViews,
+  formatSeen,
+  type Policy,
+  parseBundle,
+  parseRoot,
+  parseSeen,
+  type Root,
+  requireTrusted,
+  type Seen,
+  type Trusted,
+  type Verdict,
+  type VerifyOptions,
+  verifyBundle,
+} from '#protocol/trust';
+export { auditBundle, BUNDLE_PROVES_NOT, type BundleAudit } from './audit/bundle.ts';
+export { changesBetween } from './audit/changes.ts';
+export { type Meaning, meaningOf } from './audit/explanations.ts';
+export { auditLive, LIVE_PROVES_NOT, type LiveOptions } from './audit/live.ts';
+export { auditLog, type LogAudit, type LogAuditOptions } from './audit/log.ts';
+export type { LogSource } from './audit/log-source.ts';
+export { type Finding, OUTCOMES, type Outcome, type Report, reportOf } from './audit/report.ts';
+export { type Audited, compareBundles, newestAudited } from './audit/views.ts';
+export { auditPublication } from './evidence/audit.ts';
+export { type PublicationSource, readPublication } from './evidence/read.ts';
+export type { PublicationPlace } from './old-names.ts';

@@ -1,0 +1,118 @@
+/**
+ * The page's audit, from an address to findings. The checks are those of the command: src/transparency.
+ */
+import { fromUtf8, type Id, systemClock, systemRandom } from '#protocol/base';
+import { type FleetEntry, verifyP256 } from '#protocol/formats';
+import { parseSignedEntry } from '#protocol/trust';
+import { auditCurrent, auditGiven, logAddressIn } from '../audit/current.ts';
+import { type LogSource, readLeaves } from '../audit/log-source.ts';
+import { type Finding, finding, type Result } from '../audit/report.ts';
+import { auditPublication } from '../evidence/audit.ts';
+import { isDevelopment, LIST_FILE } from '../evidence/publication.ts';
+import { isSilent, NEED_MEMORY } from './sentences.ts';
+import { type Found, fetchFrom, readText, sourceAt } from './source.ts';
+import { anchorFor, rootDigest } from './trust-anchor.ts';
+
+export interface AuditInput {
+  readonly address?: string | undefined;
+  /** A bundle that was saved. */
+  readonly bundle?: string | undefined;
+  /** root.json, and the digest of one. */
+  readonly rootFile?: string | undefined;
+  readonly root?: Id | undefined;
+  readonly thirdParties: number;
+  readonly allowSimulated: boolean;
+}
+
+export interface AuditResult {
+  readonly findings: readonly Finding[];
+  /** Only where the keys are certain, or would be if the root is. */
+  readonly entry?: FleetEntry;
+  /** The entry before; nothing if there is none, or it could not be read. */
+  readonly previous?: FleetEntry;
+  /** The digest of the root that all of this rests on, and whether the person still has to compare. */
+  readonly root?: Id;
+  readonly borrowed: boolean;
+}
+
+/** @throws when there is nothing to look at */
+export async function runAudit({
+  address = '',
+  bundle,
+  rootFile,
+  root,
+  thirdParties,
+  allowSimulated,
+}: AuditInput): Promise<AuditResult> {
+  const found: Found =
+    bundle === undefined ? await fetchFrom(address) : { bundle, files: new Map(), findings: [] };
+  const anchor = anchorFor(found, rootFile, root);
+  if (anchor === undefined) {
+    const words =
+      root === undefined
+        ? 'This address does not say who may vouch for the vault. Use the address of its published evidence. Or press "Check something else", and add root.json under "More choices".'
+        : 'The address does not have the root that your link names. Ask who gave you the link.';
+    return { findings: [...found.findings, finding('roots', 'unknown', words)], borrowed: false };
+  }
+  const options = { policy: { thirdParties, allowSimulated }, nowMs: systemClock(), verify: verifyP256 };
+  const given = { from: address, ...auditGiven(found.bundle, { ...options, roots: anchor.text }) };
+  const logAddress = logAddressIn(found.files);
+  const log = logAddress === undefined ? undefined : sourceAt(logAddress);
+  const now = await auditCurrent(given, { ...options, fetchText: readText, random: systemRandom, log });
+  const { trusted } = now.current;
+  const findings = [
+    ...found.findings,
+    ...now.current.findings.filter(({ name }) => !NEED_MEMORY.includes(name)),
+    ...(found.files.has(LIST_FILE) ? auditPublication(found.files, given.trusted) : []),
+  ];
+  if (trusted === undefined) return { findings, borrowed: anchor.borrowed };
+  const { entry, seenAfter } = trusted;
+  const previous =
+    given.trusted?.entry.digest === entry.previous
+      ? given.trusted.entry
+      : await previousOf(entry, seenAfter.size, log);
+  return {
+    findings: [...findings, ...judgeSilence(now.findings, entry)],
+    entry,
+    ...(previous && { previous }),
+    root: rootDigest(anchor.text),
+    borrowed: anchor.borrowed,
+  };
+}
+
+/**
+ * A browser does not tell a page why a request failed. If no node answers, the cause is more likely here than
+ * at each of them. A node that is down does not change the outcome, while the others are a quorum.
+ */
+function judgeSilence(findings: readonly Finding[], entry: FleetEntry): readonly Finding[] {
+  const live = findings.filter(({ name }) => name.startsWith('live '));
+  const answers = live.filter((one) => !isSilent(one)).length;
+  const needed = entry.fleets.find(({ state }) => state === 'active')?.fleet.quorum ?? live.length;
+  const judged = (result: Result, words: string) =>
+    findings.map((one) => (isSilent(one) && one.result === 'unknown' ? { ...one, result, words } : one));
+  if (answers >= needed)
+    return judged('noted', 'It does not answer now. The others are enough for the vault to work.');
+  if (answers > 0) return judged('unknown', 'It does not answer now, and too few others do.');
+  // Such a fleet never passes for one that protects anything.
+  if (isDevelopment(entry))
+    return judged('noted', "Not checked. Browsers do not know a development vault's certificates.");
+  return judged('unknown', "This browser reached none of the vault's computers.");
+}
+
+/** Reads the previous entry from the log. It is the right one if its digest is the one that the entry names. */
+async function previousOf(
+  { previous, sequence }: FleetEntry,
+  size: number,
+  log: LogSource | undefined,
+): Promise<FleetEntry | undefined> {
+  if (log === undefined || sequence === 1) return undefined;
+  try {
+    for await (const leaf of readLeaves(log, size)) {
+      const { entry } = parseSignedEntry(fromUtf8(leaf));
+      if (entry.digest === previous) return entry;
+    }
+  } catch {
+    // The changes are information and no check: the page says that it could not be read.
+  }
+  return undefined;
+}

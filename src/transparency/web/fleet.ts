@@ -1,0 +1,109 @@
+/** The fleet that takes new backups: who runs it and where, its safety number, and what changed. */
+
+import { badge, card, element, table } from '#platform/look';
+import { escapeInvisible } from '#protocol/base';
+import { safetyNumber } from '#protocol/fingerprints';
+import type { EntryFleet, FleetEntry } from '#protocol/formats';
+import { changesBetween } from '../audit/changes.ts';
+import type { Finding } from '../audit/report.ts';
+import { isSilent } from './sentences.ts';
+
+/** One that is retiring is shown where there is no other. */
+export const mainFleet = ({ fleets }: FleetEntry): EntryFleet | undefined =>
+  fleets.find(({ state }) => state === 'active') ?? fleets[0];
+
+const count = (n: number, one: string): string => `${n} ${n === 1 ? one : `${one}s`}`;
+
+/** @param reachedAny if none was reached, the cause is probably not at the nodes */
+function answerOf(live: Finding | undefined, reachedAny: boolean): HTMLElement {
+  if (live === undefined || !reachedAny) return badge('info', 'not checked');
+  if (isSilent(live)) return badge('warn', 'no answer');
+  return live.result === 'bad' ? badge('bad', 'wrong answer') : badge('good', 'answers');
+}
+
+export function nodesCard({ fleet, nodes }: EntryFleet, findings: readonly Finding[]): HTMLElement {
+  const regions = new Set(nodes.map(({ region }) => region)).size;
+  const operators = new Set(nodes.map(({ operator }) => operator)).size;
+  const isSpread = findings.some(({ name, result }) => name === 'spread' && result === 'good');
+  const runBy = isSpread ? `, run by ${count(operators, 'organisation')}` : '';
+  const reachedAny = findings.some((one) => one.name.startsWith('live ') && !isSilent(one));
+  const rows = nodes.map(({ name, region, operator }) => [
+    name,
+    answerOf(
+      findings.find((one) => one.name === `live ${name}`),
+      reachedAny,
+    ),
+    region,
+    operator,
+  ]);
+  return card(
+    'Who keeps the keys',
+    element(
+      'p',
+      {},
+      `The vault is ${count(nodes.length, 'computer')} in ${count(regions, 'place')}${runBy}. ` +
+        `At least ${fleet.threshold} of them must help to open a key. Fewer learn nothing. ` +
+        `Whoever controls ${fleet.threshold} can try passcodes without limit.`,
+    ),
+    table(
+      'Computers of the vault',
+      [{ title: 'Name' }, { title: 'State' }, { title: 'Region' }, { title: 'Run by' }],
+      rows,
+    ),
+  );
+}
+
+/** The fleet's id is the hash of all its keys, and each node signed under its key who runs it and where. */
+export function numberCard({ fleet }: EntryFleet, ...actions: readonly HTMLElement[]): HTMLElement {
+  return card(
+    'Safety number',
+    element(
+      'p',
+      { class: 'safety-number' },
+      ...safetyNumber(fleet.id).map((group) => element('span', {}, `${group} `)),
+    ),
+    element(
+      'p',
+      { class: 'muted small' },
+      'It is public. Your backup app and all its users must show the same.',
+    ),
+    ...actions,
+  );
+}
+
+export function changesCard(entry: FleetEntry, previous: FleetEntry | undefined): HTMLElement {
+  const title = 'What changed last';
+  if (entry.sequence === 1)
+    return card(title, element('p', {}, 'Nothing yet: these are the first keys in the public log.'));
+  if (previous === undefined)
+    return card(
+      title,
+      element(
+        'p',
+        {},
+        `This is entry ${entry.sequence} of the public log. This page could not read the one before. The published evidence has it.`,
+      ),
+    );
+  const [now, before] = [mainFleet(entry), mainFleet(previous)];
+  const lines = changesBetween(previous, entry).map(escapeInvisible);
+  return card(
+    title,
+    element(
+      'p',
+      {},
+      now?.fleet.id === before?.fleet.id
+        ? 'The vault and its keys are the same as before.'
+        : 'There is a new vault, with new keys. Your backup app says if you have to move your key.',
+    ),
+    ...(lines.length === 0
+      ? []
+      : [
+          element(
+            'details',
+            {},
+            element('summary', {}, `Every change (${lines.length})`),
+            element('pre', { tabindex: '0' }, lines.join('\n')),
+          ),
+        ]),
+  );
+}

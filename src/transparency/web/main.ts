@@ -1,0 +1,125 @@
+/**
+ * The script of the page that verifies: the audit of src/transparency/audit, with the browser's own fetch. Nothing
+ * that it reads becomes markup. Bundled into one file by scripts/pages, which puts its digest into the page's
+ * content security policy.
+ *
+ * It begins by itself where it knows an address: from the link that opened it, or because it lies beside
+ * published evidence.
+ */
+
+import { button, element, verdict } from '#platform/look';
+import { escapeInvisible, HoldfastError, sentence } from '#protocol/base';
+import { type AuditInput, runAudit } from './audit.ts';
+import { parseLink } from './link.ts';
+import { readQrCode } from './qr-code.ts';
+import { reportParts } from './report.ts';
+import type { Compared } from './verdict.ts';
+
+const byId = (id: string): HTMLInputElement => document.getElementById(id) as HTMLInputElement;
+const textOf = (id: string): Promise<string> | undefined => byId(id).files?.[0]?.text();
+
+/** Only the latest request may show something: the answer to an earlier one can come later. */
+let latest = 0;
+
+async function check(input: AuditInput): Promise<void> {
+  latest += 1;
+  const mine = latest;
+  const show = (...parts: readonly HTMLElement[]) => {
+    if (mine !== latest) return;
+    byId('results').replaceChildren(...parts);
+    document.getElementById('outcome')?.focus({ preventScroll: true });
+    window.scrollTo(0, 0);
+  };
+  show(
+    element('p', { role: 'status' }, 'Asking the vault ...'),
+    element('progress', { 'aria-label': 'Asking the vault' }),
+  );
+  try {
+    const audit = await runAudit(input);
+    const again = button('Check something else', '', showForm);
+    const onAllowSimulated = () => {
+      byId('simulated').checked = true;
+      void check({ ...input, allowSimulated: true });
+    };
+    const render = (compared: Compared): void =>
+      show(
+        ...reportParts({
+          examined: audit,
+          address: input.bundle === undefined ? input.address : undefined,
+          compared,
+          onCompared: render,
+          onAllowSimulated,
+        }),
+        element('div', { class: 'row' }, again),
+      );
+    if (mine === latest) byId('form').hidden = true;
+    render('not yet');
+  } catch (error) {
+    // Failing closed: whatever is thrown is shown as no answer, never as a good one.
+    const failed = verdict('warn', 'There is nothing to check here', element('p', {}, reason(error)));
+    failed.id = 'outcome';
+    failed.tabIndex = -1;
+    failed.dataset['outcome'] = 'unknown';
+    show(failed);
+  }
+}
+
+function showForm(): void {
+  byId('form').hidden = false;
+  byId('address').focus();
+}
+
+function reason(error: unknown): string {
+  const why = error instanceof Error ? error.message : 'unknown';
+  return `Check the address. It may be wrong, or the server may be down or may not let web pages read it. This browser may also not know its certificate, as with a vault for development: then use its published evidence. (${escapeInvisible(why)})`;
+}
+
+function showError(words: string): void {
+  byId('address-error').textContent = words;
+  byId('address').setAttribute('aria-invalid', `${words !== ''}`);
+}
+
+/** Audits what the form names. */
+async function submit(): Promise<void> {
+  const [bundle, rootFile] = [await textOf('file'), await textOf('root')];
+  const request = parseLink(byId('address').value);
+  showError(
+    request === undefined && bundle === undefined
+      ? 'This is not an address. Type one such as https://evidence.example.org'
+      : '',
+  );
+  if (request === undefined && bundle === undefined) return byId('address').focus();
+  const choices = {
+    thirdParties: Number(byId('third-parties').value),
+    allowSimulated: byId('simulated').checked,
+  };
+  await check({ ...request, bundle, rootFile, ...choices });
+}
+
+async function scan(): Promise<void> {
+  const picture = byId('code').files?.[0];
+  if (picture === undefined) return;
+  try {
+    byId('address').value = await readQrCode(picture);
+    await submit();
+  } catch (error) {
+    if (!(error instanceof HoldfastError)) throw error;
+    showError(sentence(error.message));
+  }
+}
+
+/** A link is kept whole: it names the root, too. */
+function begin(): void {
+  const linked = parseLink(location.hash) === undefined ? '' : location.hash;
+  const beside = location.protocol === 'file:' ? '' : new URL('.', location.href).href;
+  byId('address').value = linked || beside;
+  if (byId('address').value !== '') void submit();
+}
+
+byId('form').addEventListener('submit', (event) => {
+  event.preventDefault();
+  void submit();
+});
+byId('code').addEventListener('change', () => void scan());
+window.addEventListener('hashchange', begin);
+begin();

@@ -1,0 +1,155 @@
+/** Renders the findings: first the verdict and what it does not prove, which fit one phone screen. */
+
+import { button, card, disclosure, element, verdict } from '#platform/look';
+import { capitalised, escapeInvisible } from '#protocol/base';
+import { BUNDLE_PROVES_NOT } from '../audit/bundle.ts';
+import { meaningOf } from '../audit/explanations.ts';
+import { LIVE_PROVES_NOT } from '../audit/live.ts';
+import type { Finding, Result } from '../audit/report.ts';
+import { ABOUT_PAGE } from '../evidence/texts.ts';
+import type { AuditResult } from './audit.ts';
+import { changesCard, mainFleet, nodesCard, numberCard } from './fleet.ts';
+import { formatLink } from './link.ts';
+import { drawQrCode } from './qr-code.ts';
+import { sentenceFor, TONES } from './sentences.ts';
+import { type Compared, verdictOf } from './verdict.ts';
+
+/** The worst results come first. */
+const ORDER: readonly Result[] = ['bad', 'unknown', 'stale', 'noted'];
+
+export interface ReportOptions {
+  readonly examined: AuditResult;
+  /** For the link that the person can hand on. */
+  readonly address: string | undefined;
+  readonly compared: Compared;
+  readonly onCompared: (result: Compared) => void;
+  /** The person wants to check a development fleet as what it is. */
+  readonly onAllowSimulated: () => void;
+}
+
+export function reportParts({
+  examined,
+  address,
+  compared,
+  onCompared,
+  onAllowSimulated,
+}: ReportOptions): readonly HTMLElement[] {
+  const { findings, entry, previous, root, borrowed } = examined;
+  const { outcome, tone, title, words, next, isOnlySimulated } = verdictOf(findings, borrowed, compared);
+  const answer = verdict(
+    tone,
+    title,
+    element('p', {}, words),
+    ...(next === undefined ? [] : [element('p', {}, element('strong', {}, next))]),
+    ...(isOnlySimulated ? [element('div', {}, button('Check it anyway', '', onAllowSimulated))] : []),
+  );
+  answer.id = 'outcome';
+  answer.dataset['outcome'] = outcome;
+  answer.tabIndex = -1;
+  const fleet = entry && mainFleet(entry);
+  // Nobody else can open a file on this disk.
+  const isServed = location.protocol !== 'file:';
+  const buttons = element(
+    'div',
+    { class: 'row' },
+    button('It matches', 'primary', () => onCompared('the same')),
+    button('It differs', '', () => onCompared('different')),
+  );
+  return [
+    answer,
+    ...(fleet && outcome === 'compare' ? [numberCard(fleet, buttons)] : []),
+    limitsCard(outcome === 'good' || outcome === 'compare'),
+    ...(fleet && outcome !== 'compare' ? [numberCard(fleet)] : []),
+    checksCard(findings),
+    ...(fleet ? [nodesCard(fleet, findings)] : []),
+    ...(entry === undefined ? [] : [changesCard(entry, previous)]),
+    ...(outcome === 'good' && isServed && address !== undefined
+      ? [linkCard(formatLink({ address, ...(!borrowed && root && { root }) }))]
+      : []),
+  ];
+}
+
+/** Passed checks are collapsed, so that a person sees the others first. */
+function checksCard(findings: readonly Finding[]): HTMLElement {
+  const open = ORDER.flatMap((result) => findings.filter((one) => one.result === result));
+  const passed = findings.filter(({ result }) => result === 'good');
+  const list = (listed: readonly Finding[]) => element('ul', { class: 'checks' }, ...listed.map(checkOf));
+  return card(
+    'What was checked',
+    ...(open.length === 0 ? [] : [list(open)]),
+    ...(passed.length === 0
+      ? []
+      : [
+          element(
+            'details',
+            { id: 'holds' },
+            element('summary', {}, `${passed.length} checks hold. Read what each means`),
+            list(passed),
+          ),
+        ]),
+  );
+}
+
+function checkOf(found: Finding): HTMLElement {
+  const { name, result, words, evidence } = found;
+  const meaning = meaningOf(name);
+  const facts = Object.entries(evidence).map(([key, value]) => `${key}: ${value}`);
+  const made = disclosure(
+    TONES[result],
+    sentenceFor(found),
+    ...(meaning === undefined
+      ? []
+      : [
+          element('p', {}, `What it means: ${meaning.means}`),
+          element('p', {}, `What it does not prove: ${meaning.provesNot}`),
+        ]),
+    element('p', { class: 'muted small' }, escapeInvisible(`Details (${name}): ${words}`)),
+    ...(facts.length === 0
+      ? []
+      : [element('p', { class: 'muted small' }, element('code', {}, escapeInvisible(facts.join(', '))))]),
+  );
+  made.dataset['check'] = `${name}: ${result}`;
+  return made;
+}
+
+/** Says in one sentence what the audit does not prove. The full list opens on request. */
+function limitsCard(passed: boolean): HTMLElement {
+  const limits = [...BUNDLE_PROVES_NOT, LIVE_PROVES_NOT].map((text) => {
+    const [, short = text, why = ''] = /^(.*?)[:.] (.*)$/s.exec(text) ?? [];
+    return disclosure(undefined, capitalised(short), capitalised(why));
+  });
+  const page = disclosure(undefined, 'That this page is honest', ABOUT_PAGE);
+  const made = card(
+    'What this does not prove',
+    element(
+      'p',
+      {},
+      passed
+        ? 'That your backup can be restored. That the organisations, their computers or this page are honest.'
+        : 'That your backups are lost, or that anybody has read them.',
+    ),
+    element(
+      'details',
+      {},
+      element('summary', {}, 'All limits'),
+      element('ul', { class: 'checks' }, page, ...limits),
+    ),
+  );
+  made.id = 'limits';
+  return made;
+}
+
+/**
+ * Whoever opens it begins with the root that this person began with. If that came from the address, the link
+ * does not name it. (Attack: it goes with the vault's true keys today, and with others tomorrow. The safety
+ * number says nothing of it.)
+ */
+function linkCard(fragment: string): HTMLElement {
+  const link = `${location.href.replace(/#.*$/s, '')}${fragment}`;
+  return card(
+    'Let somebody else check',
+    element('p', {}, 'This code opens this page for them. Then compare your safety numbers.'),
+    element('details', {}, element('summary', {}, 'Show the code'), drawQrCode(link)),
+    element('p', {}, element('a', { href: link }, 'The same as a link')),
+  );
+}

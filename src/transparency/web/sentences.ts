@@ -1,0 +1,43 @@
+/** Summarises each finding in one sentence. */
+
+import type { Tone } from '#platform/look';
+import { capitalised, escapeInvisible, sentence } from '#protocol/base';
+import { CHECK_SUMMARIES, type CheckName } from '#protocol/trust';
+import { failureOf } from '../audit/failures.ts';
+import type { Finding, Result } from '../audit/report.ts';
+
+/** This page remembers nothing, so it cannot tell whether the log went back. */
+export const NEED_MEMORY: readonly string[] = ['sequence', 'log-forward'] satisfies readonly CheckName[];
+
+const OTHERS: Readonly<Record<string, string>> = {
+  files: 'Nothing that was published beside the keys has changed.',
+  list: 'The operator signed everything that it published.',
+  publications: 'Earlier publications are still the same.',
+};
+
+export const TONES: Readonly<Record<Result, Tone>> = {
+  good: 'good',
+  noted: 'info',
+  stale: 'warn',
+  unknown: 'warn',
+  bad: 'bad',
+};
+
+/** Whether this is the finding of a node that gave no answer. */
+export const isSilent = ({ name, evidence }: Finding): boolean =>
+  name.startsWith('live ') && 'why' in evidence;
+
+export function sentenceFor(found: Finding): string {
+  const { name, result, words, evidence } = found;
+  const [kind = '', what] = name.split(' ');
+  const problem = failureOf(
+    name === 'simulated' && result === 'noted' ? { ...found, result: 'bad' } : found,
+  )?.problem;
+  if (problem !== undefined && problem !== words) return escapeInvisible(problem);
+  if (kind === 'live' && (result === 'good' || (result === 'noted' && 'measurement' in evidence)))
+    return `${what} answered just now, with its own key.`;
+  if (kind === 'newer') return 'The vault has published newer information since, and that was checked.';
+  if (what !== undefined) return escapeInvisible(`${what}: ${words}`);
+  const summary = result === 'good' ? ({ ...CHECK_SUMMARIES, ...OTHERS }[kind] ?? words) : words;
+  return escapeInvisible(summary.endsWith('.') ? capitalised(summary) : sentence(summary));
+}

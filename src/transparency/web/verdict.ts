@@ -1,0 +1,73 @@
+/** Derives the page's verdict from all findings, with what to do next. */
+
+import type { Tone } from '#platform/look';
+import { failureOf } from '../audit/failures.ts';
+import { type Finding, type Outcome, reportOf } from '../audit/report.ts';
+import { sentenceFor } from './sentences.ts';
+
+/** The result of the person's comparison of the safety number. */
+export type Compared = 'not yet' | 'the same' | 'different';
+
+export interface Verdict {
+  readonly outcome: Outcome | 'compare';
+  readonly tone: Tone;
+  readonly title: string;
+  readonly words: string;
+  /** What to do about a failure. */
+  readonly next?: string;
+  /** Nothing is wrong, but that the vault is for development. */
+  readonly isOnlySimulated?: boolean;
+}
+
+const FAILED: Readonly<Record<Exclude<Outcome, 'good'>, Pick<Verdict, 'tone' | 'title'>>> = {
+  stale: { tone: 'warn', title: 'This is out of date' },
+  unknown: { tone: 'warn', title: 'The check could not finish' },
+  bad: { tone: 'bad', title: 'Do not trust these keys' },
+};
+
+const GOOD: Verdict = {
+  outcome: 'good',
+  tone: 'good',
+  title: 'The keys passed the checks',
+  // (Attack: a link that names a root and a vault of its sender's.)
+  words: 'This holds if you can trust whoever gave you the link, the file or the safety number.',
+};
+
+const DEVELOPMENT = 'But this vault is for development, and protects nothing. Keep no real backup with it.';
+
+const COMPARE: Verdict = {
+  outcome: 'compare',
+  tone: 'info',
+  title: 'One step is left',
+  words: 'Whoever runs this address could have made all of it up. So compare the safety number.',
+};
+
+const DIFFERENT: Verdict = {
+  outcome: 'bad',
+  ...FAILED.bad,
+  words: 'The safety numbers differ, so you were shown different keys.',
+  next: 'Check that both are for the same vault. If so, make no new backup, delete nothing, and tell whoever gave you the backup app.',
+};
+
+export function verdictOf(findings: readonly Finding[], borrowed: boolean, compared: Compared): Verdict {
+  if (compared === 'different') return DIFFERENT;
+  const { outcome } = reportOf(findings, []);
+  if (outcome !== 'good') return failed(outcome, findings);
+  if (borrowed && compared === 'not yet') return COMPARE;
+  const development = findings.some(({ name, result }) => name === 'simulated' && result === 'noted');
+  return development ? { ...GOOD, tone: 'info', words: DEVELOPMENT } : GOOD;
+}
+
+function failed(outcome: keyof typeof FAILED, findings: readonly Finding[]): Verdict {
+  const worst = findings.filter(({ result }) => result === outcome);
+  // Any other failure matters more, also in a vault for development.
+  const first = worst.find(({ name }) => name !== 'simulated') ?? worst[0];
+  const next = first && failureOf(first)?.next;
+  return {
+    outcome,
+    ...FAILED[outcome],
+    words: first === undefined ? 'Nothing was checked.' : sentenceFor(first),
+    ...(next !== undefined && { next }),
+    isOnlySimulated: outcome === 'bad' && first?.name === 'simulated',
+  };
+}

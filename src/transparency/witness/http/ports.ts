@@ -1,0 +1,60 @@
+/** The interfaces of the witness behind its listeners. src/transparency/witness implements them. */
+
+import type { Id } from '#protocol/base';
+import type { AdmissionItem } from '#protocol/publishing';
+import type { NoteSignature, Tile } from '#protocol/trust';
+import type { Refusal } from '../cosigner/add-checkpoint.ts';
+
+/** The cosignatures, or the reason and the status of tlog-witness. */
+export type CosignResponse = { readonly lines: readonly NoteSignature[] } | Refusal;
+
+export interface WitnessPort {
+  /** Takes the unparsed body of a request. @throws `malformed`, `too-large`, and errors of the token */
+  addCheckpoint(body: string): Promise<CosignResponse>;
+  /**
+   * Takes the unparsed body of a request. @throws `malformed`, `too-large`; `not-found` if it signs no
+   * subtrees
+   */
+  signSubtree(body: string): CosignResponse;
+  /** Returns the latest cosigned checkpoint of the log whose origin has this hash. */
+  cosignedCheckpoint(originHash: Id): Promise<string | undefined>;
+  tokenState(): 'up' | 'away' | 'dead';
+}
+
+export interface LogPort {
+  /** Undefined before the first checkpoint. */
+  checkpoint(): Promise<string | undefined>;
+  tile(tile: Tile): Promise<Uint8Array | undefined>;
+  /** The admission policy, for JSON. */
+  policy(): object;
+  root(version: number): string | undefined;
+  metrics(): LogMetrics;
+}
+
+/** The numbers for metrics. */
+export interface LogMetrics {
+  readonly entries: number;
+  /** Number of leaves of the published checkpoint. */
+  readonly published: number;
+  /** When each cosigner of the roots cosigned it, in seconds since 1970; 0 if it did not. */
+  readonly cosigned: readonly { readonly name: string; readonly seconds: number }[];
+  /** Number of refused entries, by the item of the policy that they failed. */
+  readonly refused: ReadonlyMap<string, number>;
+}
+
+/** An entry that is in the log now, or the first item of the policy that it failed. `items` lists all. */
+export type Submitted =
+  | { readonly index: number; readonly checkpoint: string; readonly items: readonly AdmissionItem[] }
+  | { readonly failed: AdmissionItem; readonly items: readonly AdmissionItem[] };
+
+export interface SubmitPort {
+  /** @param entry the signed entry as received */
+  submit(entry: string): Promise<Submitted>;
+  /**
+   * Adds the operator's cosignature to the published checkpoint.
+   * @param note the published checkpoint with that cosignature
+   * @returns the checkpoint with all cosignatures
+   * @throws `checkpoint-moved`, `not-signed`, `malformed`
+   */
+  countersign(note: string): Promise<string>;
+}

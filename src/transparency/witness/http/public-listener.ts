@@ -1,0 +1,137 @@
+/**
+ * The public listener of a witness: everybody reads its log here, and other logs ask for cosignatures. It is
+ * HTTPS, open to any web page, with the limits of http/https-server.ts. Everything that it serves is
+ * self-authenticating. Whoever controls it can only withhold data or serve old data.
+ *
+ *   GET  /checkpoint  /tile/...                    c2sp.org/tlog-tiles; only if the witness keeps a log
+ *   GET  /policy  /roots/<version>.root.json       the admission policy; the roots
+ *   POST /add-checkpoint  /sign-subtree            c2sp.org/tlog-witness
+ *   GET  /<SHA-256 of an origin, hex>/checkpoint   the latest cosigned checkpoint of that log
+ *   GET  /health  /ready
+ */
+import cors from 'cors';
+import type { Express, Request, Response } from 'express';
+import helmet from 'helmet';
+import type { Listener } from '#platform/http';
+import {
+  createApp,
+  errorHandler,
+  type HttpsServerOptions,
+  limitRate,
+  notFoundHandler,
+  serveHttps,
+  textBody,
+} from '#platform/server';
+import { fail, toId } from '#protocol/base';
+import { formatSignatureLine, parseTilePath, TILE_WIDTH } from '#protocol/trust';
+import type { CosignResponse, LogPort, WitnessPort } from './ports.ts';
+
+/** Enough for 63 lines of proof and sixteen post-quantum signatures. */
+const CHECKPOINT_BYTES_MAX = 128 * 1024;
+
+const TEXT = 'text/plain; charset=utf-8';
+/**
+ * `forever` for full tiles, which never change. `shortly` for partial tiles, which a wider one replaces.
+ * `never` for data that is soon outdated.
+ */
+const CACHE_CONTROL = {
+  forever: 'public, max-age=31536000, immutable',
+  shortly: 'public, max-age=60',
+  never: 'no-cache',
+} as const;
+
+function send(
+  response: Response,
+  type: string,
+  cached: keyof typeof CACHE_CONTROL,
+  body: string | Uint8Array | undefined,
+): void {
+  if (body === undefined) fail('not-found', 'there is nothing on this path');
+  response.setHeader('cache-control', CACHE_CONTROL[cached]);
+  response.type(type).send(typeof body === 'string' ? body : Buffer.from(body ?? []));
+}
+
+function addLogRoutes(app: Express, log: LogPort): void {
+  app.get('/checkpoint', async (_, response) => send(response, TEXT, 'never', await log.checkpoint()));
+  app.get('/tile/{*path}', async ({ path }, response) => {
+    const tile = parseTilePath(path.slice(1));
+    send(
+      response,
+      'application/octet-stream',
+      tile.width === TILE_WIDTH ? 'forever' : 'shortly',
+      await log.tile(tile),
+    );
+  });
+  app.get('/policy', (_, response) =>
+    send(response, 'application/json', 'shortly', JSON.stringify(log.policy())),
+  );
+  app.get('/roots/:file', ({ params }, response) => {
+    const [, version] = /^([1-9][0-9]{0,8})\.root\.json$/.exec(params.file) ?? [];
+    send(
+      response,
+      'application/json',
+      'shortly',
+      version === undefined ? undefined : log.root(Number(version)),
+    );
+  });
+}
+
+function sendCosignatures(response: Response, cosigned: CosignResponse): void {
+  response.setHeader('cache-control', CACHE_CONTROL.never);
+  if ('lines' in cosigned)
+    response.type(TEXT).send(cosigned.lines.map((line) => `${formatSignatureLine(line)}\n`).join(''));
+  // Uses Node's own functions, because Express would add a character set, which this content type does not
+  // have.
+  else if (cosigned.status === 409)
+    response.writeHead(409, { 'content-type': 'text/x.tlog.size' }).end(`${cosigned.size}\n`);
+  else response.status(cosigned.status).type(TEXT).send(`${cosigned.why}\n`);
+}
+
+function addWitnessRoutes(app: Express, witness: WitnessPort): void {
+  app.post(
+    '/add-checkpoint',
+    ...textBody(CHECKPOINT_BYTES_MAX),
+    async ({ body }: Request, response: Response) => {
+      sendCosignatures(response, await witness.addCheckpoint(body as string));
+    },
+  );
+  app.post('/sign-subtree', ...textBody(CHECKPOINT_BYTES_MAX), ({ body }: Request, response: Response) => {
+    sendCosignatures(response, witness.signSubtree(body as string));
+  });
+  app.get('/:origin/checkpoint', async ({ params }, response) => {
+    send(response, TEXT, 'shortly', await witness.cosignedCheckpoint(toId(params.origin)));
+  });
+  app.get('/health', (_, response) => {
+    const alive = witness.tokenState() !== 'dead';
+    response.status(alive ? 200 : 503).json({ alive });
+  });
+  app.get('/ready', (_, response) => {
+    const ready = witness.tokenState() === 'up';
+    response.status(ready ? 200 : 503).json({ ready });
+  });
+}
+
+/** @param log undefined if the witness keeps no log */
+export function startWitnessListener(
+  witness: WitnessPort,
+  log: LogPort | undefined,
+  options: HttpsServerOptions,
+): Promise<Listener> {
+  const app = createApp(options);
+  app.use(helmet({ crossOriginResourcePolicy: { policy: 'cross-origin' } }));
+  app.use(
+    cors({
+      origin: '*',
+      methods: ['GET', 'POST'],
+      allowedHeaders: ['content-type'],
+      exposedHeaders: ['x-request-id'],
+      maxAge: 600,
+    }),
+  );
+  app.use(limitRate(options.requestsPerMinute));
+  if (log !== undefined) addLogRoutes(app, log);
+  addWitnessRoutes(app, witness);
+  app.use(notFoundHandler);
+  app.use(errorHandler(options.trace));
+  return serveHttps(app, options);
+}

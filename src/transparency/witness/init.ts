@@ -1,0 +1,77 @@
+/** The first configuration of a witness, and for a trial its tokens. `holdfast witness init` calls this. */
+import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { readPin, resolveLocation, SOFTHSM_MODULE } from '#hsm/config';
+import { RemoteToken } from '#hsm/provisioning';
+import { writeAtomically } from '#platform/system';
+import { fail } from '#protocol/base';
+import type { ConfigFile } from './config.ts';
+
+export interface InitOptions {
+  readonly url: string;
+  /** Whether it keeps the log. Otherwise it is a third party. */
+  readonly log?: true;
+  readonly operatorPort: number;
+  /** Without one, the tokens are SoftHSM's. */
+  readonly module?: string;
+  /** The ceremony on the cards of the tokens' custodians. Without one, the PINs are in files. */
+  readonly ceremony?: string;
+}
+
+const [TOKEN, ROOT_TOKEN] = ['witness', 'witness-root'];
+const pinFileOf = (label: string): string => `${label}.pin`;
+
+/** @throws `configuration` unless it is an https address without a path */
+export function parseAddress(url: string): URL {
+  const parsed = URL.parse(url);
+  return parsed?.protocol === 'https:' && parsed.href === `${parsed.origin}/`
+    ? parsed
+    : fail('configuration', '--url: expected an address such as https://witness.example.org, without a path');
+}
+
+/** @throws `configuration` */
+export function firstConfig({ url, log, operatorPort, module, ceremony }: InitOptions): ConfigFile {
+  const { host, port } = parseAddress(url);
+  const publicPort = Number(port || 443);
+  if (log && publicPort === operatorPort)
+    fail('configuration', `--url has the port ${port}, which is the operator's: give --operator-port`);
+  const token = (label: string) => ({
+    module: module ?? SOFTHSM_MODULE,
+    label,
+    ...(ceremony === undefined
+      ? { pinFile: pinFileOf(label) }
+      : { pin: { custodians: { socket: 'desk/custodians', ceremony } } }),
+  });
+  return {
+    name: `${host}/witness`,
+    dataDir: 'data',
+    token: token(TOKEN),
+    public: { port: publicPort, tlsCertificateFile: 'tls.pem', tlsKeyFile: 'tls-key.pem' },
+    ...(log && {
+      log: {
+        origin: host,
+        rootsDir: 'roots',
+        rootToken: token(ROOT_TOKEN),
+        operator: { port: operatorPort },
+      },
+    }),
+  };
+}
+
+/** Makes the tokens that are missing, in a SoftHSM in this folder. Nobody keeps the security officer's PIN. */
+export async function makeTrialTokens(folder: string, { log }: InitOptions): Promise<void> {
+  const newPin = (): string => randomBytes(12).toString('hex');
+  for (const label of log ? [TOKEN, ROOT_TOKEN] : [TOKEN]) {
+    const file = join(folder, pinFileOf(label));
+    if (!existsSync(file)) writeAtomically(file, `${newPin()}\n`);
+    const pin = { pin: readPin(file).reveal() };
+    const { location, environment } = resolveLocation(folder, label, { softhsm: '.' });
+    const token = new RemoteToken(location, { environment, pin: async () => pin });
+    try {
+      if ((await token.readSlot())['initialised'] !== true) await token.initialise({ pin: newPin() }, pin);
+    } finally {
+      token.close();
+    }
+  }
+}

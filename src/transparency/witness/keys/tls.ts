@@ -1,0 +1,93 @@
+/**
+ * The TLS key of both listeners, in a file that `holdfast witness setup` makes, or in a token of its own.
+ * Trust in a log does not depend on TLS. Somebody with this key can withhold what is served, and see who asks
+ * for what.
+ */
+import { createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { type KeySpec, NODE_KEYS, obtainPin, type PinOptions } from '#hsm/config';
+import { openCreation } from '#hsm/provisioning';
+import { openSigners, type Signers, type TokenConfig } from '#hsm/token';
+import { readConfiguredFile, writeAtomically } from '#platform/system';
+import { type TlsKey, tokenKey } from '#platform/tls';
+import { fail } from '#protocol/base';
+import type { Config } from '../config.ts';
+
+const TLS_KEY: KeySpec = NODE_KEYS.tls;
+
+async function tokenOf(
+  { token, public: { tlsToken } }: Config,
+  pinOptions: PinOptions,
+): Promise<TokenConfig | undefined> {
+  if (tlsToken === undefined) return undefined;
+  const { module, initString } = token;
+  const pin = await obtainPin(tlsToken, { ...pinOptions, key: 'public.tlsToken' });
+  return { module, label: tlsToken.label, initString, pin };
+}
+
+/**
+ * Makes the key if there is none. @returns the public key, 33 bytes @throws `configuration`,
+ * `token-unsuitable`
+ */
+export async function makeTlsKey(config: Config, pinOptions: PinOptions): Promise<Uint8Array> {
+  const token = await tokenOf(config, pinOptions);
+  if (token === undefined) return makeKeyFile(config.public.tlsKeyFile ?? '');
+  const creation = openCreation(token);
+  try {
+    if (!creation.has(TLS_KEY)) creation.createKey(TLS_KEY);
+    return (
+      creation.readBack(TLS_KEY).publicKey ??
+      fail('token-unsuitable', 'the TLS key has no public half', { label: TLS_KEY.label })
+    );
+  } finally {
+    creation.close();
+  }
+}
+
+/**
+ * Makes a P-256 key in a PEM file, if the file is missing.
+ * @returns the public key, 33 bytes
+ * @throws `configuration`
+ */
+export function makeKeyFile(file: string): Uint8Array {
+  if (!existsSync(file)) {
+    const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+    writeAtomically(file, privateKey.export({ format: 'pem', type: 'pkcs8' }));
+  }
+  const { x, y, crv } = createPublicKey(parseOrFail(file)).export({ format: 'jwk' });
+  if (crv !== 'P-256' || x === undefined || y === undefined)
+    return fail('configuration', `public.tlsKeyFile: ${file} does not contain a P-256 key`);
+  const [abscissa, ordinate] = [Buffer.from(x, 'base64url'), Buffer.from(y, 'base64url')];
+  return Uint8Array.from([2 + ((ordinate.at(-1) as number) & 1), ...abscissa]);
+}
+
+function parseOrFail(file: string): KeyObject {
+  try {
+    return createPrivateKey(readConfiguredFile(file, 'public.tlsKeyFile'));
+  } catch (error) {
+    return fail('configuration', `public.tlsKeyFile: ${file} is not a PEM key`, {}, error);
+  }
+}
+
+export interface OpenTlsKey {
+  /** For `fileCredentials`. Empty if the key is in a file, which that function reads. */
+  readonly key: TlsKey;
+  readonly token: Pick<Signers, 'died'> | undefined;
+  close(): Promise<void>;
+}
+
+/** Opens the TLS key. @throws as `openSigners` */
+export async function openTlsKey(config: Config, pinOptions: PinOptions): Promise<OpenTlsKey> {
+  const place = await tokenOf(config, pinOptions);
+  if (place === undefined) return { key: {}, token: undefined, close: async () => undefined };
+  const token = await openSigners(place, [TLS_KEY]);
+  const { key, close } = tokenKey(token.publicKeys[0] as Uint8Array, (bytes) => token.sign(TLS_KEY, bytes));
+  return {
+    key: { key },
+    token,
+    close: async () => {
+      close();
+      await token.close();
+    },
+  };
+}

@@ -1,0 +1,98 @@
+/**
+ * The witness's keys, in their own token: one for the log, and one for cosignatures. `holdfast witness setup`
+ * (setup.ts) makes them once. The log's key signs only checkpoints of this log, and the witness key signs
+ * only what cosigner/cosigner.ts has recorded. If the configuration asks for it, the token also has the secret of
+ * ml-dsa.ts.
+ */
+
+import { type KeySpec, obtainPin, type PinOptions } from '#hsm/config';
+import type { Creation } from '#hsm/provisioning';
+import { openSigners, type Signers, type TokenConfig } from '#hsm/token';
+import { fail } from '#protocol/base';
+import { COSIGNATURE_KEY, makeVkey, NOTE_KEY, type SignBytes, type Vkey } from '#protocol/trust';
+import type { Config } from '../config.ts';
+import { type MlDsaKey, mlDsaKey, SEED_LABEL } from './ml-dsa.ts';
+
+export const logKey = ({ keys }: Config): KeySpec => ({ label: keys.log, kind: 'ed25519' });
+export const witnessKey = ({ keys }: Config): KeySpec => ({ label: keys.witness, kind: 'ed25519' });
+export const mlDsaSecret = ({ keys }: Config): KeySpec | undefined =>
+  keys.mlDsa === undefined ? undefined : { label: keys.mlDsa, kind: 'mac' };
+
+export interface WitnessKeys {
+  /** Type 0x04. */
+  readonly witness: Vkey;
+  /** Type 0x01, with the log's origin as name. Only if the witness keeps a log. */
+  readonly log?: Vkey;
+  /** Type 0x06. Only if the configuration has `keys.mlDsa`. */
+  readonly mlDsa?: Vkey;
+}
+
+/** @throws `configuration`; the reason if the wait for custodians was aborted */
+export async function tokenOf(
+  { token: location }: Pick<Config, 'token'>,
+  pinOptions: PinOptions,
+): Promise<TokenConfig> {
+  const { module, label, serial, profile, initString } = location;
+  const pin = await obtainPin(location, pinOptions);
+  return { module, label, serial, profile, initString, pin };
+}
+
+const specsOf = (config: Config): KeySpec[] => [
+  witnessKey(config),
+  ...(config.log === undefined ? [] : [logKey(config)]),
+];
+
+/** Adds the names from the configuration. @param publicKeys in the order of `specsOf` */
+function toVkeys(
+  { name, log: logConfig }: Config,
+  [witness, log]: readonly (Uint8Array | undefined)[],
+  mlDsa: MlDsaKey | undefined,
+): WitnessKeys {
+  if (witness === undefined)
+    return fail('token-unsuitable', 'the witness key in the token has no public half');
+  return {
+    witness: makeVkey(name, COSIGNATURE_KEY, witness),
+    ...(logConfig && log && { log: makeVkey(logConfig.origin, NOTE_KEY, log) }),
+    ...(mlDsa && { mlDsa: mlDsa.vkey }),
+  };
+}
+
+/**
+ * Makes the missing keys, and never replaces one. @throws `token-unsuitable` if a key was not made inside the
+ * token
+ */
+export function makeKeys(creation: Creation, config: Config): WitnessKeys {
+  const obtain = (spec: KeySpec) => {
+    if (!creation.has(spec)) creation.createKey(spec);
+    return creation.readBack(spec).publicKey;
+  };
+  const publicKeys = specsOf(config).map(obtain);
+  const secret = mlDsaSecret(config);
+  if (secret !== undefined) obtain(secret);
+  return toVkeys(config, publicKeys, secret && mlDsaKey(config.name, creation.sign(secret, SEED_LABEL)));
+}
+
+export interface WitnessToken extends Pick<Signers, 'state' | 'died' | 'keep' | 'kept' | 'close'> {
+  readonly keys: WitnessKeys;
+  readonly signAsWitness: SignBytes;
+  readonly signAsLog: SignBytes;
+  readonly mlDsa: MlDsaKey | undefined;
+}
+
+/** @throws `token-unsuitable` naming a missing key; `token-unavailable`, `configuration` */
+export async function openWitnessToken(config: Config, pinOptions: PinOptions): Promise<WitnessToken> {
+  const signers = await openSigners(await tokenOf(config, pinOptions), specsOf(config));
+  try {
+    const secret = mlDsaSecret(config);
+    const mlDsa = secret && mlDsaKey(config.name, await signers.sign(secret, SEED_LABEL));
+    return Object.assign(signers, {
+      keys: toVkeys(config, signers.publicKeys, mlDsa),
+      signAsWitness: (bytes: Uint8Array) => signers.sign(witnessKey(config), bytes),
+      signAsLog: (bytes: Uint8Array) => signers.sign(logKey(config), bytes),
+      mlDsa,
+    });
+  } catch (error) {
+    await signers.close();
+    throw error;
+  }
+}

@@ -1,0 +1,345 @@
+/**
+ * A log of fleet entries. It checks an entry against the policy, records the new head, publishes the tiles,
+ * signs the checkpoint, gets the cosignatures of this witness and of third parties, and takes the operator's.
+ * It handles one request at a time.
+ *
+ *   policy -> head (durable) -> tiles -> sign -> cosign -> checkpoint -> third parties -> checkpoint
+ *
+ * After a crash at any arrow, it continues from the recorded head. So no index ever has two entries, and
+ * no size two trees. The listeners call it through `LogPort` and `SubmitPort`.
+ */
+
+import type { Files } from '#platform/system';
+import { alarm, type Clock, equalBytes, HoldfastError, type Id, utf8 } from '#protocol/base';
+import type { FleetEntry, Verify } from '#protocol/formats';
+import { cosignatureTime } from '#protocol/publishing';
+import {
+  checkpointText,
+  consistencyProof,
+  formatNote,
+  type HashReader,
+  leafHash,
+  type MemoryTree,
+  type Note,
+  type NoteSignature,
+  nodeHash,
+  parseCheckpoint,
+  type SignBytes,
+  type SignedEntry,
+  signaturesOf,
+  signNote,
+  type Tile,
+  treeRoot,
+  type Vkey,
+} from '#protocol/trust';
+import type { AttestationRoots } from '../admission/attestation.ts';
+import { filesOf } from '../admission/evidence.ts';
+import { type FetchLimits, fetchEvidence } from '../admission/fetch.ts';
+import {
+  evaluatePolicy,
+  firstFailed,
+  isAdmitted,
+  type PolicyContext,
+  type PolicyResult,
+  publishedItems,
+} from '../admission/policy.ts';
+import type { Cosigner } from '../cosigner/cosigner.ts';
+import type { LogMetrics, LogPort, SubmitPort, Submitted } from '../http/ports.ts';
+import { Mutex } from '../mutex.ts';
+import { countersignatureOf, withSignatures } from './checkpoint-file.ts';
+import { writeHead } from './head.ts';
+import { recoverLog } from './recover.ts';
+import type { LogRoots } from './roots.ts';
+import type { ThirdParties } from './third-parties.ts';
+import { CHECKPOINT, publishTiles, readTile, removePartialTiles } from './tiles.ts';
+
+export interface LogOptions {
+  /** A key of type 0x01. Its name is the origin. */
+  readonly vkey: Vkey;
+  readonly sign: SignBytes;
+  readonly roots: Pick<LogRoots, 'newest' | 'logKeys' | 'replaced' | 'text' | 'follow'>;
+  /** This witness, which cosigns this log. */
+  readonly cosigner: Cosigner;
+  readonly thirdParties: ThirdParties;
+  readonly files: Files;
+  readonly clock: Clock;
+  readonly verify: Verify;
+  readonly measurements: readonly Id[] | undefined;
+  readonly attestationRoots: AttestationRoots;
+  readonly evidence: FetchLimits;
+  /** Called when the log stops. Only a new process can continue. */
+  readonly onFailure: (error: unknown) => void;
+}
+
+/** Younger cosignatures are not renewed. */
+const RENEW_AFTER_MS = 60_000;
+
+export class TransparencyLog implements LogPort, SubmitPort {
+  readonly #options: LogOptions;
+  readonly #tree: MemoryTree;
+  readonly #leaves: Uint8Array[];
+  readonly #entries: FleetEntry[];
+  readonly #mutex = new Mutex();
+  /** Number of refused entries since the start, by the first item that they failed. */
+  readonly #refusals = new Map<string, number>(publishedItems.map(({ item }) => [item, 0]));
+  #published: Note | undefined;
+  #cosignedMs = Number.NEGATIVE_INFINITY;
+  #failed: unknown;
+
+  private constructor(
+    parts: LogOptions,
+    { tree, leaves, entries, published }: Awaited<ReturnType<typeof recoverLog>>,
+  ) {
+    this.#options = parts;
+    this.#tree = tree;
+    this.#leaves = [...leaves];
+    this.#entries = [...entries];
+    this.#published = published?.note;
+  }
+
+  /**
+   * Opens the log and finishes what a crash interrupted. @throws `alarm` if it is not the log that was signed
+   */
+  static async open(parts: LogOptions): Promise<TransparencyLog> {
+    const { files, vkey, cosigner, roots } = parts;
+    const recovered = await recoverLog(files, roots.logKeys, await cosigner.latest(vkey.name));
+    const log = new TransparencyLog(parts, recovered);
+    await log.#exclusive(() => removePartialTiles(files, 0, log.#tree.size));
+    return log;
+  }
+
+  async checkpoint(): Promise<string | undefined> {
+    const bytes = await this.#options.files.read(CHECKPOINT);
+    return bytes?.toString('utf8');
+  }
+
+  tile(tile: Tile): Promise<Uint8Array | undefined> {
+    return readTile(this.#options.files, tile);
+  }
+
+  metrics(): LogMetrics {
+    const note = this.#published;
+    const { newest } = this.#options.roots;
+    const at = (vkey: Vkey) => ({ name: vkey.name, seconds: (note && cosignatureTime(note, vkey)) ?? 0 });
+    return {
+      entries: this.#tree.size,
+      published: note === undefined ? 0 : parseCheckpoint(note.text).size,
+      cosigned: [newest.witness, newest.operator, ...newest.thirdParties].map(at),
+      refused: this.#refusals,
+    };
+  }
+
+  root(version: number): string | undefined {
+    this.#options.roots.follow();
+    return this.#options.roots.text(version);
+  }
+
+  policy(): object {
+    const { roots, vkey, measurements, evidence, attestationRoots } = this.#options;
+    const { namespace, version } = roots.newest;
+    return {
+      type: 'holdfast/admission-policy/v1',
+      origin: vkey.name,
+      namespace,
+      roots: version,
+      items: publishedItems,
+      measurements: measurements ?? null,
+      attestationRoots: [...attestationRoots].map(([format, all]) => ({
+        format,
+        roots: all.map(({ fingerprint256 }) => fingerprint256),
+      })),
+      evidenceBytesMax: evidence.bytesMax,
+      evidenceLimitMs: evidence.limitMs,
+    };
+  }
+
+  submit(text: string): Promise<Submitted> {
+    return this.#exclusive(async () => {
+      const index = this.#indexOf(text);
+      if (index !== undefined) return { index, checkpoint: this.#text(), items: [] };
+      const result = await this.#evaluate(text);
+      const failed = firstFailed(result);
+      if (failed !== undefined) {
+        this.#refusals.set(failed.item, (this.#refusals.get(failed.item) ?? 0) + 1);
+        return { failed, items: result.items };
+      }
+      const { signed, items } = result;
+      if (signed === undefined || !isAdmitted(result))
+        return alarm('an entry without a failed item was not judged as a whole');
+      await this.#append(signed);
+      return { index: this.#tree.size - 1, checkpoint: this.#text(), items };
+    });
+  }
+
+  countersign(sent: string): Promise<string> {
+    return this.#exclusive(async () => {
+      const { roots, clock } = this.#options;
+      const published = this.#checkpointNote();
+      const line = countersignatureOf(sent, published, roots.newest.operator, clock());
+      await this.#write(withSignatures(published, [line]));
+      if (clock() - this.#cosignedMs > RENEW_AFTER_MS) await this.#cosign();
+      return this.#text();
+    });
+  }
+
+  /** Renews the cosignatures, including those of third parties, because clients want recent ones. */
+  refresh(): Promise<void> {
+    return this.#exclusive(() => this.#cosign());
+  }
+
+  async #cosign(): Promise<void> {
+    const note = this.#checkpointNote();
+    await this.#write(withSignatures(note, [await this.#cosignature(note)]));
+    await this.#collectCosignatures();
+  }
+
+  async idle(): Promise<void> {
+    await this.#mutex.idle();
+  }
+
+  /** Evaluates the policy twice, so that nothing is fetched for an entry that fails anyway. */
+  async #evaluate(text: string): Promise<PolicyResult> {
+    const { roots, verify, measurements, clock, evidence, attestationRoots } = this.#options;
+    const context: PolicyContext = {
+      nowMs: clock(),
+      admitted: this.#entries,
+      root: roots.newest,
+      verify,
+      measurements: measurements && new Set(measurements),
+      attestationRoots,
+      fetched: undefined,
+    };
+    const first = evaluatePolicy(text, context);
+    if (first.signed === undefined || firstFailed(first) !== undefined) return first;
+    return evaluatePolicy(text, {
+      ...context,
+      fetched: await fetchEvidence(filesOf(first.signed.entry, this.#entries), evidence),
+    });
+  }
+
+  async #append({ leaf, text, entry }: SignedEntry): Promise<void> {
+    const { size } = this.#tree;
+    const hash = leafHash(leaf);
+    await writeHead(this.#options.files, {
+      size: size + 1,
+      root: await treeRoot(size + 1, withLeaf(this.#tree, hash)),
+      entry: text,
+    });
+    this.#tree.append(hash);
+    this.#leaves.push(leaf);
+    this.#entries.push(entry);
+    await this.#publish();
+  }
+
+  /**
+   * Publishes what was decided and is not published yet: after a crash, after the token was away, or after
+   * the log's key was replaced.
+   */
+  async #publish(): Promise<void> {
+    const { files, vkey, sign } = this.#options;
+    const before = this.#published && parseCheckpoint(this.#published.text).size;
+    const { size } = this.#tree;
+    const stored = this.#published;
+    if (stored !== undefined && before === size && signaturesOf(stored, vkey).length > 0) return;
+    await publishTiles(files, before ?? 0, this.#tree, this.#leaves);
+    const text = checkpointText({ origin: vkey.name, size, root: await treeRoot(size, this.#tree.read) });
+    // Cosignatures of others stay valid if the tree is the same.
+    const note = {
+      text,
+      signatures: [await signNote(text, vkey, sign), ...(stored?.text === text ? stored.signatures : [])],
+    };
+    await this.#write(withSignatures(note, [await this.#cosignature(note)]));
+    await removePartialTiles(files, before ?? 0, size);
+    await this.#collectCosignatures();
+  }
+
+  /** Cosigns with this witness. Its record tells which tree it cosigned last. */
+  async #cosignature(note: Note): Promise<NoteSignature> {
+    const { cosigner, vkey, clock } = this.#options;
+    const checkpoint = parseCheckpoint(note.text);
+    const { size: old } = await cosigner.latest(vkey.name);
+    if (old > checkpoint.size)
+      return alarm('this witness cosigned a larger tree of its own log', {
+        cosigned: old,
+        size: checkpoint.size,
+      });
+    const proof = await consistencyProof(old, checkpoint.size, this.#tree.read);
+    const cosigned = await cosigner.cosign({ old, proof, note, checkpoint });
+    if (!('lines' in cosigned))
+      return alarm(`this witness does not cosign its own log: ${cosigned.why}`, { size: checkpoint.size });
+    this.#cosignedMs = clock();
+    return cosigned.lines[0];
+  }
+
+  async #collectCosignatures(): Promise<void> {
+    const note = this.#checkpointNote();
+    const { size, read } = this.#tree;
+    const lines = await this.#options.thirdParties.cosign({
+      text: note.text,
+      checkpoint: formatNote(note),
+      size,
+      read,
+      leaves: this.#leaves,
+    });
+    if (lines.length > 0) await this.#write(withSignatures(note, lines));
+  }
+
+  async #write({ text, signatures }: Note): Promise<void> {
+    const { replaced } = this.#options.roots;
+    const note = {
+      text,
+      signatures: signatures.filter(
+        (line) => !replaced.some((key) => signaturesOf({ signatures: [line] }, key).length > 0),
+      ),
+    };
+    await this.#options.files.write(CHECKPOINT, formatNote(note));
+    this.#published = note;
+  }
+
+  #checkpointNote(): Note {
+    return this.#published ?? alarm('a log that is open has a checkpoint');
+  }
+
+  #text(): string {
+    return formatNote(this.#checkpointNote());
+  }
+
+  /** Finds an entry that is in the log already. The operator repeats a submission if the answer was lost. */
+  #indexOf(text: string): number | undefined {
+    const index = this.#leaves.findLastIndex((leaf) => equalBytes(leaf, utf8(text)));
+    return index < 0 ? undefined : index;
+  }
+
+  /**
+   * Runs one request at a time, after publishing what was decided. An error without a code comes from the
+   * disk. Then it is unknown whether anything was decided, and only a new start can tell.
+   */
+  #exclusive<T>(run: () => Promise<T>): Promise<T> {
+    return this.#mutex.run(async () => {
+      if (this.#failed !== undefined) return alarm('the disk of the log failed: restart this witness');
+      try {
+        this.#options.roots.follow();
+        await this.#publish();
+        return await run();
+      } catch (error) {
+        if (!(error instanceof HoldfastError) || error.code === 'alarm') {
+          this.#failed = error;
+          this.#options.onFailure(error);
+        }
+        throw error;
+      }
+    });
+  }
+}
+
+/** Reads a tree with one more leaf, without changing it. */
+function withLeaf(tree: MemoryTree, leaf: Uint8Array): HashReader {
+  const { size } = tree;
+  const read: HashReader = async (level, index) => {
+    if ((index + 1) * 2 ** level <= size) return await tree.read(level, index);
+    return level === 0
+      ? leaf
+      : nodeHash(await read(level - 1, 2 * index), await read(level - 1, 2 * index + 1));
+  };
+  return read;
+}

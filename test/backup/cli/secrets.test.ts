@@ -1,0 +1,66 @@
+/** Secrets on file descriptors, and what the command prints of people's text. */
+import { closeSync, mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, afterEach, expect, it, vi } from 'vitest';
+import { print, printError, printTable } from '../../../src/platform/terminal/report.ts';
+import { askFor } from '../../../src/platform/terminal/secret-prompt.ts';
+import { HoldfastError } from '../../../src/protocol/base/errors.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'holdfast-secrets-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+afterEach(() => vi.restoreAllMocks());
+
+async function read(option: string, content: string | Uint8Array): Promise<string> {
+  writeFileSync(join(folder, 'secret'), content);
+  const fd = openSync(join(folder, 'secret'), 'r');
+  return askFor('Secret', fd, option)().finally(() => closeSync(fd));
+}
+
+const KEY = '0123456789abcdef'.repeat(4);
+
+it('a wrapped key is joined up to its length, and notes around it are not', async () => {
+  expect(
+    await read('--key64-fd', `# my key\r\n${KEY.slice(0, 40)}\r\n  ${KEY.slice(40)}\r\nin the safe\r\n`),
+  ).toBe(KEY);
+});
+
+it('a passcode is one line', async () => {
+  expect(await read('--passcode-fd', '#604917\nuser: alice\n')).toBe('#604917');
+});
+
+it('a secret that is too large or in Latin-1 is refused', async () => {
+  await expect(read('--key64-fd', '7'.repeat(70_000))).rejects.toThrow(
+    /--key64-fd: .* is too large: the limit is 64 KiB/,
+  );
+  await expect(read('--passcode-fd', Buffer.from('Köln 7777', 'latin1'))).rejects.toThrow(/not UTF-8/);
+});
+
+function written(stream: NodeJS.WriteStream, write: () => void): string {
+  const spy = vi.spyOn(stream, 'write').mockReturnValue(true);
+  write();
+  return spy.mock.calls.map(([text]) => text).join('');
+}
+
+it('results and tables show the characters that a terminal would obey', () => {
+  const shown = written(process.stdout, () => {
+    print('Added "\u001b[2Jkey".');
+    printTable(['name'], [[{ text: 'blue\u202ekey\ngood' }]]);
+  });
+  expect(shown).toBe('Added "\\x1b[2Jkey".\nname\nblue\\x202ekey\\ngood\n');
+});
+
+it('an error shows a person no filler and no evidence that the message has, and a program all of it', () => {
+  const error = new HoldfastError('not-allowed', '9 guesses are left', {
+    guessesLeft: 9,
+    sure: true,
+    node: 'node-1',
+  });
+  expect(written(process.stderr, () => printError(error, false))).toMatch(
+    /error: not-allowed: 9 guesses are left \(node: node-1\)\S*\n$/,
+  );
+  vi.restoreAllMocks();
+  expect(JSON.parse(written(process.stderr, () => printError(error, true))).error.evidence).toEqual(
+    error.evidence,
+  );
+});

@@ -1,0 +1,113 @@
+/** What people are told of their guesses: after a readmission, and while a lock cannot settle. */
+import { beforeEach, describe, expect, it } from 'vitest';
+import { recoverKey } from '../../../src/backup/device/account/recovery.ts';
+import { countGuesses } from '../../../src/client/count-guesses.ts';
+import type { VaultClient } from '../../../src/client/vault-client.ts';
+import type { SeenEvent } from '../../../src/protocol/quorum/client/events.ts';
+import { missingForLock } from '../../../src/protocol/quorum/client/missing-nodes.ts';
+import { recover } from '../../../src/protocol/quorum/client/recover.ts';
+import { fetchStatus } from '../../../src/protocol/quorum/client/status.ts';
+import { NEW_COUNTERS } from '../../../src/protocol/quorum/counters.ts';
+import { PASSCODE } from '../../../src/protocol/registration/slot.ts';
+import { Bench } from '../../protocol/quorum/bench.ts';
+import { Phone } from '../../protocol/quorum/phone.ts';
+import type { Deal } from '../../simulation/cryptography.ts';
+
+let bench: Bench;
+let deal: Deal;
+let phone: Phone;
+
+beforeEach(() => {
+  bench = new Bench();
+  deal = bench.deal(1, false, { guesses: 10 });
+  phone = new Phone(bench, () => deal);
+  bench.activateEverywhere(deal);
+});
+
+const status = () => phone.run(fetchStatus(phone.client));
+
+describe('the count of guesses', () => {
+  /** @param lines the first number and the count of each line of guesses in the history */
+  function counted(isStated: boolean, cleared: number, tried: number, lines: readonly (readonly number[])[]) {
+    const { slot, generation, digest } = deal.registration;
+    for (const member of bench.members)
+      member.counters.set(slot, { ...NEW_COUNTERS, voted: 1, active: 1, cleared, tried });
+    const events = lines.map(
+      ([attempt = 0, count = 0]): SeenEvent => ({
+        slot,
+        generation,
+        digest,
+        kind: 'guess',
+        attempt,
+        count,
+        seen: [],
+        certain: false,
+      }),
+    );
+    const readmitted = isStated && { readmitted: { entry: 4, nodes: bench.fleet.nodes.map(({ id }) => id) } };
+    return countGuesses(
+      { fleet: bench.fleet, ...readmitted },
+      { ...status(), registration: deal.registration },
+      events,
+    );
+  }
+
+  it.for([
+    ['a new account', 0, 7, [], 0, 7],
+    ['one wrong guess before', 0, 7, [[1, 1]], 1, 6],
+    [
+      'a success, and wrong guesses before and after',
+      2,
+      11,
+      [
+        [1, 2],
+        [3, 1],
+        [10, 2],
+      ],
+      3,
+      6,
+    ],
+  ] as const)(
+    'leaves out what a readmission skipped: %s',
+    ([, cleared, tried, lines, guessesUsed, count]) => {
+      for (const readmitted of [true, false]) {
+        expect(counted(readmitted, cleared, tried, lines)).toEqual({
+          guessesLeft: cleared + 10 - tried,
+          guessesUsed,
+          guessesSkipped: { count, readmitted },
+        });
+      }
+    },
+  );
+
+  it('never excuses a guess that a node records, nor any gap in the history of a fleet without readmission', () => {
+    expect(counted(true, 0, 7, [[1, 7]])).toEqual({ guessesLeft: 3, guessesUsed: 7 });
+    expect(counted(false, 0, 5, [])).toEqual({ guessesLeft: 5, guessesUsed: 5 });
+  });
+});
+
+describe('while only a quorum is up', () => {
+  it('too few nodes are there for a lock', () => {
+    expect(missingForLock(bench.fleet, status().reports)).toBeUndefined();
+    phone.up = bench.members.slice(1);
+    expect(missingForLock(bench.fleet, status().reports)).toEqual({ missing: 1, of: 3 });
+  });
+
+  it('a recovery without guesses left says so at once, names the other ways in, and ends', async () => {
+    phone.up = bench.members.slice(1);
+    phone.passcode = '000000';
+    for (let guess = 0; guess < 10; guess += 1) phone.run(recover(phone.client));
+    const client = {
+      prepare: async () => undefined,
+      recover: async () => phone.run(recover(phone.client)),
+    } as unknown as VaultClient;
+    const logged: string[] = [];
+    const truth = expect.stringMatching(
+      /^all guesses are used, and 1 of 3 nodes is missing.*--recovery-code.*--passkey/,
+    );
+    await expect(
+      recoverKey(client, { way: PASSCODE, ask: async () => '135790' }, (line) => logged.push(line)),
+    ).rejects.toMatchObject({ code: 'rate-limited', message: truth });
+    expect(logged).toEqual([truth]);
+  });
+});

@@ -1,0 +1,169 @@
+/**
+ * A backup says whatever endangers its key, and nothing destroys a key unasked. On a fleet of three real
+ * processes.
+ */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { cancelAnnounced } from '../../../src/backup/device/account/cancel.ts';
+import { deleteKey } from '../../../src/backup/device/account/delete.ts';
+import { exportKey } from '../../../src/backup/device/account/key.ts';
+import { changePasscode, setPasscode } from '../../../src/backup/device/account/passcode.ts';
+import { makeRecoveryCode } from '../../../src/backup/device/account/recovery-code.ts';
+import { readStatus } from '../../../src/backup/device/account/status.ts';
+import { backUp } from '../../../src/backup/device/backups/backup.ts';
+import { DeviceHome } from '../../../src/backup/device/home.ts';
+import { readPublishedProfile } from '../../../src/platform/files/profile.ts';
+import { PASSCODE, RECOVERY_CODE } from '../../../src/protocol/registration/slot.ts';
+import { newestIn } from '../newest.ts';
+import { MAIN } from '../../cli/holdfast.ts';
+import { Device } from '../../cli/person.ts';
+import { TestFleet, waitingForAll } from '../../e2e/fleet.ts';
+import { restoreBackup } from './restore.ts';
+
+const BUSY_MS = 600_000;
+const PIN = '271828';
+const log = () => undefined;
+const progress = { log, bytes: log };
+const typing = (typed: string) => async () => typed;
+const withPin = (pin = PIN) => ({ way: PASSCODE, ask: typing(pin) });
+
+let fleet: TestFleet;
+const path = (...parts: string[]) => join(fleet.folder, ...parts);
+beforeAll(async () => {
+  fleet = await TestFleet.up(3, (name, config) => (name === 'accounts' ? config : waitingForAll(config)));
+  mkdirSync(path('documents'));
+  writeFileSync(path('documents', 'letter'), 'Dear Bob,');
+}, BUSY_MS);
+afterAll(() => fleet?.down());
+
+async function device(user: string, name: string, accounts?: string): Promise<DeviceHome> {
+  const home = new DeviceHome(path(`${user}-${name}`));
+  await home.setUp(
+    { ...(await readPublishedProfile(path('profile.json'))), ...(accounts && { accounts }) },
+    user,
+  );
+  return home;
+}
+
+const backUpOn = async (home: DeviceHome) =>
+  backUp(home, path('documents'), path(`${(await home.load()).user}-usb`), typing(PIN), progress, {
+    guesses: 2,
+  });
+const guessWrongly = (home: DeviceHome) =>
+  expect(exportKey(home, withPin('314159'), log)).rejects.toMatchObject({ code: 'wrong-passcode' });
+
+it(
+  'a backup warns of an announced deletion and of few guesses, and is refused once the only way in is locked',
+  async () => {
+    const [laptop, thief] = [await device('alice', 'laptop'), await device('alice', 'thief')];
+    await backUpOn(laptop);
+    await deleteKey(thief, {}, log);
+    const command = ['backup', path('documents'), '--to', path('alice-usb')];
+    expect(await new Device(laptop.path).run(command)).toMatchObject({
+      code: 10,
+      err: expect.stringMatching(/AT RISK.*holdfast cancel/),
+    });
+    await cancelAnnounced(laptop, withPin(), log, log);
+    expect((await backUpOn(laptop)).risks).toEqual([]);
+    const guesser = await device('alice', 'guesser');
+    await guessWrongly(guesser);
+    expect((await backUpOn(laptop)).risks).toEqual([expect.stringContaining('only 1')]);
+    await guessWrongly(guesser);
+    const before = readdirSync(path('alice-usb'));
+    await expect(backUpOn(laptop)).rejects.toMatchObject({ code: 'locked' });
+    expect(readdirSync(path('alice-usb'))).toEqual(before);
+    // Being offline does not make it forget.
+    await laptop.save({ ...(await laptop.load()), accounts: 'http://127.0.0.1:1' });
+    expect((await backUpOn(laptop)).risks).toEqual([expect.stringMatching(/last answered.*locked/)]);
+  },
+  BUSY_MS,
+);
+
+it(
+  'with a recovery code a locked passcode is a risk until a new one is set, and a weeks-long silence of the fleet is one too',
+  async () => {
+    const laptop = await device('bob', 'laptop');
+    await backUpOn(laptop);
+    const codes: string[] = [];
+    await makeRecoveryCode(laptop, withPin(), (shown) => codes.push(shown), log);
+    for (let i = 0; i < 2; i += 1) await guessWrongly(laptop);
+    expect((await backUpOn(laptop)).risks).toEqual([
+      expect.stringMatching(/locked.*passcode change --recovery-code/),
+    ]);
+    await changePasscode(laptop, { way: RECOVERY_CODE, ask: typing(codes.join()) }, typing(PIN), log);
+    expect((await backUpOn(laptop)).risks).toEqual([]);
+    await laptop.save({ ...(await laptop.load()), accounts: 'http://127.0.0.1:1' });
+    expect((await backUpOn(laptop)).risks).toEqual([]);
+    const file = join(laptop.path, 'key-check.json');
+    writeFileSync(
+      file,
+      JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), atMs: Date.now() - 40 * 86_400_000 }),
+    );
+    expect((await backUpOn(laptop)).risks).toEqual([expect.stringContaining('no fleet has confirmed')]);
+  },
+  BUSY_MS,
+);
+
+it(
+  'a new device restores the only version although its header file is empty, and renews a pass that the nodes refuse',
+  async () => {
+    await backUpOn(await device('carol', 'laptop'));
+    writeFileSync(join(newestIn(path('carol-usb')), 'holdfast-backup.json'), '');
+    let logins = 0;
+    // Its first pass is refused as an expired one is, without a wait of fifteen minutes.
+    const service = createServer(async (request, response) => {
+      const asked = {
+        method: 'POST',
+        headers: { 'content-type': 'application/json' },
+        body: await text(request),
+      };
+      const { pass } = (await (await fetch(`${fleet.profile.accounts}/login`, asked)).json()) as {
+        pass: string;
+      };
+      logins += 1;
+      response.end(JSON.stringify({ pass: logins === 1 ? `${pass.slice(0, -10)}AAAAAAAAAA` : pass }));
+    });
+    await once(service.listen(0, '127.0.0.1'), 'listening');
+    const phone = await device(
+      'carol',
+      'phone',
+      `http://127.0.0.1:${(service.address() as AddressInfo).port}`,
+    );
+    await restoreBackup(phone, path('carol-usb'), path('back'), withPin(), progress).finally(() =>
+      service.close(),
+    );
+    expect([readFileSync(path('back', 'letter'), 'utf8'), logins]).toEqual(['Dear Bob,', 2]);
+  },
+  BUSY_MS,
+);
+
+it(
+  'at a terminal, delete says what will be lost before it asks for the passcode, and a new key is confirmed first',
+  async () => {
+    const laptop = await device('dave', 'laptop');
+    await backUpOn(laptop);
+    const line = `${process.execPath} ${MAIN} delete --home ${laptop.path}`;
+    const terminal = spawn('script', ['--quiet', '--return', '--command', line, '/dev/null']);
+    let shown = '';
+    terminal.stdout.on('data', (chunk: Buffer) => {
+      const wasAsked = shown.includes('[y/N]');
+      shown += chunk.toString();
+      if (!wasAsked && shown.includes('[y/N]')) terminal.stdin.write('\r');
+    });
+    expect(await once(terminal, 'close')).not.toContain(0);
+    expect(shown).toMatch(/for good.*dave-usb.*\[y\/N\]/s);
+    expect(shown).not.toContain('Passcode:');
+    const refuse = (loss: string) => Promise.reject(new Error(loss));
+    await expect(
+      setPasscode(laptop, typing(PIN), log, {}, { replace: true, confirm: refuse }),
+    ).rejects.toThrow('lost for good');
+    expect(await readStatus(laptop, log)).toMatchObject({ registered: true, generation: 1 });
+  },
+  BUSY_MS,
+);

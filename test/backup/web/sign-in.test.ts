@@ -1,0 +1,52 @@
+/**
+ * The web client signs in at an OpenID Connect provider that others wrote and had certified (oidc-provider),
+ * and nodes take the access token as a pass. docs/integrate/login.md says what such a provider must be told.
+ */
+import { afterAll, expect, test } from 'vitest';
+import { clientKeyOf, generateClientKeyPair } from '../../../src/client/client-key.ts';
+import { issuerKeys } from '../../../src/node/core/login/issuer-keys.ts';
+import { makePasses } from '../../../src/node/core/login/pass.ts';
+import { refreshLogin } from '../../../src/backup/device/login/openid.ts';
+import { accountId, PASSCODE } from '../../../src/protocol/registration/slot.ts';
+import { beginSignIn, finishSignIn } from '../../../src/backup/web/sign-in.ts';
+import { AUDIENCE, PAGE, startProvider, visit, WITH_DPOP } from '../../e2e/web/provider.ts';
+
+const { issuer, close } = await startProvider(WITH_DPOP);
+afterAll(close);
+
+test("a standard OpenID provider issues passes that are bound to the device's key and that nodes accept", async () => {
+  const provider = { issuer, clientId: 'vault', scope: 'openid offline_access' };
+  const key = await generateClientKeyPair();
+  const { to, pending } = await beginSignIn(provider, key, PAGE);
+  const login = await finishSignIn(provider, key, pending, await visit(to, 'alice'));
+  const again = await refreshLogin(provider, key, login);
+
+  const keys = issuerKeys(
+    { issuer },
+    {
+      kept: { read: () => undefined, write: () => undefined },
+      keptMs: 60_000,
+      onTrouble: () => undefined,
+    },
+  );
+  const service = {
+    issuer,
+    audience: AUDIENCE,
+    clients: ['vault'],
+    tenant: 'example',
+    keys: keys.find,
+    lifeMaxMs: 86_400_000,
+  };
+  const passes = makePasses('example.org', [service], Date.now);
+  const { publicKey } = await clientKeyOf(key);
+  for (const pass of [login.pass, again?.pass ?? '']) {
+    const { place } = await passes.check(pass, PASSCODE, publicKey);
+    expect(place.account).toBe(accountId('example.org', issuer, 'alice'));
+  }
+  const { publicKey: other } = await clientKeyOf(await generateClientKeyPair());
+  await expect(passes.check(login.pass, PASSCODE, other)).rejects.toMatchObject({ code: 'pass-refused' });
+  const elsewhere = makePasses('example.org', [{ ...service, clients: ['another-app'] }], Date.now);
+  await expect(elsewhere.check(login.pass, PASSCODE, publicKey)).rejects.toMatchObject({
+    code: 'pass-refused',
+  });
+});

@@ -1,0 +1,113 @@
+/**
+ * A chain of objects that the token sealed, and that no correct writer makes. It is refused, because
+ * something else wrote it.
+ */
+
+import { describe, expect, it } from 'vitest';
+import type { CounterState } from '../../../src/hsm/counters/counter-store.ts';
+import { encodeCounters } from '../../../src/hsm/counters/entry.ts';
+import type { Fields } from '../../../src/hsm/counters/objects.ts';
+import { commitsOf } from '../../../src/hsm/counters/pages/journal.ts';
+import { inspectPages, openPages } from '../../../src/hsm/counters/pages/open.ts';
+import { slotKey } from '../../../src/hsm/counters/token-objects.ts';
+import { concatBytes } from '../../../src/protocol/base/bytes.ts';
+import type { Counters } from '../../../src/protocol/quorum/counters.ts';
+import { failure } from '../../refusal.ts';
+import { newBank, options, slot, voted } from './small.ts';
+
+describe('the proof of a counter store', () => {
+  const used = () => {
+    const storage = newBank();
+    openPages(storage).commit([{ slot: slot(1), counters: voted(2) }]);
+    const proven = inspectPages(storage);
+    const entry = (counters: Counters) =>
+      concatBytes(slotKey(storage, proven.storeId, slot(1)), encodeCounters(counters));
+    /** Writes the next object of the journal. */
+    const append = (entries: Uint8Array, other: Partial<Fields<'journal'>> = {}) => {
+      const [first, previous] = [proven.sequence + 1n, proven.tailSeal];
+      const journal = {
+        previous,
+        first,
+        last: first,
+        quarantine: false,
+        readmitted: 0,
+        vouched: 0n,
+        entries,
+      };
+      storage.create(proven.storeId, 'journal', { ...journal, ...other });
+    };
+    return { storage, proven, entry, append, refusal: () => failure(() => inspectPages(storage)).message };
+  };
+
+  it('accepts the next commit', () => {
+    const { storage, entry, append } = used();
+    append(entry(voted(3)));
+    expect(openPages(storage).read(slot(1))).toEqual(voted(3));
+  });
+
+  it('gives the counters of the store after every commit, and after every step of background work', () => {
+    const storage = newBank();
+    let store = openPages(storage, options);
+    const slots = Array.from({ length: 12 }, (_, n) => slot(n));
+    const pick = ({ sequence, quarantined, readmitted }: CounterState) => ({
+      sequence,
+      quarantined,
+      readmitted,
+    });
+    const check = () => {
+      const { storeId: name, pages, chain, sequence, quarantined, readmitted } = inspectPages(storage);
+      expect({ sequence, quarantined, readmitted }).toEqual(pick(store.state));
+      const sequences = chain.flatMap((link) => [...commitsOf(link)].map((commit) => commit.sequence));
+      expect(sequences).toEqual(sequences.toSorted((a, b) => Number(a - b)));
+      expect(slots.map((one) => pages.read(slotKey(storage, name, one)))).toEqual(
+        slots.map((one) => store.read(one)),
+      );
+    };
+    for (let n = 1; n <= 100; n += 1) {
+      if (n % 7 === 0) store.quarantine();
+      if (n % 7 === 3) store.readmit(n, n % 2 === 0);
+      store.commit([n, 3 * n, 7 * n].map((at) => ({ slot: slot(at % slots.length), counters: voted(n) })));
+      check();
+      store.compact();
+      check();
+      if (n % 9 === 0) store = openPages(storage, options);
+    }
+  });
+
+  it('refuses a counter that goes back', () => {
+    const { entry, append, refusal } = used();
+    append(entry(voted(1)));
+    expect(refusal()).toContain('goes backwards');
+  });
+
+  it('refuses two commits under one number', () => {
+    const { entry, append, refusal } = used();
+    append(entry(voted(3)));
+    append(entry(voted(4)));
+    expect(refusal()).toContain('forks');
+  });
+
+  it('refuses an object with more commits than it counts', () => {
+    const { entry, append, refusal } = used();
+    append(concatBytes(entry(voted(3)), entry(voted(4))));
+    expect(refusal()).toContain('miscounts');
+  });
+
+  it('refuses a new start that begins with a commit', () => {
+    const { proven, entry, append, refusal } = used();
+    const first = ((proven.sequence >> 32n) + 1n) << 32n;
+    append(entry(voted(3)), { first, last: first });
+    expect(refusal()).toContain('gap');
+  });
+
+  it('refuses a root that names a page in the place of another', () => {
+    const { storage, proven, refusal } = used();
+    const [a, b, ...others] = proven.root.pages;
+    storage.create(proven.storeId, 'root', {
+      ...proven.root,
+      version: proven.root.version + 1n,
+      pages: [b!, a!, ...others],
+    });
+    expect(refusal()).toContain('wrong position');
+  });
+});

@@ -1,0 +1,147 @@
+/** What the probe makes of each HSM, as its sources describe it (faults/hsm.ts). */
+import { afterAll, expect, it } from 'vitest';
+import { createNodeKeys, openCreation } from '../../../src/hsm/provisioning/creation.ts';
+import { claimsWithin } from '../../../src/hsm/pkcs11/claims.ts';
+import { findToken } from '../../../src/hsm/pkcs11/find.ts';
+import { openToken } from '../../../src/hsm/pkcs11/token.ts';
+import { type CallHook, HsmError, Module, P11 } from '../../../src/hsm/pkcs11/pkcs11.ts';
+import { describeToken, probeShares, probeToken } from '../../../src/hsm/pkcs11/probe.ts';
+import { recognise } from '../../../src/hsm/pkcs11/profiles.ts';
+import { TEST_ELEMENT, testCall, VECTOR } from '../../../src/hsm/pkcs11/test-share.ts';
+import { uncompress } from '../../../src/platform/openssl/curve.ts';
+import { failure } from '../../refusal.ts';
+import { type HSMS, makeHsm } from './faults/hsm.ts';
+import { makeSoftHsm, setPin } from './softhsm.ts';
+
+type Name = keyof typeof HSMS;
+const hsm = makeSoftHsm(['empty', 'cloud', 'lunaFips', 'nShield']);
+const cloud = setPin(hsm.config('cloud'), 'holdfast:password');
+afterAll(() => hsm.remove());
+
+function shares(name: Name) {
+  const config = name.startsWith('cloud') ? cloud : hsm.config('empty');
+  const module = new Module(makeHsm(hsm.folder, name));
+  const token = findToken(module, config);
+  const session = module.openSession(token, config.pin);
+  try {
+    return probeShares(session, module.mechanisms(token.slot), recognise(token.info));
+  } finally {
+    expect(session.find({})).toEqual([]);
+    session.close();
+  }
+}
+
+it.each<[Name, object]>([
+  [
+    'luna',
+    { wrapping: 0x8000_0171, points: 'der', sealings: ['aes-cbc', 'x963'], readout: { by: 'agreed' } },
+  ],
+  ['cloudHsm', { wrapping: 0x8000_216f, sealings: ['x963'], readout: { by: 'agreed' } }],
+  ['protectServerFips', { readout: { by: 'agreed' } }],
+  ['onlyCbcWrap', { readout: { by: 'decrypt', mechanism: P11.CKM_AES_CBC } }],
+  ['onlyRsaWrap', { readout: { by: 'rsa-sha1' } }],
+])('%s evaluates a share as RFC 9497 says, and the probe leaves nothing in it', (name, suite) => {
+  expect(shares(name)).toMatchObject(suite);
+});
+
+it.each<[Name, RegExp]>([
+  ['lunaCloudFips', /no plain result of ECDH.*C_DeriveKey answers CKR_MECHANISM_PARAM_INVALID/],
+  ['cloudHsmByDefault', /no plain result of ECDH.*C_DeriveKey answers CKR_MECHANISM_PARAM_INVALID/],
+  ['yubiHsm', /no sealed share opens.*C_UnwrapKey answers CKR_FUNCTION_NOT_SUPPORTED/],
+  ['leaking', /C_GetAttributeValue reveals the result of ECDH with the sealing key/],
+])('%s is refused, and the call is named', (name, message) => {
+  expect(failure(() => shares(name))).toMatchObject({
+    code: 'token-unsuitable',
+    message: expect.stringMatching(message),
+  });
+});
+
+it.each(['lunaFips', 'nShield'] as const)(
+  "a node's token on %s opens shares, evaluates and tags",
+  async (name) => {
+    const config = { ...hsm.config(name), module: makeHsm(hsm.folder, name), workers: 1 };
+    createNodeKeys({ ...config, pages: 1 });
+    const token = await openToken(config);
+    try {
+      const { sealed, context, publicShare } = testCall(uncompress(token.sealingKey), 'aes-cbc');
+      expect(await token.open(sealed, context, publicShare)).toBe(true);
+      expect(await token.open(sealed, new Uint8Array(32), publicShare)).toBe(false);
+      expect((await token.evaluate(sealed, context, TEST_ELEMENT)).subarray(0, 32)).toEqual(
+        VECTOR.evaluated.subarray(1),
+      );
+      expect(await token.tag(Uint8Array.of(1))).toHaveLength(32);
+    } finally {
+      await token.close();
+    }
+    // A ceremony must record that the PIN gets a result of ECDH out, also where that takes C_WrapKey.
+    const creation = openCreation(config);
+    const open = creation.tryMisuse().filter(({ refused }) => !refused);
+    creation.close();
+    expect(open).toEqual([{ attempt: 'derive a readable value with the sealing key', refused: false }]);
+  },
+);
+
+it("HMAC keys come from the standard's own mechanism where generic secrets do not sign", () => {
+  const creation = openCreation({ ...hsm.config('empty'), module: makeHsm(hsm.folder, 'onlyHmacKeys') });
+  const spec = { label: 'tags', kind: 'mac' } as const;
+  creation.createKey(spec);
+  expect(creation.sign(spec, Uint8Array.of(1))).toHaveLength(32);
+  creation.destroyKey(spec);
+  creation.close();
+});
+
+it('one random error, in any call, changes nothing that the probe finds', () => {
+  const config = hsm.config('empty');
+  let left = Number.POSITIVE_INFINITY;
+  const hook: CallHook = (call) => {
+    left -= 1;
+    if (left === 0) throw new HsmError(call, { code: P11.CKR_GENERAL_ERROR });
+  };
+  const module = new Module(makeHsm(hsm.folder, 'luna'), undefined, hook);
+  const token = findToken(module, config);
+  const has = module.mechanisms(token.slot);
+  for (let at = 1, struck = true; struck; at += process.env['HOLDFAST_LONG'] ? 1 : 5) {
+    const session = module.openSession(token, config.pin);
+    left = at;
+    const { sealings, points } = probeShares(session, has, recognise(token.info));
+    struck = left <= 0;
+    left = Number.POSITIVE_INFINITY;
+    session.close();
+    expect({ at, sealings, points }).toEqual({ at, sealings: ['aes-cbc', 'x963'], points: 'der' });
+  }
+});
+
+it('a module that cannot sign is refused', () => {
+  const config = hsm.config('empty');
+  const module = new Module(config.module, undefined, (call) => {
+    if (call === 'C_Sign') throw new HsmError(call, { code: P11.CKR_FUNCTION_NOT_SUPPORTED });
+  });
+  const token = findToken(module, config);
+  const session = module.openSession(token, config.pin);
+  expect(failure(() => probeToken(module, token.slot, session, token.info)).message).toMatch(
+    /does not sign.*C_Sign answers/,
+  );
+  session.close();
+});
+
+it.each([
+  ['SoftHSM project', 'SoftHSM v2', { simulated: true }, { class: 'host', simulated: true }],
+  ['IBM', 'Soft', { simulated: true }, { class: 'host', simulated: true }],
+  ['Mozilla Foundation', 'NSS 3', { simulated: true }, { class: 'host', simulated: true }],
+  ['nCipher Corp. Ltd', '', { simulated: false }, { class: 'host', simulated: false }],
+  ['SafeNet', 'LunaSA 7.3.0', { simulated: false }, { class: 'device', simulated: false }],
+  ['SafeNet Inc.', 'PSI-E2', { simulated: true }, { class: 'device', simulated: false }],
+  ['Unheard of', 'One', { simulated: true }, { class: 'device', simulated: false }],
+])(
+  '%s %s has class host by itself, and a ceremony cannot claim what is known to be false',
+  (manufacturerID, model, alone, most) => {
+    const info = { manufacturerID, model, serialNumber: '1' } as never;
+    expect(describeToken(info)).toMatchObject({ class: 'host', ...alone });
+    expect(claimsWithin(describeToken(info), { class: 'device', simulated: false })).toEqual(most);
+  },
+);
+
+it('naming the profile of an HSM earns an unknown token nothing', () => {
+  const info = { manufacturerID: 'Unheard of', model: 'One', serialNumber: '1' } as never;
+  expect(describeToken(info, 'thales-luna')).toMatchObject({ class: 'host', simulated: true });
+});

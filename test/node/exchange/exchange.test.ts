@@ -1,0 +1,137 @@
+/**
+ * An exchange beside a stock OpenID provider that knows no DPoP, and whose access tokens say nothing. The web
+ * client signs in as usual, and nodes take what it gets as a pass for the key of its device.
+ */
+import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { exportJWK, SignJWT } from 'jose';
+import { afterAll, expect, test } from 'vitest';
+import { freePorts } from '../../../src/operator/ceremony/development/ports.ts';
+import { clientKeyOf, generateClientKeyPair } from '../../../src/client/client-key.ts';
+import { issuerKeys } from '../../../src/node/core/login/issuer-keys.ts';
+import { makePasses } from '../../../src/node/core/login/pass.ts';
+import { refreshLogin } from '../../../src/backup/device/login/openid.ts';
+import { type ConfigFile, readConfig } from '../../../src/node/exchange/config.ts';
+import { startExchange } from '../../../src/node/exchange/main.ts';
+import { verifyDpopProof } from '../../../src/platform/http/dpop.ts';
+import { accountId, PASSCODE } from '../../../src/protocol/registration/slot.ts';
+import { beginSignIn, finishSignIn } from '../../../src/backup/web/sign-in.ts';
+import { AUDIENCE, PAGE, startProvider, visit } from '../../e2e/web/provider.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'holdfast-exchange-'));
+const stock = await startProvider({ dPoP: { enabled: false } });
+const { issuer } = stock;
+const [port = 0] = await freePorts(1);
+const url = `http://127.0.0.1:${port}`;
+const file = join(folder, 'exchange.json');
+const config = {
+  port,
+  url,
+  issuer,
+  clientId: 'vault',
+  audience: AUDIENCE,
+  dataDir: 'data',
+  trace: { level: 'error' },
+} satisfies ConfigFile;
+writeFileSync(file, JSON.stringify(config));
+let exchange = await startExchange(readConfig(file));
+afterAll(async () => {
+  await exchange.close();
+  stock.close();
+  rmSync(folder, { recursive: true });
+});
+
+const provider = { issuer, clientId: 'vault', scope: 'openid offline_access', exchange: url };
+const kept = { read: () => undefined, write: () => undefined };
+const keys = issuerKeys(
+  { url: `${url}/.well-known/jwks.json` },
+  { kept, keptMs: 60_000, onTrouble: () => undefined },
+);
+const service = {
+  issuer,
+  audience: AUDIENCE,
+  clients: ['vault'],
+  tenant: 'example',
+  keys: keys.find,
+  lifeMaxMs: 86_400_000,
+};
+const passes = makePasses('example.org', [service], Date.now);
+
+async function signIn(name: string) {
+  const key = await generateClientKeyPair();
+  const { to, pending } = await beginSignIn(provider, key, PAGE);
+  return { key, login: await finishSignIn(provider, key, pending, await visit(to, name)) };
+}
+
+test('through the exchange, nodes accept logins from a provider that cannot bind them to a device, even after the exchange restarts', async () => {
+  const { key, login } = await signIn('alice');
+  await exchange.close();
+  exchange = await startExchange(readConfig(file));
+  const again = await refreshLogin(provider, key, login);
+  const { publicKey } = await clientKeyOf(key);
+  for (const pass of [login.pass, again?.pass ?? '']) {
+    const { place } = await passes.check(pass, PASSCODE, publicKey);
+    expect(place.account).toBe(accountId('example.org', issuer, 'alice'));
+  }
+  const { publicKey: other } = await clientKeyOf(await generateClientKeyPair());
+  await expect(passes.check(login.pass, PASSCODE, other)).rejects.toMatchObject({ code: 'pass-refused' });
+});
+
+test('a stolen refresh token gives no pass for another key', async () => {
+  const { login } = await signIn('bob');
+  expect(await refreshLogin(provider, await generateClientKeyPair(), login)).toBeUndefined();
+});
+
+test('a busy provider does not sign anybody out', async () => {
+  const { key, login } = await signIn('carol');
+  const busy = () => Response.json({ error: 'slow_down' }, { status: 429 });
+  const throttled = {
+    ...provider,
+    fetch: async (to: string, how: object) => (to.endsWith('/token') ? busy() : fetch(to, how)),
+  };
+  await expect(refreshLogin(throttled, key, login)).rejects.toMatchObject({ error: 'slow_down' });
+  expect(await refreshLogin(provider, key, login)).toHaveProperty('pass');
+});
+
+test('the exchange accepts a proof from a clock that is a few minutes off, and refuses one with an invalid key', async () => {
+  const { privateKey, publicKey } = await generateClientKeyPair();
+  const jwk = await exportJWK(publicKey);
+  const proof = (aheadSeconds: number, shown: object) =>
+    new SignJWT({ htm: 'POST', htu: url, iat: Math.floor(Date.now() / 1000) + aheadSeconds })
+      .setProtectedHeader({ alg: 'ES256', typ: 'dpop+jwt', jwk: shown })
+      .sign(privateKey);
+  for (const aheadSeconds of [-200, 200])
+    expect(await verifyDpopProof(await proof(aheadSeconds, jwk), url)).toHaveProperty('jkt');
+  expect(await verifyDpopProof(await proof(900, jwk), url)).toEqual({});
+  expect(await verifyDpopProof(await proof(0, { ...jwk, x: jwk.y, key_ops: [] }), url)).toEqual({});
+});
+
+test('a request without a proof, or of another application, gets nothing', async () => {
+  const ask = async (form: Record<string, string>, headers = {}) => {
+    const response = await fetch(`${url}/token`, {
+      method: 'POST',
+      body: new URLSearchParams(form),
+      headers,
+    });
+    return [response.status, ((await response.json()) as { error: string }).error];
+  };
+  expect(await ask({ client_id: 'vault', grant_type: 'authorization_code', code: 'any' })).toEqual([
+    400,
+    'invalid_dpop_proof',
+  ]);
+  const elsewhere = beginSignIn({ ...provider, clientId: 'other' }, await generateClientKeyPair(), PAGE);
+  const { pending } = await elsewhere;
+  const back = new URL(`${PAGE}?code=any&state=${pending.state}&iss=${encodeURIComponent(issuer)}`);
+  const asked = finishSignIn(
+    { ...provider, clientId: 'other' },
+    await generateClientKeyPair(),
+    pending,
+    back,
+  );
+  await expect(asked).rejects.toMatchObject({ error: 'invalid_client' });
+});
+
+test('only the user that runs the exchange can read its keys', () => {
+  expect(statSync(join(folder, 'data', 'keys.json')).mode & 0o077).toBe(0);
+});

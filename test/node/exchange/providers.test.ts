@@ -1,0 +1,205 @@
+/**
+ * Every block of docs/integrate/providers.md signs a person in, as it is written but for its addresses. The
+ * readers of configurations, the exchange and the node's check of passes are the real ones.
+ * @suite full
+ */
+import { createHmac } from 'node:crypto';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { decodeJwt, type JWTPayload, SignJWT } from 'jose';
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
+import { freePorts } from '../../../src/operator/ceremony/development/ports.ts';
+import { type ClientKey, clientKeyOf, generateClientKey } from '../../../src/client/client-key.ts';
+import { parseProfile } from '../../../src/client/front/profile.ts';
+import { nonceFor, passFor } from '../../../src/client/id-token.ts';
+import { claimsOf } from '../../../src/client/pass.ts';
+import { accountServices } from '../../../src/node/core/login/account-services.ts';
+import { tenants } from '../../../src/node/core/tenants.ts';
+import { parsePublishedProfile } from '../../../src/platform/files/profile.ts';
+import { signIn } from '../../../src/backup/device/login/device-flow.ts';
+import { refreshLogin } from '../../../src/backup/device/login/openid.ts';
+import { startExchange } from '../../../src/node/exchange/main.ts';
+import { readConfig } from '../../../src/node/exchange/config.ts';
+import * as v from '../../../src/protocol/base/schema.ts';
+import { Secret } from '../../../src/protocol/base/secret.ts';
+import { accountId, PASSCODE } from '../../../src/protocol/registration/slot.ts';
+import { readPage } from '../../docs/pages.ts';
+import { startProvider, visit, WITH_DPOP } from '../../e2e/web/provider.ts';
+import { PLAYED, SECRET, startProviders } from './providers.ts';
+
+interface Block {
+  readonly accountService: { readonly issuer: string };
+  readonly exchange?: { readonly clientSecretFile?: string };
+  readonly profile: { readonly accounts?: object };
+}
+
+const sections = readPage('docs/integrate/providers.md').matchAll(
+  /^## (.*)\n\n(.*)$[\s\S]*?```json\n([^`]*)/gm,
+);
+const BLOCKS = new Map([...sections].map(([, name = '', tried, json = '']) => [name, { tried, json }]));
+
+const folder = mkdtempSync(join(tmpdir(), 'holdfast-providers-'));
+const played = await startProviders();
+afterAll(() => {
+  played.close();
+  rmSync(folder, { recursive: true });
+});
+
+/** Starts what the block describes. @param realIssuer in place of the block's */
+async function deploy(name: string, realIssuer = '') {
+  const dataDir = mkdtempSync(join(folder, 'block-'));
+  const [port = 0] = await freePorts(1);
+  const json = (BLOCKS.get(name)?.json ?? '')
+    .replaceAll('https://login.example.org/holdfast', `http://127.0.0.1:${port}`)
+    .replaceAll('https://login.example.org', realIssuer)
+    .replace(/https:\/\/(?!holdfast)/g, played.base);
+  const { accountService, exchange, profile } = JSON.parse(json) as Block;
+  if (exchange !== undefined) {
+    writeFileSync(join(dataDir, exchange.clientSecretFile ?? 'unused'), `${SECRET}\n`);
+    const file = join(dataDir, 'exchange.json');
+    writeFileSync(file, JSON.stringify({ ...exchange, port, dataDir, trace: { level: 'error' } }));
+    onTestFinished((await startExchange(readConfig(file))).close);
+  }
+  const { passes, stop } = await accountServices({
+    tenants: v.parse(tenants, [{ name: 'example', accountServices: [accountService] }]),
+    dataDir,
+    tag: async (bytes) => createHmac('sha256', 'token').update(bytes).digest(),
+    namespace: 'example.org',
+    clock: Date.now,
+    logEvent: () => undefined,
+  });
+  onTestFinished(stop);
+  const app = parseProfile({ tenant: 'example', ...profile });
+  return {
+    profile,
+    exchange: app.exchange,
+    idOf: (user: string) => accountId('example.org', accountService.issuer, user),
+    /** The account that a node sees. The client must compute the same one. */
+    async accountOf(pass: string, { publicKey }: ClientKey) {
+      const { account } = (await passes.check(pass, PASSCODE, publicKey)).place;
+      const { issuer, subject } = claimsOf(new Secret(pass), app.subjectClaim);
+      expect(accountId('example.org', issuer, subject)).toBe(account);
+      return account;
+    },
+  };
+}
+
+/** Signs in as `holdfast setup` does, and renews the login. @returns the accounts that a node sees */
+async function byCommand(
+  { profile, accountOf }: Awaited<ReturnType<typeof deploy>>,
+  changed: object = {},
+  show: (url: string) => void = () => undefined,
+) {
+  const whole = { entryFile: 'entry.json', tenant: 'example', allowSimulated: false };
+  const text = JSON.stringify({ ...whole, accounts: { ...profile.accounts, ...changed } });
+  const { accounts } = parsePublishedProfile(text, 'profile.json');
+  if (typeof accounts === 'string') throw new Error('expected a provider');
+  const { key, login } = (await signIn(accounts, show)).stored;
+  const { d: _, ...publicKey } = key;
+  const curve = { name: 'ECDSA', namedCurve: 'P-256' };
+  const pair = {
+    privateKey: await crypto.subtle.importKey('jwk', key, curve, false, ['sign']),
+    publicKey: await crypto.subtle.importKey('jwk', publicKey, curve, true, ['verify']),
+  };
+  const renewed = await refreshLogin(accounts, pair, login);
+  const clientKey = await clientKeyOf(pair);
+  return Promise.all([login.pass, renewed?.pass ?? ''].map((pass) => accountOf(pass, clientKey)));
+}
+
+const idToken = (name: string, { publicKey }: ClientKey, changed: JWTPayload = {}) =>
+  played.sign(PLAYED[name]!, { ...PLAYED[name]!.inApp?.(nonceFor(publicKey)), ...changed });
+const REFUSED = { code: 'pass-refused' };
+const IN_APPS = ['Apple', 'Google in an app', 'Google with the command', 'Firebase', 'Cognito', 'Supabase'];
+const IN_COMMAND = ['Google with the command', 'Okta', 'Keycloak', 'Auth0'];
+
+test('every block is tested, and says against what', () => {
+  expect(new Set(BLOCKS.keys())).toEqual(new Set([...IN_APPS, ...IN_COMMAND, 'oidc-provider']));
+  for (const [name, { tried }] of BLOCKS)
+    expect(tried).toMatch(name in PLAYED ? /^Tried against its (documentation|source)/ : /the real one/);
+});
+
+test.each(IN_APPS)(
+  "%s: the app's ID token leads to a pass, for this device and this app only",
+  async (name) => {
+    const { exchange, accountOf, idOf } = await deploy(name);
+    const [clientKey, other] = [await generateClientKey(), await generateClientKey()];
+    const enter = async (changed: JWTPayload = {}) =>
+      passFor(await idToken(name, clientKey, changed), { clientKey, fetch, exchange });
+    const pass = await enter();
+    expect(await accountOf(pass, clientKey)).toBe(idOf(PLAYED[name]!.user));
+    await expect(accountOf(pass, other)).rejects.toMatchObject(REFUSED);
+    for (const wrong of [{ aud: 'another app' }, { iss: `${played.base}other` }, { exp: 1 }])
+      await expect(enter(wrong).then((one) => accountOf(one, clientKey))).rejects.toMatchObject(REFUSED);
+    for (const nonce of [undefined, 'of an ordinary login'])
+      await expect(accountOf(await idToken(name, clientKey, { nonce }), clientKey)).rejects.toMatchObject(
+        REFUSED,
+      );
+  },
+);
+
+test.each(IN_COMMAND)('%s: the command signs in and renews its login, for one account', async (name) => {
+  const deployed = await deploy(name);
+  const shown: string[] = [];
+  const account = deployed.idOf(PLAYED[name]!.user);
+  expect(await byCommand(deployed, {}, (url) => shown.push(url))).toEqual([account, account]);
+  expect(shown).toEqual(['https://example.com/activate']);
+});
+
+test('oidc-provider: a client with a secret signs in, through an exchange or with the secret in the profile', async () => {
+  const client = { client_secret: SECRET, token_endpoint_auth_method: 'client_secret_basic' };
+  const { issuer, close } = await startProvider({ ...WITH_DPOP, deviceFlow: { enabled: true } }, client);
+  onTestFinished(close);
+  const deployed = await deploy('oidc-provider', issuer);
+  const agree = (url: string) => void visit(url, 'alice');
+  const direct = { issuer, clientId: 'vault', scope: 'openid' };
+  const [accounts, { stored }] = await Promise.all([
+    byCommand(deployed, {}, agree),
+    signIn({ ...direct, clientSecret: SECRET }, agree),
+  ]);
+  expect(accounts).toEqual([deployed.idOf('alice'), deployed.idOf('alice')]);
+  expect(decodeJwt(stored.login.pass)).toMatchObject({ sub: 'alice', cnf: { jkt: expect.any(String) } });
+  await expect(signIn(direct, agree)).rejects.toThrow(/refuses the client vault: .* has a secret/);
+});
+
+test('a profile that lacks what the provider needs fails at the sign-in, and says what', async () => {
+  await expect(byCommand(await deploy('Auth0'), { audience: undefined })).rejects.toThrow(
+    /is opaque: the profile needs the nodes' audience/,
+  );
+});
+
+test('the exchange refuses an ID token that is old, bound to another key, or not signed by the provider', async () => {
+  const { exchange } = await deploy('Firebase');
+  const clientKey = await generateClientKey();
+  const enter = (token: string) => passFor(token, { clientKey, fetch, exchange });
+  const aged = (seconds: number) => idToken('Firebase', clientKey, { iat: Date.now() / 1000 - seconds });
+  await enter(await aged(500));
+  await expect(enter(await aged(700))).rejects.toThrow('it is too old: ask the provider for a fresh one');
+  await expect(enter(await idToken('Firebase', clientKey, { cnf: { jkt: 'other' } }))).rejects.toThrow(
+    'bound to another key',
+  );
+  const shared = new SignJWT(decodeJwt(await aged(0))).setProtectedHeader({ alg: 'HS256' });
+  await expect(enter(await shared.sign(new Uint8Array(32)))).rejects.toThrow('no public key of the provider');
+  await expect(enter('opaque')).rejects.toThrow('not a JWT');
+  await expect(passFor(await aged(0), { clientKey, fetch })).rejects.toThrow('not bound to this device');
+});
+
+test('an exchange that demands the nonce gives no pass for the ID token of another device', async () => {
+  const { exchange } = await deploy('Google with the command');
+  const token = await idToken('Google with the command', await generateClientKey());
+  await expect(passFor(token, { clientKey: await generateClientKey(), fetch, exchange })).rejects.toThrow(
+    'its nonce does not name the key of this device',
+  );
+});
+
+test('a phone whose clock is an hour fast gets a pass', async () => {
+  const { exchange, accountOf, idOf } = await deploy('Firebase');
+  const clientKey = await generateClientKey();
+  const token = await idToken('Firebase', clientKey);
+  const now = vi.spyOn(Date, 'now').mockReturnValueOnce(Date.now() + 3_600_000);
+  onTestFinished(() => now.mockRestore());
+  const counted = vi.fn(fetch);
+  const pass = await passFor(token, { clientKey, fetch: counted, exchange });
+  expect(counted).toHaveBeenCalledTimes(2);
+  expect(await accountOf(pass, clientKey)).toBe(idOf(PLAYED['Firebase']!.user));
+});

@@ -1,0 +1,88 @@
+/** What a node fetches of a peer's feed: summaries, and only the proofs that it lacks. */
+import { expect, it } from 'vitest';
+import type { Id } from '../../../src/protocol/base/bytes.ts';
+import { fail } from '../../../src/protocol/base/errors.ts';
+import type { MemberPort } from '../../../src/protocol/quorum/ports.ts';
+import type { Proof } from '../../../src/protocol/quorum/record.ts';
+import { feedReader } from '../../../src/node/server/tasks/feed.ts';
+
+const SLOTS = Array.from({ length: 30 }, (_, i) => i.toString(16).padStart(64, '0') as Id);
+const summary = { attempt: 1, confirmed: 1, acks: false, rest: new Uint8Array(16) };
+const proof: Proof = { lock: [] };
+
+function reading(lacking: () => readonly Id[], fails?: 'brief' | 'proof', head = 30) {
+  const calls: string[] = [];
+  const peer: Pick<MemberPort, 'changes' | 'proofOf'> = {
+    changes: async (_after, _limit, brief) => {
+      calls.push(brief ? 'brief' : 'whole');
+      if (brief && fails === 'brief') fail('malformed', 'the body: Unrecognized key: "brief"');
+      const changes = SLOTS.map((slot, i) => ({
+        cursor: i + 1,
+        slot,
+        ...(brief ? { proof: {}, summary } : { proof }),
+      }));
+      return { changes, next: 30, head };
+    },
+    proofOf: async () => {
+      calls.push('proof');
+      return fails === 'proof' ? Promise.reject(new Error('too late')) : proof;
+    },
+  };
+  const read = feedReader({ lacking: async () => lacking() }, 100);
+  const proven = async (): Promise<Id[]> => {
+    const page = await read(peer as MemberPort, 0);
+    if (page === 'later') {
+      calls.push('later');
+      return proven();
+    }
+    return page.changes.flatMap((one) => (one.summary || one.proof !== proof ? [] : one.slot));
+  };
+  return { calls, proven };
+}
+
+it('fetches only the proofs that the member lacks', async () => {
+  const { calls, proven } = reading(() => SLOTS.slice(3, 5));
+  expect(await proven()).toEqual(SLOTS.slice(3, 5));
+  await proven();
+  expect(calls).toEqual(['brief', 'later', 'proof', 'proof', 'brief', 'later', 'proof', 'proof']);
+});
+
+it('fetches no proof that a conversation brings during the pause', async () => {
+  const answers = [SLOTS.slice(5), []];
+  const { calls, proven } = reading(() => answers.shift()!);
+  expect(await proven()).toEqual([]);
+  expect(calls).toEqual(['brief', 'later']);
+});
+
+it('does not pause before the end of the feed, which a healing node must reach under load', async () => {
+  const { calls, proven } = reading(() => SLOTS.slice(3, 4), undefined, 31);
+  expect(await proven()).toEqual(SLOTS.slice(3, 4));
+  expect(calls).toEqual(['brief', 'proof']);
+});
+
+it.each([
+  ['lacks everything', () => SLOTS],
+  ['cannot tell what it lacks', () => fail('store-unavailable', 'no')],
+])('reads the whole page if the member %s', async (_, lacking) => {
+  const { calls, proven } = reading(lacking);
+  expect(await proven()).toEqual(SLOTS);
+  expect(calls).toEqual(['brief', 'whole']);
+});
+
+it('reads the whole page if the member still lacks many after the pause', async () => {
+  const { calls, proven } = reading(() => SLOTS.slice(5));
+  expect(await proven()).toEqual(SLOTS);
+  expect(calls).toEqual(['brief', 'later', 'whole']);
+});
+
+it('reads whole pages of an earlier release', async () => {
+  const { calls, proven } = reading(() => [], 'brief');
+  expect([await proven(), await proven()]).toEqual([SLOTS, SLOTS]);
+  expect(calls).toEqual(['brief', 'whole', 'whole']);
+});
+
+it('skips nothing if a proof does not arrive', async () => {
+  const { proven } = reading(() => SLOTS.slice(0, 1), 'proof');
+  await expect(proven()).rejects.toThrow('too late');
+  expect(await proven()).toEqual(SLOTS);
+});

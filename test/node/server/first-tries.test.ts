@@ -1,0 +1,24 @@
+/** Which attempts a coordinator takes for a first try, so that only t members evaluate. */
+import { expect, it } from 'vitest';
+import type { Caller } from '../../../src/protocol/quorum/requests.ts';
+import { FirstTries } from '../../../src/node/server/first-tries.ts';
+
+const [phone, laptop] = ['1', '2'].map((digit) => ({ clientKeyId: digit.repeat(64) })) as [Caller, Caller];
+const element = Uint8Array.of(1);
+
+it('an attempt is a first try only after a status of the same device, and only once', () => {
+  const tries = new FirstTries();
+  tries.expect(phone);
+  expect(tries.take(laptop, 1, Uint8Array.of(2))).toBe(false);
+  expect(tries.take(phone, 1, element)).toBe(true);
+  expect(tries.take(phone, 2, element)).toBe(false);
+});
+
+it('a status does not make a repeated attempt a first try', () => {
+  const tries = new FirstTries();
+  const afterStatus = (attempt: number) => {
+    tries.expect(phone);
+    return tries.take(phone, attempt, element);
+  };
+  expect([1, 1, 2].map(afterStatus)).toEqual([true, false, true]);
+});

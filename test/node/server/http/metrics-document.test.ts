@@ -1,0 +1,172 @@
+/**
+ * docs/reference/metrics.md lists the metrics of a node as they are, and deploy/alerts.yml uses only those.
+ * @needs prometheus
+ */
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import type { Health, ServicePort } from '../../../../src/node/server/http/ports.ts';
+import { createMetrics, startMetricsListener } from '../../../../src/node/server/metrics.ts';
+import { NO_ID } from '../../../../src/protocol/base/bytes.ts';
+import { EXPIRIES, REMEDIES, TROUBLES } from '../../../../src/protocol/base/remedies.ts';
+import { calm } from './calm.ts';
+import { newFleet } from './fleet.ts';
+
+const project = join(import.meta.dirname, '../../../..');
+const alerts = join(project, 'deploy/alerts.yml');
+const { fleet } = newFleet();
+
+const health: Health = {
+  membership: 'voting',
+  sequence: 1n,
+  hasRoom: true,
+  store: true,
+  isFull: false,
+  measurement: NO_ID,
+  peers: [],
+  waiting: 0,
+  happened: new Map(),
+  slots: 0,
+  due: 0,
+};
+
+async function metrics(): Promise<readonly { name: string; help: string; labels: readonly string[] }[]> {
+  const token = { state: 'up', failing: undefined, calls: 0, waiting: 0, spentMs: 0 } as const;
+  const meter = createMetrics(token);
+  const node = {
+    ...calm,
+    vault: { fleet, health: async () => health } as unknown as ServicePort,
+    token,
+  };
+  const listener = await startMetricsListener(meter, node, { host: '127.0.0.1', port: 0 });
+  await listener.close(0);
+  return meter.registry
+    .getMetricsAsArray()
+    .map((one) => one as unknown as { name: string; help: string; labelNames?: readonly string[] })
+    .map(({ name, help, labelNames = [] }) => ({ name, help, labels: labelNames }))
+    .filter(({ name }) => name.startsWith('holdfast_'))
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+it('docs/reference/metrics.md lists every metric', async () => {
+  const rows = (await metrics()).map(
+    ({ name, help, labels }) =>
+      `| \`${name}\` | ${labels.map((label) => `\`${label}\``).join(', ')} | ${help} |`,
+  );
+  const text = `# Metrics of a node
+
+A node serves these to Prometheus if its configuration has \`metrics\`, together with those of Node.js
+(\`process_\` and \`nodejs_\`). None identifies an account. [alerts.yml](../../deploy/alerts.yml) has alarms for them.
+
+| metric | labels | meaning |
+|---|---|---|
+${rows.join('\n')}
+`;
+  await expect(text).toMatchFileSnapshot('../../../../docs/reference/metrics.md');
+});
+
+it('every alarm uses metrics that exist', async () => {
+  const known = (await metrics()).map(({ name }) => name);
+  const used = readFileSync(alerts, 'utf8').match(/holdfast_\w+/g) ?? [];
+  expect(used.length).toBeGreaterThan(10);
+  for (const name of used) expect(known).toContain(name);
+});
+
+it('every alarm names a section of docs/troubleshooting.md that exists', () => {
+  const headings = readFileSync(join(project, 'docs/troubleshooting.md'), 'utf8').match(/^#+ .*$/gm) ?? [];
+  const named = [...readFileSync(alerts, 'utf8').matchAll(/See "(.*?)"\./g)].map(([, name = '']) =>
+    name.replaceAll("''", "'"),
+  );
+  expect(named.length).toBeGreaterThan(5);
+  for (const name of named)
+    expect(
+      headings.some((heading) => heading.includes(name)),
+      name,
+    ).toBe(true);
+});
+
+it('every problem that /ready can report has a section in docs/troubleshooting.md', () => {
+  const headings = readFileSync(join(project, 'docs/troubleshooting.md'), 'utf8').match(/^### .*$/gm) ?? [];
+  const missing = TROUBLES.filter((word) => !headings.some((heading) => heading.includes(`\`${word}\``)));
+  expect(missing).toEqual([]);
+});
+
+it('promtool accepts the alarms', () => {
+  const { status, stdout, stderr } = spawnSync('promtool', ['check', 'rules', alerts], { encoding: 'utf8' });
+  expect(status, stdout + stderr).toBe(0);
+});
+
+it('Prometheus raises an alarm when two nodes say within a day that a start was lost', () => {
+  const series = (node: string, values: string) => ({
+    series: `holdfast_trouble{instance="${node}",what="start-lost"}`,
+    values,
+  });
+  const summary =
+    'The tokens of 2 nodes forgot a start within a day. Somebody may guess without limit. See "`start-lost`".';
+  const raised = (eval_time: string, exp_alerts: readonly object[]) => ({
+    eval_time,
+    alertname: 'HoldfastTokensPutBack',
+    exp_alerts,
+  });
+  const test = {
+    interval: '1h',
+    // The first node restarts before the second one says so.
+    input_series: [series('node-1', '1'), series('node-2', '_x10 1')],
+    alert_rule_test: [
+      raised('9h', []),
+      raised('10h', [
+        {
+          exp_labels: { severity: 'page' },
+          exp_annotations: { summary, description: REMEDIES['start-lost'] },
+        },
+      ]),
+      raised('26h', []),
+    ],
+  };
+  expectPassed([test], '1h');
+});
+
+it('Prometheus raises an alarm ahead of each date that ends, and none for a fleet without a log', () => {
+  const END_DAYS = 100;
+  const dates = [
+    ['HoldfastRootEnds', 'root_ends', EXPIRIES.root.warnDays],
+    ['HoldfastEntryEnds', 'entry_ends', EXPIRIES.entry.warnDays],
+    ['HoldfastDatabaseCertificateEnds', 'database_certificate_ends', EXPIRIES.database.warnDays],
+    ['HoldfastCertificateEnds', 'certificate_ends', EXPIRIES.tls.warnDays],
+    ['HoldfastCosignaturesEnd', 'bundle_fresh_until', EXPIRIES.cosignatures.warnDays],
+  ] as const;
+  const series = (name: string, days: number) => ({
+    series: `holdfast_${name}_timestamp_seconds`,
+    values: `${days * 86_400}x${END_DAYS}`,
+  });
+  const firing = (alert: string, day: number, value: number) => ({
+    expr: `count(ALERTS{alertname="${alert}"}) or vector(0)`,
+    eval_time: `${day}d`,
+    exp_samples: [{ labels: '{}', value }],
+  });
+  const logged = {
+    interval: '1d',
+    input_series: dates.map(([, name]) => series(name, END_DAYS)),
+    promql_expr_test: dates.flatMap(([alert, , days]) => [
+      firing(alert, END_DAYS - days - 1, 0),
+      firing(alert, END_DAYS - days + 1, 1),
+    ]),
+  };
+  const pinned = {
+    interval: '1d',
+    input_series: [series('bundle_fresh_until', 0)],
+    promql_expr_test: [firing('HoldfastCosignaturesEnd', 1, 0)],
+  };
+  expectPassed([logged, pinned], '1d');
+});
+
+function expectPassed(tests: readonly object[], evaluation_interval: string): void {
+  const folder = mkdtempSync(join(tmpdir(), 'holdfast-alerts-'));
+  const file = join(folder, 'test.yml');
+  writeFileSync(file, JSON.stringify({ rule_files: [alerts], evaluation_interval, tests }));
+  const { status, stdout, stderr } = spawnSync('promtool', ['test', 'rules', file], { encoding: 'utf8' });
+  rmSync(folder, { recursive: true });
+  expect(status, stdout + stderr).toBe(0);
+}

@@ -1,0 +1,27 @@
+/** The hellos of each node are bounded, and those of one do not reduce those of another. */
+import { expect, test } from 'vitest';
+import type { Id } from '../../../../src/protocol/base/bytes.ts';
+import { limitHellos } from '../../../../src/node/server/peers/hello-limit.ts';
+
+const [one, two] = ['1', '2'].map((digit) => digit.repeat(64) as Id) as [Id, Id];
+
+test('a node may say hello a few times at once, then twice a second, without delaying others', () => {
+  let now = 0;
+  const mayGreet = limitHellos(() => now);
+  const taken = (node: Id, tries: number) =>
+    Array.from({ length: tries }).filter(() => {
+      try {
+        mayGreet(node);
+        return true;
+      } catch (error) {
+        expect(error).toMatchObject({ code: 'rate-limited' });
+        return false;
+      }
+    }).length;
+  expect(taken(one, 1000)).toBe(8);
+  expect(taken(two, 1)).toBe(1);
+  now += 1000;
+  expect(taken(one, 1000)).toBe(2);
+  now += 3_600_000;
+  expect(taken(one, 1000)).toBe(8);
+});

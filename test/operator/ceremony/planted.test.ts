@@ -1,0 +1,148 @@
+/**
+ * Attack: an administrator who prepares the HSMs puts a key into one and keeps a copy, which opens whatever
+ * is sealed to that key. They make a token with a known PIN before the ceremony, or, knowing the PIN, import
+ * a key during it under the name that the ceremony looks for. In both cases the ceremony ends with the
+ * reason, and there is no fleet.
+ */
+import { execFileSync } from 'node:child_process';
+import { generateKeyPairSync } from 'node:crypto';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { developmentFleet } from '../../../src/operator/ceremony/development/plan.ts';
+import { DevelopmentWorkspace } from '../../../src/operator/ceremony/development/workspace.ts';
+import { executePlan } from '../../../src/operator/ceremony/run/execute.ts';
+import { rehearsalParameters } from '../../../src/operator/ceremony/run/rehearsal.ts';
+import { runCeremony } from '../../../src/operator/ceremony/run/run.ts';
+import { SOFTHSM_MODULE } from '../../../src/hsm/provisioning/locations.ts';
+import { parseTranscript, Transcript } from '../../../src/operator/ceremony/transcript/transcript.ts';
+import { systemRandom } from '../../../src/protocol/base/ports.ts';
+import { exampleParameters, ScriptedPrompter } from './prompter.ts';
+
+const WAIT_MS = 300_000;
+const INIT_TOKEN = join(import.meta.dirname, '../../../softhsm/init-token.sh');
+
+let folder = '';
+beforeAll(() => {
+  folder = mkdtempSync(join(tmpdir(), 'holdfast-planted-'));
+});
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+const write = (file: string, text: string | Uint8Array): string => {
+  writeFileSync(file, text, { mode: 0o600 });
+  return file;
+};
+
+/** Puts a sealing key into the token whose private half is also in a file. */
+function plant(token: string, pinFile: string): void {
+  const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+  const key = write(join(token, 'copy.der'), privateKey.export({ format: 'der', type: 'pkcs8' }));
+  execFileSync(
+    'pkcs11-tool',
+    [
+      '--module',
+      SOFTHSM_MODULE,
+      '--token-label',
+      'node-1',
+      '--login',
+      '--pin',
+      'env:PIN',
+      '--write-object',
+      key,
+    ].concat([
+      '--type',
+      'privkey',
+      '--label',
+      'holdfast-sealing',
+      '--id',
+      '01',
+      '--usage-derive',
+      '--sensitive',
+    ]),
+    {
+      stdio: 'pipe',
+      env: {
+        ...process.env,
+        SOFTHSM2_CONF: join(token, 'softhsm2.conf'),
+        PIN: readFileSync(pinFile, 'utf8').trim(),
+      },
+    },
+  );
+}
+
+it(
+  'the ceremony detects a token that already holds a key, and creates nothing in it',
+  async () => {
+    const where = join(folder, 'before');
+    const token = join(where, 'node-1');
+    mkdirSync(token, { recursive: true, mode: 0o700 });
+    const pins = ['so-pin', 'pin'].map((name, i) => write(join(folder, name), `${'1234'.repeat(2 + i)}\n`));
+    execFileSync(INIT_TOKEN, [token, 'node-1', ...pins], { stdio: 'pipe' });
+    plant(token, pins[1]!);
+    const prompter = new ScriptedPrompter();
+    const parameters = rehearsalParameters(exampleParameters('first-fleet'), prompter);
+    await expect(
+      runCeremony({ kind: 'first-fleet', folder: where, parameters, prompter }),
+    ).rejects.toMatchObject({
+      message: expect.stringContaining(
+        'it was never initialised: nothing is in it, and nobody has a PIN of it',
+      ),
+    });
+    const { lines } = parseTranscript(readFileSync(join(where, 'transcript.jsonl'), 'utf8'));
+    expect(lines.map(({ step }) => step)).not.toContain('node-1/fresh');
+    expect(existsSync(join(where, 'fleet-entry.json'))).toBe(false);
+  },
+  WAIT_MS,
+);
+
+it(
+  "the ceremony detects a key that is imported at any step under the name of a node's key, and creates no fleet",
+  async () => {
+    const where = join(folder, 'during');
+    mkdirSync(where, { mode: 0o700 });
+    let planted = false;
+    // After the token was seen to be empty, and before this key is made. (The probe also makes a key pair,
+    // for its session only.)
+    const workspace = new DevelopmentWorkspace(where, systemRandom, (action) => {
+      if (planted || !action.includes('C_GenerateKeyPair') || !action.includes('"holdfast-identity"')) return;
+      planted = true;
+      plant(join(where, 'node-1'), join(where, 'node-1', 'pin'));
+    });
+    const node = {
+      region: 'here',
+      operator: 'Development',
+      url: 'https://127.0.0.1:1',
+      publicPort: 1,
+      peerPort: 2,
+      metricsPort: 3,
+    };
+    const plan = developmentFleet({
+      namespace: 'holdfast-test',
+      tenant: 'test',
+      quorum: 2,
+      validFrom: '2026-01-01T00:00:00Z',
+      validUntil: '2036-01-01T00:00:00Z',
+      pages: 2,
+      nodes: [1, 2, 3].map((i) => ({ ...node, name: `node-${i}` })),
+      accountsPort: 4,
+    });
+    const transcript = join(where, 'transcript.jsonl');
+    try {
+      await expect(executePlan(plan, workspace, new Transcript(transcript, Date.now))).rejects.toMatchObject({
+        // The token belongs to another process, so the moment is a matter of chance: before the key is made,
+        // or when it is read back. That decides which sign of an imported key is noticed first.
+        message: expect.stringMatching(
+          /there is nothing in it|already has an object of this label|CKA_LOCAL|CKA_ALWAYS_SENSITIVE|CKA_NEVER_EXTRACTABLE/,
+        ),
+      });
+    } finally {
+      workspace.close();
+    }
+    expect(planted).toBe(true);
+    const steps = parseTranscript(readFileSync(transcript, 'utf8')).lines.map(({ step }) => step);
+    expect(steps).not.toContain('node-1/sealing');
+    expect(existsSync(join(where, 'fleet-entry.json'))).toBe(false);
+  },
+  WAIT_MS,
+);

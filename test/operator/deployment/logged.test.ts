@@ -1,0 +1,185 @@
+/**
+ * The mistakes on the way to the logged level, without nodes. test/docs/production-guide.test.ts goes the
+ * whole way.
+ */
+import {
+  createWriteStream,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { warningsOf } from '../../../src/operator/ceremony/plans/kind.ts';
+import { kindOf } from '../../../src/operator/ceremony/plans/kinds.ts';
+import { runCeremony } from '../../../src/operator/ceremony/run/run.ts';
+import { firstParameters } from '../../../src/operator/deployment/first-ceremony.ts';
+import { generate } from '../../../src/operator/deployment/generate.ts';
+import { History } from '../../../src/operator/deployment/history.ts';
+import { custodyParameters } from '../../../src/operator/deployment/later-ceremonies.ts';
+import { machineRecipient, writeOperatorSecrets } from '../../../src/operator/deployment/logged/operator-secrets.ts';
+import { rootCeremony } from '../../../src/operator/deployment/logged/root-ceremony.ts';
+import { readDeployment } from '../../../src/operator/deployment/read.ts';
+import { readRelease } from '../../../src/operator/deployment/release.ts';
+import { readOperatorConfig } from '../../../src/operator/config.ts';
+import { plannedOf } from '../../../src/operator/publish/open-context.ts';
+import { readRoots } from '../../../src/platform/files/roots.ts';
+import { spkiOf } from '../../../src/platform/x509.ts';
+import { collect, packRelease } from '../../../src/node/release/archive.ts';
+import { readConfig } from '../../../src/transparency/witness/config.ts';
+import { aKey, exampleParameters, ScriptedPrompter } from '../ceremony/prompter.ts';
+import { MAIN, ran } from '../../cli/holdfast.ts';
+import { FACTS, layOut } from '../../node/release/small.ts';
+import { example, save } from './example.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'holdfast-logged-'));
+const at = (path: string) => join(folder, path);
+const read = (path: string) => readFileSync(at(path), 'utf8');
+const prompter = new ScriptedPrompter();
+const file = example((name) => prompter.keyOf(name));
+const logged = { witness: 'witness/offer.json', thirdParties: ['third/offer.json'] };
+const LONG = { timeout: 900_000 };
+
+/** In a process of its own, because each has its own SoftHSM. */
+const witness = (name: string, ...words: string[]) =>
+  ran('env', [
+    '-u',
+    'SOFTHSM2_CONF',
+    process.execPath,
+    MAIN,
+    'witness',
+    ...words,
+    '--config',
+    at(`${name}/witness.json`),
+  ]);
+const joined = (name: string, request = 'request.json') => witness(name, 'join', at(request), '--yes');
+
+async function load(changes: object = {}) {
+  const deployment = readDeployment(save(folder, { ...file, level: 'logged', logged, ...changes }));
+  return {
+    deployment,
+    history: new History(deployment),
+    release: await readRelease(deployment),
+    softHsms: new Map(),
+  };
+}
+
+/** As `holdfast deploy root` does. @returns the kind of the ceremony that it held */
+async function signRoot(changes: object = {}): Promise<string | undefined> {
+  const context = await load(changes);
+  const wanted = await rootCeremony(context, false, Date.now());
+  const ceremony = at(`ceremonies/${context.history.nextNumber}-${wanted?.kind}`);
+  if (wanted) await runCeremony({ ...wanted, folder: ceremony, prompter, shares: [at('ceremonies')] });
+  const history = new History(context.deployment);
+  await writeOperatorSecrets(context.deployment, history);
+  generate(context.deployment, history, context.release);
+  return wanted?.kind;
+}
+
+beforeAll(async () => {
+  const root = layOut(folder);
+  await pipeline(packRelease(root, collect(root, FACTS)), createWriteStream(at('release.tar')));
+  for (const site of file.sites.slice(1)) site.spare = undefined;
+  const { deployment, release } = await load();
+  const parameters = firstParameters(deployment, release, Date.now());
+  await runCeremony({ kind: 'deployment', folder: at('ceremonies/1-deployment'), parameters, prompter });
+  for (const [name, ...log] of [['witness', '--log'], ['third']] as const) {
+    const made = await witness(name, 'init', '--url', `https://${name}.example`, '--softhsm', ...log);
+    expect(made.code, made.err).toBe(0);
+  }
+}, LONG.timeout);
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+test('a shape that no log admits is named before the first ceremony', async () => {
+  const sites = file.sites.map((site: object) => ({ ...site, region: 'Paris' }));
+  await expect(load({ sites })).rejects.toThrow(/level: a logged fleet has no majority in one region.*Paris/);
+  const pinned = await load({ sites, level: 'pinned' });
+  expect(warningsOf(kindOf('deployment'), firstParameters(pinned.deployment, pinned.release, 0))).toEqual([
+    expect.stringContaining('no log admits it'),
+  ]);
+  const plan = exampleParameters('first-fleet') as { nodes: object[] };
+  const nodes = plan.nodes.map((node, i) => ({ ...node, region: `region ${i}`, operator: 'Acme' }));
+  expect(warningsOf(kindOf('first-fleet'), { ...plan, nodes })).toEqual([
+    expect.stringContaining('"spread": "regions"'),
+  ]);
+});
+
+test.each([
+  [{ level: 'pinned' }, /set "level: logged"/],
+  [{ logged: { ...logged, witness: 'third/offer.json' } }, /is the offer of a third party/],
+  [{ logged: { ...logged, thirdParties: ['witness/offer.json'] } }, /two offers are from witness.example/],
+  [{ logged: { ...logged, witness: 'witness/witness.json' } }, /witness.json is not the offer/],
+])('%j begins no ceremony', async (changes, message) => {
+  await expect(signRoot(changes)).rejects.toThrow(message);
+  expect(readdirSync(at('ceremonies'))).toEqual(['1-deployment']);
+});
+
+test(
+  'the witness refuses a root with another key on its side, and the operator signs again',
+  LONG,
+  async () => {
+    const offer = JSON.parse(read('witness/offer.json'));
+    writeFileSync(at('wrong.json'), JSON.stringify({ ...offer, log: { ...offer.log, rootKey: aKey } }));
+    expect(await signRoot({ logged: { ...logged, witness: 'wrong.json' } })).toBe('operator-keys');
+    expect((await joined('witness')).err).toContain("the witness's side of this root is not exactly");
+    expect([await signRoot(), await signRoot()]).toEqual(['next-root', undefined]);
+    expect(read('clients/profile.json')).toContain('entryFile');
+    expect(statSync(at('operator/credentials/holdfast-operator')).mode & 0o77).toBe(0);
+    expect(statSync(at('ceremonies/1-deployment/manifest.note')).mode & 0o777).toBe(0o644);
+    expect(read('sheets/dora.txt')).toContain('It opens: entries-1, operator-1');
+  },
+);
+
+test('the witness signs only what the operator signed, and one root of each version', LONG, async () => {
+  writeFileSync(at('changed.json'), read('request.json').replace(/(expires\\":\\")2/, '$13'));
+  expect((await joined('witness', 'changed.json')).err).toContain('a signature of a root does not verify');
+  expect(readConfig(at('witness/witness.json')).log?.operator.clients).toEqual([]);
+  writeFileSync(at('mailed.json'), `\ufeff${read('request.json').replaceAll('\n', '\r\n')}`);
+  for (const name of ['witness', 'third'])
+    expect(await joined(name, 'mailed.json')).toMatchObject({ code: 0 });
+  const [root] = readRoots(at('witness/roots'), 'roots');
+  expect(root.spread).toBe('regions-and-operators');
+  expect(readConfig(at('third/witness.json')).witnessed).toEqual([{ vkey: root.log.text }]);
+  expect(readConfig(at('witness/witness.json')).log?.witnesses).toEqual([
+    { vkey: root.thirdParties[0]?.text, url: 'https://third.example' },
+  ]);
+  expect((await joined('witness', 'changed.json')).err).toContain('this witness signs only root 2');
+});
+
+test("the operator's configuration has the spare and each attestation", async () => {
+  const [fleet] = (await load()).history.entry.fleets;
+  mkdirSync(at('attestations/maker'), { recursive: true });
+  writeFileSync(at('attestations/maker/node 2.der'), spkiOf(fleet!.nodes[1]!.sealingKey));
+  await expect(signRoot()).rejects.toThrow(/logged.attestationsUrl/);
+  await signRoot({ logged: { ...logged, attestationsUrl: 'https://www.example/keys/' } });
+  expect(readOperatorConfig(at('operator/operator.json')).fleets.flatMap(plannedOf)).toMatchObject([
+    {
+      nodes: [
+        {},
+        { attestation: { format: 'maker', url: 'https://www.example/keys/maker/node%202.der' } },
+        {},
+      ],
+      successions: [{ node: fleet?.nodes[0]?.id }],
+    },
+  ]);
+});
+
+test("new custody of the role publishing also renews the timer's PIN", LONG, async () => {
+  rmSync(at('attestations'), { recursive: true });
+  const [context, before] = [await load(), read('operator/credentials/holdfast-operator')];
+  const parameters = custodyParameters(context, 'publishing', await machineRecipient(context.deployment));
+  const ceremony = at(`ceremonies/${context.history.nextNumber}-change-custody`);
+  const shares = [at('ceremonies')];
+  await runCeremony({ kind: 'change-custody', folder: ceremony, parameters, prompter, shares });
+  await signRoot();
+  expect(read('operator/credentials/holdfast-operator')).not.toBe(before);
+  expect(readOperatorConfig(at('operator/operator.json')).release).toMatchObject([
+    { pin: { custodians: { ceremony: 'vault.example 4' } } },
+  ]);
+});

@@ -1,0 +1,53 @@
+/**
+ * What `holdfast doctor` finds in a deployment file, before a ceremony makes it permanent.
+ * @suite full
+ */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { readDeployment } from '../../../src/operator/deployment/read.ts';
+import { checkPlanned } from '../../../src/operator/doctor/deployment.ts';
+import { Report } from '../../../src/operator/doctor/report.ts';
+import { example, save } from '../deployment/example.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'holdfast-doctor-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+const file = example();
+const sites = (change: (i: number) => object) => ({
+  sites: file.sites.map((site: object, i: number) => ({ ...site, ...change(i) })),
+});
+
+async function found(changes: object): Promise<string> {
+  const report = new Report();
+  await checkPlanned(report, readDeployment(save(folder, { ...file, ...changes })));
+  return [
+    ...report.findings.map(({ level, subject, message }) => `${level}: ${subject}: ${message}`),
+    ...report.duties.map(({ level, what }) => `${level}: ${what}`),
+  ].join('\n');
+}
+
+test('a sound file has no error, and one organisation is reported as one', async () => {
+  const report = await found({ organisation: 'Acme', ...sites(() => ({ operator: undefined })) });
+  expect(report).not.toMatch(/^error/m);
+  expect(report).toMatch(/^ok: spread: .*One organisation, Acme, runs 3/m);
+});
+
+test.each<[RegExp, object]>([
+  [
+    /^warning: spread: one operator .*: Acme\. A transparency log refuses/m,
+    sites(() => ({ operator: 'Acme' })),
+  ],
+  [/^warning: spread: one region .*: north/m, sites(() => ({ region: 'north' }))],
+  [/^warning: spread: .*read like one organisation/m, sites((i) => ({ operator: `Acme ${i}` }))],
+  [/^warning: custodians: .*one lost card/m, { people: { ...file.people, custodians: ['Carl', 'Dora'] } }],
+  [/^warning: spare of node-1: none/m, sites(() => ({ spare: undefined }))],
+  [/^error: login provider: caFile: .*nowhere.pem/m, { login: { ...file.login, caFile: 'nowhere.pem' } }],
+  [
+    /^error: token code-1: the PKCS#11 module does not load/m,
+    { modules: { vendor: { path: '/nowhere.so' } }, signing: { module: 'vendor', slot: 0 } },
+  ],
+])('doctor says %s', async (expected, changes) => {
+  expect(await found(changes)).toMatch(expected);
+});

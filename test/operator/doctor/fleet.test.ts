@@ -1,0 +1,93 @@
+/** `holdfast doctor` on the hosts of a fleet, and on the fleet while it runs. */
+import { X509Certificate } from 'node:crypto';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import type { ConfigFile } from '../../../src/node/core/config.ts';
+import { type Member, requireLayout } from '../../../src/operator/ceremony/development/layout.ts';
+import { examine } from '../../../src/operator/doctor/doctor.ts';
+import type { Report } from '../../../src/operator/doctor/report.ts';
+import { REMEDIES } from '../../../src/protocol/base/remedies.ts';
+import { holdfast } from '../../cli/holdfast.ts';
+import { TestFleet } from '../../e2e/fleet.ts';
+import { privateAuthority } from '../../private-authority.ts';
+
+vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 });
+
+let fleet: TestFleet;
+let nodes: readonly [Member, Member, Member];
+beforeAll(async () => {
+  fleet = await TestFleet.up(3);
+  nodes = requireLayout(fleet.folder).nodes as typeof nodes;
+});
+afterAll(() => fleet?.down());
+
+const options = { parts: ['server'], release: '/nowhere', metrics: new Map() } as const;
+const errorsIn = ({ findings, duties }: Report): string[] => [
+  ...findings.flatMap(({ level, subject, message }) => (level === 'error' ? `${subject}: ${message}` : [])),
+  ...duties.flatMap(({ level, what }) => (level === 'error' ? `overdue: ${what}` : [])),
+];
+
+test('a healthy fleet has no error, and its duties have dates and commands', async () => {
+  const profile = join(fleet.folder, 'profile.json');
+  const { code, out } = await holdfast('doctor', profile, '--metrics', `node-1=${nodes[0].metrics}`);
+  expect(code, out).toBe(0);
+  const { validToDate } = new X509Certificate(readFileSync(join(nodes[1].folder, 'tls.pem')));
+  expect(out).toMatch(
+    new RegExp(`certificate of node-2 +${validToDate.toISOString().slice(0, 10)} .*tls.csr`),
+  );
+  expect(out).toMatch(/^ok +node-3 +ready$/m);
+  expect(out).toMatch(/^warning +spare of .*none +now .*"holdfast deploy spare/m);
+});
+
+test('the host of a running node is checked without its PIN, and the node goes on', async () => {
+  const { code, out } = await holdfast('doctor', nodes[0].config);
+  expect(code, out).toBe(0);
+  expect(out).toMatch(/^ok +token +node-1 is there$/m);
+  expect(errorsIn(await examine(nodes[0].config, options))).toEqual([]);
+});
+
+test('all mistakes of a host are named at once', async () => {
+  await fleet.stop(3);
+  const { config, folder } = nodes[2];
+  const before = JSON.parse(readFileSync(config, 'utf8')) as ConfigFile;
+  const { cert, key } = privateAuthority(folder).issue('127.0.0.9', -1);
+  writeFileSync(join(folder, 'old.pem'), cert + key);
+  const tls = { tlsCertificateFile: 'old.pem', tlsKeyFile: 'old.pem' };
+  const wrong = {
+    ...before,
+    peers: { 'node-1': '127.0.0.1:1' },
+    dataDir: 'tls.pem/store',
+    token: { ...before.token, label: 'node-03' },
+    public: { ...before.public, ...tls, port: Number(new URL(nodes[0].url).port) },
+    database: { host: folder, name: 'node', user: 'holdfast' },
+  };
+  const file = join(folder, 'wrong.json');
+  writeFileSync(file, JSON.stringify(wrong));
+  const { code, out } = await holdfast('doctor', file, '--json');
+  expect(code).toBe(1);
+  expect(errorsIn(JSON.parse(out))).toEqual(
+    [
+      /peers: the address of node-2 is missing/,
+      /^files of the core: dataDir: .*tls.pem is not a folder/,
+      /^token: no token has this name .*"node-3"/,
+      /^files of the server: dataDir: .*tls.pem is not a folder/,
+      /it is for IP Address:127.0.0.9, but clients go to https:/,
+      /^database: connect ENOENT/,
+      /^addresses: cannot listen on .* another process listens there/,
+      /^overdue: certificate of node-3/,
+    ].map((pattern) => expect.stringMatching(pattern)),
+  );
+  const profile = await examine(join(fleet.folder, 'profile.json'), options);
+  expect(errorsIn(profile)).toEqual([expect.stringMatching(/^node-3: not ready: .*ECONNREFUSED/)]);
+  expect(profile.findings.find(({ subject }) => subject === 'node-3')?.next).toBe(REMEDIES['node-silent']);
+});
+
+test('the probes of our Kubernetes manifest need no HSM, and one that does is named', async () => {
+  const ours = join(import.meta.dirname, '../../../deploy/kubernetes/base/node.yaml');
+  const { findings } = await examine(ours, options);
+  expect(findings.map(({ level }) => level)).toEqual(['ok', 'ok']);
+  const file = join(fleet.folder, 'node.yaml');
+  writeFileSync(file, readFileSync(ours, 'utf8').replace('/health, port: metrics', '/health, scheme: HTTPS'));
+  expect(errorsIn(await examine(file, options))).toEqual([expect.stringMatching(/HSM restarts node/)]);
+});

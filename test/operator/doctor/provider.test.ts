@@ -1,0 +1,114 @@
+/** A login provider whose certificate is from the company's own authority: for a node, an exchange and `doctor`. */
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:https';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { getCACertificates, setDefaultCACertificates } from 'node:tls';
+import { afterAll, beforeEach, expect, onTestFinished, test } from 'vitest';
+import { accountServices } from '../../../src/node/core/login/account-services.ts';
+import { tenants } from '../../../src/node/core/tenants.ts';
+import { checkProvider, type Provider, type ProviderOptions } from '../../../src/operator/doctor/provider.ts';
+import { Report } from '../../../src/operator/doctor/report.ts';
+import { configSchema } from '../../../src/node/exchange/config.ts';
+import { startExchange } from '../../../src/node/exchange/main.ts';
+import { providerAt } from '../../../src/node/exchange/provider.ts';
+import { parse } from '../../../src/protocol/base/schema.ts';
+import { privateAuthority } from '../../private-authority.ts';
+import { newIssuer } from '../../node/server/http/passes.ts';
+import { tagOf } from '../../node/server/store/records.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'holdfast-provider-'));
+const [authority, other] = [privateAuthority(folder), privateAuthority(folder)];
+const caFile = authority.file;
+const valid = authority.issue('127.0.0.1');
+const { jwks } = await newIssuer();
+let aheadMs = 0;
+const server = createServer(valid, ({ url }, response) => {
+  response.setHeader('date', new Date(Date.now() + aheadMs).toUTCString());
+  const body = { '/keys': jwks, '/.well-known/openid-configuration': { issuer, jwks_uri: `${issuer}/keys` } };
+  response.statusCode = url !== undefined && url in body ? 200 : 404;
+  response.end(JSON.stringify(body[url as '/keys']));
+});
+await once(server.listen(0, '127.0.0.1'), 'listening');
+const issuer: string = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
+beforeEach(() => {
+  aheadMs = 0;
+  server.setSecureContext(valid);
+});
+afterAll(() => {
+  server.close().closeAllConnections();
+  rmSync(folder, { recursive: true });
+});
+
+async function findings(provider: Provider, options?: ProviderOptions): Promise<string> {
+  const report = new Report();
+  await checkProvider(report, provider, options);
+  return report.findings.map(({ level, message }) => `${level}: ${message}`).join('\n');
+}
+
+test('a core trusts the authority only for the account service that names it', async () => {
+  const jwksUrl = `${issuer}/keys`;
+  const services = [
+    { issuer, caFile },
+    { issuer: 'by its keys', jwksUrl, caFile },
+    { issuer: 'of another authority', jwksUrl, caFile: other.file },
+    { issuer: 'of a public authority', jwksUrl },
+  ];
+  const { health, stop } = await accountServices({
+    tenants: parse(tenants, [
+      { name: 'acme', accountServices: services.map((one) => ({ ...one, audience: 'a' })) },
+    ]),
+    dataDir: folder,
+    tag: tagOf('token'),
+    namespace: 'example.org',
+    clock: Date.now,
+    logEvent: () => undefined,
+  });
+  onTestFinished(stop);
+  const refused = expect.stringMatching(/certificate/);
+  await expect
+    .poll(() => health().map(({ trouble, fetchedMs }) => (fetchedMs ? 'fetched' : trouble)), {
+      timeout: 60_000,
+    })
+    .toEqual(['fetched', 'fetched', refused, refused]);
+});
+
+test.each<[RegExp, Provider, ProviderOptions?]>([
+  [/^ok: .* publishes 1 key$/, { issuer, caFile }],
+  [/^error: .*Name the authority of its certificate in caFile/, { issuer }, { mayBeOffline: true }],
+  [/^error: it calls itself .* write it exactly so/, { issuer: `${issuer}/`, caFile }],
+  [/^error: .*answers with status 404/, { issuer: `${issuer}/realm`, caFile }],
+  [/^error: caFile: .* contains no certificate/, { issuer, caFile: import.meta.filename }],
+  [/warning: it does not announce DPoP/, { issuer, caFile }, { bindsTokens: true }],
+  [/^warning: .* a name for examples, and was not asked/, { issuer: 'https://login.example.org' }],
+])('doctor says %s', async (expected, provider, options) => {
+  expect(await findings(provider, options)).toMatch(expected);
+});
+
+test('doctor refuses an expired certificate, and names a wrong clock', async () => {
+  aheadMs = 3_600_000;
+  expect(await findings({ issuer, caFile })).toMatch(/error: this machine is 3\d{3} s behind/);
+  server.setSecureContext(authority.issue('127.0.0.1', -1));
+  expect(await findings({ issuer, caFile })).toMatch(/^error: .*certificate has expired/);
+});
+
+test('an exchange trusts the authority in its caFile', async () => {
+  const before = getCACertificates('default');
+  onTestFinished(() => setDefaultCACertificates(before));
+  const keys = {
+    port: 0,
+    url: 'http://127.0.0.1',
+    issuer,
+    clientId: 'vault',
+    audience: 'a',
+    dataDir: folder,
+  };
+  const config = parse(configSchema, { ...keys, caFile });
+  expect(await providerAt(config, undefined).hasKeys()).toBe(false);
+  await (await startExchange(config)).close();
+  expect(await providerAt(config, undefined).hasKeys()).toBe(true);
+  writeFileSync(join(folder, 'empty.pem'), '');
+  await expect(startExchange({ ...config, caFile: join(folder, 'empty.pem') })).rejects.toThrow(/caFile/);
+});
