@@ -68,7 +68,7 @@ export {
 export { LearnedFleet, type LearnOptions, learnFleet, type RefusedBundle } from './fleet-keys/learn.ts';
 export { type ConnectOptions, connect, type LoginRequest } from './front/connect.ts';
 export { type FleetKeys, type FleetKeysOptions, loadFleetKeys, type Profile } from './front/profile.ts';
-export type { Stores, TextStorage } from './front/stores.ts';
+export type { Stores } from './front/stores.ts';
 export {
   generateKey,
   type Key,
@@ -96,4 +96,5 @@ export {
   type PasskeyOptions,
 } from './passkeys.ts';
 export { VaultClient } from './vault-client.ts';
+export type { TextStorage } from './versioned-json.ts';
 export type { Authenticators } from './webauthn.ts';

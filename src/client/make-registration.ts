@@ -40,8 +40,6 @@ import {
 } from '#protocol/formats';
 import { type ClientCrypto, type Input, ownerOf, signerOf } from './open-secret.ts';
 
-export { deposit, passcodeSalt } from '#protocol/client';
-
 export interface Deposit {
   /** The backup key, 32 bytes. */
   readonly secret: Secret<Uint8Array>;

@@ -17,7 +17,7 @@ import {
   votes,
 } from '#protocol/formats';
 import * as v from '#protocol/schema';
-import { parseRecord, serialiseRecord } from './versioned-json.ts';
+import { memoryTexts, parseRecord, serialiseRecord, type TextStorage } from './versioned-json.ts';
 
 /** A store for what the client has begun and not finished. The application provides it. */
 export interface MemoStore {
@@ -105,6 +105,17 @@ export function spellMemo(value: Memo): string {
   return serialiseRecord<Memo>(memo, value);
 }
 
+/** @param prefix of the names, which end with the id of the slot */
+export function memosIn(storage: TextStorage, prefix: string): MemoStore {
+  return {
+    load: async (slot) => {
+      const text = (await storage.getItem(prefix + slot)) ?? undefined;
+      return text === undefined ? {} : parseMemo(text);
+    },
+    save: async (slot, value) => void (await storage.setItem(prefix + slot, spellMemo(value))),
+  };
+}
+
 /**
  * A store in memory, for tests and for pages that may forget. It loses interrupted guesses when the program
  * ends.
@@ -114,12 +125,5 @@ export function spellMemo(value: Memo): string {
  * const client = new VaultClient({ ...options, memos: memoryMemos() });
  */
 export function memoryMemos(): MemoStore {
-  const texts = new Map<Id, string>();
-  return {
-    load: async (slot) => {
-      const text = texts.get(slot);
-      return text === undefined ? {} : parseMemo(text);
-    },
-    save: async (slot, value) => void texts.set(slot, spellMemo(value)),
-  };
+  return memosIn(memoryTexts(), '');
 }

@@ -17,10 +17,8 @@ import {
   fetchProvenStatus,
   fetchStatus,
   isHidden,
-  type NewRegistration,
   type Objected,
   type Objector,
-  type Permission,
   pushActivation,
   pushConfirmation,
   type Recovered,
@@ -28,28 +26,20 @@ import {
   type SlotStatus,
 } from '#protocol/client';
 import {
-  ALL_WAYS,
-  DEFAULT_KDF,
   type EntryFleet,
   type Registration,
   type SlotAddress,
-  type Spares,
   slotId,
   type Verify,
   verifyP256,
   type WayIn,
 } from '#protocol/formats';
+import type { Depositor } from './depositor.ts';
 import type { LearnedFleet } from './fleet-keys/learn.ts';
 import { objectorOf, type WithOldNames, withOldNames } from './old-names.ts';
-import { type Input, ownerOf } from './open-secret.ts';
+import type { Input } from './open-secret.ts';
 import { openSession } from './open-session.ts';
-import {
-  type ClientOptions,
-  DEFAULT_POLICY,
-  type DepositOptions,
-  type RecoverOptions,
-  type RemoveOptions,
-} from './options.ts';
+import type { ClientOptions, DepositOptions, RecoverOptions, RemoveOptions } from './options.ts';
 import { type Inputs, runMachine, type Session, version1Of } from './run-machine.ts';
 
 /**
@@ -154,21 +144,8 @@ export class VaultClient {
     input: Input,
     options: DepositOptions = {},
   ): Promise<Deposited> {
-    const { policy = DEFAULT_POLICY, kdf = DEFAULT_KDF, note, credential } = options;
     this.requireRegistering();
-    const { fleet, tools } = this.#session;
-    const deposit = { secret, input, policy, kdf, ...(credential && { credential }) };
-    const deal = async (generation: number, spares: Spares) => {
-      const { dealRegistration, passcodeSalt } = await import('./make-registration.ts');
-      const salted =
-        way.kind === 'passcode' ? { ...deposit, salt: passcodeSalt(input, tools.random) } : deposit;
-      return {
-        ...(await dealRegistration(fleet, this.#place(way), generation, salted, tools, spares)),
-        ...(note !== undefined && { note }),
-      };
-    };
-    const by = { owner: options.authority?.opened.owner ?? ownerOf(secret), ...options };
-    return this.#depositAfterOpenVotes(way, by, () => this.#deposit(way, deal, options));
+    return (await this.#depositor(way)).deposit(secret, input, options);
   }
 
   /**
@@ -192,15 +169,7 @@ export class VaultClient {
     note?: string,
   ): Promise<Deposited> {
     this.requireRegistering();
-    const { fleet, tools } = this.#session;
-    const deal = async (generation: number, spares: Spares) => {
-      const { dealAgain } = await import('./make-registration.ts');
-      return {
-        ...dealAgain(fleet, generation, old, backupKey, tools, spares),
-        ...(note !== undefined && { note }),
-      };
-    };
-    return this.#deposit(way, deal);
+    return this.#depositor(way).then((depositor) => depositor.depositAgain(old, backupKey, note));
   }
 
   /**
@@ -277,19 +246,7 @@ export class VaultClient {
   async remove(way: WayIn, options: RemoveOptions = {}): Promise<Deposited> {
     const version1Fleet = version1Of(this.#session);
     if (version1Fleet !== undefined) return this.run(way, (client) => version1Fleet.remove(client));
-    const { policy = DEFAULT_POLICY, movedTo } = options;
-    const { fleet, tools } = this.#session;
-    const deal = async (generation: number) => {
-      const { dealTombstone } = await import('./make-registration.ts');
-      return dealTombstone(fleet, this.#place(way), generation, policy, tools, movedTo);
-    };
-    const removing = () => this.#deposit(way, deal, options);
-    const wasUnfinished = await this.hasUnfinished(way);
-    const outcome = await removing();
-    // That may have finished a deposit that this device had begun here. Then the way in is still active.
-    const isStillActive =
-      wasUnfinished && outcome.kind === 'deposited' && (await this.holds(way)) === 'registration';
-    return isStillActive ? removing() : outcome;
+    return (await this.#depositor(way)).remove(options);
   }
 
   /**
@@ -362,10 +319,7 @@ export class VaultClient {
    * if (done?.kind === 'waiting') showWait(done.secondsLeft);
    */
   async finish(way: WayIn): Promise<Deposited | undefined> {
-    if (!(await this.hasUnfinished(way))) return undefined;
-    const overtaken = async () =>
-      fail('stale-generation', 'another registration superseded the one that this device began');
-    return this.#deposit(way, overtaken, {}, false);
+    return (await this.hasUnfinished(way)) ? (await this.#depositor(way)).finish() : undefined;
   }
 
   /**
@@ -411,40 +365,12 @@ export class VaultClient {
     return runMachine(this.#session, client, start(client), inputs);
   }
 
-  /**
-   * Deposits what `deal` makes. Pages that only recover never load the code for deposits, so it is imported
-   * here.
-   */
-  async #deposit(
-    way: WayIn,
-    deal: (generation: number, spares: Spares) => Promise<NewRegistration>,
-    permission: Permission = {},
-    mayDeal = true,
-  ): Promise<Deposited> {
-    const { deposit } = await import('./make-registration.ts');
-    return this.run(way, (client) => deposit(client, permission, mayDeal), { deal });
-  }
-
-  /**
-   * Deposits a key. Nodes refuse another owner's deposit while somebody may hold their votes for a recovery
-   * code or a passkey that is not in force. A deletion makes these votes worthless, and the same deposit is
-   * then sent again.
-   */
-  async #depositAfterOpenVotes(
-    way: WayIn,
-    by: RemoveOptions,
-    depositing: () => Promise<Deposited>,
-  ): Promise<Deposited> {
-    const outcome = await depositing();
-    if (outcome.kind !== 'refused') return outcome;
-    let closed = 0;
-    const others = ALL_WAYS.filter((one) => one.kind !== 'passcode' && this.slot(one) !== this.slot(way));
-    for (const other of others) {
-      if ((await this.holds(other)) !== 'votes') continue;
-      if ((await this.remove(other, by)).kind !== 'deposited') return outcome;
-      closed += 1;
-    }
-    return closed > 0 ? depositing() : outcome;
+  /** Pages that only recover never load the code for deposits, so it is imported here. */
+  async #depositor(way: WayIn): Promise<Depositor> {
+    const { Depositor } = await import('./depositor.ts');
+    return new Depositor(this, this.#session, this.#place(way), (start, inputs) =>
+      this.run(way, start, inputs),
+    );
   }
 
   #place(way: WayIn): SlotAddress {

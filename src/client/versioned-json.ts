@@ -29,3 +29,16 @@ export function parseRecord<T>(schema: v.Schema<T>, text: string, what: string, 
     });
   return decodeJson(schema, record, what);
 }
+
+/** A store of texts, such as React Native's AsyncStorage. Names have letters, digits and dots. */
+export interface TextStorage {
+  /** Returns the text, or nothing if none was saved. */
+  readonly getItem: (name: string) => Promise<string | null | undefined> | string | null | undefined;
+  /** Saves the text. It must be durable when the result resolves. */
+  readonly setItem: (name: string, text: string) => unknown;
+}
+
+export function memoryTexts(): TextStorage {
+  const texts = new Map<string, string>();
+  return { getItem: (name) => texts.get(name), setItem: (name, text) => texts.set(name, text) };
+}

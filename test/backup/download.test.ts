@@ -9,7 +9,7 @@ import { afterAll, expect, it } from 'vitest';
 import { ARCHIVE_FILE } from '../../src/backup/format/header.ts';
 import { once } from '../../src/backup/format/streams.ts';
 import { downloadName, packDownload, VERSION_FILES } from '../../src/backup/storage/download.ts';
-import { openTarget } from '../../src/backup/storage/open.ts';
+import { openTarget } from '../../src/backup/storage/open-target.ts';
 
 const VERSION = '20261218T165229.123Z-1a2b3c4d-5e6f7a8b';
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-download-'));

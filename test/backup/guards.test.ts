@@ -15,7 +15,6 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { Subfolders } from '../../src/backup/retention/subfolders.ts';
 import {
   backUpWithKey64,
   checkKey64,
@@ -24,8 +23,9 @@ import {
   openWithKey64,
 } from '../../src/backup/device/account/key64.ts';
 import { type BackupOptions, DEFAULT_OPTIONS } from '../../src/backup/device/backups/preflight.ts';
-import { listSkippedVersions } from '../../src/backup/device/backups/skipped.ts';
+import { listSkippedVersions } from '../../src/backup/device/backups/skipped-versions.ts';
 import { DeviceHome } from '../../src/backup/device/home.ts';
+import { Subfolders } from '../../src/backup/retention/subfolders.ts';
 import { Device } from '../cli/person.ts';
 
 const machine = vi.hoisted(() => ({ name: 'laptop' }));

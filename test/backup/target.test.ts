@@ -7,7 +7,7 @@ import { archive } from '../../src/backup/create/archive.ts';
 import { recipientOf } from '../../src/backup/format/key.ts';
 import { restore } from '../../src/backup/restore/restore.ts';
 import { folderTarget } from '../../src/backup/storage/folder.ts';
-import { openTarget } from '../../src/backup/storage/open.ts';
+import { openTarget } from '../../src/backup/storage/open-target.ts';
 import { s3Target } from '../../src/backup/storage/s3/target.ts';
 import type { Target } from '../../src/backup/storage/target.ts';
 import { loadHeader, saveHeader } from '../../src/backup/storage/versions.ts';

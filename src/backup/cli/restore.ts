@@ -1,11 +1,12 @@
 /** `holdfast restore` and `holdfast check`. Both open a backup with whatever the person has. */
+
 import type { Command } from 'commander';
 import { EXIT, plainLine, print, printJson, say } from '#platform/output';
 import { askFor } from '#platform/prompts';
 import { fail } from '#protocol/base';
 import { openWithKey64 } from '../device/account/key64.ts';
 import type { Unlock } from '../device/account/recovery.ts';
-import { openBackup } from '../device/backups/open.ts';
+import { openBackup } from '../device/backups/open-backup.ts';
 import {
   checkBackup,
   checkRestore,
@@ -13,7 +14,9 @@ import {
   recordCheck,
   restoreInto,
 } from '../device/backups/restore.ts';
-import type { OpenedBackup } from '../device/backups/select.ts';
+import type { OpenedBackup } from '../device/backups/select-version.ts';
+import { listSkippedVersions } from '../device/backups/skipped-versions.ts';
+import type { DeviceHome } from '../device/home.ts';
 import {
   type CommonOptions,
   command,
@@ -24,7 +27,6 @@ import {
   warnOfProblems,
   withUnlockOptions,
 } from './options.ts';
-import { reportGaps, reportSelection } from './restore-report.ts';
 import { unlockOf } from './unlock.ts';
 import { describeVersion } from './versions.ts';
 
@@ -170,4 +172,37 @@ async function open<T>(
     result: await openWithKey64(from, version, askFor('64-digit key', key64Fd, '--key64-fd'), reportAndWork),
     nodesThatLied: 0,
   };
+}
+
+const UNKNOWN_MAKER = 'this backup has no record, so nobody can tell whether one of your devices made it';
+
+/** Says why this is not the newest version, or may not be genuine. @returns fields for the JSON output */
+async function reportSelection(home: DeviceHome, from: string, backup: OpenedBackup, isNamed: boolean) {
+  const skipped = isNamed ? [] : await listSkippedVersions(home, from, backup);
+  for (const { name, why } of skipped) say(`warning: passed over the newer version ${name}: ${why}`);
+  if (skipped.some(({ isLoss }) => isLoss)) process.exitCode = EXIT.incomplete;
+  const { version, record } = backup;
+  if (version.damage !== undefined)
+    say(`warning: version ${version.name}: ${version.damage}. Its files do not depend on it`);
+  if (record === undefined) say(`warning: ${UNKNOWN_MAKER}`);
+  return {
+    version: version.name,
+    genuine: record !== undefined,
+    passedOver: skipped.map(({ name, why }) => ({ version: name, why })),
+  };
+}
+
+/**
+ * Says what the backup failed to capture when it was made.
+ * @param isWanted whether a path concerns this command
+ * @returns fields for the JSON output
+ */
+function reportGaps({ record }: OpenedBackup, isWanted: (path: string) => boolean = () => true) {
+  const [notBackedUp = [], changed = []] = [record?.leftOut, record?.changed].map((all) =>
+    all?.first.filter(({ path }) => isWanted(path)),
+  );
+  warnOfProblems('left out of this backup', notBackedUp);
+  warnOfProblems('may be inconsistent in this backup', changed);
+  if (notBackedUp.length + changed.length > 0) process.exitCode = EXIT.incomplete;
+  return { notBackedUp, changed };
 }

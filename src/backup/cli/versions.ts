@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { plainLine, plainPath, print, printJson, printTable } from '#platform/output';
 import { type ListedVersion, listBackups } from '../device/backups/list.ts';
-import type { OpenedBackup } from '../device/backups/select.ts';
+import type { OpenedBackup } from '../device/backups/select-version.ts';
 import { describeGaps, formatBytes, formatDate, shortRecipient } from '../device/format.ts';
 import { type CommonOptions, command, homeOf } from './options.ts';
 

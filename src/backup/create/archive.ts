@@ -14,7 +14,7 @@ import { ARCHIVE_FILE, type BackupHeader } from '../format/header.ts';
 import { type BackupRecord, type RecordKey, summarizeProblems } from '../format/record.ts';
 import { tap } from '../format/streams.ts';
 import { Subfolders } from '../retention/subfolders.ts';
-import { openTarget } from '../storage/open.ts';
+import { openTarget } from '../storage/open-target.ts';
 import type { Target } from '../storage/target.ts';
 import { newVersionName } from '../storage/version-name.ts';
 import { commitVersion } from '../storage/versions.ts';

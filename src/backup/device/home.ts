@@ -16,8 +16,8 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
+import { fileStorage } from '#client/node';
 import { type PublishedProfile, parseAs, publishedSchema } from '#platform/deployment';
-import { Files } from '#platform/system';
 import { fail, type Id } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { isInV1Fleet } from './move/v1-fleet.ts';
@@ -153,12 +153,10 @@ export class DeviceHome {
   }
 
   async #text(name: string): Promise<string | undefined> {
-    return (await new Files(this.path).read(name))?.toString();
+    return (await fileStorage(this.path).getItem(name)) ?? undefined;
   }
 
   async #write(name: string, value: object): Promise<void> {
-    // A command that only reads does not wait for the SDK to load.
-    const { fileStorage } = await import('../../client/node/index.ts');
     await fileStorage(this.path).setItem(name, `${JSON.stringify(value, undefined, 2)}\n`);
   }
 }

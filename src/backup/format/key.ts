@@ -9,12 +9,15 @@
  * (Attack: somebody keeps a copy of a backup until quantum computers break X25519. So new backups are hybrid.
  * The X25519 identity is derived, because breaking it must not give the key, and with it the hybrid backups.)
  */
+
 import { bech32 } from '@scure/base';
 import { Decrypter, identityToRecipient } from 'age-encryption';
-import { fromBase64url, toBase64url, assert, Secret } from '#protocol/base';
+import { assert, fromBase64url, Secret, systemRandom, toBase64url } from '#protocol/base';
 import { derivedKey } from './hashes.ts';
 
 export type BackupKey = Secret<Uint8Array>;
+
+export const generateBackupKey = (): BackupKey => new Secret(systemRandom(32));
 
 /**
  * Encodes a key for the device's own files, and for a command that waits for it (account/browser-handoff.ts).

@@ -9,7 +9,7 @@ import type { BackupRecord } from '../format/record.ts';
 import { prepend, rechunk, tap } from '../format/streams.ts';
 import type { Entry } from '../format/tar/entry.ts';
 import { readTar } from '../format/tar/read.ts';
-import { openTarget } from '../storage/open.ts';
+import { openTarget } from '../storage/open-target.ts';
 import type { Target } from '../storage/target.ts';
 
 /** An archive, and what is known about it. */

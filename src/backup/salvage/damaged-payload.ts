@@ -15,7 +15,7 @@ import {
 } from '../format/payload.ts';
 import { once } from '../format/streams.ts';
 import type { ArchiveSource } from '../restore/read-archive.ts';
-import { openTarget } from '../storage/open.ts';
+import { openTarget } from '../storage/open-target.ts';
 import type { Target } from '../storage/target.ts';
 
 /** More than a zstd frame and what a reader reads ahead, so that going back a little reads nothing again. */

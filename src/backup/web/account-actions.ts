@@ -1,8 +1,9 @@
-/** What the owner of an account decides about it, with something that opens it. */
+/** What a person decides about their account: to object, move, delete, or start over. */
 
-import { ALL_WAYS, ownerOf, type Passkey, type Registration, type WayIn } from '#client';
-import { copyAll } from '../device/move/copy.ts';
-import { type BackupKey, recipientOf } from '../format/key.ts';
+import { ALL_WAYS, ownerOf, PASSCODE, type Passkey, type Registration, type WayIn } from '#client';
+import { HoldfastError } from '#protocol/base';
+import { moveAll } from '../device/move/with-key.ts';
+import { type BackupKey, generateBackupKey } from '../format/key.ts';
 import { type Account, expectDeposited } from './account.ts';
 import { UserError } from './components/task.tsx';
 import { rememberBackup } from './remembered.ts';
@@ -54,13 +55,10 @@ export async function deleteAccount(session: Session, { vault }: Account, { key 
  */
 export async function moveAccount(session: Session, { unmoved }: Account, { key }: Ownership): Promise<void> {
   const to = await session.vault();
-  const recipient = await recipientOf(key);
+  const adopt = () => rememberBackup(to, key);
   for (const id of unmoved) {
-    const from = await session.vault(id);
-    const { copied } = await copyAll(from.client, to.client, { key, recipient }, () => undefined);
-    await rememberBackup(to, key);
-    for (const way of copied.toReversed())
-      expectDeposited(await from.client.remove(way, { owner: ownerOf(key), movedTo: to.client.fleet }));
+    const { client } = await session.vault(id);
+    await moveAll(client, to.client, key, adopt, () => undefined, expectDeposited);
   }
 }
 
@@ -71,4 +69,32 @@ export async function removePasskey(
   passkey: Passkey,
 ): Promise<void> {
   expectDeposited(await client.removePasskey(passkey, key));
+}
+
+/**
+ * For a person who can open nothing any more. Announces that the other ways in go, and that a new key comes
+ * under this passcode. A fleet that is retiring takes no new key: there everything goes, and then the account
+ * begins in the newer fleet.
+ * @throws UserError where it is refused
+ */
+export async function announceStartOver(
+  session: Session,
+  { vault, retiring }: Account,
+  passcode = '',
+): Promise<void> {
+  const { client } = vault;
+  for (const way of ALL_WAYS) {
+    if (way === PASSCODE && !retiring) continue;
+    if ((await client.holds(way)) === 'nothing') continue;
+    const done = await client.remove(way);
+    if (done.kind !== 'waiting') expectDeposited(done);
+  }
+  if (retiring) return;
+  const key = generateBackupKey();
+  await vault
+    .store(passcode, key.reveal(), { about: [session.name], replace: true })
+    .catch((error: unknown) => {
+      if (!(error instanceof HoldfastError && error.code === 'cooling-off')) throw error;
+    });
+  await rememberBackup(vault, key);
 }

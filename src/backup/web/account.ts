@@ -1,23 +1,20 @@
 /** What a person does with their account in the vault: see its status, and protect a key. */
 
 import {
+  ALL_WAYS,
   DEFAULT_POLICY,
   type Deposited,
   PASSCODE,
   type Passkey,
-  type Policy,
-  RECOVERY_CODE,
   type Registration,
-  readRecoveryCode,
-  UNLIMITED_GUESSES,
+  type VaultClient,
 } from '#client';
-import { type Id, Secret } from '#protocol/base';
+import type { Id } from '#protocol/base';
 import { type AccountStatus, opensKeyOf, readAccountStatus } from '../device/account/account.ts';
-import { makeNote } from '../device/account/deposit-outcome.ts';
-import { isTolerable } from '../device/fleet/find.ts';
-import { type BackupKey, recipientOf } from '../format/key.ts';
+import { depositRecoveryCode } from '../device/account/deposit.ts';
+import { isTolerable } from '../device/fleet/candidate-fleets.ts';
+import type { BackupKey } from '../format/key.ts';
 import { UserError } from './components/task.tsx';
-import { resumePending } from './resume.ts';
 import type { Session, Vault } from './session.ts';
 import { texts } from './texts.ts';
 
@@ -110,17 +107,9 @@ export const setPasscode = (vault: Vault, key: BackupKey, passcode: string, abou
  * @throws UserError unless the fleet has accepted it
  */
 export async function setRecoveryCode({ client }: Vault, key: BackupKey, code: string): Promise<void> {
-  const ofPasscode = (await client.status(PASSCODE)).registration?.core.policy ?? DEFAULT_POLICY;
-  const policy: Policy = { ...ofPasscode, guesses: UNLIMITED_GUESSES };
-  const note = makeNote(await recipientOf(key));
-  expectDeposited(
-    await client.deposit(RECOVERY_CODE, key, readRecoveryCode(code), { note, policy, kdf: { kind: 'none' } }),
-    note,
-  );
+  const policy = (await client.status(PASSCODE)).registration?.core.policy ?? DEFAULT_POLICY;
+  await depositRecoveryCode(client, key, code, policy, expectDeposited);
 }
-
-/** A new backup key: 32 random bytes. */
-export const makeKey = (): BackupKey => new Secret(crypto.getRandomValues(new Uint8Array(32)));
 
 /**
  * @param note of the deposit; none for a deletion or a passkey
@@ -142,4 +131,24 @@ export function expectDeposited(done: Deposited, note?: string): void {
     case 'unfinished':
       throw new UserError(texts.failed.unfinished, done);
   }
+}
+
+/**
+ * Resumes what this browser left unfinished: a success that too few nodes know, a deposit, an announcement.
+ * What cannot be finished now stays saved, and hinders nothing else.
+ * @returns the seconds until what was announced here is active; undefined if nothing waits
+ */
+async function resumePending(client: VaultClient): Promise<number | undefined> {
+  let longest: number | undefined;
+  // The passcode last. A new one has another owner, and then the others would have to wait again.
+  for (const way of ALL_WAYS.toReversed()) {
+    try {
+      await client.push(way);
+      const done = await client.finish(way);
+      if (done?.kind === 'waiting') longest = Math.max(longest ?? 0, done.secondsLeft);
+    } catch (error) {
+      if (!isTolerable(error)) throw error;
+    }
+  }
+  return longest;
 }

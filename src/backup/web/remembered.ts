@@ -1,8 +1,9 @@
 /** What this browser remembers for each backup key. None of it opens a backup. */
 
-import { ownerOf, PASSCODE } from '#client';
+import { ownerOf } from '#client';
 import { fromBase64url, Secret, toBase64url } from '#protocol/base';
 import { hash } from '../../backup/format/hashes.ts';
+import { depositAt } from '../device/account/account.ts';
 import type { Deposit } from '../format/header.ts';
 import { type BackupKey, recipientOf } from '../format/key.ts';
 import { type RecordKey, recordKeyOf } from '../format/record.ts';
@@ -43,14 +44,8 @@ export function rememberedRecordKey(account: Account): RecordKey | undefined {
  *   that came over them
  */
 export async function rememberBackup(vault: Vault, key: BackupKey): Promise<Deposit | undefined> {
-  const { client, entry, learned } = vault;
-  if (learned !== undefined && learned.stale.length > 0) return undefined;
-  const backup = {
-    fleet: client.fleet,
-    entry: entry.digest,
-    slot: client.slot(PASSCODE),
-    recipient: await recipientOf(key),
-  };
+  if (vault.learned?.stale.length) return undefined;
+  const backup = depositAt(vault, await recipientOf(key));
   localStorage.setItem(nameOf(key, ''), JSON.stringify(backup));
   localStorage.setItem(nameOf(key, '-records'), toBase64url(recordKeyOf(key).reveal()));
   return backup;

@@ -1,9 +1,10 @@
 /** `connect` with the defaults of a browser. */
+import type { Id } from '#protocol/base';
 import { type ConnectOptions, connectOn } from '../front/connect.ts';
 import type { Stores } from '../front/stores.ts';
 import type { Vault } from '../front/vault.ts';
+import { type MemoStore, parseMemo, spellMemo } from '../memo-store.ts';
 import { browserArgon2id } from './argon2id.ts';
-import { keepingGuessesInTab } from './guess-store.ts';
 import { type BrowserStores, openBrowserStores } from './stores.ts';
 
 /**
@@ -45,3 +46,22 @@ function openedOnce(name: string): () => Promise<BrowserStores> {
     return opened;
   };
 }
+
+const nameOf = (slot: Id): string => `guess ${slot}`;
+
+/**
+ * Keeps unfinished guesses in the tab. After a reload the same passcode continues its guess, and is not
+ * counted twice. When the tab is closed, the guess is forgotten. (Attack: on a shared computer, the blind of a
+ * guess that stayed in the database tests passcodes offline.)
+ */
+const keepingGuessesInTab = (memos: MemoStore): MemoStore => ({
+  load: async (slot) => {
+    const text = sessionStorage.getItem(nameOf(slot));
+    return { ...(await memos.load(slot)), ...(text !== null && parseMemo(text)) };
+  },
+  save: async (slot, { attempt, ...rest }) => {
+    if (attempt === undefined) sessionStorage.removeItem(nameOf(slot));
+    else sessionStorage.setItem(nameOf(slot), spellMemo({ attempt }));
+    await memos.save(slot, rest);
+  },
+});

@@ -2,10 +2,9 @@
  * The stores of a page: one IndexedDB database with the memos, what is known of the fleets, and the client
  * key. The browser never shows the private key to the page.
  */
-import type { Id } from '#protocol/base';
 import { type ClientKey, clientKeyOf, generateClientKeyPair } from '../client-key.ts';
-import { type Known, type KnownStore, parseKnown, spellKnown } from '../fleet-keys/known-store.ts';
-import { type MemoStore, parseMemo, spellMemo } from '../memo-store.ts';
+import { type KnownStore, knownIn } from '../fleet-keys/known-store.ts';
+import { type MemoStore, memosIn } from '../memo-store.ts';
 
 /** The stores of one account. */
 export interface BrowserStores {
@@ -59,21 +58,10 @@ export async function openBrowserStores(name: string): Promise<BrowserStores> {
     await committed(database, (table) => table.add(pair, 'client key')).catch(() => undefined);
     return (await read<CryptoKeyPair>('client key')) ?? pair;
   };
+  const texts = { getItem: read<string>, setItem: write };
   return {
-    memos: {
-      load: async (slot: Id) => {
-        const text = await read<string>(`memo ${slot}`);
-        return text === undefined ? {} : parseMemo(text);
-      },
-      save: (slot, memo) => write(`memo ${slot}`, spellMemo(memo)),
-    },
-    known: {
-      load: async () => {
-        const text = await read<string>('known');
-        return text === undefined ? undefined : parseKnown(text);
-      },
-      save: (known: Known) => write('known', spellKnown(known)),
-    },
+    memos: memosIn(texts, 'memo '),
+    known: knownIn(texts, 'known'),
     clientKey: async () => clientKeyOf(await clientKeyPair()),
     clientKeyPair,
   };

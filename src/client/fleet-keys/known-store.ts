@@ -7,7 +7,7 @@
 
 import * as v from '#protocol/schema';
 import { formatSeen, parseSeen, type Seen } from '#protocol/trust';
-import { parseRecord, serialiseRecord } from '../versioned-json.ts';
+import { memoryTexts, parseRecord, serialiseRecord, type TextStorage } from '../versioned-json.ts';
 
 /** What this device has seen of the fleets' keys. */
 export interface Known {
@@ -65,6 +65,16 @@ export function parseKnown(text: string): Known {
   return { seen: parseSeen(seen), bundle };
 }
 
+export function knownIn(storage: TextStorage, name: string): KnownStore {
+  return {
+    load: async () => {
+      const text = (await storage.getItem(name)) ?? undefined;
+      return text === undefined ? undefined : parseKnown(text);
+    },
+    save: async (known) => void (await storage.setItem(name, spellKnown(known))),
+  };
+}
+
 /**
  * A store in memory, for tests and for pages that may forget. Every session is then a first visit, and cannot
  * detect a log that was rolled back.
@@ -75,11 +85,5 @@ export function parseKnown(text: string): Known {
  * const learned = await learnFleet({ root, urls, known, policy, purpose: { kind: 'register' } });
  */
 export function memoryKnown(): KnownStore {
-  let text: string | undefined;
-  return {
-    load: async () => (text === undefined ? undefined : parseKnown(text)),
-    save: async (known) => {
-      text = spellKnown(known);
-    },
-  };
+  return knownIn(memoryTexts(), 'known');
 }

@@ -1,4 +1,5 @@
 /** Connects an app to its vault. client/node and client/browser add the defaults of their platforms. */
+
 import { fail, HoldfastError, type Id, Secret } from '#protocol/base';
 import type { Argon2id } from '#protocol/client';
 import { clientKeyJwk, fleetById, PASSCODE, type PublicJwk, RECOVERY_CODE } from '#protocol/formats';
@@ -11,8 +12,9 @@ import { memoryMemos } from '../memo-store.ts';
 import type { SessionOptions } from '../options.ts';
 import { payloadOf } from '../pass.ts';
 import { PasskeyClient } from '../passkeys.ts';
+import type { TextStorage } from '../versioned-json.ts';
 import { loadFleetKeys, type Profile, parseProfile } from './profile.ts';
-import { type Stores, storesIn, type TextStorage } from './stores.ts';
+import { type Stores, storesIn } from './stores.ts';
 import { Vault } from './vault.ts';
 
 /** What a login may need to bind its token to this device. */

@@ -5,11 +5,11 @@ import { rootCertificates } from 'node:tls';
 import { asConfiguration, decodeText, refuseUnreadable } from '#protocol/base';
 import { type ConnectOptions, connectOn } from '../front/connect.ts';
 import { membersOf } from '../front/profile.ts';
-import { storesIn, type TextStorage } from '../front/stores.ts';
+import { storesIn } from '../front/stores.ts';
 import type { Vault } from '../front/vault.ts';
 import { nativeArgon2id } from './argon2id.ts';
 import { fetchWith } from './fetch.ts';
-import { readIfThere, replaceFile, stateFolder } from './files.ts';
+import { fileStorage, stateFolder } from './files.ts';
 
 /**
  * Connects as `connect` of `@holdfast/client` does, which is this function on Node. It uses Node's Argon2id,
@@ -42,28 +42,4 @@ async function readText(file: string): Promise<string> {
   const name = `profile: ${file}`;
   const bytes = await readFile(file).catch((error: unknown) => refuseUnreadable(name, error));
   return asConfiguration(() => decodeText(bytes, name));
-}
-
-/** Writes under way, by file. A server connects for many people at once, and they share some files. */
-const writes = new Map<string, Promise<void>>();
-
-/**
- * Keeps texts as files that survive a power cut.
- * @param directory a folder that only the user can read; created if it is missing
- * @returns a storage for `connect`
- * @throws nothing: it touches no file before it is used
- * @example
- * const vault = await connect({ profile, login: () => login(), storage: fileStorage('state') });
- */
-export function fileStorage(directory: string): TextStorage {
-  return {
-    getItem: (name) => readIfThere(join(directory, name)),
-    setItem: (name, text) => {
-      const file = join(directory, name);
-      const write = () => replaceFile(file, text);
-      const written = (writes.get(file) ?? Promise.resolve()).then(write, write);
-      writes.set(file, written);
-      return written.finally(() => writes.get(file) === written && writes.delete(file));
-    },
-  };
 }

@@ -1,7 +1,9 @@
 /** Files that survive a crash and a power cut: there is the old one or the new one. */
+
 import { mkdir, open, readFile, rename } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
+import type { TextStorage } from '../versioned-json.ts';
 
 /** XDG Base Directory Specification; Apple's File System Programming Guide; Known Folders of Windows. */
 export function stateFolder(): string {
@@ -16,7 +18,7 @@ export function stateFolder(): string {
 }
 
 /** @returns undefined if there is no such file */
-export function readIfThere(file: string): Promise<string | undefined> {
+function readIfThere(file: string): Promise<string | undefined> {
   return readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return undefined;
     throw error;
@@ -24,7 +26,7 @@ export function readIfThere(file: string): Promise<string | undefined> {
 }
 
 /** Only the user can read the file, and the folders that it makes for it. */
-export async function replaceFile(path: string, text: string): Promise<void> {
+async function replaceFile(path: string, text: string): Promise<void> {
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
   const file = await open(`${path}.new`, 'w', 0o600);
   try {
@@ -41,4 +43,28 @@ export async function replaceFile(path: string, text: string): Promise<void> {
   const folder = await open(dirname(path)).catch(() => undefined);
   await folder?.sync().catch(() => undefined);
   await folder?.close();
+}
+
+/** Writes under way, by file. A server connects for many people at once, and they share some files. */
+const writes = new Map<string, Promise<void>>();
+
+/**
+ * Keeps texts as files that survive a power cut.
+ * @param directory a folder that only the user can read; created if it is missing
+ * @returns a storage for `connect`
+ * @throws nothing: it touches no file before it is used
+ * @example
+ * const vault = await connect({ profile, login: () => login(), storage: fileStorage('state') });
+ */
+export function fileStorage(directory: string): TextStorage {
+  return {
+    getItem: (name) => readIfThere(join(directory, name)),
+    setItem: (name, text) => {
+      const file = join(directory, name);
+      const write = () => replaceFile(file, text);
+      const written = (writes.get(file) ?? Promise.resolve()).then(write, write);
+      writes.set(file, written);
+      return written.finally(() => writes.get(file) === written && writes.delete(file));
+    },
+  };
 }

@@ -3,6 +3,7 @@
  * @module client-node
  */
 export { nativeArgon2id } from './argon2id.ts';
-export { connect, fileStorage } from './connect.ts';
+export { connect } from './connect.ts';
 export { fetchWith, type Web } from './fetch.ts';
+export { fileStorage } from './files.ts';
 export { memoFiles } from './memo-files.ts';

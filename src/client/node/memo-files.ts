@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { fail, HoldfastError } from '#protocol/base';
 import { type MemoStore, parseMemo, spellMemo } from '../memo-store.ts';
-import { readIfThere, replaceFile } from './files.ts';
+import { fileStorage } from './files.ts';
 
 /**
  * Keeps memos as files that survive a power cut.
@@ -14,11 +14,12 @@ import { readIfThere, replaceFile } from './files.ts';
  * new VaultClient({ ...options, memos: memoFiles(join(homedir(), '.example/memos')) });
  */
 export function memoFiles(directory: string): MemoStore {
+  const files = fileStorage(directory);
   return {
     async load(slot) {
       const file = join(directory, `${slot}.json`);
-      const text = await readIfThere(file);
-      if (text === undefined) return {};
+      const text = await files.getItem(`${slot}.json`);
+      if (typeof text !== 'string') return {};
       try {
         return parseMemo(text);
       } catch (cause) {
@@ -32,6 +33,6 @@ export function memoFiles(directory: string): MemoStore {
         );
       }
     },
-    save: async (slot, memo) => replaceFile(join(directory, `${slot}.json`), spellMemo(memo)),
+    save: async (slot, memo) => void (await files.setItem(`${slot}.json`, spellMemo(memo))),
   };
 }

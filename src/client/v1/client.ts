@@ -31,7 +31,7 @@ import {
 } from '#protocol/formats';
 import * as v from '#protocol/schema';
 import { isVersion1 } from './format.ts';
-import { openAnswers } from './open.ts';
+import { openAnswers } from './open-secret.ts';
 import { parseRegistration } from './registration.ts';
 import { remove } from './remove.ts';
 

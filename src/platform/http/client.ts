@@ -3,12 +3,14 @@
  * nothing. Loading `fetch` or undici takes more CPU time than a whole short command, so undici is loaded only
  * behind a proxy: Node's own agents would silently bypass a SOCKS proxy.
  */
+
 import type { Agent, IncomingHttpHeaders } from 'node:http';
 import https from 'node:https';
 import type { LookupFunction } from 'node:net';
 import type { Duplex, Readable } from 'node:stream';
 import type { Dispatcher } from 'undici';
 import { Semaphore } from '../semaphore.ts';
+import { readUpTo } from './read-body.ts';
 
 // An import would read all exports of this module, and its WebSocket loads Node's whole `fetch`.
 const http = process.getBuiltinModule('node:http');
@@ -104,14 +106,8 @@ export class HttpClient {
   async read(url: string, request?: HttpRequest): Promise<HttpResponse<Buffer>> {
     const { bytesMax = BYTES_MAX } = this.#options;
     const response = await this.request(url, request);
-    const chunks: Buffer[] = [];
-    let bytes = 0;
-    for await (const chunk of response.body as AsyncIterable<Buffer>) {
-      bytes += chunk.length;
-      if (bytes > bytesMax) throw failure('EMSGSIZE', `the response is longer than ${bytesMax} bytes`);
-      chunks.push(chunk);
-    }
-    return { ...response, body: Buffer.concat(chunks) };
+    const tooLong = () => failure('EMSGSIZE', `the response is longer than ${bytesMax} bytes`);
+    return { ...response, body: await readUpTo(response.body, bytesMax, tooLong) };
   }
 
   /** Switches a connection to another protocol (RFC 9110, section 7.8). The caller then owns it. */

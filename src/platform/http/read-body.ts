@@ -1,15 +1,25 @@
-/** Reads the body of a request to one of the small HTTP servers that do without Express. */
+/** Reads bodies of requests and responses, up to a limit, so that the other side cannot fill the memory. */
 import type { IncomingMessage } from 'node:http';
-import { fail } from '#protocol/base';
+import { HoldfastError } from '#protocol/base';
 
-/** @returns the body as UTF-8 text @throws `too-large` before it reads more than `bytesMax` */
-export async function readBody(request: IncomingMessage, bytesMax: number): Promise<string> {
-  const chunks: Buffer[] = [];
+/** @throws what `tooLong` returns, before it keeps more than `bytesMax` */
+export async function readUpTo(
+  body: AsyncIterable<Uint8Array>,
+  bytesMax: number,
+  tooLong: () => Error,
+): Promise<Buffer> {
+  const chunks: Uint8Array[] = [];
   let bytes = 0;
-  for await (const chunk of request as AsyncIterable<Buffer>) {
+  for await (const chunk of body) {
     bytes += chunk.length;
-    if (bytes > bytesMax) fail('too-large', `expected at most ${bytesMax} bytes`);
+    if (bytes > bytesMax) throw tooLong();
     chunks.push(chunk);
   }
-  return Buffer.concat(chunks).toString('utf8');
+  return Buffer.concat(chunks);
+}
+
+/** For the small servers that do without Express. @returns UTF-8 text @throws `too-large` */
+export async function readBody(request: IncomingMessage, bytesMax: number): Promise<string> {
+  const tooLong = () => new HoldfastError('too-large', `expected at most ${bytesMax} bytes`);
+  return (await readUpTo(request, bytesMax, tooLong)).toString('utf8');
 }

@@ -324,11 +324,6 @@ export function fleetsBeside({ fleets }: Pick<FleetEntry, 'fleets'>, own: Id): r
   return fleets.filter(({ state, fleet: { id: other } }) => state !== 'retired' && other !== own);
 }
 
-/** The fleets that people must leave. */
-export function retiringFleets({ fleets }: Pick<FleetEntry, 'fleets'>): readonly EntryFleet[] {
-  return fleets.filter(({ state }) => state === 'retiring');
-}
-
 /** The nodes that have or had a simulated token, also as a spare. */
 export function simulatedNodes({ nodes, successions = [] }: EntryFleet): readonly EntryNode[] {
   const later = successions.filter(({ tokens }) => tokens.some(({ token }) => token.simulated));

@@ -18,13 +18,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { restore } from '../../../src/backup/restore/restore.ts';
-import { openTarget } from '../../../src/backup/storage/open.ts';
+import { openTarget } from '../../../src/backup/storage/open-target.ts';
 import type { Target } from '../../../src/backup/storage/target.ts';
 import { listVersions } from '../../../src/backup/storage/versions.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
-import { type ObjectStore, startStore, storeInstalled } from '../s3/object-store.ts';
 import { Device } from '../../cli/person.ts';
+import { type ObjectStore, startStore, storeInstalled } from '../s3/object-store.ts';
 
 const BUSY_MS = 600_000;
 const KEY = 'b2'.repeat(32);

@@ -1,6 +1,6 @@
 /** A restore asks one fleet after the other for the backup key. */
 import { expect, test } from 'vitest';
-import { tryFleets } from '../../../src/backup/device/fleet/find.ts';
+import { tryFleets } from '../../../src/backup/device/fleet/candidate-fleets.ts';
 import type { Id } from '../../../src/protocol/base/bytes.ts';
 import { type Code, fail } from '../../../src/protocol/base/errors.ts';
 

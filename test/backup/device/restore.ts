@@ -1,11 +1,11 @@
 /** Restores the newest backup, as `holdfast restore` does. */
 import { openWithKey64 } from '../../../src/backup/device/account/key64.ts';
 import type { Unlock } from '../../../src/backup/device/account/recovery.ts';
-import type { Prompt } from '../../../src/platform/terminal/secret-prompt.ts';
-import { openBackup } from '../../../src/backup/device/backups/open.ts';
+import { openBackup } from '../../../src/backup/device/backups/open-backup.ts';
 import { checkRestore, restoreInto } from '../../../src/backup/device/backups/restore.ts';
 import type { DeviceHome } from '../../../src/backup/device/home.ts';
 import type { Progress } from '../../../src/backup/device/ui.ts';
+import type { Prompt } from '../../../src/platform/terminal/secret-prompt.ts';
 
 export async function restoreBackup(
   home: DeviceHome,

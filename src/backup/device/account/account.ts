@@ -13,17 +13,18 @@ import {
   RECOVERY_CODE,
   type Registration,
   type SeenEvent,
+  type Vault,
   type VaultClient,
   type WayIn,
 } from '#client';
 import { equalBytes, systemClock } from '#protocol/base';
-import type { FleetSession } from '../fleet/session.ts';
+import type { Deposit } from '../../format/header.ts';
 import { wayName } from '../format.ts';
 import type { Log } from '../ui.ts';
 import type { HistoryEvent } from './events.ts';
 
 /** The account's client, and what the entry says of its fleet. */
-type AccountSession = Pick<FleetSession, 'client' | 'fleet'>;
+type AccountSession = Pick<Vault, 'client' | 'fleet'>;
 
 type Announced = Pick<SeenEvent, 'generation' | 'digest'>;
 
@@ -209,4 +210,9 @@ export function warnOfEarlierKey([passcode, ...others]: readonly ActiveWay[], lo
   if (has('recovery-code')) warn('there is a recovery code', 'Replace it: holdfast recovery-code generate');
   if (has('passkey'))
     warn('there is a passkey', 'Remove it: holdfast passkey list, then holdfast passkey remove NAME');
+}
+
+/** Returns the part of a backup's header that says where its key is. */
+export function depositAt({ client, entry }: Pick<Vault, 'client' | 'entry'>, recipient: string): Deposit {
+  return { fleet: client.fleet, entry: entry.digest, slot: client.slot(PASSCODE), recipient };
 }

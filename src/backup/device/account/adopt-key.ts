@@ -2,9 +2,9 @@
 
 import type { DeviceSession } from '../fleet/connect.ts';
 import { whyStale } from '../fleet/keys.ts';
-import { depositAt } from '../fleet/session.ts';
 import { isV1Registration } from '../move/v1-fleet.ts';
 import type { Profile } from '../state.ts';
+import { depositAt } from './account.ts';
 import { withBackupKey } from './local-keys.ts';
 import type { RecoveredKey } from './recovery.ts';
 

@@ -15,11 +15,10 @@ import {
   recipientsOf,
   x25519IdentityOf,
 } from '../../format/key.ts';
+import { isTolerable } from '../fleet/candidate-fleets.ts';
 import { withSession } from '../fleet/connect.ts';
-import { isTolerable } from '../fleet/find.ts';
 import type { DeviceHome } from '../home.ts';
-import type { Log } from '../ui.ts';
-import { CONFIRMED } from '../ui.ts';
+import { CONFIRMED, type Log } from '../ui.ts';
 import { adoptKey } from './adopt-key.ts';
 import { formatKey64, parseKey64 } from './key64.ts';
 import { recoverKey, type Unlock } from './recovery.ts';

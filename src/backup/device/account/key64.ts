@@ -8,25 +8,22 @@ import { existsSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Prompt } from '#platform/prompts';
-import {
-  fail,
-  fromBase64url,
-  idToBytes,
-  Secret,
-  systemRandom,
-  toBase64url,
-  toHex,
-  toId,
-} from '#protocol/base';
+import { fail, fromBase64url, idToBytes, Secret, toBase64url, toHex, toId } from '#protocol/base';
 import { headerFor } from '../../format/header.ts';
-import { type BackupKey, recipientOf, recipientsOf, x25519RecipientOf } from '../../format/key.ts';
+import {
+  type BackupKey,
+  generateBackupKey,
+  recipientOf,
+  recipientsOf,
+  x25519RecipientOf,
+} from '../../format/key.ts';
 import { recordKeyOf } from '../../format/record.ts';
-import { openTarget } from '../../storage/open.ts';
+import { openTarget } from '../../storage/open-target.ts';
 import { listVersions, type Version } from '../../storage/versions.ts';
 import { type BackupOptions, DEFAULT_OPTIONS } from '../backups/preflight.ts';
 import { versionsAt } from '../backups/restore.ts';
 import { type BackupResult, type Recipient, runBackup } from '../backups/run-backup.ts';
-import { type OpenedBackup, selectVersion } from '../backups/select.ts';
+import { type OpenedBackup, selectVersion } from '../backups/select-version.ts';
 import { shortRecipient } from '../format.ts';
 import type { DeviceHome } from '../home.ts';
 import type { ConfirmLoss, Progress } from '../ui.ts';
@@ -78,7 +75,7 @@ export async function generateKey64(
   const known = await home.key64();
   if (known !== undefined)
     await confirm(`This device has a 64-digit key already (${shortRecipient(known.recipient)}). ${REPLACED}`);
-  const key = new Secret(systemRandom(DIGITS / 2));
+  const key = generateBackupKey();
   const generated = { digits: formatKey64(key), recipient: await recipientOf(key) };
   await show(generated);
   await useKey64(home, key);

@@ -14,9 +14,9 @@ import {
   type Registration,
   type VaultClient,
 } from '#client';
-import { equalBytes, fromBase64url, Secret, systemRandom, toBase64url } from '#protocol/base';
+import { equalBytes, fromBase64url, Secret, toBase64url } from '#protocol/base';
 import type { Deposit } from '../../format/header.ts';
-import { type BackupKey, decodeKey, x25519RecipientOf } from '../../format/key.ts';
+import { type BackupKey, decodeKey, generateBackupKey, x25519RecipientOf } from '../../format/key.ts';
 import { type RecordKey, recordKeyOfOwner } from '../../format/record.ts';
 import type { DeviceHome } from '../home.ts';
 import type { Profile } from '../state.ts';
@@ -112,7 +112,7 @@ export async function registrationOf(
  */
 export async function deviceClaim(home: DeviceHome): Promise<string> {
   const profile = await home.load();
-  const owner = profile.owner ?? encodeOwner(new Secret(systemRandom(32)));
+  const owner = profile.owner ?? encodeOwner(generateBackupKey());
   if (profile.owner === undefined) await home.save({ ...profile, owner });
   return claimOf(ownerOfScalar(owner));
 }

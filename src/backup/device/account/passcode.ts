@@ -4,6 +4,7 @@ import {
   ALL_WAYS,
   choosePasscode,
   DEFAULT_POLICY,
+  type DepositOptions,
   ownerOf,
   PASSCODE,
   type Policy,
@@ -12,15 +13,14 @@ import {
   type VaultClient,
 } from '#client';
 import type { NewSecretPrompt } from '#platform/prompts';
-import { fail, Secret, systemRandom } from '#protocol/base';
+import { fail, type Secret } from '#protocol/base';
 import type { Deposit } from '../../format/header.ts';
-import { type BackupKey, recipientOf } from '../../format/key.ts';
+import { type BackupKey, generateBackupKey, recipientOf } from '../../format/key.ts';
 import { type DeviceSession, withSession } from '../fleet/connect.ts';
-import { depositAt } from '../fleet/session.ts';
 import type { DeviceHome } from '../home.ts';
 import { CONFIRMED, type ConfirmLoss, type Log } from '../ui.ts';
-import { opensKeyOf, warnOfEarlierKey } from './account.ts';
-import { expectDeposited, makeNote } from './deposit-outcome.ts';
+import { depositAt, opensKeyOf, warnOfEarlierKey } from './account.ts';
+import { depositKey } from './deposit.ts';
 import { ownerIn, withBackupKey, withPendingDeposit } from './local-keys.ts';
 import { recoverKey, type Unlock } from './recovery.ts';
 
@@ -78,7 +78,7 @@ export async function setPasscode(
       );
     const input = await askNewPasscode(askNew, profile.user);
     log(`depositing ${given === undefined ? 'a new' : 'your'} backup key with the fleet`);
-    const key = given ?? new Secret(systemRandom(32));
+    const key = given ?? generateBackupKey();
     // A new backup key has a new owner key. The previous owner key approves it, if this device has it.
     const owner = given === undefined || freed ? ownerIn(profile) : ownerOf(given);
     const reset = freed?.statementsFor(client.fleet);
@@ -143,13 +143,12 @@ async function depositPasscode(
   session: DeviceSession,
   key: BackupKey,
   input: Secret<Uint8Array>,
-  options: Parameters<VaultClient['deposit']>[3],
+  options: DepositOptions,
 ): Promise<Deposit> {
   const { client, profile } = session;
   const backup = depositAt(session, await recipientOf(key));
-  const note = makeNote(backup.recipient);
   await home.save(await withPendingDeposit(profile, key, backup));
-  expectDeposited(await client.deposit(PASSCODE, key, input, { ...options, note }), note);
+  await depositKey(client, PASSCODE, key, input, options);
   await home.save(await withBackupKey(profile, key, backup));
   return backup;
 }

@@ -3,15 +3,14 @@
  * limited to ten.
  */
 
-import { generateRecoveryCode, ownerOf, RECOVERY_CODE, readRecoveryCode, UNLIMITED_GUESSES } from '#client';
+import { generateRecoveryCode, ownerOf, RECOVERY_CODE } from '#client';
 import type { Prompt } from '#platform/prompts';
 import { systemRandom } from '#protocol/base';
 import { withSession } from '../fleet/connect.ts';
-import { depositAt } from '../fleet/session.ts';
 import type { DeviceHome } from '../home.ts';
 import { CONFIRMED, type Log } from '../ui.ts';
-import { opensKeyOf } from './account.ts';
-import { expectDeposited, makeNote } from './deposit-outcome.ts';
+import { depositAt, opensKeyOf } from './account.ts';
+import { depositRecoveryCode } from './deposit.ts';
 import { withBackupKey } from './local-keys.ts';
 import { recoverKey, type Unlock } from './recovery.ts';
 
@@ -47,14 +46,7 @@ export function makeRecoveryCode(
     const code = generateRecoveryCode(systemRandom).reveal();
     show(code);
     log('depositing the backup key under the recovery code');
-    const note = makeNote(recipient);
-    const options = {
-      note,
-      kdf: { kind: 'none' },
-      // Keeps the waiting time that the owner chose for the way in that opened the key.
-      policy: { ...authority.registration.core.policy, guesses: UNLIMITED_GUESSES },
-    } as const;
-    expectDeposited(await client.deposit(RECOVERY_CODE, key, readRecoveryCode(code), options), note);
+    await depositRecoveryCode(client, key, code, authority.registration.core.policy);
     await home.save(await withBackupKey(profile, key, depositAt(session, recipient)));
   });
 }

@@ -3,14 +3,14 @@
  * nodes know about, a registration, or an announced replacement. It makes no guess and asks for nothing.
  */
 
-import { type Deposited, PASSCODE, RECOVERY_CODE, type VaultClient, type WayIn } from '#client';
+import { type Deposited, PASSCODE, RECOVERY_CODE, type Vault, type VaultClient, type WayIn } from '#client';
 import { equalBytes } from '#protocol/base';
-import { isTolerable } from '../fleet/find.ts';
-import { depositAt, type FleetSession } from '../fleet/session.ts';
+import { isTolerable } from '../fleet/candidate-fleets.ts';
 import { describeSeconds, wayName } from '../format.ts';
 import type { DeviceHome } from '../home.ts';
 import type { Profile } from '../state.ts';
 import type { Log } from '../ui.ts';
+import { depositAt } from './account.ts';
 import { recipientOfNote } from './deposit-outcome.ts';
 
 /** Few commands find a pending operation, and this module loads the code of age. */
@@ -20,7 +20,7 @@ const loadOwner = () => import('./local-keys.ts');
 export async function resumePending(
   home: DeviceHome,
   profile: Profile,
-  session: FleetSession,
+  session: Pick<Vault, 'client' | 'entry'>,
   log: Log,
 ): Promise<Profile> {
   await finish(session.client, RECOVERY_CODE, log);

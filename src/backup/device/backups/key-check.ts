@@ -6,12 +6,12 @@
  *   HOME/key-check.json   what the fleet said last, for backups that cannot reach it
  */
 
-import * as v from '#protocol/schema';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { systemClock } from '#protocol/base';
+import * as v from '#protocol/schema';
+import { isTolerable } from '../fleet/candidate-fleets.ts';
 import { withSession } from '../fleet/connect.ts';
-import { isTolerable } from '../fleet/find.ts';
 import { describeSeconds, shortRecipient } from '../format.ts';
 import type { DeviceHome } from '../home.ts';
 import { checkV1Key } from '../move/v1-key-check.ts';

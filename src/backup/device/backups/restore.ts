@@ -1,4 +1,4 @@
-/** Finds the versions at a target, and reads or restores one that select.ts has opened. */
+/** Finds the versions at a target, and reads or restores one that select-version.ts has opened. */
 
 import { fail, HoldfastError, systemClock } from '#protocol/base';
 import { isDiskFull } from '../../files/disk.ts';
@@ -7,12 +7,12 @@ import type { Entry } from '../../format/tar/entry.ts';
 import { overlaps } from '../../restore/path-filter.ts';
 import { type ArchiveSource, listEntries } from '../../restore/read-archive.ts';
 import { checkRestore, type RestoreOptions, restore } from '../../restore/restore.ts';
-import { openTarget } from '../../storage/open.ts';
+import { openTarget } from '../../storage/open-target.ts';
 import { parseVersionName } from '../../storage/version-name.ts';
 import { listVersions, type Version } from '../../storage/versions.ts';
 import type { DeviceHome } from '../home.ts';
 import type { Progress } from '../ui.ts';
-import type { OpenedBackup } from './select.ts';
+import type { OpenedBackup } from './select-version.ts';
 
 export { checkRestore };
 

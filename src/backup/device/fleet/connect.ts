@@ -3,18 +3,21 @@
  * closes all connections.
  */
 
-import type { Fetch, FleetKeys } from '#client';
+import type { Fetch, FleetKeys, Vault } from '#client';
+import { connect, memoFiles } from '#client/node';
 import type { PublishedProfile } from '#platform/deployment';
-import { readText } from '#platform/system';
+import { multiplyWithOpenSsl } from '#platform/openssl';
 import { fail, type Id } from '#protocol/base';
 import { resumePending } from '../account/resume.ts';
 import type { DeviceHome } from '../home.ts';
 import { signIn } from '../login/device-flow.ts';
+import { credentialsOf } from '../login/login.ts';
 import type { Profile } from '../state.ts';
 import type { Log } from '../ui.ts';
-import { openWeb } from './http.ts';
-import { profileFor, readFleetKeys } from './keys.ts';
-import { type FleetSession, openSession } from './session.ts';
+import { withWeb } from './http.ts';
+import { knownIn, profileFor, readFleetKeys, trustOf, warnOf } from './keys.ts';
+
+type FleetSession = Pick<Vault, 'client' | 'entry' | 'fleet' | 'otherFleets' | 'learned'>;
 
 export interface DeviceSession extends FleetSession {
   readonly profile: Profile;
@@ -33,7 +36,7 @@ export async function withSession<T>(
   const profile = await home.load();
   const fleet = fleetIn(profile, where);
   const trusted = profileFor(profile, fleet);
-  return withWeb(trusted, async (fetch) => {
+  return withWeb(trusted.caFile, async (fetch) => {
     const session = await openSession(home, trusted, fleet, fetch, log);
     if (session.fleet.state === 'retiring') log(retirementWarning(session.fleet.since));
     try {
@@ -55,21 +58,9 @@ export async function withFleetKeys<T>(
   const profile = await home.load();
   const fleet = fleetIn(profile, where) ?? 'active';
   const trusted = profileFor(profile, fleet);
-  return withWeb(trusted, async (fetch) =>
+  return withWeb(trusted.caFile, async (fetch) =>
     work(profile, await readFleetKeys(home, trusted, fleet, fetch, log), fetch),
   );
-}
-
-export async function withWeb<T>(
-  { caFile }: PublishedProfile,
-  work: (fetch: Fetch) => Promise<T>,
-): Promise<T> {
-  const web = openWeb(caFile === undefined ? undefined : readText(caFile, { key: 'caFile', orLatin1: true }));
-  try {
-    return await work(web.fetch);
-  } finally {
-    await web.close();
-  }
 }
 
 /**
@@ -91,7 +82,7 @@ export async function setUpDevice(
     await home.setUp(published, name);
     return name;
   }
-  const signedIn = await withWeb(published, (fetch) => signIn({ ...accounts, fetch }, show));
+  const signedIn = await withWeb(published.caFile, (fetch) => signIn({ ...accounts, fetch }, show));
   await home.setUp(published, signedIn.user);
   await home.withLock(() => home.saveLogin(signedIn.stored));
   return signedIn.user;
@@ -104,4 +95,26 @@ function fleetIn({ backup }: Profile, where: Id | 'active' | undefined): Id | 'a
 function retirementWarning(sinceMs: number): string {
   const since = new Date(sinceMs).toISOString().slice(0, 10);
   return `warning: this fleet is being retired as of ${since}, and will be shut down: move your key to the newer fleet with holdfast move`;
+}
+
+/**
+ * @param fleet its id, or `active` for one that takes registrations; by default the one that keeps the account
+ * @throws `wrong-fleet` if the entry does not name this fleet
+ */
+async function openSession(
+  home: DeviceHome,
+  profile: Profile,
+  fleet: Id | 'active' | undefined,
+  fetch: Fetch,
+  log: Log,
+): Promise<FleetSession> {
+  multiplyWithOpenSsl();
+  const { clientKey, login } = credentialsOf(home, profile, fetch);
+  const vault = await connect({
+    ...trustOf(profile, fetch, log),
+    ...(fleet && { fleet }),
+    login,
+    stores: { clientKey, known: (root) => knownIn(home, root), memos: (id) => memoFiles(home.memosOf(id)) },
+  });
+  return warnOf(vault, log);
 }

@@ -1,8 +1,9 @@
-/** The part of `fetch` that a person's commands need (connect.ts): a body of text, a signal, no redirects. */
+/** The part of `fetch` that a person's commands need: a body of text, a signal, no redirects. */
 
 import { ReadableStream } from 'node:stream/web';
 import type { Fetch, FetchResponse } from '#client';
 import { HttpClient } from '#platform/http';
+import { readText } from '#platform/system';
 
 /** RFC 9110, section 15.4. */
 const REDIRECTS = [301, 302, 303, 307, 308];
@@ -16,6 +17,25 @@ const IDLE_MS = 50_000;
 export function openWeb(ca?: string): { readonly fetch: Fetch; close(): Promise<void> } {
   const client = new HttpClient({ tls: { ca }, proxy: true, connectionsMax: 4, idleMs: IDLE_MS });
   return { fetch: (url, init) => fetchBy(client, url, init), close: () => client.close() };
+}
+
+/**
+ * Runs `work` with a `fetch` of its own, and then closes the connections.
+ * @param key names the setting that gave the file, for errors
+ */
+export async function withWeb<T>(
+  caFile: string | undefined,
+  work: (fetch: Fetch) => Promise<T>,
+  key = 'caFile',
+): Promise<T> {
+  const { fetch, close } = openWeb(
+    caFile === undefined ? undefined : readText(caFile, { key, orLatin1: true }),
+  );
+  try {
+    return await work(fetch);
+  } finally {
+    await close();
+  }
 }
 
 /** Fails as `fetch` does: with the reason of the signal, or else with an error whose cause says why. */

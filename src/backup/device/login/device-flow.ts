@@ -6,9 +6,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { decodeJwt } from 'jose';
 import * as oauth from 'oauth4webapi';
-import { readText } from '#platform/system';
 import { fail } from '#protocol/base';
-import { openWeb } from '../fleet/http.ts';
+import { withWeb } from '../fleet/http.ts';
 import type { StoredLogin } from '../state.ts';
 import {
   authOf,
@@ -46,8 +45,7 @@ export async function withProvider<T>(
   work: (provider: Provider) => Promise<T>,
 ): Promise<T> {
   if (caFile === undefined) return work(provider);
-  const { fetch, close } = openWeb(readText(caFile, { key: 'accounts.caFile', orLatin1: true }));
-  return work({ ...provider, fetch }).finally(close);
+  return withWeb(caFile, (fetch) => work({ ...provider, fetch }), 'accounts.caFile');
 }
 
 /**

@@ -9,14 +9,14 @@ import type { PublishedProfile } from '#platform/deployment';
 import type { NewSecretPrompt } from '#platform/prompts';
 import { fail, HoldfastError } from '#protocol/base';
 import { recipientsOf } from '../../format/key.ts';
-import { opensKeyOf } from '../account/account.ts';
-import { expectDeposited, makeNote } from '../account/deposit-outcome.ts';
+import { depositAt, opensKeyOf } from '../account/account.ts';
+import { depositKey } from '../account/deposit.ts';
 import { withBackupKey } from '../account/local-keys.ts';
 import { askNewPasscode } from '../account/passcode.ts';
 import { askEachOnce, type Prompts, promptFor, type RecoveredKey, recoverKey } from '../account/recovery.ts';
-import { type DeviceSession, withSession, withWeb } from '../fleet/connect.ts';
+import { type DeviceSession, withSession } from '../fleet/connect.ts';
+import { withWeb } from '../fleet/http.ts';
 import { readFleetKeys } from '../fleet/keys.ts';
-import { depositAt } from '../fleet/session.ts';
 import type { DeviceHome } from '../home.ts';
 import { deduplicate, type Log } from '../ui.ts';
 import { type CopiedWay, copyTo, finishMove, type Move, moveKey, moveOf } from './move.ts';
@@ -55,7 +55,7 @@ async function leaveAll(
   log: Log,
 ): Promise<readonly Move[]> {
   const { user } = await home.load();
-  const { entry } = await withWeb(from, (fetch) =>
+  const { entry } = await withWeb(from.caFile, (fetch) =>
     readFleetKeys(home, { ...from, user }, 'active', fetch, log),
   );
   const current = await withSession(home, log, async (target) => target.entry.fleets, 'active');
@@ -151,16 +151,14 @@ async function moveWays(
  */
 async function hasPasscodeFor(
   { client, profile }: DeviceSession,
-  { key, recipient }: RecoveredKey,
+  { key }: RecoveredKey,
   askNew: NewSecretPrompt,
   log: Log,
 ): Promise<boolean> {
   const passcode = await client.registration(PASSCODE);
   if (passcode !== undefined) return opensKeyOf(passcode, ownerOf(key).publicKey);
   log('the new fleet needs a passcode for your backup key');
-  const input = await askNewPasscode(askNew, profile.user);
-  const note = makeNote(recipient);
-  expectDeposited(await client.deposit(PASSCODE, key, input, { note }), note);
+  await depositKey(client, PASSCODE, key, await askNewPasscode(askNew, profile.user));
   return true;
 }
 

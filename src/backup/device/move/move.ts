@@ -6,24 +6,23 @@
  * guesses.
  */
 
-import { type ActiveWay, DEFAULT_KDF, ownerOf, PASSCODE, type VaultClient, type WayIn } from '#client';
+import { type ActiveWay, DEFAULT_KDF, PASSCODE, type VaultClient, type WayIn } from '#client';
 import type { Prompt } from '#platform/prompts';
 import { assert, fail, type Id } from '#protocol/base';
-import { type BackupKey, recipientOf } from '../../format/key.ts';
+import type { BackupKey } from '../../format/key.ts';
 import type { RecordKey } from '../../format/record.ts';
 import { loadRecord, saveHeader, type Version } from '../../storage/versions.ts';
-import { opensKeyOf } from '../account/account.ts';
+import { depositAt, opensKeyOf } from '../account/account.ts';
 import { expectDeposited, makeNote } from '../account/deposit-outcome.ts';
 import { recordKeyIn, withBackupKey } from '../account/local-keys.ts';
 import { askEachOnce, type Prompts, promptFor, type RecoveredKey, recoverKey } from '../account/recovery.ts';
 import { versionsAt } from '../backups/restore.ts';
 import { type DeviceSession, withSession } from '../fleet/connect.ts';
-import { depositAt } from '../fleet/session.ts';
 import { wayName } from '../format.ts';
 import type { DeviceHome } from '../home.ts';
 import { deduplicate, type Log } from '../ui.ts';
-import { copyAll, copyOne } from './copy.ts';
 import { HOW_TO_MOVE, isInV1Fleet, namesV1Fleet } from './v1-fleet.ts';
+import { copyOne, moveAll } from './with-key.ts';
 
 export interface Move {
   readonly way: WayIn['kind'];
@@ -199,14 +198,9 @@ async function moveFromWithKey(
   key: BackupKey,
   log: Log,
 ): Promise<readonly Move[]> {
-  const recipient = await recipientOf(key);
-  const { copied, others } = await copyAll(source.client, target.client, { key, recipient }, log);
-  if (copied.length > 0)
-    await home.save(await withBackupKey(source.profile, key, depositAt(target, recipient)));
-  for (const way of copied.toReversed()) {
-    log(`deleting the backup key under your ${wayName(way)} in the old fleet`);
-    expectDeposited(await source.client.remove(way, { owner: ownerOf(key), movedTo: target.client.fleet }));
-  }
+  const adopt = async (recipient: string) =>
+    home.save(await withBackupKey(source.profile, key, depositAt(target, recipient)));
+  const { copied, others } = await moveAll(source.client, target.client, key, adopt, log);
   return [
     ...copied.map((way) => moveOf(way, source, target, true)),
     ...others.map((way) => moveOf(way, source, target, false, false)),
@@ -251,7 +245,7 @@ export interface HeaderUpdate {
 
 /**
  * Updates the headers beside backups to name the fleet that holds the key now. Restoring works without this
- * too (fleet/find.ts).
+ * too (fleet/candidate-fleets.ts).
  */
 export async function updateHeaders(
   home: DeviceHome,

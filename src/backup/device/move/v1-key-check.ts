@@ -6,8 +6,8 @@
 import { countGuesses, PASSCODE, RECOVERY_CODE } from '#client';
 import { HoldfastError } from '#protocol/base';
 import type { KeyHealth } from '../backups/key-health.ts';
+import { isTolerable } from '../fleet/candidate-fleets.ts';
 import { type DeviceSession, withSession } from '../fleet/connect.ts';
-import { isTolerable } from '../fleet/find.ts';
 import type { DeviceHome } from '../home.ts';
 import type { Log } from '../ui.ts';
 import { HOW_TO_MOVE, isInV1Fleet, isV1Registration } from './v1-fleet.ts';

@@ -3,8 +3,10 @@
  * proxy in HTTPS_PROXY or HTTP_PROXY, and limits the length of documents. It gives up if no data moves, but
  * the total time has no limit, because a part may be large and the line slow.
  */
+
 import { Readable } from 'node:stream';
 import { buildQueryString, type HttpRequest, HttpResponse } from '@smithy/core/protocols';
+import { readUpTo } from '#platform/http';
 import type { RequestOptions } from './client.ts';
 
 /**
@@ -56,7 +58,9 @@ export async function requestHandler(stallMs = STALL_MS): Promise<RequestHandler
         const { statusCode } = response;
         const fields = Object.entries(response.headers).map(([name, value]) => [name, String(value)]);
         const stream =
-          streams && statusCode < 300 ? response.body : Readable.from(await document(response.body));
+          streams && statusCode < 300
+            ? response.body
+            : Readable.from(await readUpTo(response.body, DOCUMENT_BYTES_MAX, tooLong));
         return {
           response: new HttpResponse({ statusCode, headers: Object.fromEntries(fields), body: stream }),
         };
@@ -75,13 +79,4 @@ async function* slices(bytes: Uint8Array, moved: (bytes: number) => void): Async
   }
 }
 
-async function document(body: AsyncIterable<Uint8Array>): Promise<Uint8Array[]> {
-  const chunks: Uint8Array[] = [];
-  let bytes = 0;
-  for await (const chunk of body) {
-    bytes += chunk.length;
-    if (bytes > DOCUMENT_BYTES_MAX) throw new Error('its response is longer than any document of S3');
-    chunks.push(chunk);
-  }
-  return chunks;
-}
+const tooLong = (): Error => new Error('its response is longer than any document of S3');

@@ -3,6 +3,8 @@
  * may be an attacker's, because age does not say who encrypted a file. So a path that leaves the folder is
  * refused, and an archive that is damaged or differs from its record leaves nothing behind.
  */
+
+import type { OpenedBackup } from '../../device/backups/select-version.ts';
 import { readStart } from '../../format/age-header.ts';
 import { verifyArchive, verifyHeader } from '../../format/digest.ts';
 import { ARCHIVE_FILE, isCompressed } from '../../format/header.ts';
@@ -10,7 +12,6 @@ import { decrypterWith } from '../../format/key.ts';
 import { tap } from '../../format/streams.ts';
 import { splitPath } from '../../format/tar/entry.ts';
 import { readTar } from '../../format/tar/read.ts';
-import type { OpenedBackup } from '../../device/backups/select.ts';
 import { now } from '../clock.ts';
 import { UserError } from '../components/task.tsx';
 import { texts } from '../texts.ts';

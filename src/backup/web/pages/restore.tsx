@@ -3,9 +3,9 @@
  * anything is decrypted.
  */
 import { useState } from 'preact/hooks';
+import { type OpenedBackup, selectVersion } from '../../device/backups/select-version.ts';
 import type { BackupKey } from '../../format/key.ts';
 import type { Version } from '../../storage/versions.ts';
-import { type OpenedBackup, selectVersion } from '../../device/backups/select.ts';
 import { FilePicker } from '../components/choose-files.tsx';
 import { useApp } from '../components/context.ts';
 import { OpenVault } from '../components/open-vault.tsx';

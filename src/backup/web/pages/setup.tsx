@@ -1,7 +1,9 @@
 /** The first visit: a passcode, a recovery code, and perhaps a passkey. Each is in force when its step ends. */
+
 import { useState } from 'preact/hooks';
 import { HoldfastError } from '#protocol/base';
-import { makeKey, setPasscode } from '../account.ts';
+import { generateBackupKey } from '../../format/key.ts';
+import { setPasscode } from '../account.ts';
 import { type Place, useApp } from '../components/context.ts';
 import { Actions, Button, Page } from '../components/page.tsx';
 import { rememberBackup } from '../remembered.ts';
@@ -13,7 +15,7 @@ import { NewCode } from './recovery-code.tsx';
 export function Setup() {
   const { account, session, reload, go } = useApp();
   const [stage, setStage] = useState<'passcode' | 'code' | 'passkey' | 'done' | 'superseded'>('passcode');
-  const [key] = useState(makeKey);
+  const [key] = useState(generateBackupKey);
   const hasPasskeys = 'PublicKeyCredential' in window;
   const step = (at: number) => texts.protect.step(at, hasPasskeys ? 3 : 2);
   const deposit = async (passcode: string) => {

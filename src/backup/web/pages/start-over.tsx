@@ -4,10 +4,10 @@
  * object.
  */
 import { useState } from 'preact/hooks';
+import { announceStartOver } from '../account-actions.ts';
 import { useApp } from '../components/context.ts';
 import { Actions, Busy, Button, Notice, Page } from '../components/page.tsx';
 import { Failure, useTask } from '../components/task.tsx';
-import { announceStartOver } from '../start-over.ts';
 import { texts } from '../texts.ts';
 import { ChoosePasscode } from './choose-passcode.tsx';
 

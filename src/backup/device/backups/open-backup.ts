@@ -8,14 +8,14 @@ import type { Version } from '../../storage/versions.ts';
 import { adoptKey } from '../account/adopt-key.ts';
 import { earlierKeysIn } from '../account/local-keys.ts';
 import { askOnce, recoverKey, type Unlock } from '../account/recovery.ts';
+import { candidateFleets, tryFleets, tryFleetsAfterV1 } from '../fleet/candidate-fleets.ts';
 import { type DeviceSession, withFleetKeys, withSession } from '../fleet/connect.ts';
-import { candidateFleets, tryFleets, tryFleetsAfterV1 } from '../fleet/find.ts';
 import type { DeviceHome } from '../home.ts';
 import { namesV1Fleet } from '../move/v1-fleet.ts';
 import type { Profile } from '../state.ts';
 import { deduplicate, type Log, type Progress } from '../ui.ts';
 import { versionsAt } from './restore.ts';
-import { type OpenedBackup, selectVersion } from './select.ts';
+import { type OpenedBackup, selectVersion } from './select-version.ts';
 
 /**
  * Recovers the key of a backup, and works with it. Afterwards this device makes its backups with the same

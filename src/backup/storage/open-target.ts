@@ -32,7 +32,7 @@ export function openTarget(text: string): Target {
   const prefix = (match[2] ?? '').replace(/\/+$/, '');
   const [bucket, isDeleted] = [match[1] as string, match[3] !== undefined];
   return lazyTarget(async () =>
-    (await import('./s3/open.ts')).openS3(bucket, prefix === '' ? '' : `${prefix}/`, isDeleted),
+    (await import('./s3/open-bucket.ts')).openS3(bucket, prefix === '' ? '' : `${prefix}/`, isDeleted),
   );
 }
 

@@ -1,12 +1,13 @@
 /**
- * Copies ways in to another fleet. This takes the backup key, and not the passcode or code. The command and
+ * Moves ways in to another fleet. This takes the backup key, and not the passcode or code. The command and
  * the web client use it.
  */
 
 import { type ActiveWay, ownerOf, PASSCODE, type PasskeyClient, type VaultClient, type WayIn } from '#client';
 import { fail } from '#protocol/base';
-import type { BackupKey } from '../../format/key.ts';
+import { type BackupKey, recipientOf } from '../../format/key.ts';
 import { opensKeyOf } from '../account/account.ts';
+import type { ExpectDeposited } from '../account/deposit.ts';
 import { expectDeposited, makeNote } from '../account/deposit-outcome.ts';
 import { wayName } from '../format.ts';
 import type { Log } from '../ui.ts';
@@ -16,17 +17,40 @@ interface KeyWithRecipient {
   readonly recipient: string;
 }
 
-export interface CopyResult {
+interface CopyResult {
   readonly copied: readonly WayIn[];
   /** Ways in that open another backup key, such as a recovery code from before `passcode set --new-key`. */
   readonly others: readonly WayIn[];
 }
 
 /**
+ * Moves every way in that opens this backup key. If it is interrupted, the next call continues it.
+ * @param onCopied lets the device use the new fleet, before anything is deleted in the old one
+ * @throws as `copyAll`
+ */
+export async function moveAll(
+  source: PasskeyClient,
+  target: VaultClient,
+  key: BackupKey,
+  onCopied: (recipient: string) => Promise<unknown>,
+  log: Log,
+  expect: ExpectDeposited = expectDeposited,
+): Promise<CopyResult> {
+  const recipient = await recipientOf(key);
+  const result = await copyAll(source, target, { key, recipient }, log);
+  if (result.copied.length > 0) await onCopied(recipient);
+  for (const way of result.copied.toReversed()) {
+    log(`deleting the backup key under your ${wayName(way)} in the old fleet`);
+    expect(await source.remove(way, { owner: ownerOf(key), movedTo: target.fleet }));
+  }
+  return result;
+}
+
+/**
  * Copies every way in that opens this backup key.
  * @throws `not-allowed` if the account has another one now
  */
-export async function copyAll(
+async function copyAll(
   source: PasskeyClient,
   target: VaultClient,
   opened: KeyWithRecipient,

@@ -1,10 +1,10 @@
 /** Compares the versions at a target with those that this device remembers. */
 import { HEADER_FILE } from '../../format/header.ts';
-import { openTarget } from '../../storage/open.ts';
+import { openTarget } from '../../storage/open-target.ts';
 import { parseVersionName } from '../../storage/version-name.ts';
 import type { DeviceHome } from '../home.ts';
 import { loadHistory } from './history.ts';
-import type { OpenedBackup, SkippedVersion } from './select.ts';
+import type { OpenedBackup, SkippedVersion } from './select-version.ts';
 
 /** Adds the newer versions that the target does not list any more. @returns newest first */
 export async function listSkippedVersions(

@@ -1,5 +1,5 @@
 /**
- * Opens an `s3://` target with the settings of this machine. storage/open.ts loads this file, and with it the
+ * Opens an `s3://` target with the settings of this machine. open-target.ts loads this file, and with it the
  * AWS SDK, on demand.
  */
 

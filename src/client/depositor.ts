@@ -1,0 +1,104 @@
+/** Deposits and deletes one way in. `VaultClient` documents these operations. */
+import { fail, type Secret } from '#protocol/base';
+import {
+  type Client,
+  type ClientMachine,
+  type Deposited,
+  deposit,
+  type Permission,
+  passcodeSalt,
+} from '#protocol/client';
+import { ALL_WAYS, DEFAULT_KDF, type Registration, type SlotAddress, type WayIn } from '#protocol/formats';
+import { dealAgain, dealRegistration, dealTombstone } from './make-registration.ts';
+import { type Input, ownerOf } from './open-secret.ts';
+import { DEFAULT_POLICY, type DepositOptions, type RemoveOptions } from './options.ts';
+import type { Inputs, Session } from './run-machine.ts';
+
+/** What a deposit needs of the account's client. */
+interface Account {
+  holds(way: WayIn): Promise<'registration' | 'lost' | 'votes' | 'nothing'>;
+  hasUnfinished(way: WayIn): Promise<boolean>;
+  remove(way: WayIn, options: RemoveOptions): Promise<Deposited>;
+  slot(way: WayIn): string;
+}
+
+type Run = (start: (client: Client) => ClientMachine<Deposited>, inputs: Inputs) => Promise<Deposited>;
+type Deal = NonNullable<Inputs['deal']>;
+
+export class Depositor {
+  readonly #account: Account;
+  readonly #session: Session;
+  readonly #place: SlotAddress;
+  readonly #run: Run;
+
+  constructor(account: Account, session: Session, place: SlotAddress, run: Run) {
+    this.#account = account;
+    this.#session = session;
+    this.#place = place;
+    this.#run = run;
+  }
+
+  async deposit(secret: Secret<Uint8Array>, input: Input, options: DepositOptions): Promise<Deposited> {
+    const { policy = DEFAULT_POLICY, kdf = DEFAULT_KDF, note, credential } = options;
+    const { fleet, tools } = this.#session;
+    const deal: Deal = async (generation, spares) => {
+      const salted = this.#place.way.kind === 'passcode' && { salt: passcodeSalt(input, tools.random) };
+      const what = { secret, input, policy, kdf, ...(credential && { credential }), ...salted };
+      const dealt = await dealRegistration(fleet, this.#place, generation, what, tools, spares);
+      return { ...dealt, ...(note !== undefined && { note }) };
+    };
+    const by = { owner: options.authority?.opened.owner ?? ownerOf(secret), ...options };
+    const outcome = await this.#send(deal, options);
+    return outcome.kind === 'refused' && (await this.#closeOpenVotes(by))
+      ? this.#send(deal, options)
+      : outcome;
+  }
+
+  depositAgain(old: Registration, backupKey: Secret<Uint8Array>, note?: string): Promise<Deposited> {
+    const { fleet, tools } = this.#session;
+    return this.#send((generation, spares) => ({
+      ...dealAgain(fleet, generation, old, backupKey, tools, spares),
+      ...(note !== undefined && { note }),
+    }));
+  }
+
+  async remove(options: RemoveOptions): Promise<Deposited> {
+    const { policy = DEFAULT_POLICY, movedTo } = options;
+    const { fleet, tools } = this.#session;
+    const { way } = this.#place;
+    const deal: Deal = (generation) => dealTombstone(fleet, this.#place, generation, policy, tools, movedTo);
+    const wasUnfinished = await this.#account.hasUnfinished(way);
+    const outcome = await this.#send(deal, options);
+    // That may have finished a deposit that this device had begun here. Then the way in is still active.
+    const isStillActive =
+      wasUnfinished && outcome.kind === 'deposited' && (await this.#account.holds(way)) === 'registration';
+    return isStillActive ? this.#send(deal, options) : outcome;
+  }
+
+  finish(): Promise<Deposited> {
+    const overtaken = () =>
+      fail('stale-generation', 'another registration superseded the one that this device began');
+    return this.#send(overtaken, {}, false);
+  }
+
+  #send(deal: Deal, permission: Permission = {}, mayDeal = true): Promise<Deposited> {
+    return this.#run((client) => deposit(client, permission, mayDeal), { deal });
+  }
+
+  /**
+   * Nodes refuse another owner's deposit while somebody may hold their votes for a recovery code or a passkey
+   * that is not in force. A deletion makes these votes worthless.
+   * @returns whether there were such votes, and none is left
+   */
+  async #closeOpenVotes(by: RemoveOptions): Promise<boolean> {
+    const account = this.#account;
+    const own = account.slot(this.#place.way);
+    let hasClosed = false;
+    for (const other of ALL_WAYS.filter((one) => one.kind !== 'passcode' && account.slot(one) !== own)) {
+      if ((await account.holds(other)) !== 'votes') continue;
+      if ((await account.remove(other, by)).kind !== 'deposited') return false;
+      hasClosed = true;
+    }
+    return hasClosed;
+  }
+}
