@@ -2,17 +2,21 @@
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { recoverKey } from '../../src/backup/device/account/recovery.ts';
 import {
   type ConnectOptions,
+  countGuesses,
   DEFAULT_POLICY,
   generateKey,
   normalisePasscode,
+  ownerFrom,
+  ownerScalar,
   PASSCODE,
+  RECOVERY_CODE,
   Secret,
   type Vault,
 } from '../../src/client/index.ts';
 import { connect, fileStorage, nativeArgon2id } from '../../src/client/node/index.ts';
-import { recoverKey } from '../../src/backup/device/account/recovery.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import type { Argon2idParameters } from '../../src/protocol/registration/kdf.ts';
 import { SoftwareAuthenticator } from '../client/authenticator.ts';
@@ -90,6 +94,22 @@ describe('the vault of an app', () => {
     await expect(announcing).rejects.toMatchObject({ code: 'cooling-off' });
     await vault.store(OTHER_PIN, next, { replace: key });
     expect(await stranger.recover(OTHER_PIN)).toMatchObject({ kind: 'opened', key: next, stale: false });
+  });
+
+  it('shows its ways in and its guesses, and the owner key alone deletes a way in', async () => {
+    const vault = await deviceOf('olga');
+    const { client } = vault;
+    const counted = async () =>
+      countGuesses(vault.fleet, await client.status(PASSCODE), (await client.events(PASSCODE)).events);
+    expect(await counted()).toEqual({ guessesLeft: 0, guessesUsed: 0 });
+    const key = await storeQuickly(vault);
+    await vault.addRecoveryCode(key);
+    await vault.recover(WRONG);
+    expect(await counted()).toEqual({ guessesLeft: 9, guessesUsed: 1 });
+    expect((await client.activeWays()).map(({ way }) => way)).toEqual([PASSCODE, RECOVERY_CODE]);
+    const owner = ownerFrom(ownerScalar(new Secret(Buffer.from(key, 'hex'))));
+    expect(await client.remove(RECOVERY_CODE, { owner })).toMatchObject({ kind: 'deposited' });
+    expect(await client.registration(RECOVERY_CODE)).toBeUndefined();
   });
 
   it('has the passcode of the call that returned, also after one that was interrupted', async () => {
