@@ -28,6 +28,7 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$root"
 
 packages=(ca-certificates curl git softhsm2 opensc age zstd attr acl g++ make python3)
+tools=()
 package_tools=no
 mutants=no
 prometheus=no
@@ -39,16 +40,16 @@ ml_dsa=no
 conda=()
 for flag in "$@"; do
   case $flag in
-    --chromium) packages+=(chromium-headless-shell) ;;
-    --browsers) packages+=(firefox-esr webkit2gtk-driver xvfb) ;;
-    --go) packages+=(golang-go golang-golang-x-mod-dev openssh-client); debian_14=yes ;;
-    --python) packages+=(python3-cryptography python3-argon2); ml_dsa=yes ;;
-    --postgres) packages+=(postgresql-15) ;;
-    --modules) packages+=(libnss3 libnss3-tools mount p11-kit p11-kit-modules swtpm libtpm2-pkcs11-1); opencryptoki=yes ;;
+    --chromium) tools+=(chromium-headless-shell) ;;
+    --browsers) tools+=(firefox-esr webkit2gtk-driver xvfb) ;;
+    --go) tools+=(golang-go golang-golang-x-mod-dev openssh-client); debian_14=yes ;;
+    --python) tools+=(python3-cryptography python3-argon2); ml_dsa=yes ;;
+    --postgres) tools+=(postgresql-15) ;;
+    --modules) tools+=(libnss3 libnss3-tools mount p11-kit p11-kit-modules swtpm libtpm2-pkcs11-1); opencryptoki=yes ;;
     --store) conda+=(minio-server garage) ;;
-    --model) packages+=(spin) ;;
-    --tools) packages+=(restic borgbackup rclone duplicity) ;;
-    --clock) packages+=(libfaketime) ;;
+    --model) tools+=(spin) ;;
+    --tools) tools+=(restic borgbackup rclone duplicity) ;;
+    --clock) tools+=(libfaketime) ;;
     --containers) conda+=(docker-compose etcd kubernetes-client kubernetes-server) ;;
     --prometheus) prometheus=yes ;;
     --scanner) scanner=yes ;;
@@ -66,8 +67,9 @@ die() { say "FAILED: $1"; say "next step: $2"; exit 1; }
 exec 9<"${BASH_SOURCE[0]}"
 flock 9
 
-log=$(mktemp)
-trap 'rm -f "$log"' EXIT
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+log=$work/log
 
 # quietly WHAT NEXT_STEP COMMAND...: prints one line of progress, and the command's output only if it fails.
 quietly() {
@@ -84,9 +86,8 @@ as_root() {
 }
 
 install_debian_packages() {
-  command -v npm >/dev/null || packages+=(nodejs npm)
   local missing=() package
-  for package in "${packages[@]}"; do
+  for package; do
     [ "$(dpkg-query -W -f='${db:Status-Status}' "$package" 2>/dev/null)" = installed ] || missing+=("$package")
   done
   [ ${#missing[@]} = 0 ] && return
@@ -166,39 +167,46 @@ install_apart() {
 
 # Takes the programs out of Debian's package, because the package would also start a service.
 install_prometheus() {
-  local tools=node_modules/.bin folder tool
-  [ -x $tools/promtool ] && [ -x $tools/prometheus ] && return
+  local bin=node_modules/.bin folder tool
+  [ -x $bin/promtool ] && [ -x $bin/prometheus ] && return
   folder=$(mktemp -d)
   (cd "$folder" && quietly "fetching Debian's Prometheus" 'as root: apt-get update, then run this again' apt-get -q download prometheus)
   for tool in promtool prometheus; do
     dpkg-deb --fsys-tarfile "$folder"/prometheus_*.deb | tar -xO ./usr/bin/$tool >"$folder/$tool"
-    install -m 0755 "$folder/$tool" $tools/$tool
+    install -m 0755 "$folder/$tool" $bin/$tool
   done
   rm -r "$folder"
 }
 
 # unpack_from_debian_14 FOLDER PACKAGE...: installs nothing. apt verifies Debian's signature, and keeps the package list
-# in FOLDER.
+# apart from the system's, for the next call.
 unpack_from_debian_14() (
-  cd "$1" && shift && mkdir -p lists/partial || exit
+  state=$work/debian-14
+  cd "$1" && shift && mkdir -p "$state/lists/partial" || exit
   # shellcheck disable=SC2016
   mirror=$(apt-get indextargets --no-release-info --format '$(RELEASE) $(REPO_URI)' | awk '$1 == "bookworm" && !n++ { print $2 }')
-  echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror forky main" >sources.list
-  apt=(apt-get -q -o "Dir::Etc::SourceList=$PWD/sources.list" -o Dir::Etc::SourceParts=/dev/null
-    -o "Dir::State::Lists=$PWD/lists" -o "Dir::Cache=$PWD" -o Acquire::Languages=none)
-  "${apt[@]}" update && "${apt[@]}" download "$@" || exit
+  # In Debian's images, a hook of `update` would remove what the system's apt is installing meanwhile.
+  echo '#clear APT::Update;' >"$state/apt.conf"
+  apt=(apt-get -q -c "$state/apt.conf" -o "Dir::Etc::SourceList=$state/sources.list" -o Dir::Etc::SourceParts=/dev/null
+    -o "Dir::State::Lists=$state/lists" -o Dir::State::status=/dev/null -o "Dir::Cache=$state"
+    -o Dir::Cache::pkgcache=pkgcache.bin -o Acquire::Languages=none)
+  if [ ! -f "$state/updated" ]; then
+    echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror forky main" >"$state/sources.list"
+    "${apt[@]}" update && touch "$state/updated" || exit
+  fi
+  "${apt[@]}" download "$@" || exit
   for package in ./*.deb; do dpkg-deb -x "$package" . || exit; done
 )
 
 # Takes a witness that others wrote out of Debian 14's package. It runs on Debian 12, which has none. That of Debian 13
 # crashes when it stores a checkpoint.
 install_litewitness() {
-  local tools=node_modules/.bin folder
-  [ -x $tools/litewitness ] && [ -x $tools/witnessctl ] && return
+  local bin=node_modules/.bin folder
+  [ -x $bin/litewitness ] && [ -x $bin/witnessctl ] && return
   folder=$(mktemp -d)
   say 'fetching litewitness from Debian 14 ...'
   if unpack_from_debian_14 "$folder" 'torchwood=0.9.*' </dev/null >"$log" 2>&1; then
-    install -m 0755 "$folder"/usr/bin/{litewitness,witnessctl} $tools
+    install -m 0755 "$folder"/usr/bin/{litewitness,witnessctl} $bin
   else
     say 'without litewitness, because apt cannot get torchwood 0.9 of Debian 14: its tests will be skipped'
   fi
@@ -225,6 +233,7 @@ install_opencryptoki() {
 }
 
 # Builds programs with the libraries of torchwood and Sigsum. Debian 12 lacks them, and its Go is too old for them.
+# Optimising them would take longer than all their runs.
 build_with_debian_14() {
   local sources=test/transparency/witness/interop/debian-14 built=node_modules/.debian-14 go=1.26 folder
   diff -rq $sources $built/sources >/dev/null 2>&1 && return
@@ -235,7 +244,7 @@ build_with_debian_14() {
     unpack_from_debian_14 "$folder" golang-$go-{go,src} golang-golang-x-{crypto,mod,net,sync,text}-dev \
       'golang-filippo-torchwood-dev=0.9.*' 'golang-sigsum-sigsum-go-dev=0.14.*' &&
       GOROOT=$folder/usr/lib/go-$go GOPATH=$folder/usr/share/gocode GOCACHE=$folder/cache GO111MODULE=off GOFLAGS='' CGO_ENABLED=0 \
-        "$folder/usr/lib/go-$go/bin/go" build -o $built/ ./$sources/*
+        "$folder/usr/lib/go-$go/bin/go" build -gcflags='all=-N -l -dwarf=false' -o $built/ ./$sources/*
   } </dev/null >"$log" 2>&1; then
     cp -r $sources $built/sources
   else
@@ -292,18 +301,42 @@ verify() {
     { cat "$log" >&2; die 'our addons do not load' 'remove src/*/*/*.node, and run this again'; }
 }
 
+# A release's own setup.sh may call apt too, and only one apt can run at a time.
+from_debian_12() {
+  install_debian_packages "${tools[@]}"
+  [ $prometheus = no ] || install_prometheus
+  [ $releases = no ] || check_out_releases
+}
+
+from_debian_14() {
+  [ $debian_14 = no ] || build_with_debian_14
+  [ $debian_14 = no ] || install_litewitness
+  [ $opencryptoki = no ] || install_opencryptoki
+}
+
+from_registries() {
+  [ $package_tools = no ] || install_apart 'TypeDoc, Node 22, Deno and Hermes' scripts/packages/tools .package-tools
+  [ $mutants = no ] || install_apart StrykerJS scripts/mutants .mutants
+  [ $scanner = no ] || try_conda_forge .scanner osv-scanner osv-scanner=2.2.2
+  [ $ml_dsa = no ] || try_conda_forge .cryptography python3 cryptography=50
+  [ ${#conda[@]} = 0 ] || install_from_conda_forge "${conda[@]}"
+}
+
 command -v dpkg-query >/dev/null || die 'this is not Debian' 'use Debian 12, or the Dockerfile'
-install_debian_packages
+command -v npm >/dev/null || packages+=(nodejs npm)
+install_debian_packages "${packages[@]}"
 install_npm_packages
 scripts/build-provider >"$log" 2>&1 || { cat "$log" >&2; die 'building our addons' 'see the compiler messages above'; }
 verify
-[ $package_tools = no ] || install_apart 'TypeDoc, Node 22, Deno and Hermes' scripts/packages/tools .package-tools
-[ $mutants = no ] || install_apart StrykerJS scripts/mutants .mutants
-[ $releases = no ] || check_out_releases
-[ $scanner = no ] || try_conda_forge .scanner osv-scanner osv-scanner=2.2.2
-[ $ml_dsa = no ] || try_conda_forge .cryptography python3 cryptography=50
-[ $debian_14 = no ] || install_litewitness
-[ $debian_14 = no ] || build_with_debian_14
-[ $opencryptoki = no ] || install_opencryptoki
-[ $prometheus = no ] || install_prometheus
-[ ${#conda[@]} = 0 ] || install_from_conda_forge "${conda[@]}"
+
+# At the same time, because each waits for downloads or uses only one core.
+started=()
+for source in from_debian_12 from_debian_14 from_registries; do
+  log=$work/$source.log $source &
+  started+=($!)
+done
+# Background jobs of a script ignore Ctrl-C.
+trap 'kill "${started[@]}" 2>/dev/null; exit 130' INT
+status=0
+for pid in "${started[@]}"; do wait "$pid" || status=1; done
+exit $status
