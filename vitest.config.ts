@@ -1,4 +1,5 @@
 import { availableParallelism } from 'node:os';
+import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { bundledProgram } from './test/build-program.ts';
@@ -6,6 +7,9 @@ import { ALL_TESTS, filesOf, isSlow } from './test/suites.ts';
 
 const long = process.env['HOLDFAST_LONG'] === '1';
 const suite = process.env['HOLDFAST_SUITE'];
+
+// Tests start hundreds of programs, which would spend half of their start compiling.
+process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, 'node_modules/.cache/node');
 
 /** A long file that starts last would leave the other cores idle. */
 class SlowFirst extends BaseSequencer {
@@ -25,7 +29,12 @@ export default defineConfig({
     // Worker threads of one process share one loaded PKCS#11 module, and with it SoftHSM's one configuration:
     // every test file needs a process of its own.
     pool: 'forks',
-    execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=32', '--single-threaded-gc'],
+    execArgv: [
+      '--min-semi-space-size=32',
+      '--max-semi-space-size=32',
+      '--single-threaded-gc',
+      '--no-memory-reducer',
+    ],
     isolate: true,
     fileParallelism: true,
     // The longest tests wait half of their time, for programs that they started or for a delay to pass.

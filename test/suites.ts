@@ -11,6 +11,7 @@
  */
 import { globSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { linker } from '../scripts/packages/link.ts';
 
 const ROOT = join(import.meta.dirname, '..');
 export const ALL_TESTS = 'test/**/*.test.ts';
@@ -19,40 +20,59 @@ const IMPORT = /^(?:import|export)(?! type )(?:[^;'=]* from)? '([^']+)';/gm;
 const NEEDS = /^ \* @needs (.+)$/gm;
 const SUITE = /^ \* @suite (quick|full)\b/m;
 
-const texts = new Map<string, string>();
-function read(file: string): string {
-  if (!texts.has(file)) texts.set(file, readFileSync(file, 'utf8'));
-  return texts.get(file)!;
+interface Source {
+  /** The files of the project that it loads. */
+  readonly imports: readonly string[];
+  readonly needs: readonly string[];
+  readonly suite: string | undefined;
+  readonly startsPrograms: boolean;
+  readonly isFleet: boolean;
 }
 
-/** The text of a file, and of every file of the project that it loads. */
-function sourcesOf(file: string): string[] {
+const link = linker(ROOT);
+const sources = new Map<string, Source>();
+
+function read(file: string): Source {
+  const text = link(readFileSync(file, 'utf8'), file);
+  const names = [...text.matchAll(IMPORT)].map(([, name = '']) => name);
+  return {
+    imports: names.filter((name) => /^\..*\.tsx?$/.test(name)).map((name) => join(dirname(file), name)),
+    needs: [...text.matchAll(NEEDS)].flatMap(([, tools = '']) => tools.split(/,? /)),
+    suite: SUITE.exec(text)?.[1],
+    startsPrograms: text.includes("from 'node:child_process'"),
+    isFleet: text.includes('class TestFleet'),
+  };
+}
+
+/** A file, and every file of the project that it loads. */
+function sourcesOf(file: string): Source[] {
   const files = new Set([resolve(ROOT, file)]);
-  for (const one of files)
-    for (const [, name = ''] of read(one).matchAll(IMPORT))
-      if (/^\..*\.tsx?$/.test(name)) files.add(join(dirname(one), name));
-  return [...files].map(read);
+  for (const one of files) {
+    if (!sources.has(one)) sources.set(one, read(one));
+    for (const imported of sources.get(one)!.imports) files.add(imported);
+  }
+  return [...files].map((one) => sources.get(one)!);
 }
-
-const needsOf = (sources: string[]) =>
-  sources.flatMap((text) => [...text.matchAll(NEEDS)].flatMap(([, names = '']) => names.split(/,? /)));
 
 function suiteOf(file: string): string {
-  const sources = sourcesOf(file);
-  const isHeavy =
-    needsOf(sources).length > 0 || sources.some((text) => text.includes("from 'node:child_process'"));
-  return SUITE.exec(sources[0]!)?.[1] ?? (isHeavy ? 'full' : 'quick');
+  const all = sourcesOf(file);
+  const isHeavy = all.some(({ needs, startsPrograms }) => needs.length > 0 || startsPrograms);
+  return all[0]!.suite ?? (isHeavy ? 'full' : 'quick');
 }
 
 /** Whether a file is likely to run for minutes: it starts a fleet, or builds packages or models. */
 export const isSlow = (file: string): boolean =>
-  /test\/(e2e|packages|model|compat|docs)\//.test(file) ||
-  sourcesOf(file).some((text) => text.includes('class TestFleet'));
+  /test\/(e2e|packages|model|compat|docs)\//.test(file) || sourcesOf(file).some(({ isFleet }) => isFleet);
 
 export const filesOf = (suite: string): string[] =>
   globSync(ALL_TESTS, { cwd: ROOT }).filter((file) => suiteOf(file) === suite);
 
 if (import.meta.main) {
-  const needs = new Set(process.argv.slice(2).flatMap((file) => needsOf(sourcesOf(file))));
-  for (const name of needs) process.stdout.write(`--${name}\n`);
+  const tools = new Set(
+    process.argv
+      .slice(2)
+      .flatMap(sourcesOf)
+      .flatMap(({ needs }) => needs),
+  );
+  for (const name of tools) process.stdout.write(`--${name}\n`);
 }

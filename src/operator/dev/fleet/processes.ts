@@ -22,6 +22,8 @@ export const QUICK_START: readonly string[] = [
   '--min-semi-space-size=32',
   '--max-semi-space-size=32',
   '--single-threaded-gc',
+  // Each thread would collect all of its heap several times, once it is idle.
+  '--no-memory-reducer',
   '--v8-pool-size=1',
 ];
 
