@@ -9,6 +9,7 @@
 import { chmodSync, existsSync, lstatSync, mkdirSync, rmSync } from 'node:fs';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { dirname } from 'node:path';
+import { toErrorData } from '#platform/system';
 import { fail, HoldfastError, type Secret } from '#protocol/base';
 import { ShareCollector } from './share-collector.ts';
 import {
@@ -110,9 +111,7 @@ export async function openUnlockSocket(
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;
       onShare(state(), error);
-      client.end(
-        formatLine({ error: { code: error.code, message: error.message, evidence: error.evidence } }),
-      );
+      client.end(formatLine({ error: toErrorData(error) }));
     }
   };
   const clients = new Set<Socket>();

@@ -1,6 +1,7 @@
 /** The messages between the main thread and a token's worker threads: plain data that can be cloned. */
 
-import { type Code, type Evidence, HoldfastError, type Id } from '#protocol/base';
+import type { ErrorData } from '#platform/system';
+import type { Id } from '#protocol/base';
 import type { CopyBinding, Counters } from '#protocol/formats';
 import type { Unlisted } from '../counters/census.ts';
 import type { CounterState } from '../counters/counter-store.ts';
@@ -41,14 +42,7 @@ export type Value =
   | Unlisted
   | bigint;
 
-/** An error as data, because errors lose their class between threads. */
-export interface Refusal {
-  readonly code: Code;
-  readonly message: string;
-  readonly evidence: Evidence;
-}
-
-export type CallOutcome = { readonly value: Value } | { readonly refused: Refusal };
+export type CallOutcome = { readonly value: Value } | { readonly refused: ErrorData };
 
 /**
  * What the thread is for. `compute`: `suite` says whether it probes the HSM, uses the suite that another
@@ -81,38 +75,9 @@ export interface Connected {
   readonly counters?: CounterState;
 }
 
-export type Command =
-  | { readonly kind: 'connect'; readonly request: ConnectRequest }
-  | { readonly kind: 'disconnect' }
-  | { readonly kind: 'run'; readonly calls: readonly Call[] };
-
-export type Reply =
-  | { readonly kind: 'connected'; readonly connected: Connected }
-  | { readonly kind: 'disconnected' }
-  | {
-      readonly kind: 'ran';
-      readonly outcomes: readonly CallOutcome[];
-      readonly counters: CounterState | undefined;
-      readonly gone: boolean;
-    }
-  | { readonly kind: 'failed'; readonly refused: Refusal };
-
-/** Answers no command: the background work of a thread failed, and it needs a new session. */
-export interface Lost {
-  readonly kind: 'lost';
-  readonly refused: Refusal;
-}
-
-export function toRefusal(error: unknown): Refusal {
-  if (error instanceof HoldfastError)
-    return { code: error.code, message: error.message, evidence: error.evidence };
-  return {
-    code: 'alarm',
-    message: error instanceof Error ? error.message : 'a thread of the token threw',
-    evidence: {},
-  };
-}
-
-export function fromRefusal({ code, message, evidence }: Refusal): HoldfastError {
-  return new HoldfastError(code, message, evidence);
+export interface Ran {
+  readonly outcomes: readonly CallOutcome[];
+  readonly counters: CounterState | undefined;
+  /** Whether the session must be replaced. */
+  readonly gone: boolean;
 }

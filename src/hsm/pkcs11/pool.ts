@@ -7,10 +7,12 @@
  * happened that waiting does not fix. The HSM came back with other keys or older counters, another process
  * took the token, or a thread crashed. Then the process must be replaced.
  */
+
+import { fromErrorData } from '#platform/system';
 import { alarm, equalBytes, fail, HoldfastError, type Secret } from '#protocol/base';
 import { COMMITS_MAX, type CounterState } from '../counters/counter-store.ts';
 import type { CountersFolder } from '../counters/open.ts';
-import { type Call, type Connected, type ConnectRequest, fromRefusal, type Value } from './messages.ts';
+import type { Call, Connected, ConnectRequest, Value } from './messages.ts';
 import { profiles } from './profiles.ts';
 import { type Outcome, Queue, type QueueLimits } from './queue.ts';
 import {
@@ -208,7 +210,7 @@ export class Pool {
   }
 
   async #disconnect(): Promise<void> {
-    await Promise.all(this.#threads().map((thread) => thread.send({ kind: 'disconnect' })));
+    await Promise.all(this.#threads().map((thread) => thread.call('disconnect')));
   }
 
   /** Connects all threads. The first one probes the HSM, and the others use its result. */
@@ -229,7 +231,8 @@ export class Pool {
       };
     };
     const [leader, ...others] = this.#compute as [Thread, ...Thread[]];
-    const connected = await leader.connect(
+    const connected = await leader.call(
+      'connect',
       request({ role: 'compute', suite: this.#options.node ? 'probe' : 'none', keys }, true),
     );
     const suite = connected.findings?.suite ?? 'none';
@@ -239,10 +242,14 @@ export class Pool {
     );
     if (lacking !== undefined)
       fail('token-unavailable', 'the token no longer opens shares of a sealing suite', { sealing: lacking });
-    for (const thread of others) await thread.connect(request({ role: 'compute', suite, keys: [] }, false));
-    await this.#tlsSigner?.connect(request({ role: 'compute', suite: 'none', keys: [] }, false));
+    for (const thread of others)
+      await thread.call('connect', request({ role: 'compute', suite, keys: [] }, false));
+    await this.#tlsSigner?.call('connect', request({ role: 'compute', suite: 'none', keys: [] }, false));
     if (this.#writer === undefined) return connected;
-    const { counters } = await this.#writer.connect(request({ role: 'counters', outside, resumes }, false));
+    const { counters } = await this.#writer.call(
+      'connect',
+      request({ role: 'counters', outside, resumes }, false),
+    );
     if (counters !== undefined) this.#updateCounters(counters);
     return { ...connected, ...(counters && { counters }) };
   }
@@ -254,11 +261,10 @@ export class Pool {
   }
 
   async #serve(thread: Thread, calls: readonly Call[]): Promise<readonly Outcome<Value>[]> {
-    const reply = await thread.send({ kind: 'run', calls });
-    if (reply.kind !== 'ran') throw new Error('bug: run is answered by ran');
+    const reply = await thread.call('run', calls);
     if (reply.counters !== undefined) this.#updateCounters(reply.counters);
     const outcomes = reply.outcomes.map((outcome) =>
-      'value' in outcome ? outcome : { error: fromRefusal(outcome.refused) },
+      'value' in outcome ? outcome : { error: fromErrorData(outcome.refused) },
     );
     // Record one outcome for each kind of call, because a single HSM fault fails a whole batch.
     const last = new Map(

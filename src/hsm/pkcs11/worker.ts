@@ -5,6 +5,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { parentPort } from 'node:worker_threads';
+import { type ErrorData, serve, toErrorData } from '#platform/system';
 import { assert, fail, HoldfastError, Secret } from '#protocol/base';
 import type { CounterStore } from '../counters/counter-store.ts';
 import { openCounters } from '../counters/open.ts';
@@ -16,19 +17,7 @@ import { readValues, writeValue } from './data-objects.ts';
 import { asRefusal, isGone, isUnknown } from './failure.ts';
 import { findToken } from './find.ts';
 import { findKey, publicKey, readBack } from './keys.ts';
-import {
-  type Call,
-  type CallOutcome,
-  type Command,
-  type Connected,
-  type ConnectRequest,
-  type CounterCall,
-  type Lost,
-  type Refusal,
-  type Reply,
-  toRefusal,
-  type Value,
-} from './messages.ts';
+import type { Call, CallOutcome, Connected, ConnectRequest, CounterCall, Ran, Value } from './messages.ts';
 import { type Handle, HsmError, Module, P11, type Session, unpadded } from './pkcs11.ts';
 import { chooseProfile, probeToken, tryShares } from './probe.ts';
 import { type KeySpec, NODE_KEYS } from './roles.ts';
@@ -44,32 +33,37 @@ interface Open {
 }
 
 assert(parentPort !== null, 'this file runs as a worker thread');
-const port = parentPort;
 let open: Open | undefined;
 /** Names this process in the token. */
 const owner = randomBytes(16);
 /** The last acknowledged sequence. It survives reconnections. */
 let knownSequence = 0n;
 
-port.on('message', (command: Command) => {
-  port.postMessage(handle(command));
+const api = { connect, run, disconnect };
+export type ThreadApi = typeof api;
+
+const reportLost = serve<ErrorData>(parentPort, api, (work) => {
   setImmediate(compact);
+  try {
+    return work();
+  } catch (error) {
+    throw coded(error);
+  }
 });
 
-const refusalOf = (error: unknown): Refusal => toRefusal(asDiskRefusal(asRefusal(error)));
+function coded(thrown: unknown): HoldfastError {
+  const error = asDiskRefusal(asRefusal(thrown));
+  if (error instanceof HoldfastError) return error;
+  return new HoldfastError('alarm', error instanceof Error ? error.message : 'a thread of the token threw');
+}
 
-function handle(command: Command): Reply {
-  try {
-    if (command.kind === 'connect') return { kind: 'connected', connected: connect(command.request) };
-    if (command.kind === 'run') return run(command.calls);
-    const closing = open;
-    open = undefined;
-    if (closing !== undefined) closeSession(closing.session);
-    closing?.store?.close();
-    return { kind: 'disconnected' };
-  } catch (error) {
-    return { kind: 'failed', refused: refusalOf(error) };
-  }
+const refusalOf = (error: unknown): ErrorData => toErrorData(coded(error));
+
+function disconnect(): void {
+  const closing = open;
+  open = undefined;
+  if (closing !== undefined) closeSession(closing.session);
+  closing?.store?.close();
 }
 
 function connect({
@@ -128,7 +122,7 @@ function closeSession(session: Session): void {
   }
 }
 
-function run(calls: readonly Call[]): Reply {
+function run(calls: readonly Call[]): Ran {
   if (open === undefined) return fail('token-unavailable', 'no session with the token');
   const { store } = open;
   try {
@@ -137,12 +131,12 @@ function run(calls: readonly Call[]): Reply {
         ? calls.map((call) => compute(open as Open, call))
         : count(store, calls as readonly CounterCall[]);
     if (store !== undefined) knownSequence = store.state.sequence;
-    return { kind: 'ran', outcomes, counters: store?.state, gone: false };
+    return { outcomes, counters: store?.state, gone: false };
   } catch (error) {
     const refused = refusalOf(error);
     // After a failed write the counter store is unsure of the token's contents. It must be proven again,
     // which opening a new session does.
-    return { kind: 'ran', outcomes: calls.map(() => ({ refused })), counters: undefined, gone: true };
+    return { outcomes: calls.map(() => ({ refused })), counters: undefined, gone: true };
   }
 }
 
@@ -250,7 +244,7 @@ function count(store: CounterStore, calls: readonly CounterCall[]): CallOutcome[
     if (call.op !== 'commit') return { value: true };
     const sequence = sequences[next++];
     assert(sequence !== undefined, 'every commit has its result');
-    return sequence instanceof Error ? { refused: toRefusal(sequence) } : { value: sequence };
+    return sequence instanceof Error ? { refused: refusalOf(sequence) } : { value: sequence };
   });
 }
 
@@ -259,7 +253,7 @@ function read(value: () => Value): CallOutcome {
   try {
     return { value: value() };
   } catch (error) {
-    if (error instanceof HoldfastError) return { refused: toRefusal(error) };
+    if (error instanceof HoldfastError) return { refused: toErrorData(error) };
     throw error;
   }
 }
@@ -270,6 +264,6 @@ function compact(): void {
     if (open?.store?.compact() === true) setImmediate(compact);
   } catch (error) {
     // The counter store no longer knows what the token holds.
-    port.postMessage({ kind: 'lost', refused: refusalOf(error) } satisfies Lost);
+    reportLost(refusalOf(error));
   }
 }

@@ -7,23 +7,14 @@
 import { createHash } from 'node:crypto';
 import { createReadStream, existsSync, readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
-import { readSecret } from '#platform/system';
-import {
-  assert,
-  type Code,
-  type Evidence,
-  fail,
-  fromBase64url,
-  HoldfastError,
-  Secret,
-  toBase64url,
-} from '#protocol/base';
+import { readSecret, serve } from '#platform/system';
+import { assert, fail, Secret, toBase64url } from '#protocol/base';
 import type { PinId } from '../pin/shares.ts';
 import { type Claims, isUnknown, requireClaimable } from '../pkcs11/claims.ts';
 import { asRefusal } from '../pkcs11/failure.ts';
-import { type KeyFacts } from '../pkcs11/keys.ts';
-import { type CallHook } from '../pkcs11/pkcs11.ts';
-import { type KeySpec } from '../pkcs11/roles.ts';
+import type { KeyFacts } from '../pkcs11/keys.ts';
+import type { CallHook } from '../pkcs11/pkcs11.ts';
+import type { KeySpec } from '../pkcs11/roles.ts';
 import { adoptToken, changesPins } from './adopt.ts';
 import { changePin } from './change-pin.ts';
 import { type Creation, initialiseToken, openCreation, readSlotInfo, type SlotConfig } from './creation.ts';
@@ -40,144 +31,63 @@ export interface CreationSlot extends SlotConfig {
 /** The PIN, or a file whose first line is the PIN. */
 export type Pin = { readonly pin: string } | { readonly file: string };
 
-export type TokenRequest =
-  | { readonly op: 'look'; readonly slot: CreationSlot }
-  | { readonly op: 'initialise'; readonly slot: CreationSlot; readonly soPin: Pin; readonly pin: Pin }
-  | { readonly op: 'adopt'; readonly slot: CreationSlot; readonly old: Pin; readonly pin: Pin }
-  | {
-      readonly op: 'changePin';
-      readonly slot: CreationSlot;
-      readonly whose: PinId['pin'];
-      readonly pin: Pin;
-      readonly old: Pin | undefined;
-    }
-  | { readonly op: 'open' | 'changesPins'; readonly slot: CreationSlot; readonly pin: Pin }
-  | {
-      readonly op:
-        | 'probe'
-        | 'describe'
-        | 'readPages'
-        | 'destroyData'
-        | 'readSpareMark'
-        | 'destroySpareMark'
-        | 'probeCopies';
-    }
-  | { readonly op: 'drill'; readonly slot: CreationSlot; readonly pin: Pin; readonly file: string }
-  | { readonly op: 'writeSpareMark'; readonly keys: Uint8Array }
-  | { readonly op: 'tryMisuse'; readonly targets?: Targets }
-  | { readonly op: 'createKey' | 'readKey' | 'destroyKey'; readonly spec: KeySpec }
-  | { readonly op: 'sign'; readonly spec: KeySpec; readonly bytes: string }
-  | { readonly op: 'createPages'; readonly pages: number };
-
-export interface Failure {
-  readonly code?: Code;
-  readonly message: string;
-  readonly evidence: Evidence;
-}
-
-/** The response to one request. `calls` lists every PKCS#11 call that was made for it. */
-export type TokenResponse = ({ readonly facts: Facts | undefined } | { readonly failure: Failure }) & {
-  readonly calls: readonly string[];
-};
-
 let creation: Creation | undefined;
 let claims: Claims | undefined;
-let calls: string[] = [];
+const calls: string[] = [];
 const hook: CallHook = (call, describeArgs) => {
   const args = describeArgs();
   calls.push(args === '' ? call : `${call} ${args}`);
 };
 
-process.on('message', (request: TokenRequest) => {
-  calls = [];
-  void handle(request).then((response) => process.send?.(response));
+function opened(): Creation {
+  assert(creation !== undefined, 'the token is opened first');
+  return creation;
+}
+
+const api = {
+  readSlot,
+  drill,
+  changesPins: (slot: CreationSlot, pin: Pin): boolean => changesPins({ ...slot, pin: readPin(pin) }, hook),
+  initialise: (slot: CreationSlot, soPin: Pin, pin: Pin): void =>
+    void initialiseToken(slot, readPin(soPin), readPin(pin), hook),
+  adopt: (slot: CreationSlot, old: Pin, pin: Pin): void =>
+    void adoptToken({ ...slot, pin: readPin(old) }, readPin(pin), hook),
+  changePin: (slot: CreationSlot, whose: PinId['pin'], pin: Pin, old: Pin | undefined): void =>
+    void changePin({ ...slot, pin: readPin(pin) }, whose, old && readPin(old), hook),
+  open(slot: CreationSlot, pin: Pin): void {
+    creation = openCreation({ ...slot, pin: readPin(pin) }, hook);
+    claims = slot.claims;
+  },
+  // The rest needs the token to be open. `void` keeps handles in this process.
+  probe: (): Facts => probeToken(opened()),
+  describe: (): Facts => describeToken(opened()),
+  createKey: (spec: KeySpec): void => void opened().createKey(spec),
+  readKey: (spec: KeySpec): Facts | undefined =>
+    opened().has(spec) ? keyFacts(opened().readBack(spec)) : undefined,
+  destroyKey: (spec: KeySpec): void => void opened().destroyKey(spec),
+  destroyData: (): void => void opened().destroyData(),
+  sign: (spec: KeySpec, bytes: Uint8Array): Uint8Array => opened().sign(spec, bytes),
+  createPages: (pages: number): void => void opened().createPages(pages),
+  probeCopies: (): void => void opened().probeCopies(),
+  readSpareMark: (): Uint8Array | undefined => opened().readSpareMark(),
+  writeSpareMark: (keys: Uint8Array): void => void opened().writeSpareMark(keys),
+  destroySpareMark: (): void => void opened().destroySpareMark(),
+  readPages: (): Facts | undefined => pagesFacts(opened()),
+  tryMisuse: (targets?: Targets): Facts => misuseFacts(opened(), targets),
+};
+export type TokenApi = typeof api;
+
+/** Before each answer, it reports every PKCS#11 call that was made for it. */
+const reportCalls: (made: readonly string[]) => void = serve(process, api, async (work) => {
+  try {
+    return await work();
+  } catch (error) {
+    throw asRefusal(error);
+  } finally {
+    reportCalls(calls.splice(0));
+  }
 });
 process.on('disconnect', () => process.exit());
-
-async function handle(request: TokenRequest): Promise<TokenResponse> {
-  try {
-    return { facts: await dispatch(request), calls };
-  } catch (error) {
-    const refused = asRefusal(error);
-    if (!(refused instanceof HoldfastError))
-      return { failure: { message: String(refused), evidence: {} }, calls };
-    return { failure: { code: refused.code, message: refused.message, evidence: refused.evidence }, calls };
-  }
-}
-
-function dispatch(request: TokenRequest): Facts | Promise<Facts> | undefined {
-  switch (request.op) {
-    case 'look':
-      return readSlot(request.slot);
-    case 'changesPins':
-      return { changes: changesPins({ ...request.slot, pin: readPin(request.pin) }, hook) };
-    case 'initialise':
-      initialiseToken(request.slot, readPin(request.soPin), readPin(request.pin), hook);
-      return undefined;
-    case 'adopt':
-      adoptToken({ ...request.slot, pin: readPin(request.old) }, readPin(request.pin), hook);
-      return undefined;
-    case 'changePin': {
-      const { slot, pin, whose, old } = request;
-      changePin({ ...slot, pin: readPin(pin) }, whose, old && readPin(old), hook);
-      return undefined;
-    }
-    case 'drill':
-      return drill(request.slot, request.pin, request.file);
-    case 'open':
-      creation = openCreation({ ...request.slot, pin: readPin(request.pin) }, hook);
-      claims = request.slot.claims;
-      return undefined;
-    default:
-      assert(creation !== undefined, 'the token is opened first');
-      return dispatchLoggedIn(creation, request);
-  }
-}
-
-function dispatchLoggedIn(
-  token: Creation,
-  request: Exclude<TokenRequest, { readonly slot: CreationSlot }>,
-): Facts | undefined {
-  switch (request.op) {
-    case 'probe':
-      return probeToken(token);
-    case 'describe':
-      return describeToken(token);
-    case 'createKey':
-      token.createKey(request.spec);
-      return undefined;
-    case 'readKey':
-      return token.has(request.spec) ? keyFacts(token.readBack(request.spec)) : undefined;
-    case 'destroyKey':
-      token.destroyKey(request.spec);
-      return undefined;
-    case 'destroyData':
-      token.destroyData();
-      return undefined;
-    case 'sign':
-      return { signature: toBase64url(token.sign(request.spec, fromBase64url(request.bytes))) };
-    case 'createPages':
-      token.createPages(request.pages);
-      return undefined;
-    case 'probeCopies':
-      token.probeCopies();
-      return undefined;
-    case 'readSpareMark': {
-      const keys = token.readSpareMark();
-      return keys && { keys: toBase64url(keys) };
-    }
-    case 'writeSpareMark':
-      token.writeSpareMark(request.keys);
-      return undefined;
-    case 'destroySpareMark':
-      token.destroySpareMark();
-      return undefined;
-    case 'readPages':
-      return pagesFacts(token);
-    case 'tryMisuse':
-      return misuseFacts(token, request.targets);
-  }
-}
 
 async function drill(slot: CreationSlot, pin: Pin, file: string): Promise<Facts> {
   if (!existsSync(file))

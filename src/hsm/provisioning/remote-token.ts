@@ -4,11 +4,11 @@
  * the other. It asks for the PIN only when the token is first opened.
  */
 import { type ChildProcess, fork } from 'node:child_process';
-import { fail, fromBase64url, HoldfastError, type Secret, toBase64url } from '#protocol/base';
+import { Remote, type ResultOf } from '#platform/system';
+import { HoldfastError, type Secret } from '#protocol/base';
 import type { PinId } from '../pin/shares.ts';
 import type { KeySpec } from '../pkcs11/roles.ts';
-import type { Targets } from './misuse.ts';
-import type { CreationSlot, Pin, TokenRequest, TokenResponse } from './remote-token-process.ts';
+import type { CreationSlot, Pin, TokenApi } from './remote-token-process.ts';
 
 export type Fact = string | number | boolean | readonly Fact[] | Facts;
 /** What a step of a ceremony read back, as it appears in the transcript. Never a PIN or another secret. */
@@ -26,10 +26,14 @@ export interface RemoteTokenOptions {
   readonly onCall?: ((call: string) => void) | undefined;
 }
 
+type TokenProcess = Remote<TokenApi, readonly string[]>;
+
 export class RemoteToken {
   readonly #slot: CreationSlot;
   readonly #options: RemoteTokenOptions;
-  #child: ChildProcess | undefined;
+  #child: { readonly process: ChildProcess; readonly remote: TokenProcess } | undefined;
+  /** The PKCS#11 calls of the running operation. */
+  readonly #calls: string[] = [];
   #opened = false;
   #last: Promise<unknown> = Promise.resolve();
 
@@ -39,75 +43,57 @@ export class RemoteToken {
   }
 
   /** Reads the token information that needs no login. @throws `token-unavailable`, `configuration` */
-  async readSlot(): Promise<Facts> {
-    return (
-      (await this.#enqueue({ op: 'look', slot: this.#slot }, false)) ?? fail('alarm', 'the slot says nothing')
-    );
+  readSlot(): Promise<Facts> {
+    return this.#call('readSlot', this.#slot);
   }
 
   /** @throws `configuration` if the token was initialised before */
-  async initialise(soPin: Pin, pin: Pin): Promise<void> {
-    await this.#enqueue({ op: 'initialise', slot: this.#slot, soPin, pin }, false);
+  initialise(soPin: Pin, pin: Pin): Promise<void> {
+    return this.#call('initialise', this.#slot, soPin, pin);
   }
 
   /** Whether the HSM has C_SetPIN. @throws `pin-refused` */
-  async changesPins(pin: Pin): Promise<boolean> {
-    return (await this.#enqueue({ op: 'changesPins', slot: this.#slot, pin }, false))?.['changes'] === true;
+  changesPins(pin: Pin): Promise<boolean> {
+    return this.#call('changesPins', this.#slot, pin);
   }
 
   /**
    * Replaces the PIN that the maker's tool set. @throws `configuration` if the token holds more than keys for
    * Holdfast; `pin-refused`
    */
-  async adopt(old: Pin, pin: Pin): Promise<void> {
-    await this.#enqueue({ op: 'adopt', slot: this.#slot, old, pin }, false);
+  adopt(old: Pin, pin: Pin): Promise<void> {
+    return this.#call('adopt', this.#slot, old, pin);
   }
 
   /** See change-pin.ts. @throws `pin-refused` */
-  async changePin(whose: PinId['pin'], pin: Secret<string>, old?: Secret<string>): Promise<void> {
-    const pins = { pin: { pin: pin.reveal() }, old: old && { pin: old.reveal() } };
-    await this.#enqueue({ op: 'changePin', slot: this.#slot, whose, ...pins }, false);
+  changePin(whose: PinId['pin'], pin: Secret<string>, old?: Secret<string>): Promise<void> {
+    return this.#call('changePin', this.#slot, whose, { pin: pin.reveal() }, old && { pin: old.reveal() });
   }
 
   /** @throws `token-unsuitable`, `token-unavailable` */
-  async probe(): Promise<Facts> {
-    return (await this.#enqueue({ op: 'probe' })) ?? fail('alarm', 'the probe found nothing');
-  }
-
+  readonly probe = this.#whenOpen('probe');
   /** As `probe`, for a token that opens no shares. */
-  async describe(): Promise<Facts> {
-    return (await this.#enqueue({ op: 'describe' })) ?? fail('alarm', 'the token says nothing');
-  }
-
-  async createKey(spec: KeySpec): Promise<void> {
-    await this.#enqueue({ op: 'createKey', spec });
-  }
-
+  readonly describe = this.#whenOpen('describe');
+  readonly createKey = this.#whenOpen('createKey');
   /** @returns undefined if no object has the label @throws `token-unsuitable` naming the wrong attribute */
-  readKey(spec: KeySpec): Promise<Facts | undefined> {
-    return this.#enqueue({ op: 'readKey', spec });
-  }
-
-  async destroyKey(spec: KeySpec): Promise<void> {
-    await this.#enqueue({ op: 'destroyKey', spec });
-  }
-
-  async destroyData(): Promise<void> {
-    await this.#enqueue({ op: 'destroyData' });
-  }
+  readonly readKey = this.#whenOpen('readKey');
+  readonly destroyKey = this.#whenOpen('destroyKey');
+  readonly destroyData = this.#whenOpen('destroyData');
+  readonly createPages = this.#whenOpen('createPages');
+  /** @throws `token-unsuitable` naming the call that the HSM refuses */
+  readonly probeCopies = this.#whenOpen('probeCopies');
+  /** @throws `not-allowed` if the token has a mark */
+  readonly writeSpareMark = this.#whenOpen('writeSpareMark');
+  readonly destroySpareMark = this.#whenOpen('destroySpareMark');
+  readonly readPages = this.#whenOpen('readPages');
+  /**
+   * Returns in `refused` each refused attempt with the HSM's answer, and in `open` those that succeeded.
+   * @param targets by default the keys of a node
+   */
+  readonly tryMisuse = this.#whenOpen('tryMisuse');
 
   async sign(spec: KeySpec, bytes: Uint8Array): Promise<Uint8Array> {
-    const facts = await this.#enqueue({ op: 'sign', spec, bytes: toBase64url(bytes) });
-    return fromBase64url(String(facts?.['signature']));
-  }
-
-  async createPages(pages: number): Promise<void> {
-    await this.#enqueue({ op: 'createPages', pages });
-  }
-
-  /** @throws `token-unsuitable` naming the call that the HSM refuses */
-  async probeCopies(): Promise<void> {
-    await this.#enqueue({ op: 'probeCopies' });
+    return new Uint8Array(await this.#whenOpen('sign')(spec, bytes));
   }
 
   /** Opens the copies in a file of `holdfast node export-copies`, and counts them. */
@@ -115,93 +101,69 @@ export class RemoteToken {
     const pin = await this.#options.pin();
     // The drill logs in by itself.
     this.close();
-    return this.#enqueue({ op: 'drill', slot: this.#slot, pin, file }, false).finally(() => this.close());
+    return this.#call('drill', this.#slot, pin, file).finally(() => this.close());
   }
 
   /** @returns the keys of the spare that the token has certified, if any */
   async readSpareMark(): Promise<Uint8Array | undefined> {
-    const facts = await this.#enqueue({ op: 'readSpareMark' });
-    return facts && fromBase64url(String(facts['keys']));
-  }
-
-  /** @throws `not-allowed` if the token has a mark */
-  async writeSpareMark(keys: Uint8Array): Promise<void> {
-    await this.#enqueue({ op: 'writeSpareMark', keys });
-  }
-
-  async destroySpareMark(): Promise<void> {
-    await this.#enqueue({ op: 'destroySpareMark' });
-  }
-
-  readPages(): Promise<Facts | undefined> {
-    return this.#enqueue({ op: 'readPages' });
-  }
-
-  /**
-   * Returns in `refused` each refused attempt with the HSM's answer, and in `open` those that succeeded.
-   * @param targets by default the keys of a node
-   */
-  async tryMisuse(targets?: Targets): Promise<Facts> {
-    return (
-      (await this.#enqueue({ op: 'tryMisuse', ...(targets && { targets }) })) ??
-      fail('alarm', 'nothing was tried')
-    );
+    const keys = await this.#whenOpen('readSpareMark')();
+    return keys && new Uint8Array(keys);
   }
 
   /** Ends the process. The next call starts a new one, and asks for the PIN again. */
   close(): void {
-    this.#child?.disconnect();
+    this.#child?.process.disconnect();
     this.#child = undefined;
     this.#opened = false;
   }
 
-  #enqueue(request: TokenRequest, token = true): Promise<Facts | undefined> {
-    const next = this.#last.then(async () => {
-      this.#child ??= this.#start();
-      if (token && !this.#opened) {
-        await this.#send(this.#child, { op: 'open', slot: this.#slot, pin: await this.#options.pin() });
+  #call<Op extends keyof TokenApi>(op: Op, ...args: Parameters<TokenApi[Op]>): ResultOf<TokenApi, Op> {
+    return this.#enqueue((remote) => remote.call(op, ...args));
+  }
+
+  /** Returns a function that opens the token, unless it is open, and then makes the call. */
+  #whenOpen<Op extends keyof TokenApi>(
+    op: Op,
+  ): (...args: Parameters<TokenApi[Op]>) => ResultOf<TokenApi, Op> {
+    return (...args) =>
+      this.#enqueue(async (remote) => {
+        if (!this.#opened)
+          await remote.call('open', this.#slot, await this.#options.pin()).catch((error: unknown) => {
+            this.close();
+            throw error;
+          });
         this.#opened = true;
-      }
-      return this.#send(this.#child, request);
-    });
+        return remote.call(op, ...args);
+      }) as ResultOf<TokenApi, Op>;
+  }
+
+  #enqueue<T>(work: (remote: TokenProcess) => Promise<T>): Promise<T> {
+    const next = this.#last
+      .then(() => work(this.#child?.remote ?? this.#start()))
+      .finally(() => {
+        for (const call of this.#calls.splice(0)) this.#options.onCall?.(call);
+      });
     this.#last = next.catch(() => undefined);
     return next;
   }
 
-  #start(): ChildProcess {
+  #start(): TokenProcess {
     const [execPath, ...execArgv] = [...(this.#options.launcher ?? []), process.execPath];
-    return fork(new URL('./remote-token-process.ts', import.meta.url), {
+    const child = fork(new URL('./remote-token-process.ts', import.meta.url), {
       env: { ...process.env, ...this.#options.environment },
       execPath,
       execArgv,
       serialization: 'advanced',
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     });
-  }
-
-  async #send(child: ChildProcess, request: TokenRequest): Promise<Facts | undefined> {
-    const response = await sendToChild(child, request);
-    for (const call of response.calls) this.#options.onCall?.(call);
-    if ('facts' in response) return response.facts;
-    const { code, message, evidence } = response.failure;
-    if (request.op === 'open') this.close();
-    throw code === undefined ? new Error(message) : new HoldfastError(code, message, evidence);
-  }
-}
-
-function sendToChild(child: ChildProcess, request: TokenRequest): Promise<TokenResponse> {
-  return new Promise((resolve, reject) => {
-    const died = () =>
-      reject(
-        new HoldfastError('token-unavailable', 'the process that holds the token ended', {
-          order: request.op,
-        }),
-      );
-    child.once('exit', died);
-    child.once('message', (response: TokenResponse) => {
-      child.off('exit', died);
-      resolve(response);
+    const remote: TokenProcess = new Remote(child, {
+      onEnd: (cause) =>
+        new HoldfastError('token-unavailable', 'the process that holds the token ended', {}, cause),
+      onEvent: (calls) => {
+        for (const call of calls) this.#calls.push(call);
+      },
     });
-    child.send(request);
-  });
+    this.#child = { process: child, remote };
+    return remote;
+  }
 }

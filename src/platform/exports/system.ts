@@ -37,5 +37,14 @@ export {
   signerOf,
 } from '../http/message-signatures.ts';
 export { type Loop, startLoop } from '../loop.ts';
+export {
+  type ErrorData,
+  fromErrorData,
+  PendingCalls,
+  Remote,
+  type ResultOf,
+  serve,
+  toErrorData,
+} from '../rpc.ts';
 export { systemTimer, type Timer, withTimeout } from '../timers.ts';
 export { keyObject, NO_END_MS, spkiOf, writeCertificate } from '../x509.ts';

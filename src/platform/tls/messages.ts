@@ -29,22 +29,6 @@ export interface ConnectOptions {
   readonly idleLimitMs?: number;
 }
 
-export type WorkerRequest =
-  | {
-      readonly kind: 'listen';
-      readonly id: number;
-      readonly context: TlsContext;
-      readonly options: ListenOptions;
-    }
-  | { readonly kind: 'renew'; readonly id: number; readonly context: TlsContext }
-  | { readonly kind: 'close'; readonly id: number }
-  | {
-      readonly kind: 'connect';
-      readonly id: number;
-      readonly context: TlsContext;
-      readonly destination: ConnectOptions;
-    };
-
 /** What the TLS handshake showed of the other side. */
 export interface RemotePeer {
   readonly address: string;
@@ -53,9 +37,14 @@ export interface RemotePeer {
   readonly certificates: readonly Uint8Array[];
 }
 
-export type WorkerEvent =
-  | { readonly kind: 'listens'; readonly id: number; readonly port: number }
-  | { readonly kind: 'connected'; readonly id: number; readonly fd: number; readonly peer: RemotePeer }
-  | { readonly kind: 'failed'; readonly id: number; readonly code: string; readonly message: string }
-  | { readonly kind: 'accepted'; readonly id: number; readonly fd: number; readonly peer: RemotePeer }
-  | { readonly kind: 'refused'; readonly id: number; readonly address: string; readonly cause: string };
+/** The plaintext side of a connection whose handshake is done. */
+export interface Connection {
+  readonly fd: number;
+  readonly peer: RemotePeer;
+}
+
+/** What happens at the listener with this id. */
+export type ListenerEvent = { readonly id: number } & (
+  | Connection
+  | { readonly address: string; readonly cause: string }
+);

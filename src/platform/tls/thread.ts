@@ -5,14 +5,9 @@
 import { X509Certificate } from 'node:crypto';
 import { Socket } from 'node:net';
 import { Worker } from 'node:worker_threads';
-import type {
-  ConnectOptions,
-  ListenOptions,
-  RemotePeer,
-  TlsContext,
-  WorkerEvent,
-  WorkerRequest,
-} from './messages.ts';
+import { Remote } from '../rpc.ts';
+import type { ConnectOptions, ListenerEvent, ListenOptions, RemotePeer, TlsContext } from './messages.ts';
+import type { TlsApi } from './worker.ts';
 
 /** The plaintext side of a TLS connection. */
 export class PlaintextSocket extends Socket {
@@ -54,25 +49,21 @@ export interface TlsListener {
   close(): void;
 }
 
-type Settled = Extract<WorkerEvent, { kind: 'listens' | 'connected' }>;
-
 export class TlsThread {
   readonly #worker = new Worker(new URL('./worker.ts', import.meta.url));
-  readonly #pending = new Map<number, PromiseWithResolvers<Settled>>();
+  readonly #remote = new Remote<TlsApi, ListenerEvent>(this.#worker, {
+    onEvent: (event) => this.#onEvent(event),
+    onEnd: () => {
+      this.#exit.resolve();
+      return new Error('the TLS thread ended');
+    },
+  });
   readonly #listeners = new Map<number, ListenerEvents>();
   #count = 0;
-  #ended = false;
+  #awaited = 0;
   readonly #exit = Promise.withResolvers<void>();
 
   constructor() {
-    this.#worker.on('message', (event: WorkerEvent) => this.#onEvent(event));
-    const end = () => {
-      this.#ended = true;
-      this.#exit.resolve();
-      for (const { reject } of this.#pending.values()) reject(new Error('the TLS thread ended'));
-    };
-    this.#worker.on('error', end);
-    this.#worker.on('exit', end);
     this.#worker.unref();
   }
 
@@ -87,51 +78,34 @@ export class TlsThread {
   async accept(context: TlsContext, options: ListenOptions, events: ListenerEvents): Promise<TlsListener> {
     const id = this.#count++;
     this.#listeners.set(id, events);
-    const event = await this.#send({ kind: 'listen', id, context, options });
     return {
-      port: 'port' in event ? event.port : 0,
-      renew: (renewed) =>
-        this.#worker.postMessage({ kind: 'renew', id, context: renewed } satisfies WorkerRequest),
+      port: await this.#keepAlive(this.#remote.call('listen', id, context, options)),
+      renew: (renewed) => void this.#remote.call('renew', id, renewed).catch(() => undefined),
       close: () => {
         this.#listeners.delete(id);
-        this.#worker.postMessage({ kind: 'close', id } satisfies WorkerRequest);
+        void this.#remote.call('close', id).catch(() => undefined);
       },
     };
   }
 
   /** @throws the error of the connection, with its code */
   async connect(context: TlsContext, destination: ConnectOptions): Promise<PlaintextSocket> {
-    const event = await this.#send({ kind: 'connect', id: this.#count++, context, destination });
-    if (event.kind !== 'connected') throw new Error('bug: connect is answered by connected');
-    return new PlaintextSocket(event.fd, event.peer);
+    const { fd, peer } = await this.#keepAlive(this.#remote.call('connect', context, destination));
+    return new PlaintextSocket(fd, peer);
   }
 
-  async #send(request: WorkerRequest): Promise<Settled> {
-    if (this.#ended) throw new Error('the TLS thread ended');
-    const pending = Promise.withResolvers<Settled>();
-    this.#pending.set(request.id, pending);
-    this.#worker.ref();
-    try {
-      this.#worker.postMessage(request);
-      return await pending.promise;
-    } finally {
-      this.#pending.delete(request.id);
-      if (this.#pending.size === 0) this.#worker.unref();
-    }
+  /** The thread keeps the process alive only while somebody waits for it. */
+  #keepAlive<T>(call: Promise<T>): Promise<T> {
+    if (this.#awaited++ === 0) this.#worker.ref();
+    return call.finally(() => --this.#awaited === 0 && this.#worker.unref());
   }
 
-  #onEvent(event: WorkerEvent): void {
-    const { id } = event;
-    if (event.kind === 'failed')
-      this.#pending.get(id)?.reject(Object.assign(new Error(event.message), { code: event.code }));
-    else if (event.kind === 'refused') this.#listeners.get(id)?.refusal(event.address, event.cause);
-    else if (event.kind !== 'accepted') this.#pending.get(id)?.resolve(event);
-    else {
-      const socket = new PlaintextSocket(event.fd, event.peer);
-      const events = this.#listeners.get(id);
-      if (events === undefined) socket.destroy();
-      else events.connection(socket);
-    }
+  #onEvent(event: ListenerEvent): void {
+    const events = this.#listeners.get(event.id);
+    if ('cause' in event) return events?.refusal(event.address, event.cause);
+    const socket = new PlaintextSocket(event.fd, event.peer);
+    if (events === undefined) socket.destroy();
+    else events.connection(socket);
   }
 }
 

@@ -8,32 +8,30 @@ import { type ConnectionOptions, connect, createServer, type Server, type TLSSoc
 import { parentPort } from 'node:worker_threads';
 import { assert } from '#protocol/base';
 import { limitPerAddress } from '../http/connections-per-address.ts';
-import type { RemotePeer, WorkerEvent, WorkerRequest } from './messages.ts';
+import { serve } from '../rpc.ts';
+import type {
+  Connection,
+  ConnectOptions,
+  ListenerEvent,
+  ListenOptions,
+  RemotePeer,
+  TlsContext,
+} from './messages.ts';
 import { pipePlaintext } from './plaintext-pipe.ts';
 
 assert(parentPort !== null, 'this file runs as a worker thread');
-const port = parentPort;
-const emit = (event: WorkerEvent): void => port.postMessage(event);
 const servers = new Map<number, Server>();
+const api = {
+  listen,
+  connect: connectTo,
+  renew: (id: number, context: TlsContext): void => servers.get(id)?.setSecureContext(context),
+  close: (id: number): void => void servers.get(id)?.close(),
+};
+export type TlsApi = typeof api;
+const emit = serve<ListenerEvent>(parentPort, api);
 
-port.on('message', (request: WorkerRequest) => {
-  const { id } = request;
-  const failed = (error: NodeJS.ErrnoException) =>
-    emit({ kind: 'failed', id, code: error.code ?? error.name, message: error.message });
-  try {
-    if (request.kind === 'listen') listen(request, failed);
-    else if (request.kind === 'connect') connectTo(request, failed);
-    else if (request.kind === 'renew') servers.get(id)?.setSecureContext(request.context);
-    else servers.get(id)?.close();
-  } catch (error) {
-    failed(error as Error);
-  }
-});
-
-function listen(
-  { id, context, options }: WorkerRequest & { kind: 'listen' },
-  failed: (error: Error) => void,
-): void {
+/** @returns the port */
+async function listen(id: number, context: TlsContext, options: ListenOptions): Promise<number> {
   const { address, clientCertificate, connectionsMax, perAddress, handshakeLimitMs, idleLimitMs } = options;
   const server = createServer({
     ...context,
@@ -48,8 +46,8 @@ function listen(
   server.on('secureConnection', (socket) => {
     socket.setTimeout(idleLimitMs, () => socket.destroy());
     const peer = remotePeerOf(socket);
-    const refuse = (cause: string) => emit({ kind: 'refused', id, address: peer.address, cause });
-    pipePlaintext(socket, (fd) => emit({ kind: 'accepted', id, fd, peer }), refuse);
+    const refuse = (cause: string) => emit({ id, address: peer.address, cause });
+    pipePlaintext(socket, (fd) => emit({ id, fd, peer }), refuse);
   });
   server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
     const { remoteAddress = '', authorizationError } = socket;
@@ -58,24 +56,17 @@ function listen(
     socket.destroy();
     // Node puts the reason for refusing a TLS certificate on the socket. The error only says that the socket
     // was closed.
-    emit({
-      kind: 'refused',
-      id,
-      address: remoteAddress,
-      cause: String(authorizationError ?? error.code ?? 'unknown'),
-    });
+    emit({ id, address: remoteAddress, cause: String(authorizationError ?? error.code ?? 'unknown') });
   });
-  server.on('error', failed);
-  server.listen(address.port, address.host, () => {
-    servers.set(id, server);
-    emit({ kind: 'listens', id, port: (server.address() as { port: number }).port });
-  });
+  await new Promise<void>((resolve, reject) =>
+    server.on('error', reject).listen(address.port, address.host, resolve),
+  );
+  servers.set(id, server);
+  return (server.address() as { port: number }).port;
 }
 
-function connectTo(
-  { id, context, destination }: WorkerRequest & { kind: 'connect' },
-  failed: (error: Error) => void,
-): void {
+function connectTo(context: TlsContext, destination: ConnectOptions): Promise<Connection> {
+  const { promise, resolve, reject } = Promise.withResolvers<Connection>();
   const { address, name, limitMs, idleLimitMs = 0 } = destination;
   const options: ConnectionOptions = { ...address, ...context, ALPNProtocols: ['http/1.1'] };
   if (name === 'any') options.checkServerIdentity = () => undefined;
@@ -85,21 +76,22 @@ function connectTo(
     () => socket.destroy(Object.assign(new Error('no connection in time'), { code: 'ETIMEDOUT' })),
     limitMs,
   );
-  socket.once('error', failed);
+  socket.once('error', reject);
   socket.once('close', () => clearTimeout(timeout));
   socket.once('secureConnect', () => {
     clearTimeout(timeout);
-    socket.off('error', failed);
+    socket.off('error', reject);
     // Attack: the other side stops reading. A close by the main thread then waits behind unsent bytes for
     // good.
     socket.setTimeout(idleLimitMs, () => socket.destroy());
     const peer = remotePeerOf(socket);
     pipePlaintext(
       socket,
-      (fd) => emit({ kind: 'connected', id, fd, peer }),
-      (message) => failed(new Error(message)),
+      (fd) => resolve({ fd, peer }),
+      (message) => reject(new Error(message)),
     );
   });
+  return promise;
 }
 
 function remotePeerOf(socket: TLSSocket): RemotePeer {

@@ -8,7 +8,9 @@
  * hostile, so every body and result is parsed by its schema, and all that it can make this side hold is
  * bounded. A line that is no message ends the connection.
  */
+
 import type { Duplex } from 'node:stream';
+import { fromErrorData, PendingCalls } from '#platform/system';
 import { type Code, codes, HoldfastError } from '#protocol/base';
 import * as v from '#protocol/schema';
 
@@ -56,8 +58,7 @@ export class Channel<Ours extends Operations, Theirs extends Operations> {
   readonly closed: Promise<string | undefined>;
   readonly #stream: Duplex;
   readonly #side: Side<Ours, Theirs>;
-  readonly #pending = new Map<number, PromiseWithResolvers<unknown>>();
-  #nextId = 0;
+  readonly #pending = new PendingCalls<unknown>();
   /** The start of a line whose end has not arrived. */
   #partial = '';
   #running = 0;
@@ -71,8 +72,7 @@ export class Channel<Ours extends Operations, Theirs extends Operations> {
     stream.on('error', () => this.close()).on('end', () => this.close());
     this.closed = new Promise((resolve) => {
       stream.once('close', () => {
-        for (const { reject } of this.#pending.values()) reject(side.gone);
-        this.#pending.clear();
+        this.#pending.rejectAll(side.gone);
         resolve(this.#violation);
       });
     });
@@ -88,10 +88,8 @@ export class Channel<Ours extends Operations, Theirs extends Operations> {
   /** As `call`, without the schemas. @param body exactly one JSON value */
   forward(op: keyof Theirs & string, body: string): Promise<unknown> {
     if (this.#stream.destroyed) return Promise.reject(this.#side.gone);
-    const [id, pending] = [this.#nextId++, Promise.withResolvers()];
-    this.#pending.set(id, pending);
-    this.#send(`{"id":${id},"op":"${op}","body":${body.replaceAll('\n', ' ')}}`);
-    return pending.promise;
+    const line = (id: number) => `{"id":${id},"op":"${op}","body":${body.replaceAll('\n', ' ')}}`;
+    return this.#pending.add((id) => this.#send(line(id))).answer;
   }
 
   close(violation?: string): void {
@@ -137,11 +135,10 @@ export class Channel<Ours extends Operations, Theirs extends Operations> {
     const json = JSON.parse(line);
     if ('op' in json) return void this.#answer(v.parse(call, json), line.length);
     const { id, result, error } = v.parse(answer, json);
-    const pending = this.#pending.get(id);
+    const pending = this.#pending.take(id);
     if (pending === undefined) return this.close('it answers a call that nobody made');
-    this.#pending.delete(id);
     if (error === undefined) pending.resolve(result);
-    else pending.reject(new HoldfastError(error.code, error.message, error.evidence));
+    else pending.reject(fromErrorData(error));
   }
 
   async #answer({ id, op, body }: v.Output<typeof call>, bytes: number): Promise<void> {

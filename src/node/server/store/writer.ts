@@ -3,27 +3,16 @@
  * and the thread that serves HTTP never waits for the disk. With 64 concurrent writers this halved the
  * longest pause of the event loop, from 18 to 9 ms.
  */
+import { join } from 'node:path';
 import { DatabaseSync, type StatementSync } from 'node:sqlite';
-import { parentPort, workerData } from 'node:worker_threads';
+import { parentPort } from 'node:worker_threads';
+import { serve } from '#platform/system';
+import { assert, fail, HoldfastError } from '#protocol/base';
 import type { Write } from '../../core/store/tables.ts';
-import { isDamage } from './damage.ts';
-import { prepare, writes } from './schema.ts';
+import { damaged, isDamage, markDamaged } from './damage.ts';
+import { FILE, prepare, writes } from './schema.ts';
 
-/** Sent after each batch, and once at the start. */
-export interface WriterResult {
-  readonly failed?: {
-    readonly code: string;
-    readonly message: string;
-    /** Whether the disk is full. The transaction was rolled back, and a later one may succeed. */
-    readonly full: boolean;
-    readonly damaged: boolean;
-  };
-}
-
-export type WriterRequest = { readonly batch: readonly Write[] } | 'close';
-
-function open(file: string): (request: WriterRequest) => void {
-  const database = new DatabaseSync(file);
+function transactionsOf(database: DatabaseSync): (batch: readonly Write[]) => void {
   prepare(database);
   const prepared = Object.fromEntries(
     Object.entries(writes).map(([name, sql]) => [name, database.prepare(sql)]),
@@ -56,14 +45,10 @@ function open(file: string): (request: WriterRequest) => void {
     }
   };
 
-  return (request) => {
-    if (request === 'close') {
-      database.close();
-      return;
-    }
+  return (batch) => {
     database.exec('BEGIN IMMEDIATE');
     try {
-      for (const one of request.batch) write(one);
+      for (const one of batch) write(one);
       database.exec('COMMIT');
     } catch (error) {
       if (database.isTransaction) database.exec('ROLLBACK');
@@ -75,39 +60,42 @@ function open(file: string): (request: WriterRequest) => void {
 /** SQLite's result code for a full disk (sqlite.org/rescode.html). */
 const SQLITE_FULL = 13;
 
-function failed(error: unknown): WriterResult {
-  const field = (name: string) =>
-    error instanceof Error && name in error ? (error as unknown as Record<string, unknown>)[name] : undefined;
-  const full = field('errcode') === SQLITE_FULL;
-  return {
-    failed: {
-      code: String(field('code')),
-      message: String(field('message')),
-      full,
-      damaged: isDamage(error),
-    },
-  };
-}
-
-function serve(): void {
-  const port = parentPort;
-  if (port === null) return;
-  const attempt = <T>(work: () => T): T | undefined => {
-    try {
-      const result = work();
-      port.postMessage({} satisfies WriterResult);
-      return result;
-    } catch (error) {
-      port.postMessage(failed(error));
-      return undefined;
+let store:
+  | {
+      readonly folder: string;
+      readonly database: DatabaseSync;
+      readonly commit: ReturnType<typeof transactionsOf>;
     }
-  };
-  const handle = attempt(() => open(workerData as string));
-  if (handle === undefined) return;
-  port.on('message', (request: WriterRequest) => {
-    attempt(() => handle(request));
-    if (request === 'close') port.close();
-  });
-}
+  | undefined;
 
-serve();
+const api = {
+  open(folder: string): void {
+    const file = join(folder, FILE);
+    try {
+      const database = new DatabaseSync(file);
+      store = { folder, database, commit: transactionsOf(database) };
+    } catch (error) {
+      const { message } = error as Error;
+      if (isDamage(error)) throw damaged(folder, message);
+      fail(error instanceof HoldfastError ? error.code : 'configuration', message, { file });
+    }
+  },
+  commit(batch: readonly Write[]): void {
+    assert(store !== undefined, 'the store is opened first');
+    try {
+      store.commit(batch);
+    } catch (error) {
+      const { message, errcode } = error as Error & { errcode?: number };
+      // The transaction was rolled back, and a later one may succeed.
+      if (errcode === SQLITE_FULL) fail('overloaded', 'the disk of the store is full');
+      if (isDamage(error)) throw markDamaged(store.folder, message);
+      // After a failed fsync nobody knows what the disk holds, even if a later fsync succeeds. Only a restart
+      // reads it again.
+      fail('alarm', 'the store cannot be written', { reason: message });
+    }
+  },
+  close: (): void => store?.database.close(),
+};
+export type WriterApi = typeof api;
+
+if (parentPort !== null) serve(parentPort, api);

@@ -5,6 +5,7 @@
  */
 import type { Duplex } from 'node:stream';
 import { type Connector, HttpClient } from '#platform/http';
+import { PendingCalls } from '#platform/system';
 import { framesOf, STREAM_PATH, STREAM_PROTOCOL, writeFrame } from './frames.ts';
 
 /** An answer as HTTP would give it. */
@@ -32,7 +33,7 @@ const SILENT_MAX_MS = 3_000;
 
 export class StreamClient {
   readonly #socket: Duplex;
-  readonly #pending = new Map<number, PromiseWithResolvers<Answer>>();
+  readonly #pending = new PendingCalls<Answer>(1);
   #sent = 0;
   #answered = 0;
   #retired = false;
@@ -57,11 +58,10 @@ export class StreamClient {
   request(traceparent: string, json: string): Call {
     if (this.#sent === this.#answered) this.#silentSinceMs = performance.now();
     this.#sent += 1;
-    const number = this.#sent;
-    const waiting = Promise.withResolvers<Answer>();
-    this.#pending.set(number, waiting);
-    writeFrame(this.#socket, { number, head: traceparent, json });
-    return { answer: waiting.promise, abort: (reason) => this.#take(number)?.reject(reason) };
+    const { id, answer } = this.#pending.add((number) =>
+      writeFrame(this.#socket, { number, head: traceparent, json }),
+    );
+    return { answer, abort: (reason) => this.#take(id)?.reject(reason) };
   }
 
   /** Call it every few seconds. */
@@ -78,8 +78,7 @@ export class StreamClient {
   }
 
   #take(number: number): PromiseWithResolvers<Answer> | undefined {
-    const waiting = this.#pending.get(number);
-    this.#pending.delete(number);
+    const waiting = this.#pending.take(number);
     if (this.#retired) this.retire();
     return waiting;
   }
@@ -97,9 +96,10 @@ export class StreamClient {
     } catch (error) {
       cause = error;
     }
+    this.#pending.rejectAll(
+      Object.assign(new Error('the stream ended', { cause }), { code: 'STREAM_ENDED' }),
+    );
     this.retire();
-    const ended = Object.assign(new Error('the stream ended', { cause }), { code: 'STREAM_ENDED' });
-    for (const number of this.#pending.keys()) this.#take(number)?.reject(ended);
   }
 }
 
