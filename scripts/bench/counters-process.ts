@@ -3,15 +3,15 @@
  * recoveries through the node's own token code.
  */
 import { join } from 'node:path';
-import { createNodeKeys } from '../../src/hsm/provisioning/creation.ts';
-import { SOFTHSM_MODULE } from '../../src/hsm/provisioning/locations.ts';
 import { COMMITS_MAX, type CounterStore } from '../../src/hsm/counters/counter-store.ts';
 import { Pkcs11Storage } from '../../src/hsm/counters/token-objects.ts';
 import { openDisk } from '../../src/hsm/counters/tree/disk.ts';
-import { openTree } from '../../src/hsm/counters/tree/open.ts';
+import { openTree } from '../../src/hsm/counters/tree/open-tree.ts';
 import { findToken } from '../../src/hsm/pkcs11/find.ts';
-import { openToken, type Token } from '../../src/hsm/pkcs11/token.ts';
 import { Module } from '../../src/hsm/pkcs11/pkcs11.ts';
+import { openToken, type Token } from '../../src/hsm/pkcs11/token.ts';
+import { createNodeKeys } from '../../src/hsm/provisioning/creation.ts';
+import { SOFTHSM_MODULE } from '../../src/hsm/provisioning/locations.ts';
 import { concatBytes, utf8 } from '../../src/protocol/base/bytes.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
 import { encodePoint, GENERATOR } from '../../src/protocol/oprf/point.ts';

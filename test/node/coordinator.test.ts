@@ -101,7 +101,7 @@ describe('somebody with a login', () => {
           ? { ...port, events: late }
           : port;
     };
-    const { told } = await node.clients.events(request('events'));
-    expect(told.map(({ node: id }) => id)).toContain(slow.key.id);
+    const { reports } = await node.clients.events(request('events'));
+    expect(reports.map(({ node: id }) => id)).toContain(slow.key.id);
   });
 });

@@ -282,7 +282,7 @@ test('a node that answers quickly with nonsense does not hide the account events
       return honest(ask);
     }),
   ];
-  const { told } = await fleet.service(1).clients.events(await gil.authorised('events'));
+  const { reports } = await fleet.service(1).clients.events(await gil.authorised('events'));
   for (const spy of spies) spy.mockRestore();
-  expect(told.map(({ node }) => node)).toContain(fleet.idOf(0));
+  expect(reports.map(({ node }) => node)).toContain(fleet.idOf(0));
 });

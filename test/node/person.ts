@@ -278,9 +278,9 @@ export class Person {
         return { said: [], refused };
       }
       case 'events': {
-        const { told, refused } = await clients.events({ caller, request: call.request });
-        const feeds = told.map(({ node, events: text }) => ({ node, text, events: parseEvents(text) }));
-        return { said: told, refused, feeds };
+        const { reports, refused } = await clients.events({ caller, request: call.request });
+        const feeds = reports.map(({ node, events: text }) => ({ node, text, events: parseEvents(text) }));
+        return { said: reports, refused, feeds };
       }
     }
   }

@@ -193,8 +193,8 @@ test('a replacement to which the owner objects never comes into force', async ()
   const what = { fleet: fleet.fleet.id, signer, slot: kim.slot, generation, digest, bySlot: kim.slot };
   const cancelled = { by: kim.place, cancel: signMessage('unlock/cancel', what, got.opened.sign) };
   fleet.cut(2);
-  const { stands } = await fleet.service(1).clients.cancel(kim.place, cancelled);
-  expect(stands.toSorted()).toEqual([fleet.idOf(0), fleet.idOf(1)].toSorted());
+  const { storedBy } = await fleet.service(1).clients.cancel(kim.place, cancelled);
+  expect(storedBy.toSorted()).toEqual([fleet.idOf(0), fleet.idOf(1)].toSorted());
   fleet.join(2);
   await vi.waitFor(async () => expect((await fleet.store(2).load(kim.slot))?.cancels).toHaveLength(1), soon);
   fleet.laterMs += 3_601_000;
@@ -222,10 +222,10 @@ test('the owner gets the events of every node, each signed', async () => {
   const joy = await Person.of(fleet, 'joy');
   await joy.deposit('135790', secret);
   await joy.recover('000000');
-  const { told, refused } = await fleet.service(1).clients.events(await joy.authorised('events'));
+  const { reports, refused } = await fleet.service(1).clients.events(await joy.authorised('events'));
   expect(refused).toEqual([]);
-  expect(told.map(({ node }) => node).sort()).toEqual([0, 1, 2].map((node) => fleet.idOf(node)).sort());
-  for (const { events: text } of told)
+  expect(reports.map(({ node }) => node).sort()).toEqual([0, 1, 2].map((node) => fleet.idOf(node)).sort());
+  for (const { events: text } of reports)
     expect(JSON.parse(text).map((one: { kind: string }) => one.kind)).toEqual(['guess', 'registered']);
 });
 

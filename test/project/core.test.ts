@@ -3,12 +3,13 @@
  * `npm run core` prints the counts.
  * @suite quick
  */
-import { linkedCopy } from '../../scripts/packages/link.ts';
+
 import { execFileSync } from 'node:child_process';
 import { readFileSync, rmSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, expect, test } from 'vitest';
+import { linkedCopy } from '../../scripts/packages/link.ts';
 import { coreFiles, linesIn, packageOf } from '../../scripts/release/core.ts';
 
 /** With comments and blank lines. Lower it when the core shrinks. */
@@ -66,7 +67,8 @@ test('the core loads exactly the allowed packages, with those that they load', (
 
 test('the core loads only its own folders and the allowed files of others', () => {
   const isAllowed = (file: string) =>
-    /^src\/(node\/core|hsm\/(counters|pin|pkcs11))\//.test(file) || [file, `${dirname(file)}/`].some((path) => OURS.includes(path));
+    /^src\/(node\/core|hsm\/(counters|pin|pkcs11))\//.test(file) ||
+    [file, `${dirname(file)}/`].some((path) => OURS.includes(path));
   expect(ours.filter((file) => !isAllowed(file))).toEqual([]);
 });
 
@@ -89,13 +91,17 @@ test('Node loads no other file for the core and its threads', () => {
     await import('./src/node/core/main.ts');
     // It refuses to run outside of a thread, but only after its imports.
     await import('./src/hsm/pkcs11/worker.ts').catch(() => undefined);`;
-  const urls = execFileSync(process.execPath, ['--preserve-symlinks', '--input-type=module', '--eval', program], {
-    cwd: root,
-    encoding: 'utf8',
-  });
+  const urls = execFileSync(
+    process.execPath,
+    ['--preserve-symlinks', '--input-type=module', '--eval', program],
+    {
+      cwd: root,
+      encoding: 'utf8',
+    },
+  );
   const loaded = (urls.match(/^file:.*/gm) ?? []).map((url) => relative(root, fileURLToPath(url)));
   expect(loaded).toEqual(
-    expect.arrayContaining(['src/hsm/counters/open.ts', 'node_modules/pkcs11js/index.js']),
+    expect.arrayContaining(['src/hsm/counters/open-counters.ts', 'node_modules/pkcs11js/index.js']),
   );
   expect(loaded.filter((file) => !files.includes(file))).toEqual([]);
 });

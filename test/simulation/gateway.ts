@@ -46,13 +46,13 @@ async function carry({ service: { clients, fleet } }: Node, call: Call, caller: 
     case 'cancel':
       return { said: [], refused: (await clients.cancel(caller.place, call.cancelled)).refused };
     case 'events': {
-      const { told, refused } = await clients.events({ caller, request: call.request });
-      const feeds = told.map(({ node, events }) => ({
+      const { reports, refused } = await clients.events({ caller, request: call.request });
+      const feeds = reports.map(({ node, events }) => ({
         node,
         text: events,
         events: JSON.parse(events) as AccountEvent[],
       }));
-      return { said: told.map(({ node, signed }) => ({ node, signed })), refused, feeds };
+      return { said: reports.map(({ node, signed }) => ({ node, signed })), refused, feeds };
     }
   }
 }

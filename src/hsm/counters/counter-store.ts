@@ -31,7 +31,7 @@ export interface NodeStatus {
   readonly vouched: bigint;
 }
 
-/** One write. Without commits it records a start, or what the others said of this node. */
+/** One write. Without commits it records a start, or a change of this node's membership. */
 export interface Write {
   readonly first: bigint;
   readonly commits?: readonly Commit[];

@@ -2,10 +2,10 @@
  * The counters of one slot in the token, and the rule for changing them.
  *
  *   entry = 12 tag | u32 voted | u32 active | u32 tried | u32 cleared | u8 locked | u64 guess          37 bytes
- *   key   = u32 place | 12 tag
+ *   key   = u32 prefix | 12 tag
  *         = HMAC-SHA256(tag secret, "holdfast/v1/token/slot" | 16 store id | 32 slot), cut to 16 bytes
  *
- * The place selects the page, and the tag names the slot in it. Both are keyed, so the contents of a token
+ * The prefix selects the page, and the tag names the slot in it. Both are keyed, so the contents of a token
  * identify no account.
  */
 import { fail } from '#protocol/base';
@@ -15,7 +15,7 @@ export const TAG_BYTES = 12;
 export const KEY_BYTES = 4 + TAG_BYTES;
 const COUNTERS_BYTES = 25;
 export const ENTRY_BYTES = TAG_BYTES + COUNTERS_BYTES;
-/** Length of an entry in the journal, which has the place too. */
+/** Length of an entry in the journal, which has the prefix too. */
 export const JOURNAL_ENTRY_BYTES = KEY_BYTES + COUNTERS_BYTES;
 
 const MAX = 0xffff_ffff;
@@ -68,6 +68,6 @@ export function decrease(from: Counters, to: Counters): keyof Counters | undefin
 
 /** The page of a key. The pages divide the hash space into equal parts. */
 export function pageOf(key: Uint8Array, pages: number): number {
-  const place = new DataView(key.buffer, key.byteOffset, 4).getUint32(0);
-  return Math.floor((place * pages) / 2 ** 32);
+  const prefix = new DataView(key.buffer, key.byteOffset, 4).getUint32(0);
+  return Math.floor((prefix * pages) / 2 ** 32);
 }

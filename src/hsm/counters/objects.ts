@@ -8,12 +8,12 @@
  *
  *   1 page    = u16 index | u16 pages | u64 version | u32 count | count x entry
  *   2 journal = 32 previous | u64 first | u64 last | flag quarantine | u32 readmitted | u64 vouched | u32 count
- *               | count x (u32 place | entry)
+ *               | count x (u32 prefix | entry)
  *   3 root    = u64 version | u64 sequence | u64 anchor | 32 anchor seal | flag quarantine | u32 readmitted
  *               | u64 vouched | u32 page bytes | u16 pages | pages x (u64 through | 32 page seal)
  *   4 owner   = 16 nonce
  *   5 digest  = 32 previous | 32 end | u64 first | u64 last | u64 vouched | u32 count
- *               | count x (u32 ahead | u32 place | entry)
+ *               | count x (u32 ahead | u32 prefix | entry)
  *   6 tree    = u64 sequence | 32 root hash | u32 slots | flag quarantine | u32 readmitted | u64 vouched | flag paged
  *
  * *Sequence.* A sequence is u32 start | u32 commit. Each start counts its commits from a random number below

@@ -15,7 +15,7 @@ export {
   isCode,
   type PinId,
   PREFIX,
-  placeOf,
+  pinTagOf,
   readCode,
   SET_BYTES,
   type Share,

@@ -38,7 +38,7 @@ export interface Share extends PinId {
 export const PREFIX = 'hfs1';
 export const FORMAT = 1;
 const CHECK_BYTES = 8;
-const PLACE_BYTES = 8;
+const PIN_TAG_BYTES = 8;
 export const SET_BYTES = 4;
 /**
  * bech32m detects up to four wrong characters in a code of at most 90 (BIP 350). The code of a PIN of 24
@@ -48,19 +48,20 @@ export const SET_BYTES = 4;
 export const CODE_MAX = 153;
 
 const DOMAIN = utf8('holdfast/v1/custody');
-const placeFields = struct({ ceremony: text(255), token: text(255), pin: text(255) });
+const pinIdFields = struct({ ceremony: text(255), token: text(255), pin: text(255) });
 
-export function placeOf({ ceremony, token, pin }: PinId): Uint8Array {
+/** A short hash that says which PIN a share belongs to. */
+export function pinTagOf({ ceremony, token, pin }: PinId): Uint8Array {
   const bytes = concatBytes(
     Uint8Array.of(DOMAIN.length),
     DOMAIN,
-    placeFields.write({ ceremony, token, pin }),
+    pinIdFields.write({ ceremony, token, pin }),
   );
-  return idToBytes(hash(bytes)).slice(0, PLACE_BYTES);
+  return idToBytes(hash(bytes)).slice(0, PIN_TAG_BYTES);
 }
 
 export const checkOf = (entrusted: PinId, pin: Uint8Array): Uint8Array =>
-  idToBytes(hash(concatBytes(placeOf(entrusted), pin))).slice(0, CHECK_BYTES);
+  idToBytes(hash(concatBytes(pinTagOf(entrusted), pin))).slice(0, CHECK_BYTES);
 
 /**
  * Combines shares into the PIN.
@@ -70,9 +71,9 @@ export const checkOf = (entrusted: PinId, pin: Uint8Array): Uint8Array =>
 export async function combineShares(shares: readonly Share[]): Promise<Secret<string>> {
   const [first, ...others] = shares;
   if (first === undefined) return fail('malformed', 'there is no share');
-  const place = placeOf(first);
+  const pinTag = pinTagOf(first);
   for (const { index, set, threshold, count, ...entrusted } of others) {
-    if (!equalBytes(placeOf(entrusted), place))
+    if (!equalBytes(pinTagOf(entrusted), pinTag))
       fail('malformed', `share ${index} belongs to another ceremony, token or PIN`, {
         token: entrusted.token,
       });
@@ -113,10 +114,10 @@ export const codeFields = (length: number) =>
     count: u8,
     index: u8,
     set: rest(SET_BYTES),
-    place: rest(PLACE_BYTES),
+    pinTag: rest(PIN_TAG_BYTES),
     value: rest(length),
   });
-const CODE_HEAD_BYTES = 4 + SET_BYTES + PLACE_BYTES;
+const CODE_HEAD_BYTES = 4 + SET_BYTES + PIN_TAG_BYTES;
 
 /**
  * Parses the code of a card as somebody typed it. Case and spaces do not matter, and the leading `hfs1` may
@@ -129,9 +130,12 @@ export function readCode(typed: string, expected: PinId): Omit<Share, 'custodian
     decoded(codeIn(typed)) ??
     fail('malformed', 'the code on the card is mistyped: compare it with the paper');
   if (bytes.length <= CODE_HEAD_BYTES) fail('malformed', 'the code on the card is too short');
-  const { format, set, place, value, ...numbers } = decode(codeFields(bytes.length - CODE_HEAD_BYTES), bytes);
+  const { format, set, pinTag, value, ...numbers } = decode(
+    codeFields(bytes.length - CODE_HEAD_BYTES),
+    bytes,
+  );
   if (format !== FORMAT) fail('malformed', 'the card is of a later version', { format });
-  if (!equalBytes(place, placeOf(expected)))
+  if (!equalBytes(pinTag, pinTagOf(expected)))
     fail('malformed', 'this code belongs to another ceremony, token or PIN', {
       token: expected.token,
       pin: expected.pin,

@@ -5,7 +5,7 @@ import type { Id } from '#protocol/base';
 import type { CopyBinding, Counters } from '#protocol/formats';
 import type { Unlisted } from '../counters/census.ts';
 import type { CounterState } from '../counters/counter-store.ts';
-import type { CountersFolder } from '../counters/open.ts';
+import type { CountersFolder } from '../counters/open-counters.ts';
 import type { Findings } from './probe.ts';
 import type { KeySpec } from './roles.ts';
 import type { OpenCall, ShareCall, ShareSuite } from './share.ts';

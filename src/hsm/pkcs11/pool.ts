@@ -11,7 +11,7 @@
 import { fromErrorData } from '#platform/system';
 import { alarm, equalBytes, fail, HoldfastError, type Secret } from '#protocol/base';
 import { COMMITS_MAX, type CounterState } from '../counters/counter-store.ts';
-import type { CountersFolder } from '../counters/open.ts';
+import type { CountersFolder } from '../counters/open-counters.ts';
 import type { Call, Connected, ConnectRequest, Value } from './messages.ts';
 import { profiles } from './profiles.ts';
 import { type Outcome, Queue, type QueueLimits } from './queue.ts';

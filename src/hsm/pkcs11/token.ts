@@ -11,7 +11,7 @@ import type { Copy, CopyBinding, Counters, SealedShare } from '#protocol/formats
 import { CounterCache } from '../counters/cache.ts';
 import type { Unlisted } from '../counters/census.ts';
 import type { CounterState } from '../counters/counter-store.ts';
-import type { CountersFolder } from '../counters/open.ts';
+import type { CountersFolder } from '../counters/open-counters.ts';
 import type { Claims } from './claims.ts';
 import { Pool } from './pool.ts';
 import type { FailingCall } from './retry.ts';

@@ -8,7 +8,7 @@ import { parentPort } from 'node:worker_threads';
 import { type ErrorData, serve, toErrorData } from '#platform/system';
 import { assert, fail, HoldfastError, Secret } from '#protocol/base';
 import type { CounterStore } from '../counters/counter-store.ts';
-import { openCounters } from '../counters/open.ts';
+import { openCounters } from '../counters/open-counters.ts';
 import { Pkcs11Storage } from '../counters/token-objects.ts';
 import { asDiskRefusal } from '../counters/tree/disk.ts';
 import { describeAnswer } from './candidates.ts';

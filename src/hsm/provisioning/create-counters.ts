@@ -10,7 +10,7 @@ import { requireReadable } from '../counters/owner.ts';
 import { OBJECTS_MAX } from '../counters/pages/page-store.ts';
 import { isBlank } from '../counters/pages/proof.ts';
 import type { Found, TokenStorage } from '../counters/token-objects.ts';
-import { EMPTY_ROOT } from '../counters/tree/open.ts';
+import { EMPTY_ROOT } from '../counters/tree/open-tree.ts';
 import type { Handle } from '../pkcs11/pkcs11.ts';
 
 export const PAGES_MAX = 96;

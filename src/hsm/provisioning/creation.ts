@@ -9,7 +9,7 @@ import { KEY_OBJECTS, objectsOfCounters } from '../counters/object-format.ts';
 import { MERKLE_ROOT_BYTES, PAGE_BYTES_MIN } from '../counters/objects.ts';
 import { prove } from '../counters/pages/proof.ts';
 import { Pkcs11Storage, verifiedIn } from '../counters/token-objects.ts';
-import { newestMerkleRoot } from '../counters/tree/open.ts';
+import { newestMerkleRoot } from '../counters/tree/open-tree.ts';
 import { probeCopies } from '../pkcs11/copy.ts';
 import { findToken } from '../pkcs11/find.ts';
 import { findKey, type KeyFacts, readBack } from '../pkcs11/keys.ts';

@@ -5,9 +5,9 @@
  */
 import * as graphene from 'graphene-pk11';
 import { HoldfastError } from '#protocol/base';
-import { inspectPages } from '../counters/pages/open.ts';
+import { inspectPages } from '../counters/pages/open-pages.ts';
 import { Pkcs11Storage } from '../counters/token-objects.ts';
-import { inspectMerkleRoot } from '../counters/tree/open.ts';
+import { inspectMerkleRoot } from '../counters/tree/open-tree.ts';
 import { constantName } from '../pkcs11/constants.ts';
 import { asRefusal } from '../pkcs11/failure.ts';
 import { findToken, type OpenConfig } from '../pkcs11/find.ts';

@@ -101,10 +101,10 @@ export class MemberService implements MemberPort {
     );
   }
 
-  async cancel(place: SlotAddress, cancelled: Cancelled): Promise<true | Refusal> {
-    const slots = [slotId(place), slotId(cancelled.by)];
+  async cancel(address: SlotAddress, cancelled: Cancelled): Promise<true | Refusal> {
+    const slots = [slotId(address), slotId(cancelled.by)];
     const outcome = await this.#driver.run(slots, (member) =>
-      this.#machines.cancel(member, place, cancelled),
+      this.#machines.cancel(member, address, cancelled),
     );
     return outcome === false ? refuse('not-found', 'there is nothing to object to') : outcome;
   }

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
 import { inheritedPin, obtainPin } from '#hsm/config';
 import { HoldfastError, type Secret } from '#protocol/base';
-import type { Setup } from './open.ts';
+import type { Setup } from './assemble.ts';
 import { checkCode, checkCoreFiles, checkToken, namedFleet } from './preflight.ts';
 import type { CoreWait } from './socket/protocol.ts';
 

@@ -115,10 +115,10 @@ export class Coordinator implements CoordinatorPort {
 
   async activate(
     standing: ProvenRegistration,
-    place: SlotAddress,
+    address: SlotAddress,
     copies?: readonly Signed[],
   ): Promise<Replies> {
-    mustBeOf(place, parseRegistration(standing.registration, this.#parts.fleet).slot);
+    mustBeOf(address, parseRegistration(standing.registration, this.#parts.fleet).slot);
     return this.#gather(
       { op: 'activate', standing, ...(copies && { copies }) },
       undefined,
@@ -139,22 +139,22 @@ export class Coordinator implements CoordinatorPort {
     return runConversation(this.#members, machine, this.#stop);
   }
 
-  async confirm(confirmed: Confirmed, place: SlotAddress): Promise<Replies> {
+  async confirm(confirmed: Confirmed, address: SlotAddress): Promise<Replies> {
     const { slot } = decodeMessage('unlock/confirm', confirmed.confirm.bytes);
-    mustBeOf(place, slot);
+    mustBeOf(address, slot);
     const { fleet, verify } = this.#parts;
     const machine = coordinateConfirm(fleet, verify, confirmed, this.#timeouts(this.#limits.recordLingerMs));
     return runConversation(this.#members, machine, this.#stop);
   }
 
-  async cancel(place: SlotAddress, cancelled: Cancelled): Promise<CancelOutcome> {
+  async cancel(address: SlotAddress, cancelled: Cancelled): Promise<CancelOutcome> {
     // Members do not sign that they have stored an objection. A client that wants to be sure reads the events
     // (client/cancel.ts).
     const { done, refused } = await this.#everyone(
-      (member) => member.cancel(place, cancelled),
+      (member) => member.cancel(address, cancelled),
       () => true,
     );
-    return { stands: done.map(({ node }) => node), refused };
+    return { storedBy: done.map(({ node }) => node), refused };
   }
 
   async events(request: SignedRequest): Promise<EventsOutcome> {
@@ -164,7 +164,7 @@ export class Coordinator implements CoordinatorPort {
       (member) => member.events(request),
       (reply, from) => !(this.#limits.originals && reply.signed.chain) && isAnswer(reply, from),
     );
-    return { told: done.map(({ node, outcome }) => ({ node, ...outcome })), refused };
+    return { reports: done.map(({ node, outcome }) => ({ node, ...outcome })), refused };
   }
 
   wait(request: SignedRequest): Promise<Replies> {
@@ -278,6 +278,6 @@ export class Coordinator implements CoordinatorPort {
  * all nodes again and again.)
  * @throws `pass-refused`
  */
-function mustBeOf(place: SlotAddress, slot: Id): void {
-  if (slotId(place) !== slot) fail('pass-refused', 'the pass is for another account or way in');
+function mustBeOf(address: SlotAddress, slot: Id): void {
+  if (slotId(address) !== slot) fail('pass-refused', 'the pass is for another account or way in');
 }

@@ -26,7 +26,7 @@ export interface ServerParts {
   readonly machines?: { coordinateAttempt: typeof coordinateAttempt; coordinateLock: typeof coordinateLock };
 }
 
-/** How long to wait for the other members once one has told what it knows of a slot, in milliseconds. */
+/** How long to wait for the other members once one has reported what it knows of a slot, in milliseconds. */
 const OTHERS_LINGER_MS = 200;
 
 export class FleetMembers implements MemberAccess {

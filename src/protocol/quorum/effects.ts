@@ -51,7 +51,7 @@ interface Effects {
   /** Returns how many accounts of this tenant the store has ever had a passcode of. */
   accounts: { tenant: string; result: number };
   /**
-   * Counts a request against the device's rate limit, for ways in with plenty of guesses. Returns how many
+   * Counts a request against the device's rate limit, for recovery codes and passkeys, which never lock. Returns how many
    * milliseconds the device must wait, or 0.
    */
   rateLimit: { slot: Id; device: Id; result: number };

@@ -69,7 +69,7 @@ export interface InventoryPage {
 export interface MemberPort {
   ask(request: StatementRequest): Promise<Reply>;
   /** Returns true when this member has stored the objection. */
-  cancel(place: SlotAddress, cancelled: Cancelled): Promise<true | Refusal>;
+  cancel(address: SlotAddress, cancelled: Cancelled): Promise<true | Refusal>;
   events(request: SignedRequest): Promise<EventsReply>;
   /** Learns a proof. @throws the reason if a part does not verify; that part then changes nothing */
   teach(proof: Proof): Promise<void>;
@@ -109,12 +109,12 @@ export interface StatusOutcome extends Replies {
 
 export interface CancelOutcome {
   /** The members that have stored the objection. */
-  readonly stands: readonly Id[];
+  readonly storedBy: readonly Id[];
   readonly refused: Replies['refused'];
 }
 
 export interface EventsOutcome {
-  readonly told: readonly ({ readonly node: Id } & EventsReply)[];
+  readonly reports: readonly ({ readonly node: Id } & EventsReply)[];
   readonly refused: Replies['refused'];
 }
 
@@ -134,8 +134,8 @@ export interface CoordinatorPort {
   activate(proven: ProvenRegistration, place: SlotAddress, copies?: readonly Signed[]): Promise<Replies>;
   attempt(request: RequestBody<'attempt-vote'>): Promise<AttemptOutcome>;
   /** As `activate`. */
-  confirm(confirmed: Confirmed, place: SlotAddress): Promise<Replies>;
-  cancel(place: SlotAddress, cancelled: Cancelled): Promise<CancelOutcome>;
+  confirm(confirmed: Confirmed, address: SlotAddress): Promise<Replies>;
+  cancel(address: SlotAddress, cancelled: Cancelled): Promise<CancelOutcome>;
   events(request: SignedRequest): Promise<EventsOutcome>;
   wait(request: SignedRequest): Promise<Replies>;
   owners(request: SignedRequest): Promise<Replies>;

@@ -91,7 +91,7 @@ export function readRecoveryCode(typed: string): Secret<Uint8Array> {
   if (strange >= 0) {
     return fail('malformed', 'a recovery code has only digits and letters, and never a U', {
       group: groupOf(strange),
-      place: placeIn(strange),
+      place: positionInGroup(strange),
     });
   }
   if (symbols.length !== SYMBOLS)
@@ -140,4 +140,4 @@ function singleError([s0 = 0, s1 = 0, s2 = 0]: readonly number[]): number | unde
 const toText = (symbols: readonly number[]): string => symbols.map((symbol) => ALPHABET[symbol]).join('');
 const inGroups = (text: string): string => (text.match(new RegExp(`.{${GROUP}}`, 'g')) ?? []).join('-');
 const groupOf = (position: number): number => Math.floor(position / GROUP) + 1;
-const placeIn = (position: number): number => (position % GROUP) + 1;
+const positionInGroup = (position: number): number => (position % GROUP) + 1;

@@ -66,25 +66,25 @@ export function checkValidity({ validFrom, validUntil }: FleetEntry, nowMs: numb
  * sealing key that was declared destroyed comes back in another fleet, and old shares open there.)
  */
 export function checkKeys(entry: FleetEntry, admitted: readonly FleetEntry[]): RuleResult {
-  const places = new Map<Id, string>();
+  const uses = new Map<Id, string>();
   for (const { fleets } of [...admitted, entry]) {
-    for (const [key, place] of fleets.flatMap(keyPlaces)) {
-      const before = places.get(key);
-      if (before !== undefined && before !== place)
-        return violation('the same key is listed twice', { one: before, other: place });
-      places.set(key, place);
+    for (const [key, use] of fleets.flatMap(keyUses)) {
+      const before = uses.get(key);
+      if (before !== undefined && before !== use)
+        return violation('the same key is listed twice', { one: before, other: use });
+      uses.set(key, use);
     }
   }
   return undefined;
 }
 
-function keyPlaces(fleet: EntryFleet): [Id, string][] {
+function keyUses(fleet: EntryFleet): [Id, string][] {
   return fleet.nodes.flatMap((node) =>
     tokensOf(fleet, node).flatMap(({ identityKey, sealingKey }, i): [Id, string][] => {
-      const place = `${i === 0 ? '' : `token ${i} of `}node ${node.id}, fleet ${fleet.fleet.id}`;
+      const owner = `${i === 0 ? '' : `token ${i} of `}node ${node.id}, fleet ${fleet.fleet.id}`;
       return [
-        [hash(identityKey), `identity key of ${place}`],
-        [hash(sealingKey), `sealing key of ${place}`],
+        [hash(identityKey), `identity key of ${owner}`],
+        [hash(sealingKey), `sealing key of ${owner}`],
       ];
     }),
   );

@@ -21,7 +21,7 @@ import { startOperatorListener } from './http/operator-listener.ts';
 import { startWitnessListener } from './http/public-listener.ts';
 import { openTlsKey } from './keys/tls.ts';
 import { openWitnessToken, type WitnessKeys } from './keys/token.ts';
-import { openLog } from './log/open.ts';
+import { openLog } from './log/open-log.ts';
 import { requireSetUp } from './setup.ts';
 
 export interface RunningWitness {

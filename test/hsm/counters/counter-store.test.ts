@@ -1,8 +1,8 @@
 /** What a counter store does when all is well: numbers, batches, space, digests and owners. */
 
 import { describe, expect, it } from 'vitest';
+import { openPages } from '../../../src/hsm/counters/pages/open-pages.ts';
 import { createPageStore, PAGES_MAX } from '../../../src/hsm/provisioning/create-counters.ts';
-import { openPages } from '../../../src/hsm/counters/pages/open.ts';
 import { NEW_COUNTERS } from '../../../src/protocol/quorum/counters.ts';
 import { failure, refused } from '../../refusal.ts';
 import { Cut, MemoryStorage } from './memory.ts';

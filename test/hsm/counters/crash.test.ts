@@ -5,8 +5,8 @@
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { openPages } from '../../../src/hsm/counters/pages/open-pages.ts';
 import { createNodeKeys } from '../../../src/hsm/provisioning/creation.ts';
-import { openPages } from '../../../src/hsm/counters/pages/open.ts';
 import { HoldfastError } from '../../../src/protocol/base/errors.ts';
 import { NEW_COUNTERS } from '../../../src/protocol/quorum/counters.ts';
 import { makeSoftHsm } from '../pkcs11/softhsm.ts';

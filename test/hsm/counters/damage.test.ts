@@ -5,9 +5,9 @@
 
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { createPageStore } from '../../../src/hsm/provisioning/create-counters.ts';
 import type { Kind } from '../../../src/hsm/counters/objects.ts';
-import { inspectPages, openPages } from '../../../src/hsm/counters/pages/open.ts';
+import { inspectPages, openPages } from '../../../src/hsm/counters/pages/open-pages.ts';
+import { createPageStore } from '../../../src/hsm/provisioning/create-counters.ts';
 import { failure } from '../../refusal.ts';
 import type { MemoryStorage } from './memory.ts';
 import { heldBy, newBank, options, PAGES, slot, voted } from './small.ts';

@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { CounterStore } from '../../../src/hsm/counters/counter-store.ts';
 import { decrease } from '../../../src/hsm/counters/entry.ts';
-import { openPages } from '../../../src/hsm/counters/pages/open.ts';
+import { openPages } from '../../../src/hsm/counters/pages/open-pages.ts';
 import { NEW_COUNTERS } from '../../../src/protocol/quorum/counters.ts';
 import { Cut, MemoryStorage } from './memory.ts';
 import { sites } from './sites.ts';

@@ -8,7 +8,7 @@ import type { CounterState } from '../../../src/hsm/counters/counter-store.ts';
 import { encodeCounters } from '../../../src/hsm/counters/entry.ts';
 import type { Fields } from '../../../src/hsm/counters/objects.ts';
 import { commitsOf } from '../../../src/hsm/counters/pages/journal.ts';
-import { inspectPages, openPages } from '../../../src/hsm/counters/pages/open.ts';
+import { inspectPages, openPages } from '../../../src/hsm/counters/pages/open-pages.ts';
 import { slotKey } from '../../../src/hsm/counters/token-objects.ts';
 import { concatBytes } from '../../../src/protocol/base/bytes.ts';
 import type { Counters } from '../../../src/protocol/quorum/counters.ts';

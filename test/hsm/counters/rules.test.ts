@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { decrease, ENTRY_BYTES } from '../../../src/hsm/counters/entry.ts';
 import { decodeObject, encodeObject } from '../../../src/hsm/counters/objects.ts';
-import { openPages } from '../../../src/hsm/counters/pages/open.ts';
+import { openPages } from '../../../src/hsm/counters/pages/open-pages.ts';
 import { NEW_COUNTERS } from '../../../src/protocol/quorum/counters.ts';
 import { MemoryStorage } from './memory.ts';
 import { newBank, slot, voted } from './small.ts';

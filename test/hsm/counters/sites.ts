@@ -1,7 +1,7 @@
 /** The places where a store can keep its counters, for the tests that all of them must pass. */
 import type { CounterStore } from '../../../src/hsm/counters/counter-store.ts';
 import type { Claim } from '../../../src/hsm/counters/owner.ts';
-import { openPages } from '../../../src/hsm/counters/pages/open.ts';
+import { openPages } from '../../../src/hsm/counters/pages/open-pages.ts';
 import type { MemoryStorage } from './memory.ts';
 import { newBank, options } from './small.ts';
 import { TreeSite } from './tree/site.ts';

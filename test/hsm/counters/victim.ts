@@ -4,10 +4,10 @@
  * before its n-th writing call. The last argument names the folder of counters that are outside of the token.
  */
 import { writeSync } from 'node:fs';
-import { openPages } from '../../../src/hsm/counters/pages/open.ts';
+import { openPages } from '../../../src/hsm/counters/pages/open-pages.ts';
 import { Pkcs11Storage } from '../../../src/hsm/counters/token-objects.ts';
 import { openDisk } from '../../../src/hsm/counters/tree/disk.ts';
-import { openTree } from '../../../src/hsm/counters/tree/open.ts';
+import { openTree } from '../../../src/hsm/counters/tree/open-tree.ts';
 import { findToken } from '../../../src/hsm/pkcs11/find.ts';
 import { Module } from '../../../src/hsm/pkcs11/pkcs11.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';

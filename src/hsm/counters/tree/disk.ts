@@ -1,6 +1,6 @@
 /**
  * The part of a counter tree that is outside of the token: an SQLite file with the tree's nodes, and a
- * journal of the latest writes. Nothing here is secret, and nothing is trusted before open.ts has compared it
+ * journal of the latest writes. Nothing here is secret, and nothing is trusted before open-tree.ts has compared it
  * with the token. Once a write has returned, it survives a power cut.
  *
  * One process at a time has the file open. So an old process can never write into the tree of a new one.

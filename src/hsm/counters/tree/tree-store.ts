@@ -35,7 +35,7 @@ const GARBAGE_MAX = 16;
 
 export type MerkleRoot = Fields<'tree'>;
 
-/** What open.ts has found and proven. */
+/** What open-tree.ts has found and proven. */
 export interface Found {
   readonly storeId: Uint8Array;
   readonly owner: Stored;
@@ -63,7 +63,7 @@ export class TreeBackend implements Backend {
   #rows = 0;
   #newest: Handle | undefined;
   #before: Handle | undefined;
-  /** Summits that are no longer needed. */
+  /** Objects of Merkle roots that are no longer needed. */
   #garbage: Handle[] = [];
 
   constructor(storage: TokenStorage, disk: Disk, found: Found) {

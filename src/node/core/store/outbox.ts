@@ -11,7 +11,7 @@ import type { Sealer } from './sealer.ts';
 import type { NoticeRow, Rows, Write } from './tables.ts';
 
 /** About 30 MB for each tenant during a long outage of its service. */
-const PLACES = 100_000;
+const CAPACITY = 100_000;
 
 export interface Notice {
   readonly tenant: string;
@@ -28,8 +28,8 @@ export interface NumberedNotice {
 interface Ring {
   /** The sealed name of the tenant. */
   readonly queue: Uint8Array;
-  /** The prefix of the `place` for which its notices are sealed (sealer.ts). */
-  readonly place: string;
+  /** The prefix of the context for which its notices are sealed (sealer.ts). */
+  readonly context: string;
   /** The number of the latest notice. */
   latest: number;
   /** The latest notice that was written. */
@@ -42,13 +42,13 @@ interface Ring {
 export class Outbox {
   readonly #tables: Rows;
   readonly #sealer: Sealer;
-  readonly #places: number;
+  readonly #capacity: number;
   readonly #rings = new Map<string, Ring>();
 
-  constructor(tables: Rows, sealer: Sealer, places = PLACES) {
+  constructor(tables: Rows, sealer: Sealer, capacity = CAPACITY) {
     this.#tables = tables;
     this.#sealer = sealer;
-    this.#places = places;
+    this.#capacity = capacity;
   }
 
   /** Loads the state of each tenant's ring from the tables. */
@@ -70,7 +70,7 @@ export class Outbox {
     const ring = this.#ring(tenant);
     ring.latest += 1;
     const number = ring.latest;
-    if (number - this.#places > ring.gone) {
+    if (number - this.#capacity > ring.gone) {
       ring.gone += 1;
       ring.lost += 1;
     }
@@ -121,14 +121,14 @@ export class Outbox {
   #ring(tenant: string): Ring {
     const known = this.#rings.get(tenant);
     if (known !== undefined) return known;
-    const [queue, place] = [this.#sealer.seal('queue', utf8(tenant)), `notice ${hash(utf8(tenant))}`];
-    const ring = { queue, place, latest: 0, written: 0, gone: 0, lost: 0 };
+    const [queue, context] = [this.#sealer.seal('queue', utf8(tenant)), `notice ${hash(utf8(tenant))}`];
+    const ring = { queue, context, latest: 0, written: 0, gone: 0, lost: 0 };
     this.#rings.set(tenant, ring);
     return ring;
   }
 
   #row({ queue }: Ring, number: number, notice: Uint8Array | null): Write {
-    return { kind: 'notice', queue, place: number % this.#places, number, notice };
+    return { kind: 'notice', queue, place: number % this.#capacity, number, notice };
   }
 
   #open(ring: Ring, { number, notice }: NoticeRow): NumberedNotice | undefined {
@@ -137,9 +137,9 @@ export class Outbox {
   }
 
   /** @returns undefined if this token did not seal it */
-  #opened(place: string, sealed: Uint8Array): string | undefined {
+  #opened(context: string, sealed: Uint8Array): string | undefined {
     try {
-      return fromUtf8(this.#sealer.open(place, sealed));
+      return fromUtf8(this.#sealer.open(context, sealed));
     } catch (error) {
       if (error instanceof HoldfastError) return undefined;
       throw error;
@@ -151,4 +151,4 @@ export class Outbox {
  * Binds a notice to its tenant and number. (Attack: somebody who can write to the disk redirects one tenant's
  * notices to another tenant's service.)
  */
-const sealedAt = ({ place }: Ring, number: number): string => `${place} ${number}`;
+const sealedAt = ({ context }: Ring, number: number): string => `${context} ${number}`;

@@ -26,7 +26,7 @@ import { type Change, type ChangePage, decodeEvidence, type SlotRecord } from '#
 import { MemoryIndex } from './memory-index.ts';
 import { type Notice, Outbox } from './outbox.ts';
 import { packStatement, unpackStatement } from './packed-statement.ts';
-import { placeIn, proofOf } from './row.ts';
+import { addressIn, proofOf } from './row.ts';
 import { RecordSealer } from './sealed-record.ts';
 import { Sealer, type Tag } from './sealer.ts';
 import type { OnUnreadable, RecordPage, Seen, Store } from './store.ts';
@@ -277,8 +277,9 @@ class Records implements StoreWithOutbox {
       const rows = await this.#tables.slots(names);
       for (const [i, name] of names.entries()) {
         const [slot, own] = [this.#slotOf(name), rows[i]?.own];
-        const place = slot && own && this.#readable(slot, () => placeIn(this.#open('own', slot, own)));
-        if (place?.way.kind === 'passcode') accounts.set(place.tenant, (accounts.get(place.tenant) ?? 0) + 1);
+        const address = slot && own && this.#readable(slot, () => addressIn(this.#open('own', slot, own)));
+        if (address?.way.kind === 'passcode')
+          accounts.set(address.tenant, (accounts.get(address.tenant) ?? 0) + 1);
       }
     }
     this.#accounts = accounts;

@@ -131,11 +131,11 @@ export function decodeRow(row: Row): SlotRecord {
   return { ...decodeProof(row.proof), ...read(own as unknown as v.Schema<Own>, row.own) };
 }
 
-const placed = v.object({ place });
+const addressed = v.object({ place });
 
-/** Returns only the place of the slot, and is much faster than `decodeRow`. @throws `malformed` */
-export function placeIn(text: string): SlotAddress {
-  return read(placed, text).place;
+/** Returns only the address of the slot, and is much faster than `decodeRow`. @throws `malformed` */
+export function addressIn(text: string): SlotAddress {
+  return read(addressed, text).place;
 }
 
 /** @throws `malformed` */

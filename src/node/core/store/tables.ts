@@ -42,6 +42,7 @@ export type Write =
 interface NoticePosition {
   /** The sealed name of the tenant. */
   readonly queue: Blob;
+  /** The index in the ring buffer. The column has this name. */
   readonly place: number;
   readonly number: number;
 }

@@ -80,11 +80,11 @@ async function lock(
   parts: MemberParts,
   driver: Driver,
   server: Locking,
-  place: SlotAddress,
+  address: SlotAddress,
 ): Promise<boolean> {
   const { logEvent, machines = MACHINES } = parts;
-  const slot = slotId(place);
-  const certificate = await server.seekLock(place);
+  const slot = slotId(address);
+  const certificate = await server.seekLock(address);
   // The server could bring the lock of another slot, which the driver would not hold.
   const fits = certificate?.every(({ bytes }) => decodeMessage('node/lock-statement', bytes).slot === slot);
   if (

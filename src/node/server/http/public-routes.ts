@@ -69,14 +69,14 @@ function operations({ fleet, spares }: ServicePort, clients: CoordinatorPort): O
       enveloped(await clients.attempt({ caller, request, element, shown })),
     confirm: async ({ confirmed }, { place }) => enveloped(await clients.confirm(confirmed, place)),
     cancel: async ({ cancelled }, { place }) => {
-      const { stands, refused } = await clients.cancel(place, cancelled);
-      return { ...enveloped({ said: [], refused }), stands: [...stands] };
+      const { storedBy, refused } = await clients.cancel(place, cancelled);
+      return { ...enveloped({ said: [], refused }), stands: [...storedBy] };
     },
     events: async ({ request }, caller) => {
-      const { told, refused } = await clients.events({ caller, request });
+      const { reports, refused } = await clients.events({ caller, request });
       return {
-        ...enveloped({ said: told, refused }),
-        events: told.map(({ node, events }) => ({ node, events })),
+        ...enveloped({ said: reports, refused }),
+        events: reports.map(({ node, events }) => ({ node, events })),
       };
     },
     wait: async ({ request }, caller) => enveloped(await clients.wait({ caller, request })),

@@ -8,7 +8,7 @@ import {
   FORMAT,
   type PinId,
   PREFIX,
-  placeOf,
+  pinTagOf,
   SET_BYTES,
   type Share,
 } from '#hsm/config';
@@ -70,7 +70,7 @@ export function codeOf(share: Share): string {
     count,
     index,
     set,
-    place: placeOf(share),
+    pinTag: pinTagOf(share),
     value,
   });
   const code = bech32m.encode(PREFIX.slice(0, -1), bech32m.toWords(bytes), false);

@@ -32,7 +32,7 @@ export interface Objector {
 
 /** Result of an objection. */
 export type Objected =
-  /** The registration is cancelled. `stands`: the nodes that signed so, at least a quorum. */
+  /** The registration is cancelled. `stands`: the nodes that have stored the objection, at least a quorum. */
   | { readonly kind: 'cancelled'; readonly stands: readonly Id[] }
   /** Too late: this registration, or one of a later generation, is in force. */
   | { readonly kind: 'late'; readonly registration: Registration }

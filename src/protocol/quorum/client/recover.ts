@@ -144,8 +144,8 @@ export function* recover(
     }
     // The number is used up (by a split vote or another device), so take the next one. While nodes are down,
     // fewer refusals must suffice, or a split vote could never be overcome. But then one lying node could
-    // spend all guesses, so do this only twice in one recovery. If numbers are plenty, nobody can spend them
-    // all.
+    // spend all guesses, so do this only twice in one recovery. A recovery code or passkey has too many
+    // attempt numbers for that (`isGuessable`).
     if (refusals.length < blocking && isGuessable(guesses)) {
       if (forced === FORCED_MAX) return { kind: 'unfinished', ...explainRefusals(client, allRefusals) };
       forced += 1;

@@ -18,10 +18,10 @@ import { type CoordinatorMachine, gather, perform, type Timeouts } from './gathe
 export function* coordinateLock(
   fleet: Fleet,
   verify: Verify,
-  place: SlotAddress,
+  address: SlotAddress,
   timeouts: Timeouts,
 ): CoordinatorMachine<readonly Signed[] | undefined> {
-  const slot = slotId(place);
+  const slot = slotId(address);
   const peersSynced = yield* perform('pullProofs', {
     slot,
     untilMs: timeouts.startMs + timeouts.limitMs / 2,
@@ -30,7 +30,7 @@ export function* coordinateLock(
   const members = fleet.nodes.map((node) => node.id);
   const read = (signed: Signed, from: Id) => readStatement(from, signed, slot, fleet, verify);
   const counts = (signed: Signed, from: Id) => read(signed, from) !== undefined;
-  const { said: replies } = yield* gather(members, { op: 'lock', place }, timeouts, {
+  const { said: replies } = yield* gather(members, { op: 'lock', place: address }, timeouts, {
     enough: fleet.quorum,
     counts,
     slot,

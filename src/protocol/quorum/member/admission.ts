@@ -90,7 +90,7 @@ export function checkAdmission(
  * Returns the owner keys of the account in another fleet. A registration in force is known to a quorum there,
  * so of n-q+1 members that answer, at least one is honest and knows it.
  *
- * @returns undefined unless that many members recently said the same
+ * @returns undefined unless that many members recently reported the same
  * @throws the errors of `verifyNodeStatement`
  */
 function ownersIn(

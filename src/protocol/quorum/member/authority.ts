@@ -52,13 +52,13 @@ export function accountSlots(place: SlotAddress): readonly SlotAddress[] {
  */
 export function* loadAccount(
   member: Member,
-  place: SlotAddress,
+  anySlot: SlotAddress,
   peersSynced: number,
 ): Machine<Account | Refusal> {
   const registrations: Registration[] = [];
   const open: Account['open'][number][] = [];
   let isLost = false;
-  for (const address of accountSlots(place)) {
+  for (const address of accountSlots(anySlot)) {
     const state = yield* perform('load', { slot: slotId(address) });
     const { voted, active } = state.counters;
     const registration = activeRegistration(member, state);
@@ -71,7 +71,7 @@ export function* loadAccount(
     const { votedOwner, heirs } = state.record ?? {};
     if (voted > active) open.push({ way: address.way, owner: votedOwner, ...(heirs && { heirs }) });
   }
-  const own = slotId(place);
+  const own = slotId(anySlot);
   return {
     current: registrations.find(({ slot }) => slot === own),
     others: registrations.filter(({ slot }) => slot !== own),

@@ -25,17 +25,17 @@ const CANCELS_MAX = 32;
  */
 export function* cancel(
   member: Member,
-  place: SlotAddress,
+  address: SlotAddress,
   { by, cancel: signed }: Cancelled,
 ): Machine<boolean | Refusal> {
-  if (by.account !== place.account || by.tenant !== place.tenant)
+  if (by.account !== address.account || by.tenant !== address.tenant)
     fail('not-allowed', 'that way in belongs to another account');
   const authority = yield* perform('load', { slot: slotId(by) });
   const registration = activeRegistration(member, authority);
   if (isRefusal(registration)) return registration;
   if (registration.core.tombstone) return refuse('not-allowed', 'that way in was deleted');
   const { slot, digest, generation, bySlot } = verifyByOwner('unlock/cancel', signed, registration, member);
-  if (slot !== slotId(place) || bySlot !== slotId(by))
+  if (slot !== slotId(address) || bySlot !== slotId(by))
     fail('malformed', 'the cancellation names other slots');
   const { record, counters } = yield* perform('load', { slot });
   if (generation <= counters.active)
@@ -55,7 +55,7 @@ export function* cancel(
   const announcements = record?.announcements?.filter((waiting) => waiting.digest !== digest);
   yield* perform('save', {
     slot,
-    record: { place, ...record, cancels, ...(announcements && { announcements }) },
+    record: { place: address, ...record, cancels, ...(announcements && { announcements }) },
     event: { kind: 'cancelled', generation, digest, attempt: 0 },
   });
   return true;

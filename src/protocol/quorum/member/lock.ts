@@ -29,8 +29,8 @@ import { signStatement, storedStatement } from './sign.ts';
  * @param peersSynced number of other members whose proofs of this slot were just learned: a statement that
  *   comes too early could deny a success that q members have acknowledged (coordinator/lock.ts)
  */
-export function* voteForLock(member: Member, place: SlotAddress, peersSynced: number): Machine<Reply> {
-  const slot = slotId(place);
+export function* voteForLock(member: Member, address: SlotAddress, peersSynced: number): Machine<Reply> {
+  const slot = slotId(address);
   const state = yield* perform('load', { slot });
   const registration = activeRegistration(member, state);
   if (isRefusal(registration)) return registration;
@@ -64,7 +64,7 @@ export function* voteForLock(member: Member, place: SlotAddress, peersSynced: nu
   const lockStatement = yield* signStatement(member, 'node/lock-statement', { ...lock, sequence });
   yield* perform('save', {
     slot,
-    record: { place, ...record, lockStatement },
+    record: { place: address, ...record, lockStatement },
     event: { kind: 'locked', generation, digest, attempt: tried },
   });
   return lockStatement;
@@ -131,8 +131,8 @@ function isOutdated(
  * Erases this member's copies of all sealed shares, once the grace time after the lock's certificate is over.
  * @returns whether it erased them now
  */
-export function* erase(member: Member, place: SlotAddress): Machine<boolean> {
-  const slot = slotId(place);
+export function* erase(member: Member, address: SlotAddress): Machine<boolean> {
+  const slot = slotId(address);
   const state = yield* perform('load', { slot });
   const active = activeRegistration(member, state);
   const { record } = state;

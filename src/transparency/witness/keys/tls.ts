@@ -78,9 +78,9 @@ export interface OpenTlsKey {
 
 /** Opens the TLS key. @throws as `openSigners` */
 export async function openTlsKey(config: Config, pinOptions: PinOptions): Promise<OpenTlsKey> {
-  const place = await tokenOf(config, pinOptions);
-  if (place === undefined) return { key: {}, token: undefined, close: async () => undefined };
-  const token = await openSigners(place, [TLS_KEY]);
+  const location = await tokenOf(config, pinOptions);
+  if (location === undefined) return { key: {}, token: undefined, close: async () => undefined };
+  const token = await openSigners(location, [TLS_KEY]);
   const { key, close } = tokenKey(token.publicKeys[0] as Uint8Array, (bytes) => token.sign(TLS_KEY, bytes));
   return {
     key: { key },

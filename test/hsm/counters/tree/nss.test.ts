@@ -7,13 +7,13 @@ import { cpSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { openCreation } from '../../../../src/hsm/provisioning/creation.ts';
 import type { CounterStore } from '../../../../src/hsm/counters/counter-store.ts';
-import { openCounters } from '../../../../src/hsm/counters/open.ts';
+import { openCounters } from '../../../../src/hsm/counters/open-counters.ts';
 import { Pkcs11Storage } from '../../../../src/hsm/counters/token-objects.ts';
 import { findToken } from '../../../../src/hsm/pkcs11/find.ts';
-import { NODE_KEYS } from '../../../../src/hsm/pkcs11/roles.ts';
 import { Module, P11 } from '../../../../src/hsm/pkcs11/pkcs11.ts';
+import { NODE_KEYS } from '../../../../src/hsm/pkcs11/roles.ts';
+import { openCreation } from '../../../../src/hsm/provisioning/creation.ts';
 import { Secret } from '../../../../src/protocol/base/secret.ts';
 import { slot, voted } from '../small.ts';
 

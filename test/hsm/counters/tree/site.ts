@@ -1,9 +1,9 @@
 /** A token in memory, and beside it a real SQLite database in memory, which outlives a power cut. */
 import { DatabaseSync } from 'node:sqlite';
 import type { CounterStore } from '../../../../src/hsm/counters/counter-store.ts';
-import type { OpenOptions } from '../../../../src/hsm/counters/pages/open.ts';
+import type { OpenOptions } from '../../../../src/hsm/counters/pages/open-pages.ts';
 import { Disk, type Row } from '../../../../src/hsm/counters/tree/disk.ts';
-import { openTree } from '../../../../src/hsm/counters/tree/open.ts';
+import { openTree } from '../../../../src/hsm/counters/tree/open-tree.ts';
 import { Cut, type MemoryStorage } from '../memory.ts';
 import { newBank } from '../small.ts';
 

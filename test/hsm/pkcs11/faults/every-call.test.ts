@@ -4,16 +4,16 @@
  */
 import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it } from 'vitest';
-import { createPageStore, createTree } from '../../../../src/hsm/provisioning/create-counters.ts';
 import type { CounterStore } from '../../../../src/hsm/counters/counter-store.ts';
 import type { Claim } from '../../../../src/hsm/counters/owner.ts';
-import { openPages } from '../../../../src/hsm/counters/pages/open.ts';
+import { openPages } from '../../../../src/hsm/counters/pages/open-pages.ts';
 import type { PageOptions } from '../../../../src/hsm/counters/pages/page-store.ts';
 import { Pkcs11Storage } from '../../../../src/hsm/counters/token-objects.ts';
 import { Disk } from '../../../../src/hsm/counters/tree/disk.ts';
-import { openTree } from '../../../../src/hsm/counters/tree/open.ts';
+import { openTree } from '../../../../src/hsm/counters/tree/open-tree.ts';
 import { readValues, writeValue } from '../../../../src/hsm/pkcs11/data-objects.ts';
 import { HsmError, P11 } from '../../../../src/hsm/pkcs11/pkcs11.ts';
+import { createPageStore, createTree } from '../../../../src/hsm/provisioning/create-counters.ts';
 import { HoldfastError } from '../../../../src/protocol/base/errors.ts';
 import { errorOf, failure } from '../../../refusal.ts';
 import { PAGE_BYTES, slot, voted } from '../../counters/small.ts';

@@ -8,6 +8,9 @@ import { gzipSync } from 'node:zlib';
 import { pino } from 'pino';
 import { Agent, request } from 'undici';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { Health, TokenHealth } from '../../../../src/node/server/http/ports.ts';
+import { publicApp, startPublicListener } from '../../../../src/node/server/http/public-listener.ts';
+import { createMetrics, startMetricsListener } from '../../../../src/node/server/metrics.ts';
 import { makeTlsCertificates } from '../../../../src/operator/ceremony/development/certificates.ts';
 import type { Listener } from '../../../../src/platform/http/listen.ts';
 import { type Id, NO_ID, toBase64url } from '../../../../src/protocol/base/bytes.ts';
@@ -23,9 +26,6 @@ import { openApi } from '../../../../src/protocol/codec/openapi.ts';
 import { CHECKED_BYTES } from '../../../../src/protocol/oprf/checked.ts';
 import type { CoordinatorPort } from '../../../../src/protocol/quorum/ports.ts';
 import { PASSCODE } from '../../../../src/protocol/registration/slot.ts';
-import type { Health, TokenHealth } from '../../../../src/node/server/http/ports.ts';
-import { publicApp, startPublicListener } from '../../../../src/node/server/http/public-listener.ts';
-import { createMetrics, startMetricsListener } from '../../../../src/node/server/metrics.ts';
 import { calm } from './calm.ts';
 import { newFleet, newPair, type TestNode, unpublished, vaultOf } from './fleet.ts';
 import { claims, newClientKey, newIssuer, passesWith } from './passes.ts';
@@ -74,7 +74,7 @@ const clients = {
     calls.push({ operation: 'confirm', asked });
     return Promise.reject(new HoldfastError('not-signed', 'the signature does not verify', { got: 1 }));
   },
-  cancel: (place: unknown) => record('cancel', { stands: [one.id], refused: reply.refused })(place),
+  cancel: (place: unknown) => record('cancel', { storedBy: [one.id], refused: reply.refused })(place),
   events: () => Promise.reject(new Error(`a bug that would print ${pass}`)),
 } as unknown as CoordinatorPort;
 

@@ -16,10 +16,10 @@ const CLOSING_MS = 3_000;
 
 /** Waits until the database can keep a store, without taking it. @throws `configuration` */
 export async function waitForDatabase(
-  place: DatabaseAddress,
+  address: DatabaseAddress,
   options: Pick<LeaseOptions, 'stop' | 'waits'>,
 ): Promise<void> {
-  const database = new Database(place);
+  const database = new Database(address);
   try {
     if ((await retry(options, () => inspect(database))).lacksReplica) options.waits(NO_REPLICA);
   } finally {
@@ -29,11 +29,11 @@ export async function waitForDatabase(
 
 /** @throws `configuration` if the database refuses; `store-unavailable` if another process uses the store */
 export async function postgresTables(
-  place: DatabaseAddress,
+  address: DatabaseAddress,
   options: Omit<LeaseOptions, 'silenceMs'>,
 ): Promise<Tables & Pick<Database, 'certificateEndsMs'>> {
-  const database = new Database(place);
-  const { silenceMs } = place;
+  const database = new Database(address);
+  const { silenceMs } = address;
   const owner = await claim(database, { ...options, silenceMs }).catch(async (error) => {
     await database.close();
     throw error;

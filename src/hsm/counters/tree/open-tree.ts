@@ -20,7 +20,7 @@ import { CounterStore } from '../counter-store.ts';
 import { TAG_BYTES } from '../entry.ts';
 import { ALL_VOUCHED, decodeObject, sequenceOf, type VerifiedObject } from '../objects.ts';
 import { needsStart, requireReadable, takeOwnership } from '../owner.ts';
-import { newStoreId, type OpenOptions, proveOrHeal } from '../pages/open.ts';
+import { newStoreId, type OpenOptions, proveOrHeal } from '../pages/open-pages.ts';
 import { type Proven, storeIdIn } from '../pages/proof.ts';
 import { type Found as Held, type TokenStorage, verifiedIn } from '../token-objects.ts';
 import type { Disk, Row } from './disk.ts';
@@ -53,10 +53,10 @@ interface OnDisk extends Chosen {
 export function newestMerkleRoot(
   found: readonly Held[],
 ): { handle: Handle; merkleRoot: MerkleRoot } | undefined {
-  const summits = found.flatMap(({ handle, verified }) =>
+  const merkleRoots = found.flatMap(({ handle, verified }) =>
     verified?.kind === 'tree' ? { handle, merkleRoot: verified.body } : [],
   );
-  return summits.sort((a, b) => Number(b.merkleRoot.sequence - a.merkleRoot.sequence))[0];
+  return merkleRoots.sort((a, b) => Number(b.merkleRoot.sequence - a.merkleRoot.sequence))[0];
 }
 
 /** @returns the token's Merkle root of the counters on disk; undefined if it has none */

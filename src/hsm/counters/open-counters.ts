@@ -1,11 +1,11 @@
 /** Opens the counters of a token, whether they are in its pages or on disk. */
 import type { CounterStore } from './counter-store.ts';
-import { type OpenOptions, openPages, refuseMissingFolder } from './pages/open.ts';
+import { type OpenOptions, openPages, refuseMissingFolder } from './pages/open-pages.ts';
 import type { Pkcs11Storage } from './token-objects.ts';
 import { hasCounters, openDisk } from './tree/disk.ts';
-import { inspectMerkleRoot, openTree } from './tree/open.ts';
+import { inspectMerkleRoot, openTree } from './tree/open-tree.ts';
 
-/** The place of counters that are outside of the token. */
+/** The folder of counters that are outside of the token. */
 export interface CountersFolder {
   readonly folder: string;
   /** Whether the node may go on in quarantine with what is left, if counters are damaged or lost. */
