@@ -1,21 +1,19 @@
 /**
- * Writes the list of the names that programs can use in a new release, from that release's own code. Add the
- * commit to test/compat/releases.ts too. A list is never written twice: today's code must meet it, and not
+ * Writes the list of the names that programs can use in a new release, from that release's own code. First add
+ * it to docs/reference/compatibility.md. A list is never written twice: today's code must meet it, and not
  * the other way round.
  *
- *   node scripts/freeze-names.ts COMMIT
+ *   node scripts/freeze-names.ts VERSION
  */
+import { commitOf } from '../test/compat/releases.ts';
 import { execFileSync } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { formatNames, listFile, namesIn } from '../test/compat/names/list.ts';
 
-const [commit = ''] = process.argv.slice(2);
-if (!/^[0-9a-f]{7,40}$/.test(commit)) {
-  console.error('usage: node scripts/freeze-names.ts COMMIT (in hex digits)');
-  process.exit(2);
-}
-const file = listFile(commit);
+const [version = ''] = process.argv.slice(2);
+const commit = commitOf(version);
+const file = listFile(version);
 if (existsSync(file)) {
   console.error(`${file} is frozen. If a test misses one of its names, bring the name back as an alias.`);
   process.exit(1);

@@ -7,7 +7,7 @@ interface Goal {
   readonly figure: string;
   /** Selects the result that has the figure. */
   readonly where?: Figures;
-  /** At release d75d6d16, if it was measured. */
+  /** At release 0.2, if it was measured. */
   readonly before?: number;
   readonly goal: string;
 }
@@ -98,7 +98,7 @@ export function compare(results: readonly Figures[]): string[] {
     );
     return result === undefined ? [] : [[measure, before ?? '-', String(result[figure]), goal]];
   });
-  return lines.length === 0 ? [] : [['measure', 'd75d6d16', 'now', 'goal'], ...lines].map(row);
+  return lines.length === 0 ? [] : [['measure', '0.2', 'now', 'goal'], ...lines].map(row);
 }
 
 const row = ([measure, ...figures]: readonly unknown[]): string =>

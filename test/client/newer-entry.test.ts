@@ -27,7 +27,7 @@ async function learn(client: typeof current, entry: current.FleetEntry): Promise
 }
 
 describe.runIf(INTEROPERABLE.every(({ commit }) => isCommit(commit))).each(INTEROPERABLE)(
-  'the client of $commit',
+  'the client of $version',
   ({ commit }) => {
     let older: typeof current;
 

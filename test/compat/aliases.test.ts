@@ -14,7 +14,7 @@ let fleet: TestFleet;
 const at = (name: string): string => join(fleet.folder, name);
 
 beforeAll(async () => {
-  // The nodes run with the configuration keys of 4dcb52e.
+  // The nodes run with the configuration keys of 0.1.
   fleet = await TestFleet.up(3, (name, config) => {
     if (name === 'accounts') return config;
     const { tenants, ...rest } = config as {
@@ -28,8 +28,8 @@ beforeAll(async () => {
 });
 afterAll(() => fleet?.down());
 
-test.each(RELEASES)("the program for $commit runs with today's SDK", async ({ commit }) => {
-  expect(await runConsumer(bindConsumer(commit, TODAY, at('programs')), fleet.folder, commit)).toEqual(STEPS);
+test.each(RELEASES)("the program for $version runs with today's SDK", async ({ version }) => {
+  expect(await runConsumer(bindConsumer(version, TODAY, at('programs')), fleet.folder, version)).toEqual(STEPS);
 });
 
 test('`holdfast fleet` runs the commands of `dev` and of `operator`, and the help does not list it', async () => {

@@ -11,7 +11,7 @@ const folder = mkdtempSync(join(tmpdir(), 'holdfast-consumers-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
 test("the programs of all releases compile against today's SDK", async () => {
-  const files = RELEASES.map(({ commit }) => bindConsumer(commit, TODAY, folder));
+  const files = RELEASES.map(({ version }) => bindConsumer(version, TODAY, folder));
   expect(await compile(files, folder)).toBe('');
   expectTypeOf<PublicationPlace>().toEqualTypeOf<PublicationSource>();
 });

@@ -1,5 +1,5 @@
 /** The program that was written for each release (consumers/), bound to the SDK of a checkout. */
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { ran } from '../cli/holdfast.ts';
@@ -22,14 +22,16 @@ export const STEPS = [
 ];
 
 /** @returns a file in `folder` whose imports of our packages lead into `checkout` */
-export function bindConsumer(commit: string, checkout: string, folder: string): string {
-  const source = readFileSync(join(import.meta.dirname, `consumers/${commit}.ts.txt`), 'utf8');
-  const file = join(folder, `${commit}.mts`);
+export function bindConsumer(version: string, checkout: string, folder: string): string {
+  const source = readFileSync(join(import.meta.dirname, `consumers/${version}.ts.txt`), 'utf8');
+  const file = join(folder, `${version}.mts`);
   mkdirSync(folder, { recursive: true });
   writeFileSync(
     file,
     source.replace(/'@?holdfast\/([\w/]+)'/g, (_, entry) =>
-      JSON.stringify(join(checkout, 'src', entry, 'index.ts')),
+      JSON.stringify(
+      // `verify` is in the package `transparency` since 0.4.
+      [entry, 'transparency'].map((name) => join(checkout, 'src', name, 'index.ts')).find(existsSync)),
     ),
   );
   return file;

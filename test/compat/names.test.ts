@@ -16,7 +16,7 @@ import { RELEASES } from './releases.ts';
 
 /** The lines of a list that today's code cannot meet. No later release may need an entry here. */
 const EXCEPTIONS: Readonly<Record<string, readonly RegExp[]>> = {
-  '4dcb52e': [
+  '0.1': [
     // Request bodies of format 1 let a login take over an account. A saved deposit had a part of such a body.
     /^api POST \/v1\/register request \.replace/,
     /^sdk .*\.deposit\.replace: /,
@@ -36,7 +36,7 @@ const pathOf = (line: string): string => line.replace(/(: [^:]*| is required)$/,
 let today: Names;
 
 beforeAll(() => {
-  const paths = new Set(RELEASES.flatMap(({ commit }) => frozenNames(commit, 'sdk').map(pathOf)));
+  const paths = new Set(RELEASES.flatMap(({ version }) => frozenNames(version, 'sdk').map(pathOf)));
   today = namesIn(join(import.meta.dirname, '../..'), (path) => paths.has(path));
 });
 
@@ -66,10 +66,10 @@ function groupByFirstWord(lines: readonly string[]): [string, string[]][] {
   return [...groups].map(([word, all]) => [word, all.map((line) => line.slice(word.length + 1))]);
 }
 
-describe.each(RELEASES)('release $commit', ({ commit }) => {
-  const excepted = EXCEPTIONS[commit] ?? [];
+describe.each(RELEASES)('release $version', ({ version }) => {
+  const excepted = EXCEPTIONS[version] ?? [];
   const then = (section: Section) =>
-    frozenNames(commit, section).filter((line) => !excepted.some((one) => one.test(`${section} ${line}`)));
+    frozenNames(version, section).filter((line) => !excepted.some((one) => one.test(`${section} ${line}`)));
 
   test.each(['exit', 'metric', 'route'] as const)('every %s is still there', (section) => {
     expect(then(section).length).toBeGreaterThan(10);

@@ -1,4 +1,4 @@
-/** Today's web client reads what each release kept in Chromium. Release 4dcb52e had no web client. */
+/** Today's web client reads what each release kept in Chromium. Release 0.1 had no web client. */
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -7,9 +7,9 @@ import { inBrowser } from './stored-browser.ts';
 import { unpack } from './stored-fixtures.ts';
 
 test.each(RELEASES.filter(({ format }) => format > 1))(
-  'client key, memos, known fleet and settings of $commit are kept',
-  async ({ commit }) => {
-    const folder = unpack(commit, 'browser');
+  'client key, memos, known fleet and settings of $version are kept',
+  async ({ version }) => {
+    const folder = unpack(version, 'browser');
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const kept = JSON.parse(readFileSync(join(folder, 'kept.json'), 'utf8'));
     expect(

@@ -16,31 +16,31 @@ import { refused } from '../refusal.ts';
 import { RELEASES } from './releases.ts';
 import { unpack } from './stored-fixtures.ts';
 
-/** 527444f was no release, but its plans are between those of the two first ones. */
+/** `before-0.2` is of no release. Its plans are between those of 0.1 and 0.2. */
 const folders = new Map([
-  ...['527444f', ...RELEASES.map(({ commit }) => commit)].map(
-    (commit) => [commit, unpack(commit, 'ceremonies')] as const,
+  ...['before-0.2', ...RELEASES.map(({ version }) => version)].map(
+    (version) => [version, unpack(version, 'ceremonies')] as const,
   ),
   ...RELEASES.filter(({ format }) => format > 1).map(
-    ({ commit }) => [`${commit}, adopted token`, unpack(commit, 'adopted')] as const,
+    ({ version }) => [`${version}, adopted token`, unpack(version, 'adopted')] as const,
   ),
 ]);
 afterAll(() => {
   for (const folder of folders.values()) rmSync(folder, { recursive: true });
 });
 
-const read = (commit: string, plan: string, file: string): string =>
-  readFileSync(join(`${folders.get(commit)}`, plan, file), 'utf8');
+const read = (version: string, plan: string, file: string): string =>
+  readFileSync(join(`${folders.get(version)}`, plan, file), 'utf8');
 
-describe.each([...folders])('the transcripts of %s', (commit, folder) => {
+describe.each([...folders])('the transcripts of %s', (version, folder) => {
   test.each(readdirSync(folder))('%s verifies, and gives the files that it gave then', (plan) => {
     const { head, lines, signers, exceptions, files, compared } = JSON.parse(
-      read(commit, plan, 'verified.json'),
+      read(version, plan, 'verified.json'),
     );
     const published = Object.fromEntries(
-      (compared as string[]).map((file) => [file, read(commit, plan, file)]),
+      (compared as string[]).map((file) => [file, read(version, plan, file)]),
     );
-    const verified = verifyTranscript(read(commit, plan, 'transcript.jsonl'), published);
+    const verified = verifyTranscript(read(version, plan, 'transcript.jsonl'), published);
     expect(verified).toMatchObject({ plan, head, lines, signers, exceptions });
     expect(verified.files).toEqual(files);
   });
@@ -48,12 +48,12 @@ describe.each([...folders])('the transcripts of %s', (commit, folder) => {
 
 /** Changes a transcript as all its signers together could, so that only the plan is left to object. */
 async function rewritten(
-  commit: string,
+  version: string,
   plan: string,
   change: (line: Line, lines: readonly Line[]) => Line | readonly Line[],
 ) {
   const room = new RehearsalPrompter();
-  let text = read(commit, plan, 'transcript.jsonl');
+  let text = read(version, plan, 'transcript.jsonl');
   for (const { name, key } of verifyTranscript(text).signers)
     text = text.replaceAll(key, room.signerOf(name).key);
   const lines: Line[] = text
@@ -84,7 +84,7 @@ const at = (step: string, change: (line: Line) => Line | readonly Line[]) => (li
 const unsignedAfter = (step: string) => (line: Line, lines: readonly Line[]) =>
   lines[lines.indexOf(line) - 1]?.step === step ? [] : line;
 
-describe('a transcript of 4dcb52e is still refused', () => {
+describe('a transcript of 0.1 is still refused', () => {
   test.each([
     [
       'without the comparison of one node',
@@ -123,21 +123,21 @@ describe('a transcript of 4dcb52e is still refused', () => {
       refused('not-signed', /did not sign/),
     ],
   ])('%s', async (_, plan, change, refusal) => {
-    const text = await rewritten('4dcb52e', plan, change);
+    const text = await rewritten('0.1', plan, change);
     expect(() => verifyTranscript(text)).toThrow(refusal);
   });
 });
 
 test.each([
-  ['4dcb52e', 'all of it was refused, but for what is known to be open on this device'],
-  ['527444f', 'the token refused every attempt, except those known to succeed on this device'],
-  ['d75d6d16', 'the token refused every attempt, except those known to succeed on this HSM'],
+  ['0.1', 'all of it was refused, but for what is known to be open on this device'],
+  ['before-0.2', 'the token refused every attempt, except those known to succeed on this device'],
+  ['0.2', 'the token refused every attempt, except those known to succeed on this HSM'],
 ])(
   'an exception in the words of %s excuses a token that allowed too much, and nothing else does',
-  async (commit, must) => {
+  async (version, must) => {
     const excusing = (words: string) =>
       rewritten(
-        commit,
+        version,
         'tls-renewal',
         at('node-1/misuse', (line) => [
           {

@@ -11,10 +11,10 @@ import { PostgresServer } from '../node/server/store/postgres-server.ts';
 import { RELEASES } from './releases.ts';
 import { NODES, PASSCODE, StoredFleet } from './stored-fleet.ts';
 
-describe.each(RELEASES)('what $commit stored', ({ commit }) => {
+describe.each(RELEASES)('what $version stored', ({ version }) => {
   let stored: StoredFleet;
   beforeAll(async () => {
-    stored = await StoredFleet.of(commit);
+    stored = await StoredFleet.of(version);
   });
   afterAll(() => stored?.remove());
 
@@ -38,7 +38,7 @@ describe.each(RELEASES)('what $commit stored', ({ commit }) => {
   });
 });
 
-describe.each(RELEASES.filter(({ format }) => format > 1))('the nodes of $commit', ({ commit }) => {
+describe.each(RELEASES.filter(({ format }) => format > 1))('the nodes of $version', ({ version }) => {
   let stored: StoredFleet;
   let server: PostgresServer;
   afterAll(async () => {
@@ -48,7 +48,7 @@ describe.each(RELEASES.filter(({ format }) => format > 1))('the nodes of $commit
   // Node 1 has its counters in the token, node 2 on disk. Node 3 gets the records that the release wrote to
   // PostgreSQL.
   beforeAll(async () => {
-    stored = await StoredFleet.of(commit);
+    stored = await StoredFleet.of(version);
     server = await PostgresServer.start();
     const database = await server.database('stored');
     const address = ['-h', database.host, '-U', database.user, '-d', database.name];

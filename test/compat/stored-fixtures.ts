@@ -1,15 +1,15 @@
-/** Unpacks what a released commit wrote (scripts/make-fixtures). */
+/** Unpacks what a release wrote (scripts/make-fixtures). */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 /** @returns a temporary folder, which the caller removes */
-export function unpack(commit: string, part: 'ceremonies' | 'adopted' | 'fleet' | 'browser'): string {
+export function unpack(version: string, part: 'ceremonies' | 'adopted' | 'fleet' | 'browser'): string {
   const folder = mkdtempSync(join(tmpdir(), `holdfast-${part}-`));
   execFileSync('tar', [
     '-xzf',
-    join(import.meta.dirname, 'fixtures', commit, `${part}.tar.gz`),
+    join(import.meta.dirname, 'fixtures', version, `${part}.tar.gz`),
     '--no-same-owner',
     '-C',
     folder,

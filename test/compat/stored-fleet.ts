@@ -37,8 +37,8 @@ export class StoredFleet {
   #beside: readonly StoredFleet[] = [this];
   #clock: Readonly<Record<string, string>> = {};
 
-  private constructor(commit: string) {
-    this.folder = unpack(commit, 'fleet');
+  private constructor(version: string) {
+    this.folder = unpack(version, 'fleet');
     const made = JSON.parse(this.read('made.json'));
     this.madeMs = made.madeMs;
     this.edit(['*/{device,backups}.json', 'fleet/profile.json', 'fleet/*/softhsm2.conf'], (text) =>
@@ -49,8 +49,8 @@ export class StoredFleet {
   }
 
   /** @param other a fleet that was made at about the same time: the commands of the new one reach both */
-  static async of(commit: string, other?: StoredFleet): Promise<StoredFleet> {
-    const fleet = new StoredFleet(commit);
+  static async of(version: string, other?: StoredFleet): Promise<StoredFleet> {
+    const fleet = new StoredFleet(version);
     await fleet.#movePorts();
     if (other !== undefined) fleet.#beside = [fleet, other];
     const aheadSeconds = Math.ceil((Math.max(fleet.madeMs, other?.madeMs ?? 0) - Date.now()) / 1000) + 10;

@@ -1,9 +1,10 @@
 /**
- * People leave a fleet of release 4dcb52e. Its real nodes run on what they stored then, and today's command
+ * People leave a fleet of release 0.1. Its real nodes run on what they stored then, and today's command
  * talks to them. The tests tell one story, in order.
  *
  * @needs releases
  */
+import { commitOf } from './releases.ts';
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { cpSync, globSync, readFileSync, statSync } from 'node:fs';
@@ -19,12 +20,12 @@ let oldMain: string;
 let code: string;
 
 beforeAll(async () => {
-  const checkout = execFileSync(join(import.meta.dirname, '../../scripts/checkout-release'), ['4dcb52e'], {
+  const checkout = execFileSync(join(import.meta.dirname, '../../scripts/checkout-release'), [commitOf('0.1')], {
     encoding: 'utf8',
   });
   oldMain = join(checkout.trim(), 'src/cli/main.ts');
-  next = await StoredFleet.of('d75d6d16');
-  old = await StoredFleet.of('4dcb52e', next);
+  next = await StoredFleet.of('0.2');
+  old = await StoredFleet.of('0.1', next);
   // With another issuer, nobody has an account in the new fleet.
   next.edit(['fleet/*/{node,accounts}.json'], (text) =>
     text.replace(/(?<="issuer": ")[^"]+/, 'https://accounts.example.org'),

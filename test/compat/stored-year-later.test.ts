@@ -8,7 +8,7 @@ import { NODES, PASSCODE, StoredFleet } from './stored-fleet.ts';
 
 let stored: StoredFleet;
 beforeAll(async () => {
-  stored = await StoredFleet.of('d75d6d16');
+  stored = await StoredFleet.of('0.2');
   ownClock(stored.path('clock'), Math.ceil((stored.madeMs - Date.now()) / 1000) + 366 * 86_400);
   await stored.start(['accounts', ...NODES]);
 });

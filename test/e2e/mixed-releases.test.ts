@@ -27,7 +27,7 @@ import { startMember, stopFleet } from '../../src/operator/dev/fleet/start.ts';
 import { ran } from '../cli/holdfast.ts';
 import { Device, type Secrets } from '../cli/person.ts';
 import { bindConsumer, runConsumer, STEPS } from '../compat/consumers.ts';
-import { RELEASES } from '../compat/releases.ts';
+import { commitOf, RELEASES } from '../compat/releases.ts';
 import { checkOut, INTEROPERABLE, isCommit } from './earlier-releases.ts';
 import { type Profile, QUICK } from './fleet.ts';
 
@@ -35,8 +35,8 @@ const passcode = '271828';
 const mainOf = (commit: string): string => join(checkOut(commit), 'src/cli/main.ts');
 
 describe.runIf(RELEASES.every(({ commit }) => isCommit(commit))).each(INTEROPERABLE)(
-  'a fleet of $commit',
-  ({ commit }) => {
+  'a fleet of $version',
+  ({ version, commit }) => {
     let folder: string;
     let profile: Profile;
     let web: Web | undefined;
@@ -171,7 +171,7 @@ describe.runIf(RELEASES.every(({ commit }) => isCommit(commit))).each(INTEROPERA
 
     test("its SDK works with today's nodes", async () => {
       expect(
-        await runConsumer(bindConsumer(commit, checkOut(commit), at('program')), at('fleet'), 'sdk'),
+        await runConsumer(bindConsumer(version, checkOut(commit), at('program')), at('fleet'), 'sdk'),
       ).toEqual(STEPS);
     });
 
@@ -194,10 +194,10 @@ describe.runIf(RELEASES.every(({ commit }) => isCommit(commit))).each(INTEROPERA
     test.each([
       ['has no key yet', 'newcomer'],
       ['has a key', 'before'],
-    ])("the command of 4dcb52e tells somebody who %s to update, at today's nodes", async (_, user) => {
+    ])("the command of 0.1 tells somebody who %s to update, at today's nodes", async (_, user) => {
       // That release refuses a profile with later keys.
       writeFileSync(at('old-profile.json'), JSON.stringify({ ...profile, webClient: undefined }));
-      const old = await oldDevice('4dcb52e', `old-${user}`, user, at('old-profile.json'));
+      const old = await oldDevice(commitOf('0.1'), `old-${user}`, user, at('old-profile.json'));
       const { code, err } = await old(['backup', at('files'), '--to', at(`backup-${user}`)], { passcode });
       expect(err).toContain('this client is too old for this fleet: update Holdfast on this device');
       expect(code).not.toBe(0);

@@ -3,6 +3,7 @@
  * passcode then opens with exactly the guesses that it had left. Five nodes with HOLDFAST_LONG=1.
  * @needs releases
  */
+import { commitOf } from '../compat/releases.ts';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -16,7 +17,7 @@ import { checkOut, isCommit } from './earlier-releases.ts';
 import { TestFleet } from './fleet.ts';
 import { Prometheus } from './prometheus.ts';
 
-const OLD = 'd75d6d16';
+const OLD = commitOf('0.2');
 const SIZE = process.env['HOLDFAST_LONG'] === '1' ? 5 : 3;
 const NODES = Array.from({ length: SIZE }, (_, i) => `node-${i + 1}`);
 const WAIT_MS = 900_000;
@@ -182,7 +183,7 @@ describe.runIf(isCommit(OLD))('a fleet whose tokens are all replaced', () => {
   );
 
   test(
-    `the client of ${OLD} takes the replaced node for a dead one`,
+    'the client of 0.2 takes the replaced node for a dead one',
     async () => {
       await (await device('eve', 'old')).restore();
       await (await device('eve', 'old')).guessWrongly(4);

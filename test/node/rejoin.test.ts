@@ -228,7 +228,7 @@ describe('a hostile server', () => {
   });
 });
 
-it('a node accepts the answers of release d75d6d16, which sign the plain nonce', async () => {
+it('a node accepts the answers of release 0.2, which sign the plain nonce', async () => {
   node.server.greet = async (hello) =>
     node.others.map(({ key }) => {
       const { fleet, signer: subject, nonce } = decodeMessage('node/hello', hello.bytes);

@@ -108,7 +108,7 @@ it("a device says why the fleet's keys may be out of date, and encrypts nothing 
   expect(logged).toEqual([expect.stringMatching(/^warning: the fleet keys \(freshness\): /)]);
   const recipient = 'age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p';
   const backup = { fleet: fleet(), entry: world.leaves[0]!.entry.digest, slot: fleet(), recipient };
-  // Without an owner key this would be a home of release 4dcb52e, which makes no backup unless its fleet
+  // Without an owner key this would be a home of release 0.1, which makes no backup unless its fleet
   // answers.
   await home.save({
     ...(await home.load()),

@@ -24,7 +24,7 @@ export function namesIn(root: string, expand: Expand): Names {
   }));
 }
 
-export const listFile = (commit: string): string => join(import.meta.dirname, `${commit}.txt`);
+export const listFile = (version: string): string => join(import.meta.dirname, `${version}.txt`);
 
 /** One name on each line, after the name of its section. */
 export function formatNames(names: Names): string {
@@ -32,7 +32,7 @@ export function formatNames(names: Names): string {
   return [...new Set(lines)].sort().join('');
 }
 
-export function frozenNames(commit: string, section: Section): string[] {
-  const lines = readFileSync(listFile(commit), 'utf8').split('\n');
+export function frozenNames(version: string, section: Section): string[] {
+  const lines = readFileSync(listFile(version), 'utf8').split('\n');
   return lines.filter((line) => line.startsWith(`${section} `)).map((line) => line.slice(section.length + 1));
 }

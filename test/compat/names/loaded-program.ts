@@ -131,7 +131,7 @@ async function configuration(): Promise<string[]> {
   for (const file of find('src/{,node/,transparency/}{node,core,witness,operator,exchange}/config.ts')) {
     const { configSchema, operatorConfigSchema } = await importFile(file);
     const schema = configSchema ?? operatorConfigSchema;
-    // Releases up to d75d6d16 describe their configuration with zod.
+    // Releases up to 0.2 describe their configuration with zod.
     const described =
       '_zod' in schema
         ? (await importPackage('zod')).z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any' })
