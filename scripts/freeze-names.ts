@@ -5,11 +5,12 @@
  *
  *   node scripts/freeze-names.ts VERSION
  */
-import { commitOf } from '../test/compat/releases.ts';
+
 import { execFileSync } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { formatNames, listFile, namesIn } from '../test/compat/names/list.ts';
+import { commitOf } from '../test/compat/releases.ts';
 
 const [version = ''] = process.argv.slice(2);
 const commit = commitOf(version);

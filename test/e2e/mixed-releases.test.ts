@@ -9,7 +9,6 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { memberOf, requireLayout } from '../../src/operator/ceremony/development/layout.ts';
 import {
   choosePasscode,
   clientKeyJwk,
@@ -22,6 +21,7 @@ import {
   VaultClient,
 } from '../../src/client/index.ts';
 import { fetchWith, nativeArgon2id, type Web } from '../../src/client/node/index.ts';
+import { memberOf, requireLayout } from '../../src/operator/ceremony/development/layout.ts';
 import { stop as stopMember } from '../../src/operator/dev/fleet/processes.ts';
 import { startMember, stopFleet } from '../../src/operator/dev/fleet/start.ts';
 import { ran } from '../cli/holdfast.ts';

@@ -3,16 +3,17 @@
  * passcode then opens with exactly the guesses that it had left. Five nodes with HOLDFAST_LONG=1.
  * @needs releases
  */
-import { commitOf } from '../compat/releases.ts';
+
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { requireLayout } from '../../src/operator/ceremony/development/layout.ts';
 import { SOFTHSM_MODULE } from '../../src/hsm/provisioning/locations.ts';
+import { requireLayout } from '../../src/operator/ceremony/development/layout.ts';
 import type { FleetStatus } from '../../src/operator/dev/fleet/status.ts';
 import type { Report } from '../../src/transparency/audit/report.ts';
 import { holdfast, holdfastJson } from '../cli/holdfast.ts';
 import { Device, type Secrets } from '../cli/person.ts';
+import { commitOf } from '../compat/releases.ts';
 import { checkOut, isCommit } from './earlier-releases.ts';
 import { TestFleet } from './fleet.ts';
 import { Prometheus } from './prometheus.ts';

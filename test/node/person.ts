@@ -13,6 +13,7 @@ import { type Id, utf8 } from '../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
 import { parseEvents } from '../../src/protocol/codec/events.ts';
+import type { Spares } from '../../src/protocol/fleet/spares.ts';
 import { type Announced, cancel, type Objected } from '../../src/protocol/quorum/client/cancel.ts';
 import { type Authority, type Deposited, deposit } from '../../src/protocol/quorum/client/deposit.ts';
 import type {
@@ -28,7 +29,6 @@ import { type Recovered, recover } from '../../src/protocol/quorum/client/recove
 import { pushActivation, pushConfirmation } from '../../src/protocol/quorum/client/resend.ts';
 import { fetchStatus, type SlotStatus } from '../../src/protocol/quorum/client/status.ts';
 import type { Caller, SignedRequest } from '../../src/protocol/quorum/requests.ts';
-import type { Spares } from '../../src/protocol/quorum/spares.ts';
 import { clientKeyId } from '../../src/protocol/registration/client-key.ts';
 import { DEFAULT_KDF } from '../../src/protocol/registration/kdf.ts';
 import type { Policy } from '../../src/protocol/registration/policy.ts';

@@ -30,7 +30,6 @@ const PACKAGES = [
 const OURS = [
   'src/node/cli/core.ts',
   'src/platform/terminal/error-codes.ts',
-  'src/platform/terminal/error-text.ts',
   'src/hsm/foreground.ts',
   'src/cli/main.ts',
   'src/platform/terminal/report.ts',

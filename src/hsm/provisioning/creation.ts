@@ -4,7 +4,7 @@
  * record them.
  */
 
-import { fail, type Secret } from '#protocol/base';
+import { equalBytes, fail, type Secret, utf8 } from '#protocol/base';
 import { KEY_OBJECTS, objectsOfCounters } from '../counters/object-format.ts';
 import { MERKLE_ROOT_BYTES, PAGE_BYTES_MIN } from '../counters/objects.ts';
 import { prove } from '../counters/pages/proof.ts';
@@ -33,7 +33,6 @@ import { findOrEmpty, initToken } from './init-token.ts';
 import { type Misuse, type Targets, tryMisuse } from './misuse.ts';
 import { createKey, destroyKey } from './new-key.ts';
 import { tryNodeKeys } from './node-keys.ts';
-import { destroySpareMark, readSpareMark, writeSpareMark } from './spare-mark.ts';
 
 /** The default number of pages for a node's counters: 226,000 slots at 512 KiB each. */
 export const PAGES_DEFAULT = 16;
@@ -242,4 +241,44 @@ export function createNodeKeys(
   } finally {
     creation.close();
   }
+}
+
+// The mark by which a token remembers the spare that it certified. It is an AES key that nobody uses, with
+// the spare's public keys in CKA_ID, because not every HSM has data objects. It is no counter object, so a
+// ceremony writes it without taking the token from the running node.
+
+const SPARE_MARK = 'holdfast-spare';
+
+/** Some modules ignore attributes in searches. */
+const findMarks = (session: Session) =>
+  session
+    .find({ [P11.CKA_CLASS]: P11.CKO_SECRET_KEY, [P11.CKA_LABEL]: SPARE_MARK })
+    .filter((handle) => equalBytes(session.read(handle, P11.CKA_LABEL), utf8(SPARE_MARK)));
+
+/** @returns undefined if the token has certified no spare */
+function readSpareMark(session: Session): Uint8Array | undefined {
+  const [mark, second] = findMarks(session);
+  if (second !== undefined) fail('alarm', 'the token is marked with two spares');
+  return mark && session.read(mark, P11.CKA_ID);
+}
+
+/** @throws `not-allowed` if the token has a mark */
+function writeSpareMark(session: Session, spareKeys: Uint8Array): void {
+  if (findMarks(session).length > 0) fail('not-allowed', 'the token has certified a spare already');
+  session.generateKey(
+    { mechanism: P11.CKM_AES_KEY_GEN },
+    {
+      [P11.CKA_TOKEN]: true,
+      [P11.CKA_PRIVATE]: true,
+      [P11.CKA_LABEL]: SPARE_MARK,
+      [P11.CKA_ID]: spareKeys,
+      [P11.CKA_SENSITIVE]: true,
+      [P11.CKA_EXTRACTABLE]: false,
+      [P11.CKA_VALUE_LEN]: 32,
+    },
+  );
+}
+
+function destroySpareMark(session: Session): void {
+  for (const mark of findMarks(session)) session.destroy(mark);
 }

@@ -4,7 +4,7 @@
  */
 
 import { withTimeout } from '#platform/system';
-import { fail, HoldfastError, type Id } from '#protocol/base';
+import { fail, HoldfastError, type Id, LruCache } from '#protocol/base';
 import {
   type AttemptOutcome,
   coordinateAttempt,
@@ -16,6 +16,7 @@ import {
 } from '#protocol/coordinator';
 import {
   decodeMessage,
+  hash,
   parseRegistration,
   type Signed,
   type SlotAddress,
@@ -23,6 +24,7 @@ import {
   verifyNodeStatement,
 } from '#protocol/formats';
 import {
+  type Caller,
   type Cancelled,
   type CancelOutcome,
   type Confirmed,
@@ -41,7 +43,6 @@ import {
   type Timeouts,
 } from '#protocol/member';
 import { type MemberAccess, runConversation } from './conversation.ts';
-import { FirstTries } from './first-tries.ts';
 import type { ServerParts } from './members.ts';
 
 export interface CoordinatorLimits {
@@ -280,4 +281,33 @@ export class Coordinator implements CoordinatorPort {
  */
 function mustBeOf(address: SlotAddress, slot: Id): void {
   if (slotId(address) !== slot) fail('pass-refused', 'the pass is for another account or way in');
+}
+
+// Tells a client's first try of an attempt from a repeat. A client asks its coordinator for the status, and
+// then sends the attempt. If that brings too few right answers, it sends the same attempt to other nodes,
+// without a status. In doubt an attempt counts as a repeat, which costs only work.
+
+const REMEMBERED_MAX = 4096;
+
+export class FirstTries {
+  /** By client key: devices that got a status here, and have sent no attempt since. */
+  readonly #expected = new LruCache<string, true>(REMEMBERED_MAX);
+  /**
+   * Attempts that were coordinated here. (Attack: a lying node replays the client's status request to the
+   * others, so that they never ask more than t members.)
+   */
+  readonly #seen = new LruCache<string, true>(REMEMBERED_MAX);
+
+  expect({ clientKeyId }: Caller): void {
+    this.#expected.keep(clientKeyId, true);
+  }
+
+  /** Notes an attempt. @returns whether it is a first try */
+  take({ clientKeyId }: Caller, attempt: number, element: Uint8Array): boolean {
+    const name = `${attempt} ${hash(element)}`;
+    const isFirst = this.#expected.find(clientKeyId) === true && this.#seen.find(name) === undefined;
+    this.#expected.drop(clientKeyId);
+    this.#seen.keep(name, true);
+    return isFirst;
+  }
 }

@@ -15,11 +15,11 @@ import { Counter, Gauge, Histogram, type Registry } from 'prom-client';
 import type { Address, Listener } from '#platform/http';
 import { type Answer, HEALTH_PAGE, metricsPage, processRegistry, servePages } from '#platform/server';
 import type { SignedHttpMessage } from '#platform/system';
-import type { Id } from '#protocol/base';
+import { HoldfastError, type Id, LruCache } from '#protocol/base';
 import { publicOperations, withStanding } from '#protocol/formats';
+import { parseBundle, parseRoot, parseSignedEntry } from '#protocol/trust';
 import { serveCopies } from './copies-export.ts';
 import { meterDurability } from './durability.ts';
-import { meterExpiries } from './expiry-metrics.ts';
 import type { TokenHealth } from './http/ports.ts';
 import { type NodeHealth, readinessOf, type TenantsHealth, troublesIn } from './http/readiness.ts';
 import { addOldNodeMetrics } from './old-metrics.ts';
@@ -263,4 +263,48 @@ export function startMetricsListener(
     },
     address,
   );
+}
+
+// The dates at which something that people must renew ends, as metrics. `holdfast doctor` lists the same.
+
+/** @returns a function that updates the metrics. One without a date has no value, since 0 would look like one. */
+function meterExpiries(registry: Registry, node: NodeHealth): () => void {
+  const gauge = (name: string, help: string) => {
+    const made = new Gauge({ name: `holdfast_${name}_timestamp_seconds`, help, registers: [registry] });
+    made.remove();
+    return (ms: number | undefined) => (ms === undefined ? made.remove() : made.set(ms / 1000));
+  };
+  const entry = gauge('entry_ends', 'When the served fleet entry ends, and with it new registrations');
+  const root = gauge('root_ends', 'When the newest root expires, and with it new registrations');
+  const database = gauge(
+    'database_certificate_ends',
+    "When the TLS certificate of the store's database expires",
+  );
+  const parsed = new LruCache<string, Dates>(1);
+  return () => {
+    const { served } = node.publication;
+    const [entryMs, rootMs] = served
+      ? parsed.get(served.digest, () => datesOf(served.text, node.pinnedRoot))
+      : [];
+    entry(entryMs);
+    root(rootMs);
+    database(node.databaseCertificateEndsMs?.());
+  };
+}
+
+type Dates = readonly [entryMs?: number, rootMs?: number | undefined];
+
+/** The core has verified the bundle. If this server cannot read it, all other metrics must still be served. */
+function datesOf(text: string, pinnedRoot: string | undefined): Dates {
+  try {
+    const { entry, roots } = parseBundle(text);
+    const newest = roots.at(-1) ?? pinnedRoot;
+    return [
+      parseSignedEntry(entry).entry.validUntil,
+      newest === undefined ? undefined : parseRoot(newest).expires,
+    ];
+  } catch (error) {
+    if (error instanceof HoldfastError) return [];
+    throw error;
+  }
 }

@@ -1,16 +1,18 @@
 /** `holdfast ceremony`: plans, prints, rehearses, performs and verifies ceremonies. */
+
 import { generateKeyPairSync } from 'node:crypto';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { Argument, Command, Option } from 'commander';
 import { print, printJson, say } from '#platform/output';
-import { readText } from '#platform/system';
+import { readJson, readText } from '#platform/system';
 import { fail, systemClock, toId } from '#protocol/base';
 import { DEFAULT_FOLDER } from '../ceremony/development/layout.ts';
 import { DEVELOPMENT_FLEET } from '../ceremony/development/plan.ts';
-import { runDevelopmentCeremony } from '../ceremony/development/run.ts';
+import { chooseParameters, runDevelopmentCeremony } from '../ceremony/development/run.ts';
 import { warningsOf } from '../ceremony/plans/kind.ts';
 import { CEREMONY_KINDS, kindOf } from '../ceremony/plans/kinds.ts';
+import { exampleOf } from '../ceremony/plans/templates.ts';
 import { dryRun } from '../ceremony/run/dry-run.ts';
 import { programDigest } from '../ceremony/run/program-digest.ts';
 import { TRANSCRIPT_FILE } from '../ceremony/run/run.ts';
@@ -22,7 +24,6 @@ import { Transcript, wordRows } from '../ceremony/transcript/transcript.ts';
 import { verifyTranscript } from '../ceremony/transcript/verify.ts';
 import { collectPairs, holdCeremony, rehearseIn } from './ceremony/hold.ts';
 import { showVerified } from './ceremony/output.ts';
-import { type ParameterOptions, parametersFor, readParametersFile } from './ceremony/parameters.ts';
 import { nodesOption, showStepProgress } from './dev/options.ts';
 
 const attendedKinds = CEREMONY_KINDS.filter(({ attended: prompter }) => prompter !== undefined).map(
@@ -237,4 +238,39 @@ function verify({ dir, transcript, entry, signer = new Map(), json }: VerifyOpti
     compared: Object.keys(published),
     missing,
   });
+}
+
+// Reads the parameters of a ceremony from their file. `{"file": PATH}` stands for the text of another file,
+// such as a fleet entry or a vkey. The path is relative to the folder of the parameters. The plan and the
+// transcript hold the text itself.
+
+interface ParameterOptions {
+  readonly nodes?: number;
+  readonly parameters?: string;
+}
+
+/**
+ * Returns the parameters from the file. Without a file it returns an example, whose private keys nobody
+ * holds.
+ */
+async function parametersFor(name: string, { nodes, parameters }: ParameterOptions): Promise<unknown> {
+  if (parameters !== undefined) return readParametersFile(parameters);
+  if (name === DEVELOPMENT_FLEET) return chooseParameters(nodes);
+  return exampleOf(
+    kindOf(name).attended?.template?.({ nodes: nodes ?? 3, softhsm: true, nowMs: systemClock() }),
+  );
+}
+
+/** @throws `configuration` naming the file that cannot be read */
+function readParametersFile(file: string): unknown {
+  return inlineFiles(readJson(file), dirname(file));
+}
+
+function inlineFiles(value: unknown, folder: string): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  if (Array.isArray(value)) return value.map((one) => inlineFiles(one, folder));
+  const members = Object.entries(value);
+  const [only] = members;
+  if (members.length === 1 && only?.[0] === 'file') return readText(resolve(folder, String(only[1]))).trim();
+  return Object.fromEntries(members.map(([name, one]) => [name, inlineFiles(one, folder)]));
 }

@@ -6,7 +6,7 @@
  * A command may be interrupted at every arrow. The next one continues with the same entry, and finds in the
  * log what was submitted. The operator countersigns only a log that `checkLog` has just verified.
  */
-import { fail, HoldfastError, type Id } from '#protocol/base';
+import { EXPIRIES, fail, HoldfastError, type Id, REMEDIES } from '#protocol/base';
 import type { EntryFleet, FleetEntry } from '#protocol/formats';
 import {
   checkPresent,
@@ -31,7 +31,6 @@ import type { OperatorContext } from './context.ts';
 import { countersignAndBundle } from './countersign.ts';
 import { type DeliveryResult, deliver } from './deliver.ts';
 import { type Change, hasSameFleets, nextEntry } from './draft.ts';
-import { endingSoon, requireNotEnded } from './due.ts';
 import { signEntry } from './sign-entry.ts';
 
 export interface PublishResult extends DeliveryResult {
@@ -241,4 +240,32 @@ async function distribute(
     ],
     ...(await deliver(context, bundle)),
   };
+}
+
+// What ends by itself in a published fleet, and how the operator renews it. Pure.
+
+const DAY_MS = 24 * 3_600_000;
+
+type Renewed = 'entry' | 'root';
+
+const warnMsOf = (what: Renewed): number => EXPIRIES[what].warnDays * DAY_MS;
+const remedyOf = (what: Renewed): string => REMEDIES[EXPIRIES[what].problem];
+
+const MEANWHILE = 'people can recover, but cannot register';
+const dayOf = (ms: number): string => new Date(ms).toISOString().slice(0, 10);
+
+/** @throws `configuration` naming the command that renews it */
+function requireNotEnded(what: Renewed, endMs: number, nowMs: number): void {
+  if (nowMs >= endMs)
+    fail('configuration', `the ${what} ended on ${dayOf(endMs)}, so ${MEANWHILE}. ${remedyOf(what)}`);
+}
+
+/** Returns a sentence for each of the two that ends soon. */
+function endingSoon({ validFrom, validUntil }: FleetEntry, { expires }: Root, nowMs: number): string[] {
+  const warning = (what: Renewed, endMs: number, warnMs: number = warnMsOf(what)): string[] =>
+    endMs - nowMs > warnMs
+      ? []
+      : [`the ${what} ends on ${dayOf(endMs)}, and then ${MEANWHILE}. ${remedyOf(what)}`];
+  const entryWarnMs = Math.min(warnMsOf('entry'), (validUntil - validFrom) / 2);
+  return [...warning('entry', validUntil, entryWarnMs), ...warning('root', expires)];
 }

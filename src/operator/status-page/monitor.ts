@@ -6,11 +6,18 @@
  */
 
 import type { Clock } from '#protocol/base';
-import { type EntryFleet, type EntryNode, parseReadyJson, readiness, withStanding } from '#protocol/formats';
+import {
+  type EntryFleet,
+  type EntryNode,
+  parseReadyJson,
+  readiness,
+  verifyP256,
+  withStanding,
+} from '#protocol/formats';
 import type { Expiry, NodeOverview, Overview } from '#protocol/publishing';
 import { parse } from '#protocol/schema';
+import { verifyBundle } from '#protocol/trust';
 import { fetchCertificate } from '../clients/tls-certificate.ts';
-import { type BundleExpiries, bundleExpiries } from './expiry.ts';
 import { History, type Metrics, parseMetrics, sumOf } from './metrics.ts';
 
 export interface MonitorOptions {
@@ -156,4 +163,43 @@ function counts(numbers: Metrics): Partial<NodeOverview> {
 async function tlsExpiry({ name, url }: EntryNode): Promise<readonly Expiry[]> {
   const shown = await fetchCertificate(url).catch(() => undefined);
   return shown === undefined ? [] : [{ what: 'tls', node: name, atMs: Date.parse(shown.validTo) }];
+}
+
+// Says when the cosignatures, the entry and the roots of the nodes' bundle expire, so that somebody renews
+// them.
+
+const DAY_MS = 24 * 60 * 60 * 1000;
+
+interface BundleExpiries {
+  readonly endings: readonly Expiry[];
+  readonly keysFault?: string;
+}
+
+/**
+ * @param bundle the bundle, as a node serves it
+ * @param root the text of the root.json that clients pin
+ */
+function bundleExpiries(bundle: string, root: string, nowMs: number): BundleExpiries {
+  // Accepts simulated tokens, because the operator knows whether this is a development fleet.
+  const policy = { thirdParties: 1, allowSimulated: true };
+  const { checks, unverified } = verifyBundle(bundle, {
+    roots: root,
+    policy,
+    nowMs,
+    purpose: { kind: 'register' },
+    verify: verifyP256,
+  });
+  const failed = checks.find(({ result }) => result === 'failed');
+  const { oldest, max } = checks.find(({ name }) => name === 'freshness')?.evidence ?? {};
+  const { entry, roots } = unverified;
+  return {
+    endings: [
+      ...(typeof oldest === 'string'
+        ? [{ what: 'cosignatures' as const, atMs: Date.parse(oldest) + Number(max) * DAY_MS }]
+        : []),
+      ...(entry === undefined ? [] : [{ what: 'entry' as const, atMs: entry.validUntil }]),
+      ...(roots === undefined ? [] : [{ what: 'root' as const, atMs: roots.expires }]),
+    ],
+    ...(failed && { keysFault: `${failed.name}: ${failed.words}` }),
+  };
 }

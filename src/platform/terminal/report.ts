@@ -2,7 +2,6 @@
 import { styleText } from 'node:util';
 import { type Code, codes, type Evidence, escapeInvisibleJson, type HoldfastError } from '#protocol/base';
 import { coded, plain, plainLine } from './error-codes.ts';
-import { detailsOf, nextStep } from './error-text.ts';
 
 export const EXIT = {
   ok: 0,
@@ -158,4 +157,29 @@ export function progressLine(text: string): void {
 
 function clearLine(): void {
   progressLine('');
+}
+
+// Chooses what an error shows to a person. With `--json` a program gets all evidence, and the registry's next
+// step.
+
+/** @returns an empty text if there is nothing to add */
+function nextStep(code: Code): string {
+  return codes[code].forPerson ?? codes[code].next;
+}
+
+/** Evidence that only a program can use, or that the message has in words. */
+const JSON_ONLY = new Set(['generation', 'guessesLeft', 'allowedAt', 'call']);
+
+/** Returns the evidence that tells a person more than the message does. */
+function detailsOf({ code, message, evidence }: HoldfastError): Evidence {
+  const isInMessage = (name: string, value: Evidence[string]): boolean =>
+    (typeof value === 'boolean' && (name === 'sure' || name === 'pin')) ||
+    message.includes(`${name} ${value}`) ||
+    (name === 'code' && 'call' in evidence) ||
+    (name === 'cause' && message.includes('cannot be read: ')) ||
+    (name === 'secondsLeft' &&
+      (value === 0 || 'allowedAt' in evidence || code === 'cooling-off' || message.includes('the clock')));
+  return Object.fromEntries(
+    Object.entries(evidence).filter(([name, value]) => !JSON_ONLY.has(name) && !isInMessage(name, value)),
+  );
 }

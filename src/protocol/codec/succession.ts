@@ -10,8 +10,8 @@ import { decodeText, encodeJson } from '../codec/json.ts';
 import { binary, id, signedStatement } from '../codec/values.ts';
 import { tokenKind } from '../fleet/entry-fields.ts';
 import { type Fleet, nodeOf } from '../fleet/fleet.ts';
+import type { Spare } from '../fleet/spares.ts';
 import { verifyNodeStatement } from '../quorum/certificate.ts';
-import type { Spare } from '../quorum/spares.ts';
 import { followChain, INCARNATION_MAX } from '../statements/chain.ts';
 import type { Verify } from '../statements/signed.ts';
 

@@ -88,6 +88,7 @@ export {
   type SealingSuite,
   shareIndex,
 } from '../fleet/fleet.ts';
+export type { Spare, Spares } from '../fleet/spares.ts';
 export {
   destroyedStatement,
   isAbsent,
@@ -123,7 +124,7 @@ export {
   withVote,
 } from '../quorum/counters.ts';
 export { registrationOf, verifyProvenRegistration } from '../quorum/proofs.ts';
-export { mergeSpares, type Spare, type Spares } from '../quorum/spares.ts';
+export { mergeSpares } from '../quorum/spares.ts';
 export {
   clientKeyId,
   clientKeyJwk,

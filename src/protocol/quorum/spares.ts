@@ -2,18 +2,11 @@
  * Reads the `node/spare` statements: which token of a member is in force, and which is its spare. They need
  * no trusted sender. Whoever withholds one only makes a client seal as it would have done earlier.
  */
-import type { Id } from '../base/bytes.ts';
+
 import type { Fleet } from '../fleet/fleet.ts';
-import { verifyNodeStatement } from '../quorum/certificate.ts';
-import type { Message } from '../statements/message.ts';
+import type { Spares } from '../fleet/spares.ts';
 import { type Signed, tryVerify, type Verify } from '../statements/signed.ts';
-
-export interface Spare extends Message<'node/spare'> {
-  readonly signed: Signed;
-}
-
-/** By node id. Members without a known spare are missing. */
-export type Spares = ReadonlyMap<Id, Spare>;
+import { verifyNodeStatement } from './certificate.ts';
 
 /**
  * For each member, keeps the statement of the highest incarnation, and of two equal ones the first. Ignores

@@ -2,8 +2,15 @@
  * Audits one bundle: makes every check that a client makes before it registers (src/protocol/trust), and
  * reports findings. A check that fails only because time has passed counts as stale, not as bad.
  */
+
 import type { Id } from '#protocol/base';
-import type { FleetEntry } from '#protocol/formats';
+import {
+  type EntryFleet,
+  type EntryNode,
+  type FleetEntry,
+  replacementsOf,
+  successionOf,
+} from '#protocol/formats';
 import {
   type Check,
   Checklist,
@@ -19,7 +26,6 @@ import {
 } from '#protocol/trust';
 import { auditNames } from './confusable-names.ts';
 import { type Finding, finding } from './report.ts';
-import { auditTokens } from './tokens.ts';
 
 /** The result of auditing one bundle. */
 export interface BundleAudit {
@@ -108,4 +114,37 @@ function findingOf({ name, result, words, evidence }: Check, recovering: Check |
     case 'failed':
       return found(TIME.includes(name) && recovering?.result === 'warning' ? 'stale' : 'bad');
   }
+}
+
+// Reports the spares and replacements of an entry, and the old tokens that may still hold shares.
+
+const notDestroyed = (fleet: EntryFleet, node: EntryNode): number =>
+  replacementsOf(fleet, node) - (successionOf(fleet, node)?.destroyed?.length ?? 0);
+
+/**
+ * @param entry its signatures must be verified
+ * @returns a finding for each fleet in use that has a spare
+ */
+function auditTokens(entry: FleetEntry): readonly Finding[] {
+  return signingFleets(entry)
+    .filter(({ successions }) => successions !== undefined)
+    .map((fleet) => {
+      const { nodes, successions = [] } = fleet;
+      const sum = (count: typeof notDestroyed) => nodes.reduce((all, node) => all + count(fleet, node), 0);
+      const sites = nodes.filter((node) => notDestroyed(fleet, node) > 0).map(({ name }) => name);
+      const counts = {
+        spares: successions.length,
+        replacements: sum(replacementsOf),
+        notDestroyed: sum(notDestroyed),
+      };
+      const risk =
+        sites.length === 0
+          ? '.'
+          : `, of ${sites.join(', ')}. Count each as compromised: tokens of ${fleet.fleet.threshold} different nodes allow unlimited guesses.`;
+      const words = `${counts.spares} of ${nodes.length} nodes have a spare. Replaced tokens: ${counts.replacements}. Not proven destroyed: ${counts.notDestroyed}${risk}`;
+      return finding('tokens', sites.length === 0 ? 'good' : 'noted', words, {
+        fleet: fleet.fleet.id,
+        ...counts,
+      });
+    });
 }

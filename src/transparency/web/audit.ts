@@ -1,8 +1,8 @@
 /**
  * The page's audit, from an address to findings. The checks are those of the command: src/transparency.
  */
-import { fromUtf8, type Id, systemClock, systemRandom } from '#protocol/base';
-import { type FleetEntry, verifyP256 } from '#protocol/formats';
+import { fromUtf8, type Id, systemClock, systemRandom, utf8 } from '#protocol/base';
+import { type FleetEntry, hash, verifyP256 } from '#protocol/formats';
 import { parseSignedEntry } from '#protocol/trust';
 import { auditCurrent, auditGiven, logAddressIn } from '../audit/current.ts';
 import { type LogSource, readLeaves } from '../audit/log-source.ts';
@@ -11,7 +11,6 @@ import { auditPublication } from '../evidence/audit.ts';
 import { isDevelopment, LIST_FILE } from '../evidence/publication.ts';
 import { isSilent, NEED_MEMORY } from './sentences.ts';
 import { type Found, fetchFrom, readText, sourceAt } from './source.ts';
-import { anchorFor, rootDigest } from './trust-anchor.ts';
 
 export interface AuditInput {
   readonly address?: string | undefined;
@@ -115,4 +114,43 @@ async function previousOf(
     // The changes are information and no check: the page says that it could not be read.
   }
   return undefined;
+}
+
+// Chooses the trust anchor for a bundle: a root that the person trusts already, or one that they still have
+// to compare.
+
+interface Anchor {
+  /** The text of a root.json. */
+  readonly text: string;
+  /**
+   * It came from the party that is checked. (Attack: whoever answers at the address makes up a root, a log
+   * and a fleet that go together.) What the nodes signed under their own keys still holds for those who
+   * compare the safety number.
+   */
+  readonly borrowed: boolean;
+}
+
+/** As a link names it: whether the file ends with a line feed does not matter. */
+const rootDigest = (text: string): Id => hash(utf8(text.trimEnd()));
+
+/**
+ * @param file root.json, as the person chose it
+ * @param wanted the digest that a link names
+ * @returns nothing where there is no root, or not the one that is wanted
+ */
+function anchorFor(
+  { files }: Pick<Found, 'files'>,
+  file: string | undefined,
+  wanted: Id | undefined,
+): Anchor | undefined {
+  if (file !== undefined) return { text: file, borrowed: false };
+  const published = [...files]
+    .flatMap(([path, bytes]) => {
+      const [, version] = /^roots\/([0-9]+)[.]root[.]json$/.exec(path) ?? [];
+      return version === undefined ? [] : [{ version: Number(version), text: fromUtf8(bytes) }];
+    })
+    .sort((one, other) => one.version - other.version);
+  const found =
+    wanted === undefined ? published[0] : published.find(({ text }) => rootDigest(text) === wanted);
+  return found && { text: found.text, borrowed: wanted === undefined };
 }

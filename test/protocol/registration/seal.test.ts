@@ -15,8 +15,7 @@ import { Secret } from '../../../src/protocol/base/secret.ts';
 import { SEALING_SUITES } from '../../../src/protocol/fleet/fleet.ts';
 import { decodePoint } from '../../../src/protocol/oprf/point.ts';
 import { encodeScalar, scalarFromSeed } from '../../../src/protocol/oprf/scalar.ts';
-import { encodePkcs8, PKCS8_BYTES } from '../../../src/protocol/registration/pkcs8.ts';
-import { sealShare } from '../../../src/protocol/registration/seal.ts';
+import { encodePkcs8, PKCS8_BYTES, sealShare } from '../../../src/protocol/registration/seal.ts';
 import { type SealedShare, WRAPPED_BYTES } from '../../../src/protocol/registration/sealed-share.ts';
 import { refused } from '../../refusal.ts';
 

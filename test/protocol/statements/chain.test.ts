@@ -13,7 +13,7 @@ import {
 } from '../../../src/protocol/codec/succession.ts';
 import { helloReply } from '../../../src/protocol/codec/values.ts';
 import { verifyCertificate, verifyNodeStatement } from '../../../src/protocol/quorum/certificate.ts';
-import { fetchSpares } from '../../../src/protocol/quorum/client/spares.ts';
+import { fetchSpares } from '../../../src/protocol/quorum/client/deposit.ts';
 import { fetchStatus } from '../../../src/protocol/quorum/client/status.ts';
 import { gather, type Timeouts } from '../../../src/protocol/quorum/coordinator/gather.ts';
 import { answerNonce, helloNonce } from '../../../src/protocol/quorum/rollback-evidence.ts';

@@ -1,6 +1,6 @@
 /** What a node answers to the other nodes of its fleet, whether they ask by a request or in a stream. */
 
-import { type Diagnostics, errorResponse } from '#platform/server';
+import { type Diagnostics, errorResponse, tokenBucket } from '#platform/server';
 import { fail, type Id } from '#protocol/base';
 import { decodeMessage, decodeText, encodeText } from '#protocol/formats';
 import { type PeerOperation, peerOperations } from '#protocol/member';
@@ -9,7 +9,6 @@ import type { Passes } from '../../core/login/pass.ts';
 import { authenticateCaller } from '../../core/login/request-codec.ts';
 import type { PublicationPort, ServicePort } from '../http/ports.ts';
 import { bundleFor } from '../http/publication-routes.ts';
-import { limitHellos } from './hello-limit.ts';
 import type { Answer } from './stream/client.ts';
 
 export interface PeerParts {
@@ -102,4 +101,23 @@ export function peerRoutes(port: ServicePort, parts: PeerParts): PeerRoutes {
 export function refusalOf(...error: Parameters<typeof errorResponse>): Answer {
   const { http, body } = errorResponse(...error);
   return { status: http, json: JSON.stringify(body) };
+}
+
+// Limits how often one node may say hello, because each answer costs a signature of the token and a write.
+// (Attack: a compromised node says hello without end, and no signatures are left for votes.) A node that
+// starts says hello a few times only.
+
+const BURST = 8;
+const PER_SECOND = 2;
+
+/**
+ * @param clock a monotonic clock, in milliseconds
+ * @returns a function to call for each hello; it throws `rate-limited` if the node says hello too often
+ */
+export function limitHellos(clock?: () => number): (node: Id) => void {
+  const take = tokenBucket(BURST, PER_SECOND, clock);
+  return (node) => {
+    if (!take(node))
+      fail('rate-limited', `a node says hello at most ${PER_SECOND} times a second`, { secondsLeft: 1 });
+  };
 }

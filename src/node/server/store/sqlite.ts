@@ -5,6 +5,7 @@
  * The folder holds `holdfast.db` and its log. Only one process may use a folder. The owner object in the
  * token keeps a second node away.
  */
+
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync, type SQLInputValue } from 'node:sqlite';
@@ -18,7 +19,7 @@ import type {
   Tables,
 } from '../../core/store/tables.ts';
 import { isDamage, markDamaged, requireUndamaged, setAside } from './damage.ts';
-import { watchDiskSpace } from './disk-space.ts';
+import type { Commit } from './group-commit.ts';
 import { GroupCommit } from './group-commit.ts';
 import { FILE } from './schema.ts';
 import { startWriter, type WriterThread } from './thread.ts';
@@ -165,5 +166,44 @@ export async function sqliteTables(folder: string, heal = false): Promise<Tables
       renameSync(file, `${file}.moved`);
     },
     close: end,
+  };
+}
+
+// Tracks whether a store's disk accepts writes. A full disk is not fatal: transactions fail until there is
+// space again. Meanwhile this file retries a write, because an idle node would not notice the free space
+// otherwise.
+
+const RETRY_MS = 1_000;
+
+interface DiskSpace {
+  readonly commit: Commit;
+  readonly isFull: boolean;
+  stop(): void;
+}
+
+/** @param tryAgain writes something that changes nothing */
+export function watchDiskSpace(commit: Commit, probe: () => Promise<void>): DiskSpace {
+  /** Runs only while the disk is full. */
+  let retryTimer: NodeJS.Timeout | undefined;
+  const stop = (): void => {
+    clearInterval(retryTimer);
+    retryTimer = undefined;
+  };
+  return {
+    commit: async (batch) => {
+      try {
+        await commit(batch);
+        stop();
+      } catch (error) {
+        if (error instanceof HoldfastError && error.code === 'overloaded')
+          retryTimer ??= setInterval(() => void probe().catch(() => undefined), RETRY_MS).unref();
+        else stop();
+        throw error;
+      }
+    },
+    get isFull() {
+      return retryTimer !== undefined;
+    },
+    stop,
   };
 }

@@ -12,24 +12,19 @@
  * After an interruption it makes only what is missing. It writes the operator's configuration last.
  */
 
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
 import type { RemoteToken } from '#hsm/provisioning';
 import { fail, fromBase64url } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { parseVkey, type Vkey } from '#protocol/trust';
 import { makeKeyFile } from '#transparency/witness';
 import { makeTlsCertificates } from '../../ceremony/development/certificates.ts';
-import {
-  inheritedEnvironment,
-  MAIN,
-  TRANSPARENCY_FILES,
-  tokenEnvironment,
-} from '../../ceremony/development/layout.ts';
+import { TRANSPARENCY_FILES } from '../../ceremony/development/layout.ts';
 import type { DevelopmentParameters } from '../../ceremony/development/parameters.ts';
 import { type Mode, runDevelopmentCeremony } from '../../ceremony/development/run.ts';
 import { type DevelopmentWorkspace, FLEET_FILES } from '../../ceremony/development/workspace.ts';
 import type { Progress } from '../../ceremony/run/execute.ts';
+import { jsonText } from '../../deployment/layout.ts';
+import { runHoldfast } from './publish.ts';
 import { signRoot, type WitnessVkeys } from './root.ts';
 import { operatorConfig, TLS_KEY, witnessConfigs } from './transparency-configs.ts';
 
@@ -72,11 +67,8 @@ async function setUpTransparency(
   const operatorTls = makeKeyFile(workspace.path(TRANSPARENCY_FILES.operator, TLS_KEY));
   const write = (others: Partial<Pick<WitnessVkeys, 'log' | 'thirdParty'>>) => {
     const configs = witnessConfigs(ports, operatorTls, others);
-    workspace.write([TRANSPARENCY_FILES.witness, TRANSPARENCY_FILES.config], formatJson(configs.witness));
-    workspace.write(
-      [TRANSPARENCY_FILES.thirdParty, TRANSPARENCY_FILES.config],
-      formatJson(configs.thirdParty),
-    );
+    workspace.write([TRANSPARENCY_FILES.witness, TRANSPARENCY_FILES.config], jsonText(configs.witness));
+    workspace.write([TRANSPARENCY_FILES.thirdParty, TRANSPARENCY_FILES.config], jsonText(configs.thirdParty));
   };
   // The witness and the third party each name the other's key in their configuration, and each setup makes
   // its own key. So write the configurations without these keys, run both setups, and write them again with
@@ -102,11 +94,9 @@ async function setUpTransparency(
   workspace.write([FLEET_FILES.root], root);
   workspace.write(
     [TRANSPARENCY_FILES.operator, TRANSPARENCY_FILES.operatorConfig],
-    formatJson(operatorConfig(ports)),
+    jsonText(operatorConfig(ports)),
   );
 }
-
-const formatJson = (value: object): string => `${JSON.stringify(value, undefined, 2)}\n`;
 
 async function ensureToken(workspace: DevelopmentWorkspace, name: string): Promise<RemoteToken> {
   if (workspace.token(name) === undefined) await workspace.initialise(name);
@@ -121,16 +111,9 @@ interface WitnessSetup {
   readonly tlsKey: Uint8Array;
 }
 
-/** Runs a witness's setup in a child process: SoftHSM reads only once per process where its tokens are. */
 async function runWitnessSetup(workspace: DevelopmentWorkspace, name: string): Promise<WitnessSetup> {
   const config = workspace.path(name, TRANSPARENCY_FILES.config);
-  const { stdout } = await promisify(execFile)(
-    process.execPath,
-    [MAIN, 'witness', 'setup', '--config', config, '--json'],
-    {
-      env: { ...inheritedEnvironment(), ...tokenEnvironment(workspace.path(name)) },
-    },
-  );
+  const stdout = await runHoldfast(['witness', 'setup', '--config', config, '--json'], workspace.path(name));
   const { witness, log, tlsKey } = v.parse(setupOutput, JSON.parse(stdout));
   return {
     witness: parseVkey(witness),

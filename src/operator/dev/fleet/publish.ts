@@ -1,12 +1,11 @@
-/**
- * Publishes a development fleet when it starts, or refreshes its bundle. Runs the operator's command in a
- * child process, because SoftHSM reads only once per process where its tokens are.
- */
+/** Publishes a development fleet when it starts, or refreshes its bundle, with the operator's own command. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { text } from 'node:stream/consumers';
 import { fail, systemClock } from '#protocol/base';
 import {
   type FleetLayout,
@@ -38,18 +37,33 @@ export async function runOperator(
 ): Promise<void> {
   const operator = join(folder, TRANSPARENCY_FILES.operator);
   const config = join(operator, TRANSPARENCY_FILES.operatorConfig);
-  const child = spawn(process.execPath, [MAIN, 'operator', command, '--config', config], {
-    env: { ...inheritedEnvironment(), ...tokenEnvironment(operator) },
-    stdio: ['ignore', 'ignore', 'pipe'],
-  });
-  let last = '';
-  createInterface(child.stderr).on('line', (line) => {
-    if (line.startsWith('error:')) last = line;
-    say(line);
-  });
-  const [code] = (await once(child, 'close')) as [number | null];
-  if (code !== 0)
-    fail('configuration', `the fleet's keys are not published: ${last}`, {
+  await runHoldfast(['operator', command, '--config', config], operator, say).catch((error: Error) =>
+    fail('configuration', `the fleet's keys are not published: ${error.message}`, {
       again: `holdfast operator publish --config ${config}`,
-    });
+    }),
+  );
+}
+
+/**
+ * Runs a command in a child process, because SoftHSM reads only once per process where its tokens are.
+ * @param folder has the command's token
+ * @returns its output
+ * @throws its line that begins with "error:"
+ */
+export async function runHoldfast(
+  args: readonly string[],
+  folder: string,
+  say?: (line: string) => void,
+): Promise<string> {
+  const child = spawn(process.execPath, [MAIN, ...args], {
+    env: { ...inheritedEnvironment(), ...tokenEnvironment(folder) },
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
+  let error = '';
+  createInterface(child.stderr).on('line', (line) => {
+    if (line.startsWith('error:')) error = line;
+    say?.(line);
+  });
+  const [output, [code]] = await Promise.all([text(child.stdout), once(child, 'close')]);
+  return code === 0 ? output : fail('configuration', error || `holdfast ${args.join(' ')} failed`);
 }

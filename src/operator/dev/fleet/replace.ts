@@ -1,17 +1,13 @@
 /** `holdfast dev spare` and `holdfast dev replace`: what a site's people do around the ceremony. */
-import { execFile } from 'node:child_process';
+
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { promisify } from 'node:util';
 import { withFolderLock } from '#platform/deployment';
-import { HttpClient } from '#platform/http';
 import { writeAtomically } from '#platform/system';
 import { fail } from '#protocol/base';
 import {
   type FleetLayout,
-  inheritedEnvironment,
-  MAIN,
   type Member,
   memberOf,
   requireLayout,
@@ -21,9 +17,11 @@ import {
 import { FLEET_FILES } from '../../ceremony/development/workspace.ts';
 import type { Progress } from '../../ceremony/run/execute.ts';
 import { COPIES_FILE } from '../../ceremony/steps/replacement.ts';
+import { fetchCounts } from '../../clients/shares.ts';
 import type { OperatorConfigFile } from '../../config.ts';
+import { jsonText } from '../../deployment/layout.ts';
 import { logFile, logTail, pidOf, start, stop } from './processes.ts';
-import { runOperator } from './publish.ts';
+import { runHoldfast, runOperator } from './publish.ts';
 import { Site } from './spare-ceremony.ts';
 import { type FleetStatus, fleetStatus, type MemberStatus } from './status.ts';
 
@@ -109,7 +107,7 @@ async function holdCeremony(layout: FleetLayout, site: Site, destroysOld: boolea
     const fleets = config.fleets.map((fleet, i) =>
       i > 0 ? fleet : { ...fleet, successions: [...new Set([...(fleet.successions ?? []), transcript])] },
     );
-    writeAtomically(file, `${JSON.stringify({ ...config, fleets }, undefined, 2)}\n`);
+    writeAtomically(file, jsonText({ ...config, fleets }));
   }
   await site.holdCeremony(destroysOld, report);
 }
@@ -119,9 +117,8 @@ async function exportCopies({ config }: Member, site: string, folder: string): P
   rmSync(out, { force: true });
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const command = ['node', 'export-copies', '--config', config, '--site', site, '--out', out];
-  await promisify(execFile)(process.execPath, [MAIN, ...command], { env: inheritedEnvironment() }).catch(
-    (error: Error & { stderr?: string }) =>
-      fail('unreachable', `the copies are not exported: ${error.stderr?.trim() || error.message}`),
+  await runHoldfast(command, folder).catch((error: Error) =>
+    fail('unreachable', `the copies are not exported: ${error.message}`),
   );
 }
 
@@ -133,11 +130,7 @@ function spareIsCurrent(layout: FleetLayout, name: string, spare: number, output
       '/shares',
       other?.metrics ?? fail('no-quorum', 'no other node runs to keep the copies'),
     );
-    const answer = await new HttpClient().read(url.href).catch(() => undefined);
-    if (answer?.status !== 200) return false;
-    const { spares = [] } = JSON.parse(answer.body.toString()) as {
-      readonly spares?: readonly { name: string; incarnation: number; hasSpare: boolean; lacking: number }[];
-    };
+    const { spares = [] } = await fetchCounts([url.href]).catch(() => ({ spares: [] }));
     return spares.some(
       (one) => one.name === name && one.incarnation === spare - 1 && one.hasSpare && one.lacking === 0,
     );

@@ -7,6 +7,7 @@
  *
  * The succession file says how far a node is. It is written last, so that an interrupted command continues.
  */
+
 import { existsSync, renameSync, rmSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { systemClock } from '#protocol/base';
@@ -26,6 +27,7 @@ import { Folder } from '../../ceremony/run/folder.ts';
 import { successionIn } from '../../ceremony/steps/existing-fleet.ts';
 import { publicKeyOf } from '../../ceremony/steps/node-token.ts';
 import { Transcript } from '../../ceremony/transcript/transcript.ts';
+import { jsonText } from '../../deployment/layout.ts';
 
 export class Site {
   readonly #fleet: Folder;
@@ -100,7 +102,7 @@ export class Site {
     const config = this.#config();
     const { module: _, ...location } = developmentModule(module).location(fleet.path(name), successor);
     const token = { ...config.token, ...location };
-    fleet.write([name, FLEET_FILES.node], `${JSON.stringify({ ...config, token }, undefined, 2)}\n`);
+    fleet.write([name, FLEET_FILES.node], jsonText({ ...config, token }));
     // The key of the first authority is gone, so clients get one more.
     const { authority, servers } = await makeTlsCertificates(
       [{ name, tlsKey: publicKeyOf(recorded, successor, 'tls') }],

@@ -7,13 +7,15 @@
 
 import { equalBytes } from '../../base/bytes.ts';
 import { assert, fail } from '../../base/errors.ts';
+import type { Spares } from '../../fleet/spares.ts';
 import { parseRegistration, type Registration } from '../../registration/registration.ts';
+import { incarnationOf } from '../../statements/chain.ts';
 import type { Message } from '../../statements/message.ts';
 import { keyId, type Signed, signMessage } from '../../statements/signed.ts';
 import { maxFaulty, weakQuorum } from '../certificate.ts';
 import { GENERATION_STEP } from '../counters.ts';
 import type { Refusal } from '../requests.ts';
-import type { Spares } from '../spares.ts';
+import { mergeSpares } from '../spares.ts';
 import { verifiedStatements } from './calls.ts';
 import {
   type CallResult,
@@ -24,11 +26,11 @@ import {
   type Owner,
   type PendingDeposit,
   perform,
+  switchCoordinator,
   updateMemo,
 } from './effects.ts';
 import { explainRefusals, type Refusals } from './refusals.ts';
-import { fetchSpares } from './spares.ts';
-import { fetchStatus, nextWithin, type Status } from './status.ts';
+import { fetchStatus, nextWithin, type SlotStatus, type Status } from './status.ts';
 
 /** What a way in gave when it was opened. Its owner key decides about the whole account. */
 export interface Authority {
@@ -317,4 +319,24 @@ function isFinal({ fleet }: Client, refused: CallResult['refused']): boolean {
   const refusalsWith = (code: Refusal['refused']) =>
     refused.filter(({ refusal }) => refusal.refused === code).length;
   return Math.max(refusalsWith('cancelled'), refusalsWith('held-elsewhere')) > maxFaulty(fleet);
+}
+
+// Finds out to which keys a deposit seals its shares, once tokens have spares or were replaced.
+
+/**
+ * Returns the spares that came with a status. Asks through further nodes while a successor reports whose
+ * sealing key is not known: its coordinator has just lost its files, or withholds the statement.
+ */
+export function* fetchSpares(client: Client, status: SlotStatus): ClientMachine<Spares> {
+  const { fleet, verify } = client;
+  let spares = mergeSpares(fleet, verify, status.spares ?? []);
+  const isComplete = () =>
+    status.reports.every(
+      ({ signer, as }) => incarnationOf(as) <= (spares.get(signer)?.incarnation ?? -1) + 1,
+    );
+  for (let tries = 1; tries < fleet.nodes.length && !isComplete(); tries += 1) {
+    yield* switchCoordinator();
+    spares = mergeSpares(fleet, verify, (yield* fetchStatus(client)).spares ?? [], spares);
+  }
+  return spares;
 }

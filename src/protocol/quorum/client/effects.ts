@@ -4,6 +4,7 @@
  */
 import type { Id } from '../../base/bytes.ts';
 import type { Fleet } from '../../fleet/fleet.ts';
+import type { Spares } from '../../fleet/spares.ts';
 import type { Registration } from '../../registration/registration.ts';
 import type { SlotAddress } from '../../registration/slot.ts';
 import type { Operation } from '../../statements/message.ts';
@@ -11,7 +12,6 @@ import type { Sign, Signed, Verify } from '../../statements/signed.ts';
 import type { Assertion } from '../assertion.ts';
 import type { Replies } from '../coordinator/gather.ts';
 import type { AccountEvent, Cancelled, Confirmed, ProvenRegistration } from '../record.ts';
-import type { Spares } from '../spares.ts';
 
 /** Constants of a client. Time and randomness are effects. */
 export interface Client {

@@ -1,7 +1,7 @@
 /** The hellos of each node are bounded, and those of one do not reduce those of another. */
 import { expect, test } from 'vitest';
+import { limitHellos } from '../../../../src/node/server/peers/routes.ts';
 import type { Id } from '../../../../src/protocol/base/bytes.ts';
-import { limitHellos } from '../../../../src/node/server/peers/hello-limit.ts';
 
 const [one, two] = ['1', '2'].map((digit) => digit.repeat(64) as Id) as [Id, Id];
 

@@ -1,7 +1,7 @@
 /** A node notices by itself that its disk takes writes again. */
 import { expect, test, vi } from 'vitest';
+import { watchDiskSpace } from '../../../../src/node/server/store/sqlite.ts';
 import { HoldfastError } from '../../../../src/protocol/base/errors.ts';
-import { watchDiskSpace } from '../../../../src/node/server/store/disk-space.ts';
 
 test('a store retries a full disk until a write succeeds, and then stops retrying', async () => {
   vi.useFakeTimers();

@@ -1,0 +1,11 @@
+/** Which token of a member is in force, and which is its spare. */
+import type { Id } from '../base/bytes.ts';
+import type { Message } from '../statements/message.ts';
+import type { Signed } from '../statements/signed.ts';
+
+export interface Spare extends Message<'node/spare'> {
+  readonly signed: Signed;
+}
+
+/** By node id. Members without a known spare are missing. */
+export type Spares = ReadonlyMap<Id, Spare>;
