@@ -29,7 +29,9 @@ beforeAll(async () => {
 afterAll(() => fleet?.down());
 
 test.each(RELEASES)("the program for $version runs with today's SDK", async ({ version }) => {
-  expect(await runConsumer(bindConsumer(version, TODAY, at('programs')), fleet.folder, version)).toEqual(STEPS);
+  expect(await runConsumer(bindConsumer(version, TODAY, at('programs')), fleet.folder, version)).toEqual(
+    STEPS,
+  );
 });
 
 test('`holdfast fleet` runs the commands of `dev` and of `operator`, and the help does not list it', async () => {

@@ -30,8 +30,9 @@ export function bindConsumer(version: string, checkout: string, folder: string):
     file,
     source.replace(/'@?holdfast\/([\w/]+)'/g, (_, entry) =>
       JSON.stringify(
-      // `verify` is in the package `transparency` since 0.4.
-      [entry, 'transparency'].map((name) => join(checkout, 'src', name, 'index.ts')).find(existsSync)),
+        // `verify` is in the package `transparency` since 0.4.
+        [entry, 'transparency'].map((name) => join(checkout, 'src', name, 'index.ts')).find(existsSync),
+      ),
     ),
   );
   return file;

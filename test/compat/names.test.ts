@@ -4,11 +4,11 @@
  */
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { withOldNodeKeys } from '../../src/node/core/old-config.ts';
-import { withProxyCount } from '../../src/platform/files/old-keys.ts';
 import { configSchema as node } from '../../src/node/core/config.ts';
+import { withOldNodeKeys } from '../../src/node/core/old-config.ts';
 import { configSchema as exchange } from '../../src/node/exchange/config.ts';
 import { operatorConfigSchema as operator } from '../../src/operator/config.ts';
+import { withProxyCount } from '../../src/platform/files/old-keys.ts';
 import * as v from '../../src/protocol/base/schema.ts';
 import { configSchema as witness } from '../../src/transparency/witness/config.ts';
 import { frozenNames, type Names, namesIn, type Section } from './names/list.ts';

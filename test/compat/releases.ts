@@ -16,9 +16,9 @@ export interface Release {
 
 const page = readFileSync(join(import.meta.dirname, '../../docs/reference/compatibility.md'), 'utf8');
 
-export const RELEASES: readonly Release[] = [...page.matchAll(/^\| ([\d.]+) \| ([0-9a-f]{7,}) \| (\d+) \|/gm)].map(
-  ([, version, commit, format]) => ({ version: version!, commit: commit!, format: Number(format) }),
-);
+export const RELEASES: readonly Release[] = [
+  ...page.matchAll(/^\| ([\d.]+) \| ([0-9a-f]{7,}) \| (\d+) \|/gm),
+].map(([, version, commit, format]) => ({ version: version!, commit: commit!, format: Number(format) }));
 
 export function commitOf(version: string): string {
   const release = RELEASES.find((one) => one.version === version);

@@ -4,12 +4,13 @@
  *
  * @needs releases
  */
-import { commitOf } from './releases.ts';
+
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { cpSync, globSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { commitOf } from './releases.ts';
 import { NODES, PASSCODE, StoredFleet } from './stored-fleet.ts';
 
 const OTHER_PASSCODE = '662607';
@@ -20,9 +21,13 @@ let oldMain: string;
 let code: string;
 
 beforeAll(async () => {
-  const checkout = execFileSync(join(import.meta.dirname, '../../scripts/checkout-release'), [commitOf('0.1')], {
-    encoding: 'utf8',
-  });
+  const checkout = execFileSync(
+    join(import.meta.dirname, '../../scripts/checkout-release'),
+    [commitOf('0.1')],
+    {
+      encoding: 'utf8',
+    },
+  );
   oldMain = join(checkout.trim(), 'src/cli/main.ts');
   next = await StoredFleet.of('0.2');
   old = await StoredFleet.of('0.1', next);
