@@ -5,6 +5,7 @@
  * Only the places that name a program by `new URL(RELATIVE_PATH, import.meta.url)` change: they lead to the
  * bundle. Every other path still leads to the checkout. HOLDFAST_SOURCES=1 turns this off.
  */
+
 import { createHash } from 'node:crypto';
 import {
   existsSync,
@@ -21,6 +22,7 @@ import { dirname, join, relative } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { type BuildOptions, build } from 'esbuild';
 import type { Plugin } from 'vitest/config';
+import { linker } from '../scripts/packages/link.ts';
 
 const ROOT = join(import.meta.dirname, '..');
 const BUNDLES = join(ROOT, '.cache/program');
@@ -31,20 +33,25 @@ const KEEP_MS = 3 * 3_600_000;
 export async function bundledProgram(): Promise<Plugin[]> {
   if (process.env['HOLDFAST_SOURCES'] === '1') return [];
   const paths = globSync(join(ROOT, '{src,test}/**/*.ts')).sort();
-  const sources = new Map(paths.map((path) => [path, readFileSync(path, 'utf8')]));
+  const sources = new Map(paths.map((path) => [path, linked(readFileSync(path, 'utf8'), path)]));
   const inputs = [...sources, readFileSync(join(ROOT, 'package-lock.json'), 'utf8')];
-  const folder = join(
-    BUNDLES,
-    createHash('sha256').update(JSON.stringify(inputs)).digest('hex').slice(0, 16),
-  );
+  const folder = join(BUNDLES, digestOf(inputs));
   if (!existsSync(folder)) await bundle(sources, folder);
   // vitest caches a transformed file by its own text, so that must not name the folder.
   process.env['HOLDFAST_BUNDLE'] = urlOf(folder);
   const transform = (text: string, path: string) =>
-    sources.has(path) ? redirect(text, path, 'process.env.HOLDFAST_BUNDLE') : undefined;
-  return [{ name: 'start-bundles', enforce: 'pre', transform }];
+    sources.has(path) ? redirect(linked(text, path), path, 'process.env.HOLDFAST_BUNDLE') : undefined;
+  // It also caches by the names of plugins. A link changes with an entry point, and not with its importer.
+  const entryPoints = [...sources].filter(([path]) => /\/exports\/|\/index\.ts$/.test(path));
+  return [{ name: `start-bundles-${digestOf(entryPoints)}`, enforce: 'pre', transform }];
 }
 
+const link = linker(ROOT);
+/** As in a release. */
+const linked = (text: string, path: string): string =>
+  path.startsWith(join(ROOT, 'src')) ? link(text, path) : text;
+const digestOf = (value: unknown): string =>
+  createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 16);
 const urlOf = (folder: string): string => `${pathToFileURL(folder)}/`;
 
 /** @param base an expression for the URL of the bundle's folder */
@@ -63,7 +70,7 @@ async function bundle(sources: ReadonlyMap<string, string>, folder: string): Pro
     [...text.matchAll(ENTRY_URL)].map(([, name]) => join(dirname(path), `${name}.ts`)),
   );
   const contentsOf = (path: string) =>
-    redirect(readFileSync(path, 'utf8'), path, JSON.stringify(urlOf(folder)))
+    redirect(sources.get(path) ?? readFileSync(path, 'utf8'), path, JSON.stringify(urlOf(folder)))
       .replaceAll('import.meta.url', JSON.stringify(pathToFileURL(path)))
       .replaceAll('import.meta.dirname', JSON.stringify(dirname(path)))
       .replaceAll('import.meta.filename', JSON.stringify(path));

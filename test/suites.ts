@@ -16,7 +16,7 @@ import { linker } from '../scripts/packages/link.ts';
 const ROOT = join(import.meta.dirname, '..');
 export const ALL_TESTS = 'test/**/*.test.ts';
 
-const IMPORT = /^(?:import|export)(?! type )(?:[^;'=]* from)? '([^']+)';/gm;
+const IMPORT = /(?<=^|'; )(?:import|export)(?! type )(?:[^;'=]* from)? '([^']+)';/gm;
 const NEEDS = /^ \* @needs (.+)$/gm;
 const SUITE = /^ \* @suite (quick|full)\b/m;
 

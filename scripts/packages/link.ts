@@ -44,14 +44,14 @@ export function linker(root: string): (text: string, file: string) => string {
         const byPath = Map.groupBy(itemsOf(list), (item) =>
           pathTo(specifier, item.replace(/^type /, '').split(' ')[0]),
         );
-        return [...byPath]
-          .map(([path, items]) =>
-            // `import { type A }` would still load the file.
-            type !== undefined || items.every((item) => item.startsWith('type '))
-              ? `${verb} type { ${items.map((item) => item.replace(/^type /, '')).join(', ')} } from '${path}';`
-              : `${verb} { ${items.join(', ')} } from '${path}';`,
-          )
-          .join('\n');
+        const statements = [...byPath].map(([path, items]) =>
+          // `import { type A }` would still load the file.
+          type !== undefined || items.every((item) => item.startsWith('type '))
+            ? `${verb} type { ${items.map((item) => item.replace(/^type /, '')).join(', ')} } from '${path}';`
+            : `${verb} { ${items.join(', ')} } from '${path}';`,
+        );
+        // All other lines keep their numbers, for stack traces.
+        return statements.join(' ') + whole.replace(/.+/g, '');
       })
       .replace(/(?<=from '|import\(')#[\w/-]+/g, (specifier) => pathTo(specifier));
   };
@@ -62,7 +62,8 @@ const itemsOf = (list: string): string[] => list.match(/[^,\s][^,]*?(?=\s*(,|$))
 /** @returns a temporary project with the linked sources, and the packages, of `root`. The caller removes it. */
 export function linkedCopy(root: string): string {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-linked-'));
-  for (const name of ['src', 'package.json']) cpSync(join(root, name), join(folder, name), { recursive: true });
+  for (const name of ['src', 'package.json'])
+    cpSync(join(root, name), join(folder, name), { recursive: true });
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'));
   const link = linker(root);
   for (const path of globSync('src/**/*.{ts,tsx}', { cwd: root }))
