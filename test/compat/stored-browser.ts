@@ -17,9 +17,9 @@ export async function inBrowser(
   action: 'write' | 'read',
   given: unknown,
 ): Promise<unknown> {
-  const contents = readFileSync(join(import.meta.dirname, 'stored-page-program.ts'), 'utf8');
+  const contents = readFileSync(join(checkout, 'test/compat/stored-page-program.ts'), 'utf8');
   const { outputFiles } = await build({
-    stdin: { contents, loader: 'ts', resolveDir: join(checkout, 'test/e2e') },
+    stdin: { contents, loader: 'ts', resolveDir: join(checkout, 'test/compat') },
     bundle: true,
     globalName: 'stored',
     write: false,
