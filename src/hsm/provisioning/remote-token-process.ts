@@ -20,7 +20,7 @@ import { changePin } from './change-pin.ts';
 import { type Creation, initialiseToken, openCreation, readSlotInfo, type SlotConfig } from './creation.ts';
 import { drillSpare } from './drill.ts';
 import type { Targets } from './misuse.ts';
-import type { Facts } from './remote-token.ts';
+import type { Facts } from './facts.ts';
 
 export interface CreationSlot extends SlotConfig {
   readonly profile?: string;

@@ -3,18 +3,13 @@
  * with its own environment (remote-token-process.ts). The first call starts the process, and calls run one after
  * the other. It asks for the PIN only when the token is first opened.
  */
+import type { Facts } from './facts.ts';
 import { type ChildProcess, fork } from 'node:child_process';
 import { Remote, type ResultOf } from '#platform/system';
 import { HoldfastError, type Secret } from '#protocol/base';
 import type { PinId } from '../pin/shares.ts';
 import type { KeySpec } from '../pkcs11/roles.ts';
 import type { CreationSlot, Pin, TokenApi } from './remote-token-process.ts';
-
-export type Fact = string | number | boolean | readonly Fact[] | Facts;
-/** What a step of a ceremony read back, as it appears in the transcript. Never a PIN or another secret. */
-export interface Facts {
-  readonly [name: string]: Fact;
-}
 
 export interface RemoteTokenOptions {
   /** Environment variables for the module, such as SOFTHSM2_CONF. */
