@@ -31,6 +31,7 @@ import {
 export type Source = string | number;
 
 export const SECRET_BYTES_MAX = 64 * 1024;
+const FIRST_READ_BYTES = 64 * 1024;
 const RETRY_MS = 20;
 
 export interface ReadOptions extends Decoding {
@@ -88,12 +89,13 @@ function isInternal(fd: number): boolean {
 }
 
 function readUpTo(fd: number, length: number): Buffer {
-  // The system provides pages only when they are written to.
-  const buffer = Buffer.allocUnsafeSlow(length);
+  // It begins small, because V8 collects its whole heap after each 64 MiB of buffers, used or not.
+  let buffer = Buffer.allocUnsafeSlow(Math.min(length, FIRST_READ_BYTES));
   let filled = 0;
   while (filled < length) {
+    if (filled === buffer.length) buffer = enlarged(buffer, Math.min(length, 4 * filled));
     try {
-      const count = readSync(fd, buffer, filled, length - filled, null);
+      const count = readSync(fd, buffer, filled, buffer.length - filled, null);
       if (count === 0) break;
       filled += count;
     } catch (error) {
@@ -103,6 +105,14 @@ function readUpTo(fd: number, length: number): Buffer {
     }
   }
   return buffer.subarray(0, filled);
+}
+
+/** Wipes the old buffer, which may hold a secret. */
+function enlarged(old: Buffer, length: number): Buffer<ArrayBuffer> {
+  const buffer = Buffer.allocUnsafeSlow(length);
+  old.copy(buffer);
+  old.fill(0);
+  return buffer;
 }
 
 /** @throws `configuration` */

@@ -1,5 +1,6 @@
 /** What people save or pipe in gives the result of the clean form, or an error that names the cause. */
 import { spawn, spawnSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,11 +8,18 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
 import { afterAll, describe, expect, it } from 'vitest';
+import {
+  readBytes,
+  readJson,
+  readJsonLine,
+  readSecret,
+  readText,
+} from '../../../src/platform/files/input.ts';
 import { readPublishedProfile } from '../../../src/platform/files/profile.ts';
-import { readJson, readJsonLine, readSecret, readText } from '../../../src/platform/files/input.ts';
 import { parseRoot } from '../../../src/protocol/trust/root.ts';
 import { openRoot } from '../../../src/protocol/trust/root-chain.ts';
 import { World } from '../../protocol/trust/world.ts';
+import { refused } from '../../refusal.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-input-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -127,4 +135,15 @@ describe('a PIN on a descriptor', () => {
     });
     expect(stdout.match(/cannot be read: it is not open/g)).toHaveLength(13);
   });
+});
+
+it.for([65_535, 65_536, 65_537, 1_000_000])('a file of %i bytes is read whole, up to the limit', (length) => {
+  const content = randomBytes(length);
+  const file = saved(content);
+  expect(readBytes(file, { bytesMax: length }).equals(content)).toBe(true);
+  expect(() => readBytes(file, { bytesMax: length - 1 })).toThrow(refused('configuration'));
+});
+
+it('a small file takes little memory, whatever the limit is', () => {
+  expect(readBytes(saved('{}')).buffer.byteLength).toBeLessThan(100_000);
 });
