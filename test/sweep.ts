@@ -1,8 +1,8 @@
 /**
  * For tests that repeat one rule over many crash points or nodes. By default they try a sample. They try all
- * with --long, and with HOLDFAST_SWEEPS=all, which .ci/run sets.
+ * with --long, as in .ci/nightly.
  */
-const triesAll = process.env['HOLDFAST_LONG'] === '1' || process.env['HOLDFAST_SWEEPS'] === 'all';
+const triesAll = process.env['HOLDFAST_LONG'] === '1';
 
 /** How many steps a sweep advances at a time. */
 export const stride = (byDefault: number): number => (triesAll ? 1 : byDefault);

@@ -72,6 +72,7 @@ export async function stage(
     '--no-save',
     '--ignore-scripts',
     ...production,
+    '--prefer-offline',
     '--no-audit',
     '--no-fund',
     '--no-bin-links',

@@ -1,7 +1,7 @@
 /**
  * Types docs/operate/production.md as it is written: with a release that is built from HEAD and signed, the
  * launcher, two users on each host, and oidc-provider. Only the addresses and people's keys differ from the
- * guide's file. It needs root. HOLDFAST_GUIDE_RELEASE names an archive to use in place of the build.
+ * guide's file. It needs root. HOLDFAST_BUILT_RELEASE names an archive to use in place of the build.
  */
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -106,7 +106,7 @@ describe.runIf(process.getuid?.() === 0)('the production guide', () => {
   }
 
   test('steps 1 to 4 make all files in one sitting, with one card for each role', LONG, async () => {
-    const built = process.env['HOLDFAST_GUIDE_RELEASE'];
+    const built = process.env['HOLDFAST_BUILT_RELEASE'];
     // Tests run after scripts/setup.sh.
     for (const line of commandsOf('1.').slice(1)) {
       if (built !== undefined && line.startsWith('npm')) cpSync(built, vault(basename(built)));

@@ -1,12 +1,13 @@
 /**
  * The same files give the same bytes, wherever and whenever they are packed. So anyone can rebuild a release
  * and compare. With --long, from two clones with their own installations, as an outsider would.
+ * HOLDFAST_BUILT_RELEASE names an archive that this clone has built, to use in place of the first.
  */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, describe, expect, test } from 'vitest';
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { collect, packRelease } from '../../../src/node/release/archive.ts';
 import { checkRelease } from '../../../src/node/release/check.ts';
 import { formatManifest, MANIFEST_FILE, measure, parseManifest } from '../../../src/node/release/manifest.ts';
@@ -118,30 +119,32 @@ describe('a manifest', () => {
 
 const project = join(import.meta.dirname, '../../..');
 
+const digestOf = (file: string): string => createHash('sha256').update(readFileSync(file)).digest('hex');
+
+/** @returns the digest of the archive, which holds the manifest */
+function builtInClone(prefix: string, umask: string): string {
+  const at = temporary(prefix);
+  onTestFinished(() => rmSync(at, { recursive: true }));
+  const clone = join(at, 'source');
+  execFileSync('git', ['clone', '-q', project, clone]);
+  // npm compares what it takes from its cache with the lock file.
+  const env = { ...process.env, npm_config_prefer_offline: 'true' };
+  const shell = (command: string) =>
+    execFileSync('bash', ['-c', `umask ${umask} && ${command}`], { cwd: clone, env, encoding: 'utf8' });
+  shell('scripts/setup.sh');
+  const printed = shell(
+    `PATH="$PWD/node_modules/.bin:$PATH" npm run --silent release -- --out ${join(at, 'out')} --work ${at}`,
+  );
+  return digestOf((JSON.parse(printed) as { file: string }).file);
+}
+
 describe.runIf(process.env['HOLDFAST_LONG'] === '1')(
   'two clones, each with an installation of its own,',
   () => {
     test('give the same archive, byte for byte', () => {
-      const [one, other] = [temporary('holdfast-clone-a-'), temporary('holdfast-second-clone-')].map(
-        (at, i) => {
-          const clone = join(at, 'source');
-          execFileSync('git', ['clone', '-q', project, clone]);
-          const shell = (command: string) =>
-            execFileSync('bash', ['-c', `umask ${i === 0 ? '022' : '077'} && ${command}`], {
-              cwd: clone,
-              encoding: 'utf8',
-            });
-          shell('scripts/setup.sh');
-          const said = shell(
-            `PATH="$PWD/node_modules/.bin:$PATH" npm run --silent release -- --out ${join(at, 'out')} --work ${at}`,
-          );
-          const { file, measurement } = JSON.parse(said) as { file: string; measurement: string };
-          const sha256 = createHash('sha256').update(readFileSync(file)).digest('hex');
-          rmSync(at, { recursive: true });
-          return { sha256, measurement };
-        },
-      );
-      expect(one).toEqual(other);
+      const built = process.env['HOLDFAST_BUILT_RELEASE'];
+      const first = built === undefined ? builtInClone('holdfast-clone-a-', '022') : digestOf(built);
+      expect(builtInClone('holdfast-second-clone-', '077')).toBe(first);
     });
   },
 );
