@@ -23,7 +23,7 @@ export default defineConfig({
   plugins: await bundledProgram(),
   test: {
     include: suite === undefined ? [ALL_TESTS] : filesOf(suite),
-    globalSetup: 'test/build-provider.ts',
+    globalSetup: 'test/global-setup.ts',
     setupFiles: ['test/ports.ts', 'test/seed.ts'],
     env: long ? {} : { HOLDFAST_LEAN: '0' },
     // Worker threads of one process share one loaded PKCS#11 module, and with it SoftHSM's one configuration:

@@ -9,12 +9,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import {
-  type FleetLayout,
-  type Member,
-  memberOf,
-  requireLayout,
-} from '../../src/operator/ceremony/development/layout.ts';
-import {
   type ClientOptions,
   DEFAULT_POLICY,
   type FleetEntry,
@@ -27,13 +21,19 @@ import {
 } from '../../src/client/index.ts';
 import { fetchWith, nativeArgon2id } from '../../src/client/node/index.ts';
 import type { ConfigFile } from '../../src/node/core/config.ts';
-import { createFleet } from '../../src/operator/dev/fleet/create.ts';
+import {
+  type FleetLayout,
+  type Member,
+  memberOf,
+  requireLayout,
+} from '../../src/operator/ceremony/development/layout.ts';
 import { logTail, pidOf, stop } from '../../src/operator/dev/fleet/processes.ts';
 import { startFleet, startMember, stopFleet } from '../../src/operator/dev/fleet/start.ts';
 import { type FleetStatus, fleetStatus } from '../../src/operator/dev/fleet/status.ts';
 import { multiplyWithOpenSsl } from '../../src/platform/openssl/multiply.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import { clientKeyJwk } from '../../src/protocol/registration/client-key.ts';
+import { newFleet } from '../ceremonies.ts';
 
 // As the command does.
 multiplyWithOpenSsl();
@@ -114,7 +114,7 @@ export class TestFleet {
   ): Promise<TestFleet> {
     const folder = mkdtempSync(join(tmpdir(), 'holdfast-e2e-'));
     try {
-      await createFleet(folder, nodes, ignore, mode);
+      await newFleet(folder, nodes, mode);
       for (const name of ['accounts', ...Array.from({ length: nodes }, (_, i) => `node-${i + 1}`)]) {
         configureIn(folder, name, economical);
         if (configure !== undefined) configureIn(folder, name, (config) => configure(name, config, folder));
@@ -134,7 +134,7 @@ export class TestFleet {
   static async service(): Promise<readonly TestFleet[]> {
     const folders = [0, 1, 2].map(() => mkdtempSync(join(tmpdir(), 'holdfast-e2e-')));
     try {
-      for (const folder of folders) await createFleet(folder, 3, ignore);
+      for (const folder of folders) await newFleet(folder, 3);
       const [first, ...others] = folders.map(
         (folder) => JSON.parse(readFileSync(entryIn(folder), 'utf8')) as { fleets: unknown[] },
       );

@@ -7,9 +7,13 @@ import { Agent, request } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
-import { type FleetLayout, type Member, requireLayout } from '../../src/operator/ceremony/development/layout.ts';
 import type { ConfigFile } from '../../src/node/core/config.ts';
-import { createFleet } from '../../src/operator/dev/fleet/create.ts';
+import {
+  type FleetLayout,
+  type Member,
+  requireLayout,
+} from '../../src/operator/ceremony/development/layout.ts';
+import { newFleet } from '../ceremonies.ts';
 import { Shim } from '../hsm/pkcs11/faults/shim.ts';
 import { offline } from './offline.ts';
 import { endAll, Node, until } from './process.ts';
@@ -25,7 +29,7 @@ let member: Member;
 let shim: Shim;
 
 beforeAll(async () => {
-  await createFleet(folder, 3, () => undefined);
+  await newFleet(folder, 3);
   layout = requireLayout(folder);
   member = layout.nodes[0]!;
   shim = new Shim(folder);

@@ -19,14 +19,19 @@ import { request } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
+import type { ConfigFile } from '../../src/node/core/config.ts';
 import { cardOf } from '../../src/operator/ceremony/cards/print.ts';
 import { splitPin } from '../../src/operator/ceremony/cards/split.ts';
 import { readUnlockState } from '../../src/operator/ceremony/cards/unlock-client.ts';
-import { type FleetLayout, MAIN, type Member, requireLayout } from '../../src/operator/ceremony/development/layout.ts';
-import type { ConfigFile } from '../../src/node/core/config.ts';
-import { createFleet } from '../../src/operator/dev/fleet/create.ts';
+import {
+  type FleetLayout,
+  MAIN,
+  type Member,
+  requireLayout,
+} from '../../src/operator/ceremony/development/layout.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
+import { newFleet } from '../ceremonies.ts';
 import { makeSoftHsm, PIN, SOFTHSM } from '../hsm/pkcs11/softhsm.ts';
 import { offline } from './offline.ts';
 import { endAll, Node, until } from './process.ts';
@@ -40,7 +45,7 @@ let member: Member;
 let pin: string;
 
 beforeAll(async () => {
-  await createFleet(folder, 3, () => undefined);
+  await newFleet(folder, 3);
   layout = requireLayout(folder);
   member = layout.nodes[0]!;
   pin = readFileSync(join(member.folder, 'pin'), 'utf8').trim();

@@ -20,14 +20,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect, type PeerCertificate } from 'node:tls';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
-import { type FleetLayout, type Member, requireLayout } from '../../src/operator/ceremony/development/layout.ts';
 import { createNodeKeys } from '../../src/hsm/provisioning/creation.ts';
 import { SOFTHSM_MODULE } from '../../src/hsm/provisioning/locations.ts';
 import type { ConfigFile } from '../../src/node/core/config.ts';
-import { createFleet } from '../../src/operator/dev/fleet/create.ts';
+import { anchorOf } from '../../src/node/server/peers/trust.ts';
+import {
+  type FleetLayout,
+  type Member,
+  requireLayout,
+} from '../../src/operator/ceremony/development/layout.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
 import { parseEntry } from '../../src/protocol/fleet/entry.ts';
-import { anchorOf } from '../../src/node/server/peers/trust.ts';
+import { newFleet } from '../ceremonies.ts';
 import { offline } from './offline.ts';
 import { endAll, Node, until } from './process.ts';
 
@@ -40,7 +44,7 @@ let layout: FleetLayout;
 let first: Member;
 
 beforeAll(async () => {
-  await createFleet(folder, 3, () => undefined);
+  await newFleet(folder, 3);
   layout = requireLayout(folder);
   first = layout.nodes[0]!;
   // No test here sends a pass, so no account service has to run. An empty JWK set is enough.

@@ -16,15 +16,15 @@ import {
   requireLayout,
   tokenEnvironment,
 } from '../../src/operator/ceremony/development/layout.ts';
-import { createFleet } from '../../src/operator/dev/fleet/create.ts';
 import { start, stop } from '../../src/operator/dev/fleet/processes.ts';
 import { fleetStatus } from '../../src/operator/dev/fleet/status.ts';
 import { parseVkey } from '../../src/protocol/tlog/vkey.ts';
 import { assembleRoot, makeRoot } from '../../src/protocol/trust/make-root.ts';
-import { CeremonyProcess } from './ceremony/ceremony-process.ts';
+import { newFleet } from '../ceremonies.ts';
 import { holdfast, MAIN } from '../cli/holdfast.ts';
 import { end } from '../end.ts';
 import { rootKey } from '../protocol/trust/world.ts';
+import { CeremonyProcess } from './ceremony/ceremony-process.ts';
 
 const BUSY_MS = 600_000;
 const CEREMONY = 'keys of both sides';
@@ -109,7 +109,7 @@ const operator = (...args: readonly string[]) =>
 
 beforeAll(async () => {
   mkdirSync(join(folder, 'desk'), { mode: 0o700 });
-  await createFleet(join(folder, 'fleet'), 3, () => undefined, 'over-the-air');
+  await newFleet(join(folder, 'fleet'), 3, 'over-the-air');
   members = membersOf(requireLayout(join(folder, 'fleet')));
   day = await CeremonyProcess.prepare(folder, ['Ada', 'Bea']);
   const signer = (name: string) => ({ name, key: day.keys.get(name) });

@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { MAIN, type Member, requireLayout } from '../../src/operator/ceremony/development/layout.ts';
-import { createFleet } from '../../src/operator/dev/fleet/create.ts';
+import { newFleet } from '../ceremonies.ts';
 import { end } from '../end.ts';
 import { offline } from '../node/offline.ts';
 
@@ -22,7 +22,7 @@ const isPossible = process.getuid?.() === 0 && [MAIN, process.execPath].every((f
 
 /** Makes a node that needs no account service, and gives it to the two users. */
 async function makeNode(folder: string): Promise<{ node: Member; ca: string }> {
-  await createFleet(folder, 3, () => undefined);
+  await newFleet(folder, 3);
   const { nodes, authority } = requireLayout(folder);
   const node = nodes[0] as Member;
   const keys = join(node.folder, 'jwks.json');

@@ -8,7 +8,7 @@ import { fail } from '#protocol/base';
  * sets another range, so that programs that make fleets at the same time do not choose the same ports.
  */
 const [LOWEST = 0, BEYOND = 0] = (process.env['HOLDFAST_PORTS'] ?? '20000-32768').split('-').map(Number);
-/** Ports that this process has handed out already. They look free while their program is down. */
+/** Ports that this process has tried already. One that it handed out would look free while its program is down. */
 const allocated = new Set<number>();
 
 /** @throws `configuration` if too few ports are free */
@@ -22,11 +22,16 @@ export async function freePorts(count: number): Promise<number[]> {
         from: LOWEST,
         to: BEYOND - 1,
       });
-    if (allocated.has(port) || !(await isFree(port))) continue;
-    allocated.add(port);
-    found.push(port);
+    if (await takePort(port)) found.push(port);
   }
   return found;
+}
+
+/** @returns false if the port is in use, or was handed out before */
+export async function takePort(port: number): Promise<boolean> {
+  if (allocated.has(port)) return false;
+  allocated.add(port);
+  return isFree(port);
 }
 
 function isFree(port: number): Promise<boolean> {
