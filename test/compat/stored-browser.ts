@@ -1,7 +1,8 @@
 /** Runs the storage code of a checkout's web client in Chromium, on a browser profile that stays. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { build } from 'esbuild';
+import { build, type Plugin } from 'esbuild';
+import { linker } from '../../scripts/packages/link.ts';
 import { launchBrowser } from '../../scripts/pages/browser.ts';
 
 /** Storage belongs to an origin. The browser answers this one itself, so no server and no port are needed. */
@@ -23,6 +24,7 @@ export async function inBrowser(
     bundle: true,
     globalName: 'stored',
     write: false,
+    plugins: [linking(checkout)],
   });
   const browser = await launchBrowser(profile);
   try {
@@ -35,4 +37,17 @@ export async function inBrowser(
   } finally {
     await browser.close();
   }
+}
+
+/** As in a page's build. An entry point that is not linked would bring in code that needs Node. */
+function linking(checkout: string): Plugin {
+  const link = linker(checkout);
+  return {
+    name: 'link',
+    setup: ({ onLoad }) =>
+      onLoad({ filter: /\.tsx?$/ }, ({ path }) => ({
+        contents: link(readFileSync(path, 'utf8'), path),
+        loader: 'default',
+      })),
+  };
 }

@@ -1,0 +1,94 @@
+/** Prints what the nodes say of an account, for `holdfast status`. */
+import { plainLine, print, printTable } from '#platform/output';
+import { systemClock } from '#protocol/base';
+import { describeEvent, type HistoryEvent, pendingReset, readableHistory } from '../device/account/events.ts';
+import type { AccountStatus } from '../device/account/status.ts';
+import { describeSkipped, describeUnsettled, describeWait, formatDate, wayName } from '../device/format.ts';
+import type { Profile } from '../device/state.ts';
+
+const EVENTS_SHOWN = 12;
+/**
+ * Suggests the next step after a lock. It prefers a way in that still works, because a new key opens no old
+ * backup.
+ */
+function nextAfterLock({ recoveryCode, passkeys }: AccountStatus, { key }: Profile): string {
+  if (key)
+    return 'This device keeps your key, so restore asks for nothing here. Next: holdfast passcode change.';
+  if (recoveryCode) return 'Next: holdfast restore FROM --to FOLDER --recovery-code.';
+  if (passkeys.length > 0) return 'Next: holdfast passcode change --passkey.';
+  return 'There is no recovery code and no passkey. Perhaps another device of yours keeps the key: run holdfast status there. If none does, begin with a new key, which opens no backup made so far: holdfast passcode set --new-key.';
+}
+
+export function printAccount(account: AccountStatus, profile: Profile): void {
+  const {
+    registered,
+    generation,
+    locked,
+    guessesLeft,
+    guessesUsed,
+    guessesSkipped,
+    nextGuess,
+    recoveryCode,
+    passkeys,
+    nodes,
+    silent,
+    waiting,
+    history,
+  } = account;
+  if (!registered) print('This account has no passcode. The first backup sets one.');
+  else {
+    const guesses = locked
+      ? 'LOCKED: all guesses are used up'
+      : `${guessesLeft} ${guessesLeft === 1 ? 'guess' : 'guesses'} left, ${guessesUsed} used`;
+    print(`Your passcode protects your backup key. ${guesses}.`);
+    if (guessesSkipped !== undefined)
+      print(
+        `${describeSkipped(guessesSkipped)}${guessesLeft > 0 ? ' The right passcode resets the count.' : ''}`,
+      );
+    if (guessesLeft === 0 && !locked)
+      print(`All guesses are used, and ${describeUnsettled(account.lockAwaits)}.`);
+    if (nextGuess !== undefined)
+      print(`The next guess is allowed ${describeWait(nextGuess.secondsLeft, systemClock())}.`);
+    if (locked || guessesLeft === 0) print(nextAfterLock(account, profile));
+  }
+  print(
+    recoveryCode
+      ? 'There is a recovery code, too.'
+      : 'There is no recovery code (holdfast recovery-code generate).',
+  );
+  if (passkeys.length > 0) print(`Passkeys: ${plainLine(passkeys.join(', '))}.`);
+  for (const { way } of waiting)
+    print(`ANNOUNCED: a replacement of your ${wayName(way)}. If it is not yours: holdfast cancel`);
+  const freeing = pendingReset(history);
+  if (freeing !== undefined) {
+    const day = new Date(freeing.timeMs).toISOString().slice(0, 10);
+    print(
+      `ANNOUNCED by your organisation on ${day}: it gives this account up, for whoever proves to be its owner. If that is you, ask them.`,
+    );
+    print('Your backup key stays valid (holdfast key). Deposit it again when the account is free.');
+  }
+  print('');
+  const noteOn = (one: (typeof nodes)[number]) =>
+    !one.voting ? 'does not vote now' : one.generation < generation ? 'is behind' : '';
+  printTable(
+    ['node', 'guesses used', ''],
+    [
+      ...nodes.map((one) => [
+        one.node,
+        Math.max(0, one.tried - one.cleared - (guessesSkipped?.count ?? 0)),
+        noteOn(one),
+      ]),
+      ...silent.map((node) => [node, '', 'did not answer']),
+    ].map((row) => row.map((cell) => ({ text: String(cell) }))),
+  );
+  if (history.length === 0) return;
+  print('');
+  for (const event of readableHistory(history).slice(0, EVENTS_SHOWN)) print(describe(event));
+}
+
+function describe(event: HistoryEvent): string {
+  const { timeMs, certain, nodes } = event;
+  return plainLine(
+    `${formatDate(timeMs)}  ${describeEvent(event)}${certain ? '' : ` Reported only by ${nodes.join(', ')}.`}`,
+  );
+}
