@@ -106,6 +106,8 @@ export const codes = {
   'token-unavailable': entry(
     503,
     'The node recovers by itself once the operator has repaired its HSM, or the network path to it. Other nodes can serve meanwhile.',
+    // Ceremonies and "token check" fail with this code too.
+    'Try again when the HSM works.',
   ),
   'token-unsuitable': entry(
     500,
