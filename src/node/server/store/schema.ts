@@ -14,7 +14,7 @@ import { fail } from '#protocol/base';
 export const FILE = 'holdfast.db';
 
 /** Increase it when the format of a row changes. Stores of another version are refused. */
-const VERSION = 8;
+export const VERSION = 8;
 /** That of release 0.1. Its records cannot be read from other nodes either. */
 const FIRST_RELEASE = 4;
 

@@ -181,7 +181,7 @@ interface DiskSpace {
   stop(): void;
 }
 
-/** @param tryAgain writes something that changes nothing */
+/** @param probe writes something that changes nothing */
 export function watchDiskSpace(commit: Commit, probe: () => Promise<void>): DiskSpace {
   /** Runs only while the disk is full. */
   let retryTimer: NodeJS.Timeout | undefined;

@@ -10,7 +10,7 @@ import { serve } from '#platform/system';
 import { assert, fail, HoldfastError } from '#protocol/base';
 import type { Write } from '../../core/store/tables.ts';
 import { damaged, isDamage, markDamaged } from './damage.ts';
-import { FILE, prepare, writes } from './schema.ts';
+import { FILE, prepare, VERSION, writes } from './schema.ts';
 
 function transactionsOf(database: DatabaseSync): (batch: readonly Write[]) => void {
   prepare(database);
@@ -45,12 +45,17 @@ function transactionsOf(database: DatabaseSync): (batch: readonly Write[]) => vo
     }
   };
 
+  let hasFailed = false;
   return (batch) => {
     database.exec('BEGIN IMMEDIATE');
     try {
       for (const one of batch) write(one);
+      // SQLite skips rows that do not change, so such a batch would succeed on a full disk. This writes a page.
+      if (hasFailed) database.exec(`PRAGMA user_version = ${VERSION}`);
       database.exec('COMMIT');
+      hasFailed = false;
     } catch (error) {
+      hasFailed = true;
       if (database.isTransaction) database.exec('ROLLBACK');
       throw error;
     }
