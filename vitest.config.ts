@@ -24,7 +24,7 @@ export default defineConfig({
   test: {
     include: suite === undefined ? [ALL_TESTS] : filesOf(suite),
     globalSetup: 'test/global-setup.ts',
-    setupFiles: ['test/ports.ts', 'test/seed.ts'],
+    setupFiles: ['test/ports.ts', 'test/seed.ts', 'test/tmpfs.ts'],
     env: long ? {} : { HOLDFAST_LEAN: '0' },
     // Worker threads of one process share one loaded PKCS#11 module, and with it SoftHSM's one configuration:
     // every test file needs a process of its own.

@@ -9,7 +9,7 @@
 #   scripts/setup.sh --postgres   also PostgreSQL's programs, for tests of stores in a database; no server is started or left
 #   scripts/setup.sh --modules    also other PKCS#11 modules, for `holdfast dev up --module` and tests; no server is started or left
 #   scripts/setup.sh --store      also S3-compatible stores for tests: MinIO and Garage, where micromamba is installed
-#   scripts/setup.sh --model      also spin, for the model of the protocol
+#   scripts/setup.sh --model      also spin and tcc, for the model of the protocol
 #   scripts/setup.sh --tools      also other backup programs, for tests of `holdfast exec`
 #   scripts/setup.sh --clock      also libfaketime, for tests of a node whose clock is wrong
 #   scripts/setup.sh --prometheus also Prometheus's programs, for tests of the alarms; no server is started or left
@@ -47,7 +47,7 @@ for flag in "$@"; do
     --postgres) tools+=(postgresql-15) ;;
     --modules) tools+=(libnss3 libnss3-tools mount p11-kit p11-kit-modules swtpm libtpm2-pkcs11-1); opencryptoki=yes ;;
     --store) conda+=(minio-server garage) ;;
-    --model) tools+=(spin) ;;
+    --model) tools+=(spin tcc) ;;
     --tools) tools+=(restic borgbackup rclone duplicity) ;;
     --clock) tools+=(libfaketime) ;;
     --containers) conda+=(docker-compose etcd kubernetes-client kubernetes-server) ;;

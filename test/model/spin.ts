@@ -35,9 +35,9 @@ async function withModel<T>(
 }
 
 const SOUGHT = {
-  'bad states': { gcc: ['-DSAFETY'], pan: [] },
-  cycles: { gcc: ['-DNOREDUCE'], pan: ['-a'] },
-  'fair cycles': { gcc: ['-DNOREDUCE', '-DNFAIR=3'], pan: ['-a', '-f'] },
+  'bad states': { cc: ['-DSAFETY'], pan: [] },
+  cycles: { cc: ['-DNOREDUCE'], pan: ['-a'] },
+  'fair cycles': { cc: ['-DNOREDUCE', '-DNFAIR=3'], pan: ['-a', '-f'] },
 };
 
 /** @returns how many states there are, and what spin says of the first run that breaks a law */
@@ -48,9 +48,9 @@ export function search(
 ) {
   return withModel(model, definitions, '', async (run) => {
     await run('spin', '-a', 'model.pml');
-    // A planted fault is found in less time than the optimizer takes.
-    const level = definitions.some((one) => one.startsWith('FAULT')) ? '-O0' : '-O1';
-    await run('gcc', level, ...SOUGHT[sought].gcc, '-DMEMLIM=4096', '-o', 'pan', 'pan.c');
+    // A planted fault is found in less time than gcc takes to compile the search.
+    const compiler = definitions.some((one) => one.startsWith('FAULT')) ? 'tcc' : 'gcc';
+    await run(compiler, '-O1', ...SOUGHT[sought].cc, '-DMEMLIM=4096', '-o', 'pan', 'pan.c');
     const output = await run('./pan', '-m1000000', '-w22', '-n', ...SOUGHT[sought].pan);
     const states = Number(/(\S+) states, stored/.exec(output)?.[1]);
     if (!output.includes('errors: 0')) return { states, broken: /pan:1: (.*)/.exec(output)?.[1] ?? output };

@@ -7,21 +7,22 @@ import { once } from 'node:events';
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createNodeKeys } from '../../src/hsm/provisioning/creation.ts';
+import { Module } from '../../src/hsm/pkcs11/pkcs11.ts';
+import { type KeySpec, NODE_KEYS } from '../../src/hsm/pkcs11/roles.ts';
+import { openToken, type Token, type TokenConfig } from '../../src/hsm/pkcs11/token.ts';
+import { createNodeKeys, openCreation } from '../../src/hsm/provisioning/creation.ts';
 import type { EventName } from '../../src/node/core/log.ts';
 import type { RunningCode } from '../../src/node/core/measurement.ts';
-import { openToken, type Token, type TokenConfig } from '../../src/hsm/pkcs11/token.ts';
-import { Module } from '../../src/hsm/pkcs11/pkcs11.ts';
 import type { Readmission } from '../../src/node/core/readmission.ts';
 import { openRecords } from '../../src/node/core/store/records.ts';
 import type { Store } from '../../src/node/core/store/store.ts';
 import type { Timing } from '../../src/node/core/time.ts';
+import type { NodeService } from '../../src/node/server/service.ts';
+import { sqliteTables } from '../../src/node/server/store/sqlite.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import { type Id, toHex } from '../../src/protocol/base/bytes.ts';
 import { type Fleet, type FleetNode, makeFleet } from '../../src/protocol/fleet/fleet.ts';
 import type { MemberPort, PeersPort } from '../../src/protocol/quorum/ports.ts';
-import type { NodeService } from '../../src/node/server/service.ts';
-import { sqliteTables } from '../../src/node/server/store/sqlite.ts';
 import { type HSMS, makeHsm } from '../hsm/pkcs11/faults/hsm.ts';
 import { makeSoftHsm, openSoftHsm, SOFTHSM, type SoftHsm } from '../hsm/pkcs11/softhsm.ts';
 import { type JoinedNode, joinNode, type NodeParts } from './joined.ts';
@@ -56,6 +57,16 @@ export interface FleetState {
 interface Live extends JoinedNode {
   readonly token: Token;
   readonly store: Store;
+}
+
+/** Makes a node's keys and counters. Opening the token to read the keys would start four threads. */
+function createKeys(config: TokenConfig): Omit<FleetNode, 'id'> {
+  const facts = createNodeKeys({ ...config, pages: 2 });
+  const keyOf = ({ label }: KeySpec) => facts.find(({ spec }) => spec.label === label)!.publicKey!;
+  const creation = openCreation(config);
+  const [sealing] = creation.probe().suite.sealings;
+  creation.close();
+  return { identityKey: keyOf(NODE_KEYS.identity), sealingKey: keyOf(NODE_KEYS.sealing), sealing };
 }
 
 export class TestFleet {
@@ -134,14 +145,9 @@ export class TestFleet {
       ...plain,
       config: (label: string) => ({ ...plain.config(label), ...(label === 'node-0' && other) }),
     };
-    for (const label of [...labels, ...spares]) createNodeKeys({ ...hsm.config(label), pages: 2 });
+    const keys = labels.map((label) => createKeys(hsm.config(label)));
+    for (const label of spares) createKeys(hsm.config(label));
     const folder = mkdtempSync(join(tmpdir(), 'holdfast-node-'));
-    const keys: Omit<FleetNode, 'id'>[] = [];
-    for (const label of labels) {
-      const { identityKey, sealingKey, description, close } = await openToken(hsm.config(label));
-      keys.push({ identityKey, sealingKey, sealing: description.sealings[0] });
-      await close();
-    }
     const made = new TestFleet(makeFleet('test', quorum, quorum, keys), hsm, folder, lockDelayMs);
     made.#guessDelaysMs = guessDelaysMs;
     made.#timing = timing;
