@@ -18,7 +18,7 @@ import { all } from '../../backup/streams.ts';
 import { type Parser, textOf } from '../parser.ts';
 
 const golden = (name: string) =>
-  readFileSync(new URL(`../../release/golden/${name}`, import.meta.url), 'utf8');
+  readFileSync(new URL(`../../node/release/golden/${name}`, import.meta.url), 'utf8');
 
 const manifest: Parser = {
   spelling: 'one',

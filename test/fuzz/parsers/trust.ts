@@ -26,7 +26,7 @@ const entry: Parser = {
 const signedEntry: Parser = {
   spelling: 'one',
   refuses: ['malformed', 'too-large', 'unrecognised'],
-  seeds: () => [golden('verify/trust/golden/entry.note')],
+  seeds: () => [golden('protocol/trust/golden/entry.note')],
   read(bytes) {
     const { entry: read, note } = parseSignedEntry(textOf(bytes));
     return makeSignedEntry(read, note.signatures).text;
@@ -37,7 +37,7 @@ const bundle: Parser = {
   spelling: 'one',
   refuses: ['malformed', 'too-large'],
   seeds: () => [
-    golden('verify/trust/golden/bundle.golden.json'),
+    golden('protocol/trust/golden/bundle.golden.json'),
     '{"type":"holdfast/bundle/v1","entry":"","proof":"","roots":[""]}',
   ],
   read: (bytes) => line(bytes, parseBundle(textOf(bytes)).line),
@@ -46,7 +46,7 @@ const bundle: Parser = {
 const root: Parser = {
   spelling: 'one',
   refuses: ['malformed', 'too-large'],
-  seeds: () => [golden('verify/trust/golden/root.golden.json')],
+  seeds: () => [golden('protocol/trust/golden/root.golden.json')],
   read: (bytes) => line(bytes, parseRoot(textOf(bytes)).text),
 };
 
