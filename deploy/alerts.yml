@@ -75,6 +75,12 @@ groups:
         annotations:
           summary: 'The tokens of {{ $value }} nodes forgot a start within a day. Somebody may guess without limit. See "`start-lost`".'
           description: 'If the power of this host failed and no other node reports this, do nothing. Otherwise find out who restored old copies of tokens.'
+      - alert: HoldfastChainForked
+        expr: holdfast_trouble{what="chain-forked"} == 1
+        labels:
+          severity: page
+        annotations:
+          summary: '{{ $labels.instance }} has proof that a token certified two successors. See "`chain-forked`".'
       - alert: HoldfastHsmFails
         expr: holdfast_hsm_failing == 1
         for: 2m

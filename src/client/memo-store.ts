@@ -65,6 +65,7 @@ const memo = v.strictObject({
     v.strictObject({ generation: v.int(), digest: id, attempt: v.int(), element, blind: binary(32) }),
   ),
   confirmation: v.exactOptional(confirmed),
+  spares: v.exactOptional(votes),
 });
 
 /**

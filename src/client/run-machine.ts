@@ -31,6 +31,7 @@ import type { FleetHttp } from './fleet-http.ts';
 import type { MemoStore } from './memo-store.ts';
 import { blindInput, type ClientCrypto, type Input, openRegistration, tryElement } from './open-secret.ts';
 import type { RenewedPass } from './pass.ts';
+import { keepSpares } from './seen-spares.ts';
 import type { Version1Fleet } from './v1/client.ts';
 import { isVersion1 } from './v1/format.ts';
 
@@ -174,7 +175,8 @@ async function callFleet(
     if (op === 'register' && error?.code === 'malformed') (await loadVersion1()).explainRefusal(error);
     throw error;
   });
-  const { said, refused, votes, standing, lock, spares, events } = envelope;
+  const { said, refused, votes, standing, lock, events } = envelope;
+  const spares = await keepSpares(session, client.verify, envelope.spares);
   return {
     said,
     refused,
@@ -182,7 +184,7 @@ async function callFleet(
     ...(standing &&
       (isVersion1(standing.registration) ? await readVersion1(session, client, standing) : { standing })),
     ...(lock && { lock }),
-    ...(spares && { spares }),
+    ...(spares.length > 0 && { spares }),
     ...(events && { feeds: (await Promise.all(events.map(parseFeedOf))).flat() }),
   };
 }

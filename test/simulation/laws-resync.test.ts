@@ -66,27 +66,29 @@ test('tokens resynchronise under crashes, during guesses and beside each other',
   ]),
 );
 
-test('a lying reporter gains no more than law 1 allows, and costs no key while enough others report', {
-  timeout: 1_800_000,
-}, () => {
-  const ofFive = plansOf(
-    ['compromised', 'liars without login'],
-    (plan): Plan => ({
-      ...plan,
-      size: 5,
-      quorum: 3,
-      compromised: [plan.seed % 5],
-      lying: [],
-      losesStores: false,
-    }),
-  );
-  return play(ofFive, COUNT / 2, [
-    'compromised: inflate counters',
-    'compromised: deflate counters',
-    'node: resynced',
-    'ending: owner recovers',
-  ]);
-});
+test.for([3, 5] as const)(
+  'a lying reporter among %i gains no more than law 1 allows, and costs no key',
+  { timeout: 1_800_000 },
+  (size) => {
+    const withLiar = plansOf(
+      ['compromised', 'liars without login'],
+      (plan): Plan => ({
+        ...plan,
+        size,
+        quorum: (size + 1) / 2,
+        compromised: [plan.seed % size],
+        lying: [],
+        losesStores: false,
+      }),
+    );
+    return play(withLiar, COUNT / 2, [
+      'compromised: inflate counters',
+      'compromised: deflate counters',
+      'node: resynced',
+      'ending: owner recovers',
+    ]);
+  },
+);
 
 test('hostile servers that leave slots out or hide fences get no second guess', {
   timeout: 1_800_000,

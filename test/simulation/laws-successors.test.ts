@@ -20,7 +20,13 @@ const play = (profile: Profile, expected: readonly string[], hostileServers = fa
 const LONG = { timeout: 1_800_000 };
 
 test('successors take over under crashes, two at once and one after another', LONG, async () => {
-  const expected = ['successor replaced', 'token replaced beside another', 'ending: owner recovers'];
+  const expected = [
+    'successor replaced',
+    'token replaced beside another',
+    'ending: owner recovers',
+    'second chain',
+    'node: chain-forked',
+  ];
   await play('crashes', expected);
 });
 

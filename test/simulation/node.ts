@@ -7,12 +7,12 @@
 import type { Core } from '../../src/node/core/core.ts';
 import type { LogEvent } from '../../src/node/core/log.ts';
 import { proofOf } from '../../src/node/core/store/row.ts';
+import type { NodeService } from '../../src/node/server/service.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import type { Fleet, FleetNode } from '../../src/protocol/fleet/fleet.ts';
 import type { Counters } from '../../src/protocol/quorum/counters.ts';
 import type { MemberPort } from '../../src/protocol/quorum/ports.ts';
 import type { Proof, SlotRecord } from '../../src/protocol/quorum/record.ts';
-import type { NodeService } from '../../src/node/server/service.ts';
 import { type JoinedNode, joinNode, type NodeParts } from '../node/joined.ts';
 import { Clocks } from './clocks.ts';
 import type { SigningKey } from './cryptography.ts';
@@ -237,7 +237,6 @@ export class Node {
     story.count(`node: ${what}`);
     story.tell(this.name, () => `traces ${what} ${JSON.stringify(fields)}`);
     if (what === 'rejoined' || what === 'readmitted' || what === 'resynced') this.#rejoined = true;
-    if (what === 'resynced') this.#simulation.resynced(Number(fields['reported']));
     // Nothing in the simulation makes a task fail, or a peer unreachable in another way. So this is a bug.
     const unexpected =
       what === 'task-failed' ||

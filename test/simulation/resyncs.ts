@@ -2,7 +2,6 @@
  * Tokens that lose their counters and resynchronise (docs/spec/resync.md): at any moment, during a guess whose
  * votes are held back, and several at once.
  */
-import { type Id, idToBytes } from '../../src/protocol/base/bytes.ts';
 import { maxFaulty, weakQuorum } from '../../src/protocol/quorum/certificate.ts';
 import type { CountersReply } from '../../src/protocol/quorum/resync/list.ts';
 import { decodeMessage, encodeMessage } from '../../src/protocol/statements/message.ts';
@@ -53,16 +52,15 @@ export class Resyncs {
     });
   }
 
-  /** @returns false if too few honest full voters would be left */
+  /** @returns false if too few full voters would be left */
   #replaceToken(node: Node): boolean {
     const simulation = this.#simulation;
-    const { nodes, fleet, story, plan } = simulation;
+    const { nodes, fleet, story } = simulation;
     const waiting = nodes.filter((one) => one === node || one.token.quarantined).length;
-    const out = waiting + plan.compromised.length;
     if (simulation.quiet || simulation.isCompromised(node)) return false;
     // Seldom, or no resynchronisation would end while there are faults.
     if (node.token.quarantined && !simulation.world.chance.happens(0.1)) return false;
-    if (out > maxFaulty(fleet) || nodes.length - out < weakQuorum(fleet)) return false;
+    if (waiting > maxFaulty(fleet) || nodes.length - waiting < weakQuorum(fleet)) return false;
     story.count(waiting > 1 ? 'token replaced beside another' : 'token replaced');
     story.tell(node.name, () => 'goes on with a token without counters');
     node.kill();
@@ -110,20 +108,35 @@ export class Resyncs {
   }
 }
 
-/** What a compromised token makes of its honest page: it leaves everything out, or adds to every number. */
+/** Where each number of a list is: in an entry by its offset, or in the head. */
+const NUMBERS = { voted: 32, active: 36, tried: 40, floor: -1, fences: -1, readmitted: -1 } as const;
+
+/**
+ * What a compromised token makes of its honest page: it leaves everything out, or adds to some numbers. A liar
+ * can delay a resynchronisation for as long as it lies, so it stops when the faults do.
+ */
 export function falsePage(
-  { world, story, fleet }: Simulation,
+  { world, story, quiet }: Simulation,
   node: Node,
   reply: CountersReply,
 ): CountersReply {
-  if ('obstacle' in reply) return reply;
-  const inflates = world.chance.happens(0.5);
+  if ('obstacle' in reply || quiet) return reply;
+  const inflates = world.chance.happens(0.6);
   story.count(`compromised: ${inflates ? 'inflate' : 'deflate'} counters`);
-  const slots: Id[] = inflates ? [...node.disk.records.keys()].sort() : [];
-  const entries = new Uint8Array(48 * slots.length).fill(0x7f);
-  for (const [i, slot] of slots.entries()) entries.set(idToBytes(slot), 48 * i);
-  const much = inflates ? 0x7f7f_7f7f : 0;
-  const lies = { entries: hash(entries), floor: much, fences: fleet.nodes.map(() => much), readmitted: much };
   const head = decodeMessage('node/counters', reply.signed.bytes);
+  const chosen = world.chance.shuffled(Object.keys(NUMBERS)).slice(0, world.chance.pick([1, 1, 2, 6]));
+  const more = world.chance.pick([2, 9, 0x7f7f_7f7f]);
+  const lie = (name: string, truth: number) => (inflates ? truth + (chosen.includes(name) ? more : 0) : 0);
+  const entries = Uint8Array.from(inflates ? reply.entries : []);
+  const view = new DataView(entries.buffer);
+  for (let entry = 0; entry < entries.length; entry += 48)
+    for (const [name, at] of Object.entries(NUMBERS))
+      if (at >= 0) view.setUint32(entry + at, lie(name, view.getUint32(entry + at)));
+  const lies = {
+    entries: hash(entries),
+    floor: lie('floor', head.floor),
+    fences: head.fences.map((fence) => lie('fences', fence)),
+    readmitted: lie('readmitted', head.readmitted),
+  };
   return { entries, signed: node.sign(encodeMessage('node/counters', { ...head, ...lies })) };
 }

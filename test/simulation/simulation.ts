@@ -7,7 +7,6 @@ import type { Readmission } from '../../src/node/core/readmission.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import { HoldfastError } from '../../src/protocol/base/errors.ts';
 import { type Fleet, makeFleet } from '../../src/protocol/fleet/fleet.ts';
-import { weakQuorum } from '../../src/protocol/quorum/certificate.ts';
 import type { CallResult } from '../../src/protocol/quorum/client/effects.ts';
 import { refuse } from '../../src/protocol/quorum/requests.ts';
 import type { Policy } from '../../src/protocol/registration/policy.ts';
@@ -42,8 +41,6 @@ import type { Story } from './story.ts';
 import { START_MS, World } from './world.ts';
 
 const SNAPSHOTS_MAX = 6;
-
-const MISLED = 'resynced without enough honest reporters';
 
 export interface Options {
   /** Whether to write the story. */
@@ -167,14 +164,14 @@ export class Simulation {
     this.quiet = true;
     this.faults.heal();
     this.story.tell('world', () => 'heals');
+    // A liar that has talked itself into quarantine would withhold its list, which is a fault like any other.
+    for (const node of this.nodes.filter((one) => this.isCompromised(one) && one.token.quarantined)) {
+      node.kill();
+      Object.assign(node.token, { quarantined: false, unvouched: undefined, sequence: 1n << 48n });
+    }
     if (plan.readmits && this.lost.size > this.absent.size) readmit(this);
     for (const node of this.nodes) if (!node.alive && !this.lost.has(node)) this.#start(node);
-    if (!this.story.tally.has(MISLED)) await judge(this);
-  }
-
-  /** With fewer than n-q+1 honest reporters, a liar can make the member useless (docs/spec/resync.md). */
-  resynced(reporters: number): void {
-    if (reporters - this.plan.compromised.length < weakQuorum(this.fleet)) this.story.count(MISLED);
+    await judge(this);
   }
 
   /** What the fleet entry in force says at this node. */

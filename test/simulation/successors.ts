@@ -23,6 +23,7 @@ export const startSuccessor: Replace = (node, simulation) => {
   const incarnation = incarnationOf(node) + 1;
   if (incarnation > INCARNATION_MAX) return loseCounters(node, simulation);
   if ('burn' in plan.activity.adversary && world.chance.happens(0.7)) runOldToken(node, simulation);
+  if (world.chance.happens(0.5)) forkLater(node, simulation);
   const key = keys.make(`identity ${node.position} ${incarnation}`);
   const link = node.key.sign(linkStatement(fleet.id, node.id, incarnation, key.publicKey));
   node.chain = concatBytes(node.chain ?? new Uint8Array(), key.publicKey, link);
@@ -60,5 +61,31 @@ function runOldToken(node: Node, simulation: Simulation): void {
   world.after(world.chance.between(0, 4000), () => {
     if (!simulation.quiet) old.start();
     round(ROUNDS);
+  });
+}
+
+/** Once the successor votes, its retired token signs a second and longer chain, whose last token says hello. */
+function forkLater(node: Node, simulation: Simulation): void {
+  const { keys, fleet, world, story } = simulation;
+  let { key, chain = new Uint8Array() } = node;
+  for (const incarnation of [1, 2].map((more) => incarnationOf(node) + more)) {
+    const next = keys.make(`stray ${node.position} ${incarnationOf(node)} ${incarnation}`);
+    chain = concatBytes(
+      chain,
+      next.publicKey,
+      key.sign(linkStatement(fleet.id, node.id, incarnation, next.publicKey)),
+    );
+    key = next;
+  }
+  world.after(world.chance.between(5000, 20_000), () => {
+    if (simulation.quiet || !node.votes || incarnationOf({ chain }) > INCARNATION_MAX) return;
+    story.count('second chain');
+    const stray = new Node(simulation, node.fleetNode, key, node.position);
+    const token = Object.assign(new Token(), {
+      sequence: BigInt(incarnationOf({ chain })) << INCARNATION_SHIFT,
+      quarantined: true,
+    });
+    Object.assign(stray, { chain, token }).start();
+    world.after(3000, () => stray.retire());
   });
 }

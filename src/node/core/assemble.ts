@@ -1,4 +1,5 @@
 /** Builds a core from its configuration, in two steps: the token, and then all that needs the server's store. */
+
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { claimsWithin, isHaGroup, openToken } from '#hsm/token';
@@ -6,11 +7,12 @@ import { fastVerify } from '#platform/openssl';
 import { type Closers, writeAtomically } from '#platform/system';
 import { type Clock, type Id, NO_ID, type Secret } from '#protocol/base';
 import { type FleetEntry, fleetsBeside, keyId } from '#protocol/formats';
+import { verifyEvidence } from '#protocol/member';
 import type { PublicationPolicy } from './bundle-check.ts';
 import type { Config } from './config.ts';
 import { Core } from './core.ts';
 import { findOwnFleet, ownPartIn } from './entry-check.ts';
-import { enterEpoch, OwnSuccession } from './incarnation.ts';
+import { enterEpoch, OwnSuccession, pinMembers } from './incarnation.ts';
 import { type Log, type LogEvent, messageOf } from './log.ts';
 import { accountServices } from './login/account-services.ts';
 import { activeEntry, ownCode } from './measurement.ts';
@@ -103,9 +105,16 @@ export async function assemble(
   });
   if (copy !== undefined && publication.served && !existsSync(copy))
     writeAtomically(copy, publication.served.text);
+  const pin = () => pinMembers(config, entryFleet, activeEntry(entry, publication.entry));
+  pin();
+  // The chains that this node has seen come before any that a peer sends.
+  verifyEvidence({ fleet, verify: fastVerify() }, await store.memory());
   const core = makeCore(setup, identity, link, store, publication);
   await core.opened;
-  publication.whenTaken(() => core.entryChanged());
+  publication.whenTaken(() => {
+    pin();
+    core.entryChanged();
+  });
   const notified = tenants.filter(({ eventsUrl }) => eventsUrl !== undefined).map(({ name }) => name);
   const { outbox } = store;
   const look = (tenant: string, account: Id) => core.account(tenant, account);

@@ -6,8 +6,8 @@
  */
 
 import type { Loop } from '#platform/system';
-import { fail, type Id, NO_ID, type Random, systemRandom } from '#protocol/base';
-import { ALL_WAYS, type Message, nodeOf, slotId } from '#protocol/formats';
+import { fail, type Id, NO_ID, type Random, systemRandom, toBase64url } from '#protocol/base';
+import { ALL_WAYS, type Message, nodeOf, onFork, slotId } from '#protocol/formats';
 import { answersToRejoin, startsId } from '#protocol/member';
 import { CounterLists } from './counter-lists.ts';
 import { Driver, type MemberParts } from './driver.ts';
@@ -48,6 +48,7 @@ export class Core implements CorePort {
   readonly #tasks: Tasks;
   readonly #lists: CounterLists;
   readonly #resync: Resync | undefined;
+  readonly #forked = new Set<Id>();
   readonly #peerMeasurements = new Map<Id, Id>();
   #loops: Readonly<Record<'rejoin' | 'readmission' | 'due', Loop>> | undefined;
   /** Made at the first start. It keeps its state from one server to the next. */
@@ -60,6 +61,16 @@ export class Core implements CorePort {
     this.#code = parts.code ?? { measurement: NO_ID, permitted: [] };
     this.#driver = new Driver(parts, () => this.#loops?.due.wake());
     this.#tasks = new Tasks(parts.logEvent, parts.timer);
+    onFork(parts.fleet, ({ node: peer, incarnation, known, chain }) => {
+      if (!this.#forked.has(peer))
+        parts.logEvent('chain-forked', {
+          peer,
+          incarnation,
+          known: toBase64url(known),
+          chain: toBase64url(chain),
+        });
+      this.#forked.add(peer);
+    });
     const pull = (slot: Id) => parts.server.pull(slot);
     this.#lists = new CounterLists(parts, this.#driver, this.#timing.rejoinIntervalMs);
     this.#resync = parts.resync ? new Resync(parts, this.#driver, parts.random ?? systemRandom) : undefined;
@@ -165,6 +176,7 @@ export class Core implements CorePort {
       membership: membership === 'full' ? 'voting' : membership === 'none' ? 'starting' : 'quarantined',
       sequence: token.counters.sequence,
       ...(startLostMs !== undefined && { startLostMs }),
+      ...(this.#forked.size > 0 && { forked: [...this.#forked] }),
       ...(this.#resync && token.counters.quarantined && { resync: this.#resync.obstacles }),
       hasRoom: token.counters.hasRoom,
       measurement: this.#code.measurement,

@@ -9,6 +9,7 @@ import { assert, concatBytes, equalBytes, fail, type Id, idToBytes } from '#prot
 import { hash, type Message, type Signed } from '#protocol/formats';
 import {
   acceptRequest,
+  asksForShown,
   type CountersReply,
   type Entry,
   encodeEntries,
@@ -16,6 +17,7 @@ import {
   type Obstacle,
   PAGE_ENTRIES,
   perform,
+  type SignedPage,
   signStatement,
   skippedIn,
 } from '#protocol/member';
@@ -32,7 +34,7 @@ const PAUSE_FACTOR = 3;
 
 interface List {
   readonly head: Omit<Message<'node/counters'>, 'fleet' | 'signer' | 'page' | 'entries'>;
-  readonly pages: readonly Uint8Array[];
+  readonly pages: readonly Omit<SignedPage, 'signed'>[];
 }
 
 interface Job {
@@ -72,10 +74,10 @@ export class CounterLists {
     if (!equalBytes(job.nonce, hello.nonce)) return { obstacle: 'preparing' };
     job.cancelExpiry?.();
     job.cancelExpiry = timer(KEPT_MS, () => this.#jobs.delete(hello.signer));
-    const entries = result.pages[page] ?? fail('not-found', 'the list has no such page');
-    const fields = { ...result.head, page, entries: hash(entries) };
+    const content = result.pages[page] ?? fail('not-found', 'the list has no such page');
+    const fields = { ...result.head, page, entries: hash(content.entries) };
     const signed = await this.#driver.run([], (member) => signStatement(member, 'node/counters', fields));
-    return { signed, entries };
+    return { signed, ...content };
   }
 
   /** Drops all lists. Resolves when none is being made any more. */
@@ -119,25 +121,34 @@ export class CounterLists {
     // A machine that began before the fence may still count an old vote.
     await locks.drain();
     await token.counters.list(signer, reservedSlots(fleet));
-    const pages: Uint8Array[] = [];
+    const pages: Omit<SignedPage, 'signed'>[] = [];
     const pending: Entry[] = [];
+    const shown = new Map<Id, readonly Signed[]>();
+    const addPage = (entries: readonly Entry[]) => {
+      const own = entries.flatMap(({ slot }) => {
+        const statuses = shown.get(slot);
+        return statuses ? { slot, statuses } : [];
+      });
+      pages.push({ entries: encodeEntries(entries), ...(asksForShown(nonce) && { shown: own }) });
+    };
     let after: Id | undefined;
     do {
       if (this.#jobs.get(signer) !== job) return 'preparing';
       const { records, next } = await store.recordsAfter(after, SLOTS_PER_STEP);
+      for (const { slot, record } of records) if (record.shown) shown.set(slot, record.shown);
       const slots = records.map(({ slot }) => slot);
       pending.push(...(await this.#entries(signer, slots, readmitted)));
-      if (pending.length > PAGE_ENTRIES) pages.push(encodeEntries(pending.splice(0, PAGE_ENTRIES)));
+      if (pending.length > PAGE_ENTRIES) addPage(pending.splice(0, PAGE_ENTRIES));
       after = next;
     } while (after !== undefined);
-    pages.push(encodeEntries(pending));
+    addPage(pending);
     let unlisted = await token.counters.unlisted(signer);
     while (unlisted === undefined) unlisted = await token.counters.unlisted(signer);
     if (unlisted.active > 0) {
       logEvent('records-lacking', { peer: signer, slots: unlisted.active });
       return 'lacks-records';
     }
-    const list = hash(concatBytes(...pages.map((page) => idToBytes(hash(page)))));
+    const list = hash(concatBytes(...pages.map(({ entries }) => idToBytes(hash(entries)))));
     const floor = Math.max(unlisted.voted, limits.current?.floor ?? 0);
     const fences = fleet.nodes.map(({ id }) => limits.current?.fences.get(id) ?? 0);
     logEvent('counters-listed', { peer: signer, pages: pages.length });

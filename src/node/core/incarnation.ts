@@ -10,14 +10,18 @@ import { fastVerify } from '#platform/openssl';
 import { readText } from '#platform/system';
 import { fail, HoldfastError, type Id } from '#protocol/base';
 import {
+  type EntryFleet,
   type FleetEntry,
   INCARNATION_SHIFT,
   type Incarnation,
   incarnationWith,
   keyId,
   parseSuccession,
+  pinSuccessors,
+  pinTokens,
   type Spare,
   successionFileName,
+  tryVerify,
 } from '#protocol/formats';
 import type { Config } from './config.ts';
 
@@ -56,6 +60,30 @@ export class OwnSuccession {
 }
 
 const verify = fastVerify();
+
+/**
+ * Pins the tokens of all members: by the succession files beside the entry, and then by the newest entry.
+ * A damaged file of another node must not stop this one, so it is left out.
+ */
+export function pinMembers(
+  { entryFile }: Pick<Config, 'entryFile'>,
+  { fleet, nodes }: EntryFleet,
+  newest: FleetEntry,
+): void {
+  for (const { name } of nodes) {
+    const file = join(dirname(entryFile), successionFileName(name));
+    const read = existsSync(file)
+      ? tryVerify(() => parseSuccession(readText(file), [fleet], verify))
+      : undefined;
+    if (read)
+      pinSuccessors(
+        fleet,
+        read.node,
+        read.incarnations.slice(1).map(({ identityKey }) => identityKey),
+      );
+  }
+  pinTokens(fleet, newest.fleets.find((one) => one.fleet.id === fleet.id) ?? {});
+}
 
 function readOwn(file: string, entry: FleetEntry, identityKey: Uint8Array) {
   if (!existsSync(file)) return undefined;

@@ -42,6 +42,8 @@ export type EventName =
   | 'records-lacking'
   /** A successor of this token has started, so this one votes no more. */
   | 'replaced'
+  /** A token of a peer certified two successors. The line has the proof. */
+  | 'chain-forked'
   /** The token forgot its last start: after a power cut, or because somebody put it back. */
   | 'start-lost'
   /** This node has read the lost records from enough others. */
@@ -128,6 +130,7 @@ const WARNINGS: ReadonlySet<EventName> = new Set([
   'store-not-believed',
   'proof-refused',
   'rolled-back',
+  'chain-forked',
   'records-lacking',
   'start-lost',
   'task-failed',

@@ -65,6 +65,8 @@ export interface MemberHealth {
   readonly sequence: bigint;
   /** When this node found that its token had forgotten a start, in milliseconds since 1970. */
   readonly startLostMs?: number;
+  /** Members of whose tokens one has certified two successors, as far as this process has seen. */
+  readonly forked?: Id[];
   /** Present while the token resynchronises: why a peer's counters are missing. */
   readonly resync?: ReadonlyMap<Id, Obstacle>;
   /** Whether the token takes new slots. */

@@ -1,4 +1,5 @@
 /** Starts all that a server has on the network: TLS, connections to peers, three listeners, and their tasks. */
+
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Address, Listener } from '#platform/http';
 import { fastVerify } from '#platform/openssl';
@@ -7,9 +8,11 @@ import type { Closers, SignedHttpMessage } from '#platform/system';
 import { fileCredentials, tokenKey } from '#platform/tls';
 import { systemClock as clock, fail, type Id } from '#protocol/base';
 import type { EntryFleet, FleetEntry } from '#protocol/formats';
+import { parseBundle, parseSignedEntry } from '#protocol/trust';
 import { publicationPolicy } from '../core/bundle-check.ts';
 import type { Config } from '../core/config.ts';
 import { requirePeers } from '../core/entry-check.ts';
+import { pinMembers } from '../core/incarnation.ts';
 import { type LogEvent, messageOf, type NodeNames } from '../core/log.ts';
 import type { Call } from '../core/socket/channel.ts';
 import type { CoreOperations } from '../core/socket/protocol.ts';
@@ -70,6 +73,8 @@ export async function startNetwork(server: OpenServer) {
   ];
   const { toPeers, toClients, peers, clocks } = await connect(server);
   const verify = fastVerify();
+  const { served } = publication;
+  pinMembers(config, entryFleet, served ? parseSignedEntry(parseBundle(served.text).entry).entry : entry);
   const spares = new KnownSpares(fleet, verify, config.dataDir);
   const vault = parts.add(
     new NodeService({

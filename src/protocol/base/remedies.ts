@@ -19,6 +19,8 @@ const OF_TROUBLES = {
     'Check the other node. If it is healthy, check its address in "peers", the firewall, and both clocks.',
   'start-lost':
     'If the power of this host failed and no other node reports this, do nothing. Otherwise find out who restored old copies of tokens.',
+  'chain-forked':
+    'Somebody has used the PIN of a token of that node. Keep the log line "chain-forked" as proof, and find and destroy that token.',
   'resync-waits': 'Wait: the node votes again by itself. If that takes long, check the nodes that it names.',
   'clock-differs': 'Set the clock of this node, and find out why its time service failed.',
   'bundle-old': 'Run "holdfast operator refresh". A timer should do that every week.',

@@ -5,7 +5,7 @@
  */
 
 import * as v from '../base/schema.ts';
-import { OBSTACLES, PAGE_BYTES_MAX } from '../quorum/resync/list.ts';
+import { OBSTACLES, PAGE_BYTES_MAX, PAGE_ENTRIES, type Shown } from '../quorum/resync/list.ts';
 import { EVENTS_LENGTH_MAX, PASS_LENGTH_MAX, refusal, registration } from './client-api.ts';
 import {
   assertion,
@@ -94,7 +94,16 @@ const holding = v.strictObject({
   copies: v.exactOptional(recipients),
 });
 
-const countersPage = v.strictObject({ signed: signedStatement, entries: binary(PAGE_BYTES_MAX) });
+const shown: v.Schema<readonly Shown[]> = v.list(
+  v.strictObject({ slot: id, statuses: votes }),
+  0,
+  PAGE_ENTRIES,
+);
+const countersPage = v.strictObject({
+  signed: signedStatement,
+  entries: binary(PAGE_BYTES_MAX),
+  shown: v.exactOptional(shown),
+});
 const noPage = v.strictObject({ obstacle: v.picklist(OBSTACLES) });
 
 export const peerOperations = {

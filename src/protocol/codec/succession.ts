@@ -75,17 +75,19 @@ export function verifySuccession(
 ): Succession {
   const member = nodeOf(fleet, node) ?? fail('wrong-fleet', 'the succession is of no node of this fleet');
   const { identityKey, sealingKey } = member;
+  // A file is judged by itself, and not by the chains that this program has seen.
+  const alone = { ...fleet };
   const incarnations: Incarnation[] = [];
   let last: Incarnation = {
     ...{ incarnation: 0, identityKey, sealingKey, certificates: [] },
     ...{ chain: undefined, token: undefined, spare: undefined },
   };
   for (const { spare: signed, link, certificate, token } of steps) {
-    const spare = verifyNodeStatement('node/spare', signed, fleet, verify);
+    const spare = verifyNodeStatement('node/spare', signed, alone, verify);
     const { incarnation } = last;
     const isOfLast =
       spare.signer === node &&
-      equalBytes(followChain(fleet, member, signed.chain, verify), last.identityKey) &&
+      equalBytes(followChain(alone, member, signed.chain, verify), last.identityKey) &&
       spare.incarnation === incarnation &&
       equalBytes(spare.sealingKey, last.sealingKey);
     if (!isOfLast) fail('not-signed', 'a step of the succession is of another token', { incarnation });
@@ -93,7 +95,7 @@ export function verifySuccession(
     const chain = concatBytes(last.chain ?? new Uint8Array(), spare.spareIdentityKey, link);
     last = {
       incarnation: incarnation + 1,
-      identityKey: followChain(fleet, member, chain, verify),
+      identityKey: followChain(alone, member, chain, verify),
       sealingKey: spare.spareSealingKey,
       chain,
       certificates: [certificate, ...last.certificates],

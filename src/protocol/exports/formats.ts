@@ -77,6 +77,7 @@ export {
   nodeText,
   type PublishedSuccession,
   parseEntry,
+  pinTokens,
   requireKnown,
 } from '../fleet/entry.ts';
 export {
@@ -176,6 +177,8 @@ export {
   incarnationOf,
   LINK_BYTES,
   linkStatement,
+  onFork,
+  pinSuccessors,
   withChain,
 } from '../statements/chain.ts';
 export { decodeMessage, encodeMessage, type Message, SUITE } from '../statements/message.ts';

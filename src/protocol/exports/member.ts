@@ -83,6 +83,7 @@ export {
 } from '../quorum/requests.ts';
 export {
   acceptRequest,
+  asksForShown,
   type CountersReply,
   type Entry,
   encodeEntries,
@@ -91,6 +92,7 @@ export {
   PAGE_ENTRIES,
   type Page,
   resyncNonce,
+  type SignedPage,
   verifyPage,
 } from '../quorum/resync/list.ts';
 export {
@@ -99,6 +101,14 @@ export {
   mergeSlot,
   plausible,
   raiseSlot,
-  type Target,
+  reaches,
+  unsupportedFences,
+  withSupport,
 } from '../quorum/resync/merge.ts';
-export { decodeEvidence, epochOf, helloNonce, startsId } from '../quorum/rollback-evidence.ts';
+export {
+  decodeEvidence,
+  epochOf,
+  helloNonce,
+  startsId,
+  verifyEvidence,
+} from '../quorum/rollback-evidence.ts';

@@ -10,9 +10,11 @@
  * refuses what another parser could read differently: a member that occurs twice, another spelling of a
  * number or string, and white space.
  */
+
 import { type Id, NO_ID, utf8 } from '../base/bytes.ts';
 import { fail } from '../base/errors.ts';
 import * as v from '../base/schema.ts';
+import { pinSuccessors } from '../statements/chain.ts';
 import { hash } from '../statements/signed.ts';
 import { attestation, id, point, succession, time, tokenKind, word } from './entry-fields.ts';
 import { type Fleet, makeFleet, SEALING_SUITES, type SealingSuite } from './fleet.ts';
@@ -239,6 +241,7 @@ function checkFleet(
     fail('malformed', 'successions: expected as readmitted only successors that sign, all by one entry', {
       fleet: claimed,
     });
+  pinTokens(computed, rest);
   return { ...rest, ...(all && { readmitted: all }), fleet: computed };
 }
 
@@ -366,4 +369,14 @@ export function requireKnown(entry: FleetEntry): FleetEntry {
  */
 export function makeEntry(value: Omit<v.Input<typeof entry>, 'type'>): FleetEntry {
   return parseEntry(JSON.stringify({ type: ENTRY_TYPE, ...value }));
+}
+
+/** Makes `fleet` refuse chains that leave the tokens which an entry names for it. */
+export function pinTokens(fleet: Fleet, { successions = [] }: Pick<EntryFleet, 'successions'>): void {
+  for (const { node, tokens } of successions)
+    pinSuccessors(
+      fleet,
+      node,
+      tokens.map(({ identityKey }) => identityKey),
+    );
 }

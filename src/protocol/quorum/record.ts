@@ -127,6 +127,8 @@ export interface SlotRecord extends Proof {
    */
   readonly heirs?: { readonly owners: readonly Uint8Array[]; readonly waited: WaitProgress };
   readonly attemptVote?: Signed;
+  /** The statuses by which this member counted its last number, if no certificate led to it. */
+  readonly shown?: readonly Signed[];
   readonly activationAck?: Signed;
   readonly lockStatement?: Signed;
   /**

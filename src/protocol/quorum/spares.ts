@@ -5,12 +5,13 @@
 
 import type { Fleet } from '../fleet/fleet.ts';
 import type { Spares } from '../fleet/spares.ts';
+import { rememberChain } from '../statements/chain.ts';
 import { type Signed, tryVerify, type Verify } from '../statements/signed.ts';
 import { verifyNodeStatement } from './certificate.ts';
 
 /**
  * For each member, keeps the statement of the highest incarnation, and of two equal ones the first. Ignores
- * statements that do not verify.
+ * statements that do not verify, or name other tokens than the known ones.
  * @returns `known` itself if nothing is new
  */
 export function mergeSpares(
@@ -21,7 +22,11 @@ export function mergeSpares(
 ): Spares {
   let merged = known;
   for (const signed of statements) {
-    const spare = tryVerify(() => verifyNodeStatement('node/spare', signed, fleet, verify));
+    const spare = tryVerify(() => {
+      const read = verifyNodeStatement('node/spare', signed, fleet, verify);
+      rememberChain(fleet, read.signer, signed.chain ?? new Uint8Array(), read.spareIdentityKey);
+      return read;
+    });
     if (spare !== undefined && spare.incarnation > (merged.get(spare.signer)?.incarnation ?? -1))
       merged = new Map(merged).set(spare.signer, { ...spare, signed });
   }

@@ -5,8 +5,11 @@
  *
  *   link k = 33 identity key of incarnation k | 64 signature of incarnation k-1 over node/successor
  *   chain  = link 1 | ... | link k
+ *
+ * An honest token signs one link in its life. So a chain that leaves the known keys is refused, however long it
+ * is. (Attack: somebody with a retired token's PIN starts a second chain, and outranks the real successor.)
  */
-import { concatBytes, type Id, toBase64url } from '../base/bytes.ts';
+import { concatBytes, equalBytes, type Id, toBase64url } from '../base/bytes.ts';
 import { fail } from '../base/errors.ts';
 import { LruCache } from '../base/lru-cache.ts';
 import { encodeMessage } from './message.ts';
@@ -34,16 +37,82 @@ export function linkStatement(fleet: Id, node: Id, incarnation: number, identity
   return encodeMessage('node/successor', { fleet, signer: node, incarnation, identityKey });
 }
 
-/** Chains that were verified. A browser needs 2 ms for each link. */
-const verified = new WeakMap<object, LruCache<string, Uint8Array>>();
+type FleetId = { readonly id: Id };
+
+/** Proof that a token certified two successors: `chain` verifies, and has another key than `known`. */
+export interface Fork {
+  readonly node: Id;
+  readonly incarnation: number;
+  readonly known: Uint8Array;
+  readonly chain: Uint8Array;
+}
+
+interface Known {
+  /** By node: the identity keys of incarnations 1, 2... */
+  readonly keys: Map<Id, readonly Uint8Array[]>;
+  /** Chains that were accepted. A browser needs 2 ms for each link. */
+  accepted: LruCache<string, Uint8Array>;
+  onFork?: (fork: Fork) => void;
+}
+
+/** What this program has learned of each fleet, for as long as it keeps that object. */
+const knownOf = new WeakMap<FleetId, Known>();
 const CACHE_SIZE = 128;
+
+function known(fleet: FleetId): Known {
+  const found = knownOf.get(fleet) ?? { keys: new Map(), accepted: new LruCache(CACHE_SIZE) };
+  knownOf.set(fleet, found);
+  return found;
+}
+
+/** @returns the index of the first key that differs from the known one; -1 if none does */
+function firstOther(fleet: FleetId, node: Id, keys: readonly Uint8Array[]): number {
+  return (known(fleet).keys.get(node) ?? []).findIndex((key, i) => !equalBytes(key, keys[i] ?? key));
+}
+
+/**
+ * Sets the keys of a member's later tokens, from a fleet entry or a succession file. They take the place of
+ * other keys that were only seen.
+ */
+export function pinSuccessors(fleet: FleetId, node: Id, keys: readonly Uint8Array[]): void {
+  const state = known(fleet);
+  const isOther = firstOther(fleet, node, keys) >= 0;
+  if (isOther) state.accepted = new LruCache(CACHE_SIZE);
+  if (isOther || keys.length > (state.keys.get(node)?.length ?? 0)) state.keys.set(node, keys);
+}
+
+export function onFork(fleet: FleetId, report: (fork: Fork) => void): void {
+  known(fleet).onFork = report;
+}
+
+const keysIn = (chain: Uint8Array): Uint8Array[] =>
+  Array.from({ length: incarnationOf({ chain }) }, (_, i) =>
+    concatBytes(chain.subarray(i * LINK_BYTES, i * LINK_BYTES + KEY_BYTES)),
+  );
+
+/**
+ * Remembers the keys of a verified chain.
+ * @param spareKey the key that the last token of the chain named as its spare's
+ * @throws `not-signed` if other keys are known
+ */
+export function rememberChain(fleet: FleetId, node: Id, chain: Uint8Array, spareKey?: Uint8Array): void {
+  const keys = [...keysIn(chain), ...(spareKey ? [spareKey] : [])];
+  const at = firstOther(fleet, node, keys);
+  if (at < 0) return pinSuccessors(fleet, node, keys);
+  const state = known(fleet);
+  const incarnation = at + 1;
+  state.onFork?.({ node, incarnation, known: state.keys.get(node)?.[at] as Uint8Array, chain });
+  fail('not-signed', 'a token of this node certified a second successor, so somebody misused its PIN', {
+    incarnation,
+  });
+}
 
 /**
  * @returns the identity key at the end of a member's chain
  * @throws `not-signed`, `malformed`
  */
 export function followChain(
-  fleet: { readonly id: Id },
+  fleet: FleetId,
   node: { readonly id: Id; readonly identityKey: Uint8Array },
   chain: Uint8Array | undefined,
   verify: Verify,
@@ -52,17 +121,14 @@ export function followChain(
   const length = incarnationOf({ chain });
   if (!Number.isInteger(length) || length < 1 || length > INCARNATION_MAX)
     fail('malformed', `a chain has 1 to ${INCARNATION_MAX} links of ${LINK_BYTES} bytes`);
-  const cache = verified.get(fleet) ?? new LruCache(CACHE_SIZE);
-  verified.set(fleet, cache);
-  return cache.get(node.id + toBase64url(chain), () => {
-    let key = node.identityKey;
-    for (let incarnation = 1; incarnation <= length; incarnation += 1) {
-      const link = chain.subarray((incarnation - 1) * LINK_BYTES, incarnation * LINK_BYTES);
-      const next = concatBytes(link.subarray(0, KEY_BYTES));
-      if (!verify(key, linkStatement(fleet.id, node.id, incarnation, next), link.subarray(KEY_BYTES)))
-        fail('not-signed', 'a link of the chain does not verify', { incarnation });
-      key = next;
-    }
-    return key;
+  return known(fleet).accepted.get(node.id + toBase64url(chain), () => {
+    const last = keysIn(chain).reduce((key, next, i) => {
+      const signature = chain.subarray(i * LINK_BYTES + KEY_BYTES, (i + 1) * LINK_BYTES);
+      return verify(key, linkStatement(fleet.id, node.id, i + 1, next), signature)
+        ? next
+        : fail('not-signed', 'a link of the chain does not verify', { incarnation: i + 1 });
+    }, node.identityKey);
+    rememberChain(fleet, node.id, chain);
+    return last;
   });
 }

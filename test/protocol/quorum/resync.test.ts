@@ -1,8 +1,9 @@
 /** The rules of a resynchronisation, one at a time (docs/spec/resync.md). */
+import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type Id, NO_ID } from '../../../src/protocol/base/bytes.ts';
 import type { Fleet } from '../../../src/protocol/fleet/fleet.ts';
-import { NEW_COUNTERS, UNPROVEN } from '../../../src/protocol/quorum/counters.ts';
+import { GENERATION_STEP, NEW_COUNTERS, UNPROVEN } from '../../../src/protocol/quorum/counters.ts';
 import { signStatement } from '../../../src/protocol/quorum/member/sign.ts';
 import type { Limits } from '../../../src/protocol/quorum/requests.ts';
 import {
@@ -18,6 +19,8 @@ import {
   mergeSlot,
   plausible,
   raiseSlot,
+  unsupportedFences,
+  withSupport,
 } from '../../../src/protocol/quorum/resync/merge.ts';
 import { decodeMessage } from '../../../src/protocol/statements/message.ts';
 import { hash } from '../../../src/protocol/statements/signed.ts';
@@ -50,13 +53,13 @@ describe('merging reports', () => {
   it('takes what two of four others know, and not what one alone says', () => {
     expect(merged({ tried: 4 }, { tried: 3 }, { tried: 4 }, { tried: 0 })).toMatchObject({
       tried: 4,
-      isCredible: false,
+      supported: { tried: 3 },
     });
     expect(merged({ tried: 3 }, { tried: 3 }, { tried: 3 }, { voted: 99, active: 99 })).toMatchObject({
       voted: 1,
       active: 1,
       tried: 3,
-      isCredible: true,
+      supported: { voted: 1, active: 1, tried: 3 },
     });
   });
 
@@ -91,7 +94,7 @@ describe('merging reports', () => {
 
   it('never lowers a counter, and keeps the mark of a guess that it has counted', () => {
     const counters = { ...NEW_COUNTERS, voted: 2, active: 2, tried: 5, cleared: 4, guess: 77n };
-    const target = (fields: Partial<Entry>) => ({ ...entry(fields), isCredible: true });
+    const target = (fields: Partial<Entry>) => ({ ...entry(fields), supported: entry(fields) });
     expect(afterResync(counters, target({ tried: 9 }))).toBe(counters);
     expect(afterResync(counters, target({ active: 2, tried: 5 }))).toBe(counters);
     expect(afterResync(counters, target({ active: 2, tried: 6 }))).toEqual({
@@ -184,6 +187,22 @@ describe('a token that took part', () => {
     expect(c.handle(answer)).toMatchObject({ refused: 'not-certified' });
   });
 
+  it('states no lock on the word of one member, until a certificate proves the number', () => {
+    const bench = new Bench();
+    const [a, b, c] = bench.members;
+    const deal = bench.deal(1);
+    const { slot: own, core } = deal.registration;
+    bench.activateEverywhere(deal);
+    c.run(raiseSlot({ ...entry({ slot: own, tried: 3 }), supported: entry({ tried: 2 }) }, 0));
+    expect(c.counters.get(own)).toMatchObject({ tried: 3, guess: UNPROVEN });
+    expect(c.handle({ op: 'lock', place: core.place }, 2)).toMatchObject({ refused: 'not-certified' });
+    const votes = [1, 2, 3].map((n) => bench.guess(deal, n, element(n), [a, b]));
+    c.learn({ attempt: { votes: votes[2]! } });
+    accepted(c.handle({ op: 'lock', place: core.place }, 2));
+  });
+});
+
+describe('any token', () => {
   it('lets no success of another registration under the same generation refill the guesses', () => {
     const bench = new Bench();
     const [a, b, c] = bench.members;
@@ -202,25 +221,109 @@ describe('a token that took part', () => {
       member.records.clear();
       accepted(member.handle({ op: 'activate', standing: late }));
     }
-    limit(b);
     const fourth = bench.attempt('attempt-vote', owners, 4, element(4));
-    accepted(a.handle(fourth));
-    expect(b.handle(fourth)).toMatchObject({ refused: 'unknown-generation' });
+    for (const member of [a, b])
+      expect(member.handle(fourth)).toMatchObject({ refused: 'unknown-generation' });
     b.records.set(shared, row);
     accepted(b.handle(bench.attempt('attempt-vote', thiefs, 4, element(4))));
   });
+});
 
-  it('states no lock on the word of one member, until a certificate proves the number', () => {
+describe('a wrong report', () => {
+  const U32_MAX = 2 ** 32 - 1;
+  const number = fc.oneof(fc.integer({ min: 0, max: 40 }), fc.integer({ min: 0, max: U32_MAX }));
+
+  /** Gives `member` an empty token and store, and lets it take the reports and proofs of the two others. */
+  function replace(
+    bench: Bench,
+    member: BenchMember,
+    own: Id,
+    lies = new Map<BenchMember, Partial<Entry>>(),
+  ) {
+    const others = bench.members.filter((one) => one !== member);
+    member.counters.clear();
+    member.records.clear();
+    for (const other of others) member.learn(other.records.get(own)!);
+    const reports = others.map((one) => ({
+      floor: 0,
+      entry: entry({ ...one.counters.get(own), ...lies.get(one), slot: own }),
+    }));
+    const shown = others.map((one) => one.records.get(own)?.shown ?? []);
+    const target = member.run(withSupport(member.member, mergeSlot(bench.fleet, own, reports), shown, 0));
+    return member.run(raiseSlot(target, 0));
+  }
+
+  it('is refused or harmless, whatever it says, also after all nodes were replaced', () => {
+    const lies = fc.record({ voted: number, active: number, tried: number }, { requiredKeys: [] });
+    fc.assert(
+      fc.property(lies, (lie) => {
+        const bench = new Bench();
+        const [a, b, c] = bench.members;
+        const deal = bench.deal(1);
+        const own = deal.registration.slot;
+        bench.activateEverywhere(deal);
+        if (!replace(bench, a, own, new Map([[c, lie]]))) {
+          expect(a.counters.get(own)).toMatchObject({ voted: 1, active: 1, tried: 0 });
+          expect(replace(bench, a, own)).toBe(true);
+        }
+        for (const member of [c, b]) expect(replace(bench, member, own)).toBe(true);
+        for (const member of bench.members) {
+          const { voted, active, tried } = member.counters.get(own)!;
+          expect({ active, tried }).toEqual({ active: 1, tried: lie.tried === 1 ? tried : 0 });
+          expect(tried).toBeLessThanOrEqual(1);
+          expect(voted).toBeLessThanOrEqual(1 + GENERATION_STEP);
+        }
+      }),
+      {
+        numRuns: 25,
+        examples: [[{ voted: U32_MAX, active: U32_MAX }], [{ tried: 2 }], [{ voted: U32_MAX }]],
+      },
+    );
+  });
+
+  it('gains nothing by rising one number at each try', () => {
+    const bench = new Bench();
+    const [a] = bench.members;
+    const deal = bench.deal(1);
+    bench.activateEverywhere(deal);
+    const raise = (tried: number) =>
+      a.run(raiseSlot({ ...entry({ slot: deal.registration.slot, tried }), supported: entry({}) }, 0));
+    expect([raise(1), raise(2)]).toEqual([true, false]);
+  });
+
+  it('is told from an honest count without any certificate, by the statuses that led to it', () => {
     const bench = new Bench();
     const [a, b, c] = bench.members;
     const deal = bench.deal(1);
-    const { slot: own, core } = deal.registration;
+    const own = deal.registration.slot;
     bench.activateEverywhere(deal);
-    c.run(raiseSlot({ ...entry({ slot: own, tried: 3 }), isCredible: false }, 0));
-    expect(c.counters.get(own)).toMatchObject({ tried: 3, guess: UNPROVEN });
-    expect(c.handle({ op: 'lock', place: core.place }, 2)).toMatchObject({ refused: 'not-certified' });
-    const votes = [1, 2, 3].map((n) => bench.guess(deal, n, element(n), [a, b]));
-    c.learn({ attempt: { votes: votes[2]! } });
-    accepted(c.handle({ op: 'lock', place: core.place }, 2));
+    // Split votes of two members, while the third is down.
+    for (const n of [1, 2, 3]) {
+      const shown = bench.statuses(deal, [a, b]);
+      for (const [i, member] of [a, b].entries())
+        accepted(member.handle(bench.attempt('attempt-vote', deal, n, element(2 * n + i), shown)));
+    }
+    for (const member of [a, b]) expect(replace(bench, member, own)).toBe(true);
+    expect(bench.members.map((one) => one.counters.get(own)?.tried)).toEqual([3, 3, 0]);
+    const { shown: _, ...withoutProof } = a.records.get(own)!;
+    a.records.set(own, withoutProof);
+    expect(replace(bench, b, own)).toBe(false);
+    expect(c.counters.get(own)?.tried).toBe(0);
+  });
+
+  it('raises the floor by one step at most, and fences nobody who has not started', () => {
+    const bench = new Bench();
+    const [a, b, c] = bench.members;
+    const head = (by: BenchMember, floor: number, fences: number[]) => ({
+      signer: by.key.id,
+      pages: 1,
+      floor,
+      fences,
+      readmitted: 0,
+    });
+    const named = (...heads: ReturnType<typeof head>[]) => a.run(unsupportedFences(a.member, heads));
+    expect(mergeHeads(bench.fleet, [head(b, 2, []), head(c, U32_MAX, [])]).floor).toBe(2 + GENERATION_STEP);
+    expect(named(head(b, 0, [5, 0, 0]), head(c, 0, [5, 9, 0]))).toEqual([c.key.id]);
+    expect(named(head(b, 0, [5, 9, 0]), head(c, 0, [9, 0, 0]))).toEqual([]);
   });
 });

@@ -103,6 +103,7 @@ const memberHealth: v.Schema<MemberHealth> = v.strictObject({
   membership: v.picklist(['voting', 'starting', 'quarantined']),
   sequence: u64,
   startLostMs: v.exactOptional(v.number()),
+  forked: v.exactOptional(v.list(id, 1, NODES_MAX)),
   resync: v.exactOptional(map(id, v.picklist(OBSTACLES), NODES_MAX)),
   hasRoom: flag,
   measurement: id,

@@ -16,6 +16,7 @@ import {
   type SlotAddress,
   signedStatement,
   slotEvent,
+  votes,
 } from '#protocol/formats';
 import type { Announcement, Proof, SlotRecord } from '#protocol/member';
 import * as v from '#protocol/schema';
@@ -47,6 +48,7 @@ const own = v.strictObject({
   votedOwner: v.exactOptional(point),
   heirs: v.exactOptional(v.strictObject({ owners: v.array(point), waited })),
   attemptVote: v.exactOptional(signedStatement),
+  shown: v.exactOptional(votes),
   activationAck: v.exactOptional(signedStatement),
   lockStatement: v.exactOptional(signedStatement),
   grace: v.exactOptional(waited),

@@ -6,16 +6,19 @@
 import type { Id, Random } from '#protocol/base';
 import { type Message, type Signed, weakQuorum } from '#protocol/formats';
 import {
+  type Entry,
   epochOf,
   lacksProof,
   mergeHeads,
   type Obstacle,
   type Page,
   plausible,
+  reaches,
   resyncNonce,
   signStatement,
-  type Target,
+  unsupportedFences,
   verifyPage,
+  withSupport,
 } from '#protocol/member';
 import type { Driver, MemberParts } from '../driver.ts';
 import { MACHINES } from '../machines.ts';
@@ -43,6 +46,14 @@ interface Request {
 interface Cursor extends Page {
   /** The index of the next entry. */
   at: number;
+  readonly shown: ReadonlyMap<Id, readonly Signed[]>;
+}
+
+interface Report {
+  readonly from: Id;
+  readonly floor: number;
+  readonly entry: Entry | undefined;
+  readonly shown: readonly Signed[];
 }
 
 export class Resync {
@@ -52,6 +63,8 @@ export class Resync {
   readonly #driver: Driver;
   readonly #random: Random;
   #request: Request | undefined;
+  /** Who reported numbers that nothing supports. They stay named until a whole run finds none of theirs. */
+  #named: ReadonlySet<Id> = new Set();
 
   constructor(
     parts: MemberParts & { readonly server: Pick<ServerPort, 'counters' | 'pull'> },
@@ -77,12 +90,20 @@ export class Resync {
     request.waited += 1;
     if (first.length < others.length && request.waited <= PATIENCE[isAtWork ? 'atWork' : 'silent'])
       return false;
-    const lists = await this.#merge(request, plausible(fleet, first), stop);
-    if (lists === undefined) return false;
-    const { floor, fences, readmitted } = mergeHeads(
-      fleet,
-      lists.map(({ head }) => head),
-    );
+    const named = new Set<Id>();
+    const heads = (await this.#merge(request, plausible(fleet, first), named, stop))?.map(({ head }) => head);
+    if (heads === undefined) return false;
+    for (const peer of await this.#driver.run([], (member) => unsupportedFences(member, heads)))
+      named.add(peer);
+    this.#named = named;
+    for (const peer of others.filter((id) => named.has(id) || first.some(({ head }) => head.signer === id)))
+      this.#note(peer, undefined);
+    if (named.size > 0) {
+      // A reporter keeps its list, so only a new request can bring other numbers.
+      this.#request = undefined;
+      return false;
+    }
+    const { floor, fences, readmitted } = mergeHeads(fleet, heads);
     const byNode = new Map(fleet.nodes.map(({ id }, i) => [id, fences[i] ?? 0]));
     await this.#driver.limits.raise({ floor, fences: byNode.set(self, epochOf(request.started)) });
     await token.counters.readmit(readmitted, false);
@@ -104,43 +125,57 @@ export class Resync {
   /** Fetches the first page of a peer's list, or the one after `before`. */
   async #fetch({ hello, nonce }: Request, peer: Id, before?: Page): Promise<Cursor | undefined> {
     const reply = await this.#parts.server.counters(peer, hello, before ? before.head.page + 1 : 0);
-    const page =
-      'obstacle' in reply ? undefined : verifyPage(this.#parts, { from: peer, nonce }, reply, before);
-    if (page !== undefined) {
-      this.obstacles.delete(peer);
-      return { ...page, at: 0 };
-    }
-    const why = 'obstacle' in reply ? reply.obstacle : 'invalid';
+    if ('obstacle' in reply) return this.#note(peer, reply.obstacle);
+    const page = verifyPage(this.#parts, { from: peer, nonce }, reply, before);
+    this.#note(peer, page ? undefined : 'invalid');
+    return (
+      page && { ...page, at: 0, shown: new Map(reply.shown?.map(({ slot, statuses }) => [slot, statuses])) }
+    );
+  }
+
+  #note(peer: Id, obstacle: Obstacle | undefined): undefined {
+    const why = this.#named.has(peer) ? 'unsupported' : obstacle;
+    if (why === undefined) return void this.obstacles.delete(peer);
     if (this.obstacles.get(peer) !== why) this.#parts.logEvent('resync-waits', { peer, why });
     this.obstacles.set(peer, why);
-    return undefined;
   }
 
   /**
    * Reads the lists side by side, and raises each slot. A list that breaks off is left out from there on:
    * any n-q+1 suffice for a slot.
+   * @param named gets the reporters of numbers that nothing supports
    * @returns the lists that were read to their ends; undefined if they are too few
    */
-  async #merge(request: Request, first: readonly Cursor[], stop: AbortSignal): Promise<Cursor[] | undefined> {
-    const { fleet, machines = MACHINES } = this.#parts;
+  async #merge(
+    request: Request,
+    first: readonly Cursor[],
+    named: Set<Id>,
+    stop: AbortSignal,
+  ): Promise<Cursor[] | undefined> {
+    const { fleet } = this.#parts;
     const { readmitted } = mergeHeads(
       fleet,
       first.map(({ head }) => head),
     );
     let lists = [...first];
     while (lists.length >= weakQuorum(fleet) && !stop.aborted) {
-      const targets: Target[] = [];
-      while (targets.length < SLOTS_AT_ONCE && !lists.some(needsPage)) {
+      const slots = new Map<Id, readonly Report[]>();
+      while (slots.size < SLOTS_AT_ONCE && !lists.some(needsPage)) {
         const [slot] = lists.flatMap(({ entries, at }) => entries[at]?.slot ?? []).sort();
         if (slot === undefined) break;
         const reports = lists.map((list) => ({
+          from: list.head.signer,
           floor: list.head.floor,
+          shown: list.shown.get(slot) ?? [],
           entry: list.entries[list.at]?.slot === slot ? list.entries[list.at++] : undefined,
         }));
-        targets.push(machines.mergeSlot(fleet, slot, reports));
+        slots.set(slot, reports);
       }
-      if (targets.length === 0) return lists;
-      await Promise.all(targets.map((target) => this.#raise(target, readmitted)));
+      if (slots.size === 0) return lists;
+      const raised = await Promise.all(
+        [...slots].map(([slot, reports]) => this.#raise(slot, reports, readmitted)),
+      );
+      for (const peer of raised.flat()) named.add(peer);
       lists = (await Promise.all(lists.map((list) => this.#refill(request, list)))).flatMap((it) => it ?? []);
     }
     return undefined;
@@ -153,11 +188,16 @@ export class Resync {
     return next;
   }
 
-  async #raise(target: Target, readmitted: number): Promise<void> {
-    const { server, machines = MACHINES } = this.#parts;
-    const { slot } = target;
+  /** @returns the reporters that keep the slot from being raised */
+  async #raise(slot: Id, reports: readonly Report[], readmitted: number): Promise<Id[]> {
+    const { fleet, server, machines = MACHINES } = this.#parts;
+    const target = machines.mergeSlot(fleet, slot, reports);
     if (await this.#driver.run([slot], (member) => lacksProof(member, target))) await server.pull(slot);
-    await this.#driver.run([slot], () => machines.raiseSlot(target, readmitted));
+    const shown = reports.map((report) => report.shown);
+    const isRaised = await this.#driver.run([slot], function* (member) {
+      return yield* machines.raiseSlot(yield* withSupport(member, target, shown, readmitted), readmitted);
+    });
+    return isRaised ? [] : reports.filter(({ entry }) => reaches(entry, target)).map(({ from }) => from);
   }
 }
 

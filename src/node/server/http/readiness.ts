@@ -96,13 +96,16 @@ const tell = (what: Trouble, words: string): string => `${what}: ${words}`;
  */
 const START_LOST_SHOWN_MS = 86_400_000;
 
-function troublesOf(node: NodeHealth, { isFull, peers, startLostMs, resync }: Health): string[] {
+function troublesOf(node: NodeHealth, { isFull, peers, startLostMs, resync, forked = [] }: Health): string[] {
   const deaf = node.deaf();
   return [
     ...(deaf === undefined ? [] : [tell('deaf', deaf)]),
     ...(isFull ? [tell('disk-full', 'the store takes no writes')] : []),
     ...(node.token.isDiskFull ? [tell('disk-full', 'the counters take no writes')] : []),
     ...hostTroubles(node),
+    ...forked.map((id) =>
+      tell('chain-forked', `a token of ${node.names.get(id) ?? id} certified two successors`),
+    ),
     ...peers.flatMap(({ node: id, silence }) =>
       silence === undefined ? [] : tell('peer-unreachable', `${node.names.get(id) ?? id}: ${silence}`),
     ),
@@ -127,6 +130,7 @@ const OBSTACLE_TEXTS: Readonly<Record<Obstacle, string>> = {
   'catching-up': 'has records that this node has not read yet',
   'not-voting': 'is no full voter',
   preparing: 'is listing its counters',
+  unsupported: 'reports counts that no certificate and too few other nodes support',
   'lacks-records': 'lacks records that its token counts',
   invalid: 'refuses, or its answer is invalid',
 };

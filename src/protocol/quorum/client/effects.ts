@@ -98,6 +98,8 @@ export interface Memo {
   readonly deposit?: PendingDeposit;
   readonly attempt?: PendingAttempt;
   readonly confirmation?: Confirmed;
+  /** Only in a memo of its own for each fleet: the `node/spare` statements that this device has seen. */
+  readonly spares?: readonly Signed[];
 }
 
 export type Call =

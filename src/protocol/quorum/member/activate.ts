@@ -37,7 +37,9 @@ export function* activate(
   }
   // The digest does not cover the sealed shares, only their hashes. (Attack: a coordinator cuts the shares
   // off an activation. If members accepted it, neither the old nor the new passcode would work.)
-  if (generation > counters.active && lacksShare(member, registration) && !sharesGone) {
+  // A member in quarantine cannot end it before it has every generation that a reporter has (resync/merge.ts).
+  const mayLack = sharesGone || typeof state.membership === 'object';
+  if (generation > counters.active && lacksShare(member, registration) && !mayLack) {
     return refuse(
       'share-refused',
       'the registration came without the share of this member: send it with its shares',

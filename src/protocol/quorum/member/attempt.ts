@@ -7,18 +7,25 @@
 import type { Id } from '../../base/bytes.ts';
 import type { Registration } from '../../registration/registration.ts';
 import { decodeMessage, type Message } from '../../statements/message.ts';
-import type { Signed } from '../../statements/signed.ts';
+import { type Signed, tryVerify } from '../../statements/signed.ts';
 import { verifyCertificate } from '../certificate.ts';
-import { afterCount, afterGuess, isExhausted, mayAnswer, mayVote, mustCount } from '../counters.ts';
+import {
+  afterCount,
+  afterGuess,
+  isExhausted,
+  isGuessable,
+  mayAnswer,
+  mayVote,
+  mustCount,
+} from '../counters.ts';
 import { type Machine, perform, type SlotState } from '../effects.ts';
-import { storedAttempt } from '../proofs.ts';
+import { storedAttempt, verifyByUnlockKey } from '../proofs.ts';
 import { isRefusal, type Member, type MemberRequest, type Refusal, type Reply, refuse } from '../requests.ts';
-import { lacksConfirmation } from '../resync/limits.ts';
 import { isSameEpoch } from '../rollback-evidence.ts';
 import { activeRegistrationFor, lacksShare } from './active-registration.ts';
 import { guessDelayMs, refuseTooSoon } from './guess-delay.ts';
 import { guessEvent } from './history.ts';
-import { isNextNumber } from './next-number.ts';
+import { followsOwnNumber, statusesProveCounted, verifiedStatuses } from './next-number.ts';
 import { refuseVote } from './not-voting.ts';
 import { areFromLatestEpochs, mayVoteOn, recordVotes } from './rollback.ts';
 import { signStatement, storedStatement } from './sign.ts';
@@ -53,8 +60,10 @@ export function* voteForAttempt(
     return yield* voteAgain(member, guess, state, stored === undefined);
 
   const { guesses } = registration.core.policy;
+  const shown = followsOwnNumber(member, state, registration, attempt) ? undefined : request.shown;
   const isInRange =
-    mayVote(counters, attempt, guesses) && isNextNumber(member, state, registration, attempt, request.shown);
+    mayVote(counters, attempt, guesses) &&
+    (shown === undefined || statusesProveCounted(member, registration, attempt - 1, shown));
   if (!isInRange) return yield* refuseNumber(member, state, guesses, guess, nonce);
   const leftMs =
     registration.core.place.way.kind === 'passcode'
@@ -66,6 +75,11 @@ export function* voteForAttempt(
   // bytes, and at least one of its voters has checked them.
   requireProven(member, request.element);
 
+  // Without a certificate, only these statuses can prove the count to a successor (resync/merge.ts).
+  const { shown: _, ...before } = { place: request.caller.place, ...record };
+  const kept = shown === undefined ? before : { ...before, shown: verifiedStatuses(member, shown) };
+  if (shown !== undefined) yield* perform('save', { slot, record: kept });
+
   // Laws 1 and 3: count the guess in the token before any message about it leaves the node.
   let { sequence } = state;
   if (mustCount(counters, attempt, guesses)) {
@@ -75,7 +89,7 @@ export function* voteForAttempt(
   const vote = yield* signStatement(member, 'node/attempt-vote', { ...guess, sequence });
   yield* perform('save', {
     slot,
-    record: { place: request.caller.place, ...record, attemptVote: vote },
+    record: { ...kept, attemptVote: vote },
     event: guessEvent(generation, digest, counters, attempt, record),
   });
   return vote;
@@ -157,6 +171,27 @@ function guessableRegistration(
   return registration.core.place.way.kind === 'passkey'
     ? refuse('not-allowed', 'a passkey needs an assertion, not a guess')
     : registration;
+}
+
+/**
+ * Tells whether an attempt needs a success that only the token knows of, and not the registration's record.
+ * The token names only the generation, and with a vote of a compromised or old token two registrations can
+ * have a certificate for it. (Attack: a server shows the thief's for a success, and then the owner's for ten
+ * guesses.)
+ */
+function lacksConfirmation(
+  member: Member,
+  { counters, record }: SlotState,
+  registration: Registration,
+  attempt: number,
+): boolean {
+  const { guesses } = registration.core.policy;
+  if (!isGuessable(guesses)) return false;
+  if (attempt <= guesses || attempt > counters.cleared + guesses) return false;
+  const confirm = record?.confirmation?.confirm;
+  if (confirm === undefined) return true;
+  const success = tryVerify(() => verifyByUnlockKey('unlock/confirm', confirm, registration, member));
+  return success?.digest !== registration.digest || attempt > success.attempt + guesses;
 }
 
 /** @throws the errors of `verifyRequest` and `signedElementHash` */

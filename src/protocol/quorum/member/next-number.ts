@@ -13,6 +13,7 @@
  */
 
 import type { Registration } from '../../registration/registration.ts';
+import { decodeMessage } from '../../statements/message.ts';
 import { matches, type Signed, tryVerify } from '../../statements/signed.ts';
 import { maxFaulty, verifyAttemptCertificate, verifyNodeStatement } from '../certificate.ts';
 import { maxStep } from '../counters.ts';
@@ -20,18 +21,15 @@ import type { SlotState } from '../effects.ts';
 import { storedAttempt } from '../proofs.ts';
 import type { Member } from '../requests.ts';
 
-/** @param statuses node/status statements from the client; those that do not verify are ignored */
-export function isNextNumber(
+/** Tells whether the member takes this number without any statuses. */
+export function followsOwnNumber(
   member: Member,
   state: SlotState,
   registration: Registration,
   attempt: number,
-  statuses: readonly Signed[],
 ): boolean {
   const step = maxStep(registration.core.policy.guesses);
-  if (attempt <= state.counters.tried + step && (step > 1 || isSettled(member, state, registration)))
-    return true;
-  return statusesProveCounted(member, registration, attempt - 1, statuses);
+  return attempt <= state.counters.tried + step && (step > 1 || isSettled(member, state, registration));
 }
 
 /** Tells whether the last number that this member counted was a success, or was certified by a quorum. */
@@ -53,19 +51,23 @@ function isSettled(
 /**
  * Tells whether more members than may lie signed that they have counted this number. Counters only rise, so
  * an old status proves it as well.
+ * @param statuses node/status statements from anybody; those that do not verify are ignored
  */
-function statusesProveCounted(
+export function statusesProveCounted(
   member: Member,
   { slot, generation, digest }: Registration,
   attempt: number,
   statuses: readonly Signed[],
 ): boolean {
-  const { fleet, verify } = member;
-  const signers = new Set<string>();
-  for (const signed of statuses.slice(0, fleet.nodes.length)) {
-    const status = tryVerify(() => verifyNodeStatement('node/status', signed, fleet, verify));
-    if (status && matches(status, { slot, generation, digest }) && status.tried >= attempt)
-      signers.add(status.signer);
-  }
-  return signers.size > maxFaulty(fleet);
+  const signers = verifiedStatuses(member, statuses)
+    .map(({ bytes }) => decodeMessage('node/status', bytes))
+    .filter((status) => matches(status, { slot, generation, digest }) && status.tried >= attempt)
+    .map(({ signer }) => signer);
+  return new Set(signers).size > maxFaulty(member.fleet);
+}
+
+export function verifiedStatuses({ fleet, verify }: Member, statuses: readonly Signed[]): Signed[] {
+  return statuses
+    .slice(0, fleet.nodes.length)
+    .filter((signed) => tryVerify(() => verifyNodeStatement('node/status', signed, fleet, verify)));
 }

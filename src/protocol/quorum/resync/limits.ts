@@ -1,13 +1,11 @@
 /**
  * What a resynchronisation leaves in the tokens that took part, and the rules that follow from it
- * (docs/spec/resync.md). A token without these limits is not affected.
+ * (docs/spec/resync.md).
  */
-import type { Registration } from '../../registration/registration.ts';
-import { decodeMessage, type Message } from '../../statements/message.ts';
-import { tryVerify } from '../../statements/signed.ts';
-import { type Counters, isGuessable, UNPROVEN } from '../counters.ts';
+import type { Message } from '../../statements/message.ts';
+import { type Counters, UNPROVEN } from '../counters.ts';
 import type { SlotState } from '../effects.ts';
-import { storedAttempt, verifyByUnlockKey } from '../proofs.ts';
+import { storedAttempt } from '../proofs.ts';
 import type { Member } from '../requests.ts';
 import { epochOf } from '../rollback-evidence.ts';
 
@@ -22,27 +20,6 @@ export function isFenced(
   { signer, sequence }: Pick<Message<'node/attempt-vote'>, 'signer' | 'sequence'>,
 ): boolean {
   return epochOf(sequence) < (limits?.fences.get(signer) ?? 0);
-}
-
-/**
- * Tells whether an attempt needs a success that only the token knows of, and not the registration's record.
- * The token names only the generation, and with a held-back vote of an old token two registrations can have a
- * certificate for it. (Attack: servers show the thief's for a success, and then the owner's for ten guesses.)
- */
-export function lacksConfirmation(
-  member: Member,
-  { counters, record }: SlotState,
-  registration: Registration,
-  attempt: number,
-): boolean {
-  const { guesses } = registration.core.policy;
-  if (member.limits === undefined || !isGuessable(guesses)) return false;
-  if (attempt <= guesses || attempt > counters.cleared + guesses) return false;
-  const confirm = record?.confirmation?.confirm;
-  if (confirm === undefined) return true;
-  const success = decodeMessage('unlock/confirm', confirm.bytes);
-  const isValid = tryVerify(() => verifyByUnlockKey('unlock/confirm', confirm, registration, member));
-  return isValid === undefined || attempt > success.attempt + guesses;
 }
 
 /**

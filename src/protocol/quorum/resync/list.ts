@@ -31,12 +31,20 @@ export const OBSTACLES = [
   'preparing',
   'lacks-records',
   'invalid',
+  'unsupported',
 ] as const;
 export type Obstacle = (typeof OBSTACLES)[number];
 
 export interface SignedPage {
   readonly signed: Signed;
   readonly entries: Uint8Array;
+  /** `SlotRecord.shown` of the slots on this page. They prove themselves. */
+  readonly shown?: readonly Shown[];
+}
+
+export interface Shown {
+  readonly slot: Id;
+  readonly statuses: readonly Signed[];
 }
 
 export type CountersReply = SignedPage | { readonly obstacle: Obstacle };
@@ -48,11 +56,15 @@ export interface Page {
 
 /** A hello whose nonce begins with these bytes asks for a list. */
 const ASKS_FOR_LIST = utf8('resync/1');
+/** Release 0.3 would refuse a page with statuses, so later ones ask for them. */
+const ASKS_FOR_SHOWN = utf8('resync/1+shown');
 
 /** @param random 32 bytes */
 export function resyncNonce(random: Uint8Array): Uint8Array {
-  return concatBytes(ASKS_FOR_LIST, random.subarray(ASKS_FOR_LIST.length));
+  return concatBytes(ASKS_FOR_SHOWN, random.subarray(ASKS_FOR_SHOWN.length));
 }
+
+export const asksForShown = (nonce: Uint8Array): boolean => startsWith(nonce, ASKS_FOR_SHOWN);
 
 /**
  * Verifies the hello that asks for a list, and remembers its start.

@@ -2,16 +2,30 @@
  * Decides what a member in quarantine takes from the lists of n-q+1 or more others (docs/spec/resync.md).
  *
  * Whatever was used is known to q-1 others, so at most n-q reporters do not know it. The (n-q+1)-th lowest
- * report is therefore high enough. A higher one would only give a liar more influence.
+ * report is therefore high enough. But it may be a liar's, and a token can never lower what it committed. So
+ * the member takes it only if a certificate or the word of n-q+1 members supports it, and waits otherwise.
  */
+
 import type { Id } from '../../base/bytes.ts';
 import { assert } from '../../base/errors.ts';
 import type { Fleet } from '../../fleet/fleet.ts';
+import type { Signed } from '../../statements/signed.ts';
 import { maxFaulty } from '../certificate.ts';
-import { afterActivation, afterVote, type Counters, isExhausted, UNPROVEN } from '../counters.ts';
+import {
+  afterActivation,
+  afterVote,
+  type Counters,
+  GENERATION_STEP,
+  GUESSES_LEFT,
+  isExhausted,
+  isGuessable,
+  UNPROVEN,
+} from '../counters.ts';
 import { type Machine, perform, type SlotState } from '../effects.ts';
 import { activeRegistration } from '../member/active-registration.ts';
+import { statusesProveCounted } from '../member/next-number.ts';
 import { isRefusal, type Member } from '../requests.ts';
+import { epochOf, startsId } from '../rollback-evidence.ts';
 import type { Entry, Page } from './list.ts';
 
 type Head = Pick<Page['head'], 'pages' | 'floor' | 'fences' | 'readmitted'>;
@@ -19,8 +33,10 @@ type Position = Pick<Counters, 'active' | 'tried'>;
 
 /** What a slot's counters must reach. */
 export interface Target extends Entry {
-  /** Whether more members reported this position than may lie. */
-  readonly isCredible: boolean;
+  /** The highest numbers that more members reported than may lie. */
+  readonly supported: Pick<Counters, 'voted' | 'active' | 'tried'>;
+  /** Statuses that prove `supported`, if the reports alone do not. */
+  readonly shown?: readonly Signed[];
 }
 
 function covering<T>(fleet: Fleet, reports: readonly T[], compare: (a: T, b: T) => number): T {
@@ -30,20 +46,27 @@ function covering<T>(fleet: Fleet, reports: readonly T[], compare: (a: T, b: T) 
 }
 
 const lowest = (fleet: Fleet, reports: readonly number[]) => covering(fleet, reports, (a, b) => a - b);
+const highest = (fleet: Fleet, reports: readonly number[]) => covering(fleet, reports, (a, b) => b - a);
 const byPosition = (a: Position, b: Position): number => a.active - b.active || a.tried - b.tried;
+
+/**
+ * Nobody keeps a proof of votes that led to no registration. An honest member follows a client by one step,
+ * so the member follows a lone report no further. A generation beyond that may get a second certificate, as
+ * it may by a vote that was held back.
+ */
+const withinStep = (reported: number, supported: number): number =>
+  Math.min(reported, supported + GENERATION_STEP);
 
 /** Returns what holds for all slots. */
 export function mergeHeads(fleet: Fleet, heads: readonly Head[]): Head {
   const all = (of: (head: Head) => number) => heads.map(of);
+  const floors = all(({ floor }) => floor);
   return {
     pages: lowest(
       fleet,
       all(({ pages }) => pages),
     ),
-    floor: lowest(
-      fleet,
-      all(({ floor }) => floor),
-    ),
+    floor: withinStep(lowest(fleet, floors), highest(fleet, floors)),
     fences: fleet.nodes.map((_, i) =>
       lowest(
         fleet,
@@ -51,12 +74,35 @@ export function mergeHeads(fleet: Fleet, heads: readonly Head[]): Head {
       ),
     ),
     // The (n-q+1)-th highest, because a readmission takes guesses away.
-    readmitted: covering(
+    readmitted: highest(
       fleet,
       all(({ readmitted }) => readmitted),
-      (a, b) => b - a,
     ),
   };
+}
+
+/**
+ * Finds the reporters of a fence that is needed and has no support. (Attack: a liar fences an honest member
+ * for all epochs to come.) A fence is the epoch of a start, so that start supports it, and so does its member.
+ */
+export function* unsupportedFences(
+  { fleet, self }: Pick<Member, 'fleet' | 'self'>,
+  heads: readonly (Head & { readonly signer: Id })[],
+): Machine<Id[]> {
+  const { fences } = mergeHeads(fleet, heads);
+  const found: Id[] = [];
+  for (const [i, { id }] of fleet.nodes.entries()) {
+    const of = (head: Head | undefined): number => head?.fences[i] ?? 0;
+    const started = epochOf(yield* perform('lastSequence', { node: startsId(id) }));
+    const supported = Math.max(
+      highest(fleet, heads.map(of)),
+      started,
+      of(heads.find(({ signer }) => signer === id)),
+    );
+    if (id !== self && (fences[i] ?? 0) > supported)
+      found.push(...heads.filter((head) => of(head) > supported).map(({ signer }) => signer));
+  }
+  return found;
 }
 
 /** Leaves out lists that are far longer than the others. (Attack: a liar's list never ends.) */
@@ -76,34 +122,32 @@ export function mergeSlot(
 ): Target {
   const entries = reports.map(({ entry }) => entry ?? { slot, voted: 0, active: 0, tried: 0, skipped: 0 });
   const position = covering(fleet, entries, byPosition);
-  const listed = lowest(
-    fleet,
-    entries.map(({ voted }) => voted),
-  );
-  const bound = lowest(
-    fleet,
-    reports.map(({ floor, entry }) => Math.max(floor, entry?.voted ?? 0)),
-  );
-  // What the member's own floor covers needs no entry, which would look like an open vote.
-  const isCovered =
-    bound <=
-    lowest(
-      fleet,
-      reports.map(({ floor }) => floor),
-    );
+  const floors = reports.map(({ floor }) => floor);
+  const bounds = reports.map(({ floor, entry }) => Math.max(floor, entry?.voted ?? 0));
+  const bound = lowest(fleet, bounds);
+  const { active, tried } = covering(fleet, entries, (a, b) => byPosition(b, a));
   return {
     ...position,
-    voted: isCovered ? listed : bound,
-    isCredible: entries.filter((one) => byPosition(one, position) >= 0).length > maxFaulty(fleet),
+    // What the member's own floor covers needs no entry, which would look like an open vote.
+    voted:
+      bound <= lowest(fleet, floors)
+        ? lowest(
+            fleet,
+            entries.map(({ voted }) => voted),
+          )
+        : bound,
+    supported: { voted: highest(fleet, bounds), active, tried },
   };
 }
 
 /** `cleared` and `locked` come only from proofs. */
 export function afterResync(counters: Counters, target: Target): Counters {
-  const voted = target.voted > counters.voted ? afterVote(counters, target.voted) : counters;
+  const generation = withinStep(target.voted, Math.max(target.supported.voted, target.active));
+  const voted = generation > counters.voted ? afterVote(counters, generation) : counters;
   if (byPosition(target, counters) <= 0) return voted;
   const current = target.active > counters.active ? afterActivation(voted, target.active) : voted;
-  return { ...current, tried: target.tried, guess: target.isCredible || target.tried === 0 ? 0n : UNPROVEN };
+  const isSupported = byPosition(target, target.supported) <= 0 || target.tried === 0;
+  return { ...current, tried: target.tried, guess: isSupported ? 0n : UNPROVEN };
 }
 
 /** Tells whether the others may have a proof of the slot that this member should learn first. */
@@ -115,21 +159,63 @@ export function* lacksProof(member: Member, target: Target): Machine<boolean> {
   return isExhausted(state.counters, registration.core.policy.guesses) && state.record?.lock === undefined;
 }
 
-/** @param readmitted the readmission for which the reporters have raised all their counts; 0 for none */
-export function* raiseSlot(target: Target, readmitted: number): Machine<void> {
-  const { slot } = target;
+/**
+ * Adds the other reasons for which an honest member's count can be far ahead of all certificates.
+ * @param shown for each reporter, the statuses by which it last voted
+ * @param readmitted as in `raiseSlot`
+ */
+export function* withSupport(
+  member: Member,
+  target: Target,
+  shown: readonly (readonly Signed[])[],
+  readmitted: number,
+): Machine<Target> {
+  const state = yield* perform('load', { slot: target.slot });
+  const registration = activeRegistration(member, state);
+  const { active, tried, supported } = target;
+  if (isRefusal(registration) || registration.generation !== active || byPosition(target, supported) <= 0)
+    return target;
+  const { guesses } = registration.core.policy;
+  // No law limits the guesses at a recovery code, and a member follows any number that a quorum certified.
+  if (!isGuessable(guesses)) return { ...target, tried: supported.active === active ? supported.tried : 0 };
+  const proof = shown.find((statuses) => statusesProveCounted(member, registration, tried - 1, statuses));
+  if (proof !== undefined)
+    return { ...target, supported: { ...supported, active, tried: tried - 1 }, shown: proof };
+  const raised = { active, tried: state.counters.cleared + guesses - GUESSES_LEFT };
+  return readmitted > 0 && byPosition(raised, supported) > 0
+    ? { ...target, supported: { ...supported, ...raised } }
+    : target;
+}
+
+/**
+ * An honest member counts a guess before it knows whether a quorum will. So one number beyond all support
+ * is taken too: a server may hide that it was answered.
+ */
+function isWithinSupport(counters: Counters, target: Target): boolean {
+  const own = { ...counters, tried: counters.tried - (counters.guess === UNPROVEN ? 1 : 0) };
+  return [own, target.supported].some(
+    ({ active, tried }) => byPosition(target, { active, tried: tried + 1 }) <= 0,
+  );
+}
+
+/** Tells whether a report is among those that set the target. */
+export const reaches = (entry: Entry | undefined, target: Target): boolean =>
+  entry !== undefined && byPosition(entry, target) >= 0;
+
+/**
+ * @param readmitted the readmission for which the reporters have raised all their counts; 0 for none
+ * @returns false if nothing supports the target. Then nothing is committed.
+ */
+export function* raiseSlot(target: Target, readmitted: number): Machine<boolean> {
+  const { slot, active: generation, tried, skipped, shown } = target;
   const state: SlotState = yield* perform('load', { slot });
+  if (!isWithinSupport(state.counters, target)) return false;
   const counters = afterResync(state.counters, target);
   if (counters !== state.counters) yield* perform('commit', { slot, counters });
   const { record } = state;
-  if (readmitted === 0 || record === undefined || target.active === 0 || counters.active !== target.active)
-    return;
   // Otherwise this member would cut the guesses again that a success has refilled since.
-  const raised = {
-    entry: readmitted,
-    generation: target.active,
-    tried: target.tried,
-    skipped: target.skipped,
-  };
-  yield* perform('save', { slot, record: { ...record, raised } });
+  const raised = readmitted > 0 && { raised: { entry: readmitted, generation, tried, skipped } };
+  if ((raised || shown) && record !== undefined && generation > 0 && counters.active === generation)
+    yield* perform('save', { slot, record: { ...record, ...raised, ...(shown && { shown }) } });
+  return true;
 }

@@ -1,0 +1,109 @@
+/** A token certifies one successor. A second chain from any of a node's tokens is refused, however long it is. */
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { memoryMemos } from '../../../src/client/memo-store.ts';
+import { keepSpares } from '../../../src/client/seen-spares.ts';
+import { concatBytes } from '../../../src/protocol/base/bytes.ts';
+import { mergeSpares } from '../../../src/protocol/quorum/spares.ts';
+import { verifyP256 as verify } from '../../../src/protocol/registration/unlock.ts';
+import {
+  type Fork,
+  followChain,
+  linkStatement,
+  onFork,
+  pinSuccessors,
+} from '../../../src/protocol/statements/chain.ts';
+import { newFleet, newPair, signWith } from '../../node/server/http/fleet.ts';
+import { successorsOf } from '../../node/server/http/successors.ts';
+import { refused } from '../../refusal.ts';
+
+const { fleet: made, nodes } = newFleet();
+const member = made.nodes[0]!;
+const real = (await successorsOf(made, nodes[0]!, 3)).tokens;
+const stray = (await successorsOf(made, nodes[0]!, 4)).tokens;
+
+async function forkAt(incarnation: number, links: number): Promise<Uint8Array> {
+  let { chain = new Uint8Array(), sign } = real[incarnation]!;
+  for (let i = 1; i <= links; i += 1) {
+    const { publicKey, privateKey } = newPair();
+    chain = concatBytes(
+      chain,
+      publicKey,
+      await sign(linkStatement(made.id, member.id, incarnation + i, publicKey)),
+    );
+    sign = signWith(privateKey);
+  }
+  return chain;
+}
+
+test('a chain that leaves the pinned or seen keys is refused and reported, and the real one still counts', () =>
+  fc.assert(
+    fc.asyncProperty(
+      fc.nat(2),
+      fc.integer({ min: 1, max: 4 }),
+      fc.boolean(),
+      async (from, links, isPinned) => {
+        const fleet = { ...made };
+        const forks: Fork[] = [];
+        onFork(fleet, (fork) => forks.push(fork));
+        if (isPinned)
+          pinSuccessors(
+            fleet,
+            member.id,
+            real.slice(1).map(({ identityKey }) => identityKey),
+          );
+        else followChain(fleet, member, real[3]!.chain, verify);
+        const chain = await forkAt(from, links);
+        expect(() => followChain(fleet, member, chain, verify)).toThrow(
+          refused('not-signed', /second successor/),
+        );
+        expect(forks).toEqual([
+          { node: member.id, incarnation: from + 1, known: real[from + 1]!.identityKey, chain },
+        ]);
+        for (const token of real)
+          expect(followChain(fleet, member, token.chain, verify)).toEqual(token.identityKey);
+      },
+    ),
+    { numRuns: 12 },
+  ));
+
+test('a chain whose links do not verify accuses nobody, and pins nothing', () => {
+  const fleet = { ...made };
+  onFork(fleet, () => expect.unreachable());
+  const forged = Uint8Array.from(stray[1]!.chain!).fill(1, 40);
+  for (const _ of ['before', 'after']) {
+    expect(() => followChain(fleet, member, forged, verify)).toThrow(/does not verify/);
+    expect(followChain(fleet, member, real[1]!.chain, verify)).toEqual(real[1]!.identityKey);
+  }
+});
+
+test('pinned keys take the place of a false chain that came first', () => {
+  const fleet = { ...made };
+  followChain(fleet, member, stray[3]!.chain, verify);
+  pinSuccessors(fleet, member.id, [real[1]!.identityKey]);
+  expect(() => followChain(fleet, member, stray[3]!.chain, verify)).toThrow(/second successor/);
+  expect(followChain(fleet, member, real[2]!.chain, verify)).toEqual(real[2]!.identityKey);
+});
+
+test("a spare's key counts from the statement that names it, before the spare has signed anything", () => {
+  const fleet = { ...made };
+  const known = mergeSpares(fleet, verify, [real[0]!.spare!.signed]);
+  expect(
+    mergeSpares(
+      fleet,
+      verify,
+      stray.slice(0, 4).map(({ spare }) => spare!.signed),
+      known,
+    ),
+  ).toBe(known);
+});
+
+test('a device keeps the chain that it has seen, and copies for no other after a restart', async () => {
+  const memos = memoryMemos();
+  const start = () => ({ fleet: { ...made }, memos });
+  const [seen, later] = [real[1]!.spare!.signed, real[2]!.spare!.signed];
+  await keepSpares(start(), verify, [seen]);
+  expect(await keepSpares(start(), verify, [stray[3]!.spare!.signed])).toEqual([seen]);
+  expect(await keepSpares(start(), verify, [later])).toEqual([later]);
+  expect(await keepSpares(start(), verify)).toEqual([later]);
+});
