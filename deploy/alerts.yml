@@ -81,6 +81,7 @@ groups:
           severity: page
         annotations:
           summary: '{{ $labels.instance }} has proof that a token certified two successors. See "`chain-forked`".'
+          description: 'Somebody has used the PIN of a token of that node. Keep the log line "chain-forked" as proof, and find and destroy that token.'
       - alert: HoldfastHsmFails
         expr: holdfast_hsm_failing == 1
         for: 2m

@@ -178,6 +178,9 @@ describe.runIf(process.getuid?.() === 0)('the production guide', () => {
     const cards = new Map(room.cards);
     await operator.type(inline('holdfast deploy replace'), room.person);
     expect(room.cards).toEqual(cards);
+    expect(await operator.try(inline('holdfast deploy replace'))).toMatchObject({
+      screen: expect.stringContaining('--again'),
+    });
     expect(existsSync(vault('hosts/node-1/tls.pem'))).toBe(false);
     await operator.type(commandsOf('4.')[0]!);
     await install(0, ['Dora', 'Eve']);

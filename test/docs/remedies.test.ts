@@ -19,6 +19,7 @@ const HEADINGS: Partial<Record<Problem, string>> = {
   'metrics-unreadable': 'The metrics of a node cannot be read',
   'catching-up': 'A node catches up',
   starting: "The node's membership is `starting`",
+  replaced: "The node's membership is `replaced`",
   quarantined: "The node's membership is `quarantined`",
   'database-certificate-ends': 'The certificate of the database ends',
   'entry-ends': 'The fleet entry ends',

@@ -4,16 +4,19 @@
  * @needs releases
  */
 
+import { spawn } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { SOFTHSM_MODULE } from '../../src/hsm/provisioning/locations.ts';
-import { requireLayout } from '../../src/operator/ceremony/development/layout.ts';
+import { MAIN, requireLayout } from '../../src/operator/ceremony/development/layout.ts';
 import type { FleetStatus } from '../../src/operator/dev/fleet/status.ts';
 import type { Report } from '../../src/transparency/audit/report.ts';
 import { holdfast, holdfastJson } from '../cli/holdfast.ts';
 import { Device, type Secrets } from '../cli/person.ts';
 import { commitOf } from '../compat/releases.ts';
+import { end } from '../end.ts';
 import { checkOut, isCommit } from './earlier-releases.ts';
 import { TestFleet } from './fleet.ts';
 import { Prometheus } from './prometheus.ts';
@@ -90,14 +93,16 @@ describe.runIf(isCommit(OLD))('a fleet whose tokens are all replaced', () => {
 
   async function verifyLive(): Promise<Report> {
     const url = fleet.entry.fleets[0]!.nodes[0]!.url;
-    return (await holdfastJson(
+    const { out } = await holdfast(
       'verify',
+      '--json',
       '--url',
       url,
       '--live',
       '--allow-simulated',
       ...trusting(),
-    )) as Report;
+    );
+    return JSON.parse(out) as Report;
   }
 
   beforeAll(async () => {
@@ -173,12 +178,26 @@ describe.runIf(isCommit(OLD))('a fleet whose tokens are all replaced', () => {
   });
 
   test(
-    'a site dies, somebody deposits meanwhile, and its spare takes over',
+    'a site dies, somebody deposits meanwhile, and its spare takes over, although the command is cut short',
     async () => {
       await fleet.kill(1);
       await register('dan', 'over the air', 2);
       expect(await alerts()).toEqual(SIZE === 3 ? ['HoldfastKeysAtRisk'] : []);
+      // The command and the successor are killed as soon as the ceremony is over.
+      const first = spawn(process.execPath, [
+        MAIN,
+        'dev',
+        'replace',
+        'node-1',
+        '--dead',
+        '--dir',
+        fleet.folder,
+      ]);
+      for await (const line of createInterface(first.stderr)) if (line.includes('until node-1 votes')) break;
+      await end(first, 'SIGKILL');
+      await fleet.kill(1);
       await dev('replace', 'node-1', '--dead');
+      expect(fleet.config('node-1')['token']).toMatchObject({ label: 'node-1-spare-1' });
     },
     WAIT_MS,
   );
@@ -230,8 +249,13 @@ describe.runIf(isCommit(OLD))('a fleet whose tokens are all replaced', () => {
   test(
     'verify follows the replacements, and counts the old tokens that are not proven destroyed',
     async () => {
-      await expect.poll(verifyLive, { timeout: 60_000 }).toMatchObject({ outcome: 'good' });
-      const { findings } = await verifyLive();
+      const failed = async () =>
+        (await verifyLive()).findings.flatMap(({ name, result }) =>
+          ['good', 'noted'].includes(result) ? [] : `${name}: ${result}`,
+        );
+      await expect.poll(failed, { timeout: 60_000 }).toEqual(['tokens: bad']);
+      const { findings, outcome } = await verifyLive();
+      expect(outcome).toBe('bad');
       expect(findings.find(({ name }) => name === 'tokens')?.evidence).toMatchObject({
         spares: SIZE,
         replacements: SIZE + 1,

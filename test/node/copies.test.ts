@@ -32,7 +32,9 @@ const labelOf = (node: number, incarnation: number) =>
   `node-${node}${incarnation ? `-spare-${incarnation}` : ''}`;
 
 beforeAll(async () => {
-  at = await TestFleet.make({ spares: [labelOf(0, 1), labelOf(0, 2), labelOf(1, 1)] });
+  at = await TestFleet.make({
+    spares: [labelOf(0, 1), labelOf(0, 2), labelOf(1, 1), labelOf(2, 1), labelOf(2, 2)],
+  });
   known = new KnownSpares(at.fleet, verify, folder);
   successions = at.fleet.nodes.map(({ id }) => verifySuccession(at.fleet, id, [], verify));
   at.labelOf = (node) => labelOf(node, inForce[node]!);
@@ -228,4 +230,24 @@ longTest('copies go with their generation, and with the erasure of the shares', 
   await vi.waitFor(async () => expect((await at.store(2).load(locked.slot))?.erased).toBe(true), WAIT);
   await at.service(2).member.learn(whole);
   expect([await copiesAt(2, early), await copiesAt(2, locked)]).toEqual([undefined, undefined]);
+});
+
+test('a successor that takes over without copies counts the shares that its predecessor had', async () => {
+  const lost = async (node: number) => (await at.service(node).health()).lostShares;
+  // Without node 1, the certificate has the vote of node 2.
+  at.cut(1);
+  await deposit('never copied');
+  at.join(1);
+  await vi.waitFor(
+    async () => expect(await at.store(1).load(people['never copied']!.slot)).toBeDefined(),
+    WAIT,
+  );
+  at.cut(2);
+  await makeSpare(2);
+  await destroy(2);
+  at.join(2);
+  await startSuccessor(2);
+  await makeSpare(2);
+  await vi.waitFor(async () => expect(await lost(2)).toBeGreaterThanOrEqual(1), WAIT);
+  expect(await lost(0)).toBeUndefined();
 });

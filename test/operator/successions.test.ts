@@ -12,11 +12,11 @@ import {
 } from '../../src/protocol/fleet/entry.ts';
 import { destroyedStatement } from '../../src/protocol/fleet/tokens.ts';
 import { linkStatement } from '../../src/protocol/statements/chain.ts';
-import { auditBundle } from '../../src/transparency/audit/bundle.ts';
 import { checkNodeSignatures } from '../../src/protocol/trust/entry-checks.ts';
 import { checkAbsent, checkSuccessions } from '../../src/protocol/trust/entry-rules.ts';
-import { verifyBundle } from '../../src/protocol/trust/verify.ts';
 import { requireTrusted } from '../../src/protocol/trust/verdict.ts';
+import { verifyBundle } from '../../src/protocol/trust/verify.ts';
+import { auditBundle } from '../../src/transparency/audit/bundle.ts';
 import { publicKey } from '../protocol/fleet/entries.ts';
 import { goodFleet, honestNode, signAsNode, without } from '../protocol/trust/world.ts';
 import { ATTESTATION, planned, TestOperator } from './in-process-context.ts';
@@ -94,9 +94,15 @@ test('successors count as present, and their first tokens as absent', async () =
   expect(trusted().fleet.absent).toHaveLength(3);
   expect(finding('nodes')).toMatchObject({ result: 'good' });
   expect(finding('tokens')).toMatchObject({
-    result: 'noted',
+    // Whoever has the old tokens of two sites can guess without limit.
+    result: 'bad',
     evidence: { spares: 3, replacements: 4, notDestroyed: 3 },
   });
+});
+
+test('old tokens of a minority that are not proven destroyed are only noted', async () => {
+  await publishWith([ceremony(0, 3), ceremony(1, 1)]);
+  expect(finding('tokens')).toMatchObject({ result: 'noted', evidence: { notDestroyed: 2 } });
 });
 
 test('a lost successor is absent until the next one takes over', async () => {

@@ -13,7 +13,7 @@ import { SERVICE_FAULTS } from './services.ts';
 
 const QUIET = { report: () => undefined, say: () => undefined };
 /** How a replacement ends if another fault hits a node that it needs. */
-const OBSTACLES: ReadonlySet<unknown> = new Set(['timeout', 'unreachable', 'no-quorum']);
+const OBSTACLES: ReadonlySet<unknown> = new Set(['not-allowed', 'timeout', 'unreachable', 'no-quorum']);
 const POLL_MS = 1000;
 const REPLACING_MS = 20 * 60_000;
 const COPYING_MS = 120_000;
@@ -74,7 +74,8 @@ function replacement(dead: boolean): Fault {
 
 async function replace({ cluster, history, node, stop }: FaultContext, dead: boolean): Promise<void> {
   while (!stop.aborted && notReplaced(cluster).includes(node))
-    await replaceNode(cluster.fleet.folder, nameOf(node), dead, QUIET).catch((error: { code?: string }) =>
-      OBSTACLES.has(error.code) ? start(cluster, history, node) : Promise.reject(error),
+    await replaceNode(cluster.fleet.folder, nameOf(node), dead ? { dead } : {}, QUIET).catch(
+      (error: { code?: string }) =>
+        OBSTACLES.has(error.code) ? start(cluster, history, node) : Promise.reject(error),
     );
 }

@@ -230,6 +230,11 @@ const config = v.strictObject({
     'Sessions in which the token signs and evaluates at the same time. Each has a thread of about 8 MiB. Raise it for an HSM on the network if calls wait for the token.',
     DENY,
   ),
+  lostSharesAccepted: documented(
+    v.optional(v.int(0), 0),
+    'A successor is not ready while it lacks more shares than this that an earlier token of its node had.',
+    DENY,
+  ),
   public: publicListener,
   peer: peerListener,
   peers: documented(

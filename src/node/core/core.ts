@@ -171,10 +171,12 @@ export class Core implements CorePort {
 
   async health(): Promise<MemberHealth> {
     const { token, store } = this.#parts;
-    const { membership, startLostMs, locks, happened } = this.#driver;
+    const { membership, isReplaced, lostShares, startLostMs, locks, happened } = this.#driver;
+    const notVoting = isReplaced ? 'replaced' : 'starting';
     return {
-      membership: membership === 'full' ? 'voting' : membership === 'none' ? 'starting' : 'quarantined',
+      membership: membership === 'full' ? 'voting' : membership === 'none' ? notVoting : 'quarantined',
       sequence: token.counters.sequence,
+      ...(lostShares.size > 0 && { lostShares: lostShares.size }),
       ...(startLostMs !== undefined && { startLostMs }),
       ...(this.#forked.size > 0 && { forked: [...this.#forked] }),
       ...(this.#resync && token.counters.quarantined && { resync: this.#resync.obstacles }),

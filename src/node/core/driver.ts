@@ -111,6 +111,10 @@ export class Driver {
    * it.
    */
   startLostMs: number | undefined;
+  /** Whether a successor of this token has started. tasks/rejoin.ts sets it. */
+  isReplaced = false;
+  /** Slots whose share an earlier token of this member had, and this one lacks. tasks/copies.ts sets it. */
+  readonly lostShares = new Set<Id>();
   /** How often each kind of event happened here since this process started, over all accounts. */
   readonly happened = new Map<EventKind, number>();
   readonly #parts: MemberParts;

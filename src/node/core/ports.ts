@@ -60,11 +60,13 @@ export interface ServerPort {
 
 export interface MemberHealth {
   /** `starting` until the node knows whether its token was rolled back (quorum/member/rollback.ts). */
-  readonly membership: 'voting' | 'starting' | 'quarantined';
+  readonly membership: 'voting' | 'starting' | 'quarantined' | 'replaced';
   /** The token's last durable commit sequence. */
   readonly sequence: bigint;
   /** When this node found that its token had forgotten a start, in milliseconds since 1970. */
   readonly startLostMs?: number;
+  /** How many shares an earlier token of this member had, and this one lacks. */
+  readonly lostShares?: number;
   /** Members of whose tokens one has certified two successors, as far as this process has seen. */
   readonly forked?: Id[];
   /** Present while the token resynchronises: why a peer's counters are missing. */

@@ -98,7 +98,7 @@ export function createMetrics(token: TokenHealth): RequestMetrics {
   };
 }
 
-const MEMBERSHIPS = ['voting', 'starting', 'quarantined'] as const;
+const MEMBERSHIPS = ['voting', 'starting', 'quarantined', 'replaced'] as const;
 
 /** Returns a function that updates the health metrics. It runs whenever somebody reads them. */
 function meterHealth(registry: Registry, node: NodeHealth): () => Promise<void> {

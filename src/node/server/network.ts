@@ -143,6 +143,7 @@ export async function startNetwork(server: OpenServer) {
         })),
     },
     entryLine: entry.line,
+    lostSharesAccepted: config.lostSharesAccepted,
     pinnedRoot: publicationPolicy(config)?.root,
     databaseCertificateEndsMs: server.databaseCertificateEndsMs,
     publication,

@@ -37,7 +37,7 @@ export async function countShares(
   for (;;) {
     const answering = inventories.filter(({ node }) => !silent.includes(node));
     const spares = sites.map((site) => ({ ...site, lacking: 0 }));
-    const onLive = (holdings: readonly HoldingOf[]) => countLacking(spares, silent, holdings);
+    const onLive = (holdings: readonly HoldingOf[]) => countLacking(spares, holdings);
     const { counts, failed } = await countOnce(answering, inventories.length, liarsMax, page, onLive);
     if (failed === undefined)
       return {
@@ -55,20 +55,19 @@ type HoldingOf = Holding & { readonly node: Id };
 
 /**
  * A spare lacks a share unless another node has its copy, because a site may lose its disk with its token. A
- * site that does not answer may have held any share.
+ * site that does not answer may have held any share, and so may a successor that has not read the slot yet.
  */
 function countLacking(
   spares: (Omit<SpareCount, 'lacking'> & { lacking: number })[],
-  silent: readonly Id[],
   holdings: readonly HoldingOf[],
 ): void {
   if (holdings.length === 0) return;
   for (const [position, spare] of spares.entries()) {
-    const isHeld = holdings.some(({ node, share }) => node === spare.node && share === 'held');
+    const isGone = holdings.some(({ node, share }) => node === spare.node && share !== 'held');
     const isCopied = holdings.some(
       ({ node, copies }) => node !== spare.node && copies?.[position] === spare.incarnation + 1,
     );
-    if (!isCopied && (isHeld || silent.includes(spare.node))) spare.lacking += 1;
+    if (!isCopied && !isGone) spare.lacking += 1;
   }
 }
 

@@ -1,9 +1,11 @@
 /** `holdfast deploy`: holds the ceremonies of a deployment file, and generates all files from it. */
+
 import { copyFileSync, mkdirSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { Command } from 'commander';
 import { print, say } from '#platform/output';
 import { fail, systemClock } from '#protocol/base';
+import { successionFileName } from '#protocol/formats';
 import { DEPLOYMENT } from '../ceremony/plans/deployment.ts';
 import { warningsOf } from '../ceremony/plans/kind.ts';
 import { kindOf } from '../ceremony/plans/kinds.ts';
@@ -115,10 +117,22 @@ export function deployCommands(): Command {
   onNodes('replace <node>', "make a node's spare its token, and give it a new spare")
     .option('--dead', 'the old token does not work any more')
     .option('--copies <file>', 'if it works: what "holdfast node export-copies" wrote')
-    .action(async (node: string, options: Options, self: Command) => {
+    .option('--again', "replace this node's token although the last ceremony did so")
+    .action(async (node: string, options: Options & { again?: true }, self: Command) => {
       if ((options.dead === undefined) === (options.copies === undefined))
         self.error('error: expected either --dead or --copies');
       const loaded = await load(options);
+      const last = loaded.history.ceremonies.at(-1);
+      // The successor may not have the shares yet, or may hold the only copies.
+      if (!options.again && last?.plan === 'replace-node' && last.verified?.files[successionFileName(node)])
+        fail(
+          'not-allowed',
+          `the last ceremony has replaced the token of ${node}. "holdfast deploy generate" writes its files again. To replace its successor too, wait until "holdfast operator shares" calls the spare current, and give --again`,
+        );
+      if (options.dead)
+        say(
+          `Shares of ${node} that "holdfast operator shares" counts as without a copy are lost with its token.`,
+        );
       return hold(loaded, 'replace-node', replaceParameters(loaded, node, options.dead === true), options);
     });
   onNodes(

@@ -8,7 +8,7 @@ import { fail, NO_ID } from '#protocol/base';
 import { memberOf, requireLayout } from '../ceremony/development/layout.ts';
 import type { ReportedEvent } from '../dev/accounts/notices.ts';
 import { type Stopped, stop } from '../dev/fleet/processes.ts';
-import { prepareSpares, publishTokens, replaceNode } from '../dev/fleet/replace.ts';
+import { prepareSpares, publishTokens, type ReplaceOptions, replaceNode } from '../dev/fleet/replace.ts';
 import { startFleet, startMember, stopFleet } from '../dev/fleet/start.ts';
 import { type FleetStatus, fleetStatus, type MemberStatus } from '../dev/fleet/status.ts';
 import { folderOption, moduleOption, nodesOption, portsOption, showStepProgress } from './dev/options.ts';
@@ -92,8 +92,9 @@ export function devCommands(): Command {
   command('replace', "destroy a node's token and store, and wait until its spare votes in its place")
     .argument('<node>', 'node-1, node-2, ...')
     .option('--dead', 'as after a fire: the old token is lost, and cannot prove that it is destroyed')
-    .action(async (name: string, { dir, json, dead }: Common & { dead?: true }) => {
-      await replaceNode(resolve(dir), name, dead === true, progress);
+    .option('--lose-shares', 'with --dead: go on although the spare lacks shares of the old token')
+    .action(async (name: string, { dir, json, ...options }: Common & ReplaceOptions) => {
+      await replaceNode(resolve(dir), name, options, progress);
       showStatus(await publishTokens(resolve(dir), progress), json);
     });
   return group.addHelpText(
@@ -117,6 +118,7 @@ Examples:
 const HINTS: Readonly<Record<string, string>> = {
   quarantined:
     'its token was rolled back: it answers certified attempts, and votes only on what was registered since',
+  replaced: 'a successor has taken the place of its token: stop it',
   starting:
     'it votes once enough voting nodes, or all other nodes, have told it what they know of its token: start them',
 };

@@ -25,7 +25,7 @@ export function hostFiles(
   site: Site,
   release: SignedRelease,
 ): Files {
-  const { inForce, succession, replaced } = history.tokensOf(site.name);
+  const { inForce, replaced } = history.tokensOf(site.name);
   const made = history.locationOf(inForce);
   const custody = history.custodyOf(inForce);
   const request = history.files(`${inForce}/tls.csr`)[0] ?? '';
@@ -41,7 +41,17 @@ export function hostFiles(
     [ENTRY_FILE]: `${history.entry.line}\n`,
     // Not the spare's: a node could ask its custodians for those.
     [shareFileName(inForce)]: jsonText(custody),
-    ...(succession !== undefined && { [successionFileName(site.name)]: succession }),
+    // Those of the other nodes too, so that this one refuses any other chain of theirs.
+    ...Object.fromEntries(
+      deployment.sites
+        .map(({ name }) => successionFileName(name))
+        .flatMap((file) =>
+          history
+            .files(file)
+            .slice(0, 1)
+            .map((text) => [file, text]),
+        ),
+    ),
     ...(caFile !== undefined && { [LOGIN_CA]: readAuthority(deployment.at(caFile), 'login.caFile') }),
   };
   const environment = ('module' in token.token && token.token.environment) || {};

@@ -80,9 +80,10 @@ function requireValidBundle(
     nowMs,
     verify: verifyP256,
   });
-  // A retiring fleet accepts no registrations. The report says so, but that must not prevent publishing.
+  // A retiring fleet accepts no registrations, and old tokens may exist still. The report says so, but that
+  // must not prevent publishing.
   const wrong = findings.find(
-    ({ name, result }) => result !== 'good' && result !== 'noted' && name !== 'fleet',
+    ({ name, result }) => result !== 'good' && result !== 'noted' && name !== 'fleet' && name !== 'tokens',
   );
   const { outcome } = reportOf(findings, []);
   if (trusted === undefined || wrong !== undefined)

@@ -71,7 +71,7 @@ const RANK: readonly Tone[] = ['bad', 'warn', 'info'];
 
 export const isVoting = ({ ready, membership }: NodeOverview): boolean => ready && membership === 'voting';
 
-const STOPS_SERVICE: readonly string[] = ['deaf', 'disk-full'];
+const STOPS_SERVICE: readonly string[] = ['shares-lost', 'deaf', 'disk-full'];
 /** The page shows these with the other dates, from `endings`. */
 const OF_DATES: readonly string[] = ['certificate-expired', 'certificate-ends', 'bundle-old'];
 
@@ -95,6 +95,7 @@ const STATES = {
   'token-unavailable': ['bad', 'cannot reach its security module.'],
   'store-unavailable': ['bad', 'cannot reach the database of its store.'],
   quarantined: ['bad', 'is quarantined: its token was rolled back.'],
+  replaced: ['bad', 'runs with a token that was replaced.'],
   starting: ['warn', 'is starting.'],
   'too-few-peers': ['bad', 'reaches too few other nodes.'],
   'metrics-unreadable': ['warn', 'works, but its metrics cannot be read.'],

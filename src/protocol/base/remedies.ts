@@ -8,11 +8,13 @@ import { codes } from './errors.ts';
 const RENEW_CERTIFICATE =
   'Have "tls.csr" signed again and replace "tls.pem", or run "systemctl start holdfast-certificate".';
 
-/** The problems that `/ready` names in `troubles`. The first three stop all service. */
+/** The problems that `/ready` names in `troubles`. The first four stop all service. */
 const OF_TROUBLES = {
   deaf: 'If "/ready" names a failing function of the token, repair the HSM. Otherwise restart the node.',
   'disk-full': 'Free space on the disk. The node resumes by itself.',
   'certificate-expired': RENEW_CERTIFICATE,
+  'shares-lost':
+    'If the old token still exists, keep it. Run "holdfast operator shares". To accept the loss, set "lostSharesAccepted" to that number.',
   'certificate-ends': RENEW_CERTIFICATE,
   'few-descriptors': 'Raise the limit of open files ("LimitNOFILE" of systemd), or lower "connectionsMax".',
   'peer-unreachable':
@@ -43,6 +45,7 @@ export const REMEDIES = {
   'metrics-unreadable': 'Compare "metrics" in the configuration of the node with the address in "--metrics".',
   'catching-up': 'Do nothing, unless the number does not fall.',
   starting: 'Start the nodes that are down: this one waits until enough others vouch for its token.',
+  replaced: 'Stop it. Point "token" and "dataDir" to those of the successor.',
   quarantined: codes.quarantined.next,
   'token-unavailable': codes['token-unavailable'].next,
   'token-full': codes['token-full'].next,

@@ -190,7 +190,7 @@ export const readiness = v.strictObject({
    * listener of the metrics also says whom or what it concerns.
    */
   troubles: v.optional(v.pipe(v.array(v.text(512)), v.maxLength(1024))),
-  membership: v.picklist(['voting', 'starting', 'quarantined']),
+  membership: v.picklist(['voting', 'starting', 'quarantined', 'replaced']),
   /** Number of nodes heard of lately, with this one. The node needs a quorum. */
   inReach: v.int(),
   quorum: v.int(),

@@ -25,7 +25,7 @@ export interface NodeOverview {
   /** Why the node did not answer. Its numbers are then missing. */
   readonly silent?: string;
   readonly ready: boolean;
-  readonly membership?: 'voting' | 'starting' | 'quarantined';
+  readonly membership?: 'voting' | 'starting' | 'quarantined' | 'replaced';
   /** Whether its security module answers. */
   readonly token?: boolean;
   /** Only there while its store does not answer, or its disk is full. */
@@ -53,7 +53,7 @@ export type NodeState = {
 
 /** These troubles say themselves why a node is not ready. */
 const explainsOutage = (name: string): boolean =>
-  ['deaf', 'disk-full', 'certificate-expired'].includes(name) || name.startsWith('waits-for-');
+  ['deaf', 'disk-full', 'certificate-expired', 'shares-lost'].includes(name) || name.startsWith('waits-for-');
 
 /** Returns the worst problem that the state of a node shows beside its `troubles`. */
 export function stateProblem(node: NodeState) {
@@ -67,6 +67,7 @@ export function stateProblem(node: NodeState) {
     [undefined, isExplained],
     ['store-unavailable', node.store === false],
     ['quarantined', node.membership === 'quarantined'],
+    ['replaced', node.membership === 'replaced'],
     ['starting', node.membership === 'starting'],
     ['too-few-peers', !node.ready],
     ['metrics-unreadable', node.metricsFault !== undefined],

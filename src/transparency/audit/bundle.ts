@@ -142,9 +142,14 @@ function auditTokens(entry: FleetEntry): readonly Finding[] {
           ? '.'
           : `, of ${sites.join(', ')}. Count each as compromised: tokens of ${fleet.fleet.threshold} different nodes allow unlimited guesses.`;
       const words = `${counts.spares} of ${nodes.length} nodes have a spare. Replaced tokens: ${counts.replacements}. Not proven destroyed: ${counts.notDestroyed}${risk}`;
-      return finding('tokens', sites.length === 0 ? 'good' : 'noted', words, {
-        fleet: fleet.fleet.id,
-        ...counts,
-      });
+      return finding(
+        'tokens',
+        sites.length === 0 ? 'good' : sites.length < fleet.fleet.threshold ? 'noted' : 'bad',
+        words,
+        {
+          fleet: fleet.fleet.id,
+          ...counts,
+        },
+      );
     });
 }

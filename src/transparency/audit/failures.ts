@@ -56,6 +56,7 @@ const OTHERS: Readonly<Record<string, (what: string) => string>> = {
   live: (node) => `The computer ${node} gave an answer that does not fit the vault's published keys.`,
   file: (name) => `The file ${name} is not what the operator published.`,
   newer: () => "The vault's keys of today do not follow from the published ones.",
+  tokens: () => 'Old hardware of the vault may still exist, and together it would allow unlimited guesses.',
   views: () => 'The vault shows different keys in different places.',
 };
 

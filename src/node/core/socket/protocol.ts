@@ -100,9 +100,10 @@ const served = v.strictObject({ text: bundle, digest: id, freshUntilMs: v.number
 const { request: _, ...login } = peerOperations.events.request.entries;
 
 const memberHealth: v.Schema<MemberHealth> = v.strictObject({
-  membership: v.picklist(['voting', 'starting', 'quarantined']),
+  membership: v.picklist(['voting', 'starting', 'quarantined', 'replaced']),
   sequence: u64,
   startLostMs: v.exactOptional(v.number()),
+  lostShares: v.exactOptional(count),
   forked: v.exactOptional(v.list(id, 1, NODES_MAX)),
   resync: v.exactOptional(map(id, v.picklist(OBSTACLES), NODES_MAX)),
   hasRoom: flag,

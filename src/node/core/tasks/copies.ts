@@ -4,7 +4,7 @@
  * restart reads the feed again, and calls the token only for shares that have no copy yet.
  */
 import { equalBytes, type Id } from '#protocol/base';
-import { copiesIn, registrationOf, type Spare } from '#protocol/formats';
+import { copiesIn, decodeMessage, incarnationOf, registrationOf, type Spare } from '#protocol/formats';
 import { keepOwnCopy, type Proof } from '#protocol/member';
 import type { Driver, MemberParts } from '../driver.ts';
 import { copyOwnShare } from '../own-shares.ts';
@@ -26,7 +26,10 @@ export function copiesTask(parts: MemberParts, driver: Driver, intervalMs: numbe
     const { changes, next, head } = await store.changesAfter(after, PAGE);
     for (const { slot, proof } of changes) {
       stop.throwIfAborted();
-      if (needsCopy(proof, spare) && (await copy(parts, driver, spare, slot))) made += 1;
+      const outcome = needsCopy(proof, spare) ? await copy(parts, driver, spare, slot) : 'nothing';
+      if (outcome === 'made') made += 1;
+      if (outcome === 'lost') driver.lostShares.add(slot);
+      else driver.lostShares.delete(slot);
     }
     return { next, hasMore: next > after && next < head };
   };
@@ -60,17 +63,32 @@ function needsCopy({ standing, copies }: Proof, { signer, spareSealingKey }: Spa
   );
 }
 
-async function copy(parts: MemberParts, driver: Driver, spare: Spare, slot: Id): Promise<boolean> {
+/** @returns `lost` if the share does not open here, although it did in an earlier token of this member */
+async function copy(
+  parts: MemberParts,
+  driver: Driver,
+  spare: Spare,
+  slot: Id,
+): Promise<'made' | 'lost' | 'nothing'> {
   const record = await driver.load(slot);
-  if (record?.standing === undefined || !needsCopy(record, spare)) return false;
+  if (record?.standing === undefined || !needsCopy(record, spare)) return 'nothing';
   const registration = registrationOf(record.standing, parts.fleet);
   const { generation, digest } = registration;
   const keys = { from: spare.sealingKey, to: spare.spareSealingKey };
   const held = { registration, copies: record.copies };
   const wrapped = await copyOwnShare(parts, held, { ...keys, node: parts.self, digest });
-  if (wrapped === undefined) return false;
   const { incarnation } = spare;
-  return driver.run([slot], (member) =>
+  if (wrapped === undefined) {
+    // Only the member's own vote proves that. Any depositor can send a share that opens nowhere.
+    const wasOpened = record.standing.votes.some(
+      (vote) =>
+        decodeMessage('node/register-vote', vote.bytes).signer === parts.self &&
+        incarnationOf(vote) < incarnation,
+    );
+    return wasOpened && !registration.core.tombstone && record.lock === undefined ? 'lost' : 'nothing';
+  }
+  const isKept = await driver.run([slot], (member) =>
     keepOwnCopy(member, { slot, generation, digest, incarnation, ...keys, wrapped }),
   );
+  return isKept ? 'made' : 'nothing';
 }

@@ -125,6 +125,7 @@ export function rejoinTask(
     const latest = 'above' in verdict ? (verdict.above ?? 0n) : 0n;
     if (latest >> INCARNATION_SHIFT > started >> INCARNATION_SHIFT) {
       driver.membership = 'none';
+      driver.isReplaced = true;
       logEvent('replaced', { by: Number(latest >> INCARNATION_SHIFT) });
       return undefined;
     }

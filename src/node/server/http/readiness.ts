@@ -58,6 +58,8 @@ export interface NodeHealth {
   readonly databaseCertificateEndsMs?: () => number | undefined;
   /** The names of the nodes, by id. */
   readonly names: ReadonlyMap<unknown, string>;
+  /** How many lost shares the operator has accepted. */
+  readonly lostSharesAccepted?: number;
   readonly trace: { readonly dropped: number };
 }
 
@@ -77,7 +79,14 @@ export async function readinessOf(node: NodeHealth): Promise<Readiness> {
   const { quorum } = vault.fleet;
   const { isShown, endsMs } = surroundings.certificate;
   const canConnect = node.deaf() === undefined && (!isShown || endsMs > clock());
-  const ready = !stopping() && token && store && canConnect && membership === 'voting' && inReach >= quorum;
+  const ready =
+    !stopping() &&
+    token &&
+    store &&
+    canConnect &&
+    membership === 'voting' &&
+    inReach >= quorum &&
+    !lacksShares(node, health);
   const troubles = troublesOf(node, health);
   const more = {
     ...(stopping() && { stopping: true as const }),
@@ -88,6 +97,9 @@ export async function readinessOf(node: NodeHealth): Promise<Readiness> {
   return { ready, token, membership, inReach, quorum, measurement, ...more };
 }
 
+const lacksShares = ({ lostSharesAccepted = 0 }: NodeHealth, { lostShares = 0 }: Health): boolean =>
+  lostShares > lostSharesAccepted;
+
 const tell = (what: Trouble, words: string): string => `${what}: ${words}`;
 
 /**
@@ -96,12 +108,16 @@ const tell = (what: Trouble, words: string): string => `${what}: ${words}`;
  */
 const START_LOST_SHOWN_MS = 86_400_000;
 
-function troublesOf(node: NodeHealth, { isFull, peers, startLostMs, resync, forked = [] }: Health): string[] {
+function troublesOf(node: NodeHealth, health: Health): string[] {
+  const { isFull, peers, startLostMs, resync, forked = [] } = health;
   const deaf = node.deaf();
   return [
     ...(deaf === undefined ? [] : [tell('deaf', deaf)]),
     ...(isFull ? [tell('disk-full', 'the store takes no writes')] : []),
     ...(node.token.isDiskFull ? [tell('disk-full', 'the counters take no writes')] : []),
+    ...(lacksShares(node, health)
+      ? [tell('shares-lost', `shares that this token lacks, and an earlier one had: ${health.lostShares}`)]
+      : []),
     ...hostTroubles(node),
     ...forked.map((id) =>
       tell('chain-forked', `a token of ${node.names.get(id) ?? id} certified two successors`),

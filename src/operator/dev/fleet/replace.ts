@@ -45,38 +45,73 @@ export function prepareSpares(folder: string, names: readonly string[], output: 
   });
 }
 
-/** @param dead whether the old token is lost, and not destroyed by the ceremony */
-export function replaceNode(folder: string, name: string, dead: boolean, output: Output): Promise<void> {
+export interface ReplaceOptions {
+  /** The old token is lost, and not destroyed by the ceremony. */
+  readonly dead?: true;
+  /** Go on although the spare lacks shares. */
+  readonly loseShares?: true;
+}
+
+/** After an interruption, it finishes the same replacement. */
+export function replaceNode(
+  folder: string,
+  name: string,
+  options: ReplaceOptions,
+  output: Output,
+): Promise<void> {
   const layout = requireLayout(folder);
   return withFolderLock(folder, async () => {
     const [site, member] = [siteOf(folder, name), memberOf(layout, name)];
     if (site.spares === 0)
       fail('not-allowed', `${name} has no spare. While its token works: holdfast dev spare ${name}`);
-    const others = layout.nodes.filter((node) => node !== member && pidOf(node) !== undefined);
-    const needed = layout.nodes.length - requireParameters(folder).quorum + 1;
-    if (others.length < needed)
-      fail('no-quorum', `a successor gets its counters from ${needed} other nodes: start them first`);
-    // A successor that does not vote yet vouches for nobody, so one replacement too many would end the fleet.
-    await waitFor(
-      `${needed} other nodes vote`,
-      output,
-      async () => (await votersAmong(layout, others)).length >= needed,
-    );
-    // The old token may be half destroyed, so only the same ceremony can go on.
-    const isBegun = existsSync(join(site.folder, FLEET_FILES.transcript));
-    if (!dead && !isBegun) await spareIsCurrent(layout, name, site.spares, output);
-    await stop(member, dead);
-    if (!dead) await exportCopies(others[0] as Member, name, site.folder);
-    await holdCeremony(layout, site, !dead, output);
-    rmSync(join(site.folder, COPIES_FILE), { force: true });
-    start(member);
+    // Has the number of the spare that takes over, until that votes and its own spare is current.
+    const begun = join(folder, `${name}.replacing`);
+    const successor = existsSync(begun) ? Number(readFileSync(begun, 'utf8')) : site.spares;
+    if (successor === site.spares) await changeToken(layout, site, member, { ...options, begun }, output);
+    else output.say(`The last replacement of ${name} is unfinished, and goes on.`);
+    if (pidOf(member) === undefined) start(member);
     await waitFor(`${name} votes`, output, async () => {
       if (pidOf(member) === undefined)
         fail('configuration', `${name} ended at its start: ${logTail(member)}`, { trace: logFile(member) });
-      return (await votersAmong(layout, [member])).some(({ ready }) => ready);
+      return (await votersAmong(layout, [member])).some(({ ready }) => ready || options.loseShares);
     });
-    await spareIsCurrent(layout, name, site.spares + 1, output);
+    await spareIsCurrent(layout, name, successor + 1, output);
+    rmSync(begun);
   });
+}
+
+async function changeToken(
+  layout: FleetLayout,
+  site: Site,
+  member: Member,
+  { dead, loseShares, begun }: ReplaceOptions & { readonly begun: string },
+  output: Output,
+): Promise<void> {
+  const { name } = member;
+  const others = layout.nodes.filter((node) => node !== member && pidOf(node) !== undefined);
+  const needed = layout.nodes.length - requireParameters(layout.folder).quorum + 1;
+  if (others.length < needed)
+    fail('no-quorum', `a successor gets its counters from ${needed} other nodes: start them first`);
+  // A successor that does not vote yet vouches for nobody, so one replacement too many would end the fleet.
+  await waitFor(
+    `${needed} other nodes vote`,
+    output,
+    async () => (await votersAmong(layout, others)).length >= needed,
+  );
+  // The old token may be half destroyed, so only the same ceremony can go on.
+  if (!loseShares && !existsSync(join(site.folder, FLEET_FILES.transcript))) {
+    if (pidOf(member) !== undefined) await spareIsCurrent(layout, name, site.spares, output);
+    else if (!(await isCurrent(layout, name, site.spares)))
+      fail(
+        'not-allowed',
+        `the spare of ${name} lacks shares that only its token may have. Start ${name}, so that it copies them, or give them up with --dead --lose-shares`,
+      );
+  }
+  writeAtomically(begun, `${site.spares}`);
+  await stop(member, dead === true);
+  if (!dead) await exportCopies(others[0] as Member, name, site.folder);
+  await holdCeremony(layout, site, !dead, output);
+  rmSync(join(site.folder, COPIES_FILE), { force: true });
 }
 
 /** A status costs each program a TLS handshake and a scrape, so only these nodes are asked. */
@@ -122,19 +157,21 @@ async function exportCopies({ config }: Member, site: string, folder: string): P
   );
 }
 
-/** Asks another node, because the copies must outlive this one. */
 function spareIsCurrent(layout: FleetLayout, name: string, spare: number, output: Output): Promise<void> {
-  return waitFor(`the spare of ${name} lacks no share`, output, async () => {
-    const other = layout.nodes.find((node) => node.name !== name && pidOf(node) !== undefined);
-    const url = new URL(
-      '/shares',
-      other?.metrics ?? fail('no-quorum', 'no other node runs to keep the copies'),
-    );
-    const { spares = [] } = await fetchCounts([url.href]).catch(() => ({ spares: [] }));
-    return spares.some(
-      (one) => one.name === name && one.incarnation === spare - 1 && one.hasSpare && one.lacking === 0,
-    );
-  });
+  return waitFor(`the spare of ${name} lacks no share`, output, () => isCurrent(layout, name, spare));
+}
+
+/** Asks another node, because the copies must outlive this one. */
+async function isCurrent(layout: FleetLayout, name: string, spare: number): Promise<boolean> {
+  const other = layout.nodes.find((node) => node.name !== name && pidOf(node) !== undefined);
+  const url = new URL(
+    '/shares',
+    other?.metrics ?? fail('no-quorum', 'no other node runs to keep the copies'),
+  );
+  const { spares = [] } = await fetchCounts([url.href]).catch(() => ({ spares: [] }));
+  return spares.some(
+    (one) => one.name === name && one.incarnation === spare - 1 && one.hasSpare && one.lacking === 0,
+  );
 }
 
 async function waitFor(what: string, { say }: Output, holds: () => Promise<boolean>): Promise<void> {

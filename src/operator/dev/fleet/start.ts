@@ -106,6 +106,7 @@ async function ready(
       // A quarantined node answers but never votes.
       one.ready ||
       one.membership === 'quarantined' ||
+      one.membership === 'replaced' ||
       (one.membership === 'starting' && spentMs > noQuorumMs && !canVote(layout, status, one));
     const waiting = status.members.find(
       (member) => awaited.some(({ name }) => name === member.name) && !isSettled(member),

@@ -388,7 +388,17 @@ describe('anybody may read', () => {
     expect(await get('/ready')).toMatchObject({ status: 503, text: expect.stringContaining('"inReach":1') });
     health = { ...health, peers: [{ node: two.id, heardMs: Date.now() }], membership: 'quarantined' };
     expect(await get('/ready')).toMatchObject({ status: 503, text: expect.stringContaining('quarantined') });
-    health = { ...health, membership: 'voting' };
+    health = { ...health, membership: 'voting', forked: [two.id] };
+    expect(await get('/ready')).toMatchObject({
+      status: 200,
+      text: expect.stringContaining('"chain-forked"'),
+    });
+    health = { ...health, forked: [], lostShares: 1 };
+    expect(await get('/ready')).toMatchObject({
+      status: 503,
+      text: expect.stringContaining('"shares-lost"'),
+    });
+    health = { ...health, lostShares: 0 };
     token = { ...token, state: 'dead' };
     expect([(await get('/health')).status, (await get('/ready')).status]).toEqual([503, 503]);
     const failing = { call: 'C_Sign', returned: '0x30' };
