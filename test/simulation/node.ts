@@ -239,7 +239,8 @@ export class Node {
     if (what === 'rejoined' || what === 'readmitted' || what === 'resynced') this.#rejoined = true;
     // Nothing in the simulation makes a task fail, or a peer unreachable in another way. So this is a bug.
     const unexpected =
-      what === 'task-failed' ||
+      // Except that the others refuse the requests of a second chain.
+      (what === 'task-failed' && !String(fields['why']).includes('second successor')) ||
       what === 'peer-runs-other-code' ||
       (what === 'peer-unreachable' && fields['why'] !== SILENT);
     if (unexpected) world.fail(new Error(`${this.name}: ${what} ${JSON.stringify(fields)}`));

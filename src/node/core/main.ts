@@ -3,6 +3,7 @@
  * It may be killed at any instruction, because token and store hold everything that it acknowledged.
  */
 
+import { loadProofAddon } from '#platform/openssl';
 import { once } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import { hasUnrepeatablePins, type RestartReason, whenRestartNeeded } from '#hsm/config';
@@ -18,6 +19,9 @@ import { type Serving, serve } from './socket/serve.ts';
 import { serverLink } from './socket/server-link.ts';
 import { acceptServers, type ServerCommand, spawnServers } from './socket/servers.ts';
 import { prepareUnlock } from './unlock.ts';
+
+// Without it the core must not start, or the first guess would find out.
+loadProofAddon();
 
 export interface CoreOptions {
   /** Lets damaged or missing counters begin again. */

@@ -3,5 +3,5 @@
 export { compress, GENERATOR, uncompress } from '../openssl/curve.ts';
 export { verifyMlDsa44 } from '../openssl/ml-dsa.ts';
 export { multiplyWithOpenSsl } from '../openssl/multiply.ts';
-export { fastIsProven } from '../openssl/proven.ts';
+export { fastIsProven, loadProofAddon } from '../openssl/proven.ts';
 export { fastVerify } from '../openssl/verify.ts';

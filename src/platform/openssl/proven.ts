@@ -13,11 +13,16 @@ interface Native {
 /** Loaded on first use, because a person's commands import this folder where no addon is compiled. */
 let native: Native | undefined;
 
+/** @throws if the addon is not compiled */
+export function loadProofAddon(): Native {
+  native ??= createRequire(import.meta.url)('./proven.node') as Native;
+  return native;
+}
+
 /** Does the same as `isProven` of src/protocol/oprf/checked.ts. */
 export function fastIsProven(checked: Uint8Array): checked is ProvenElement {
   return isProven(checked, (given) => {
     const sum = new Uint8Array(33);
-    native ??= createRequire(import.meta.url)('./proven.node') as Native;
-    return native.commitmentIn(given, sum) ? sum : undefined;
+    return loadProofAddon().commitmentIn(given, sum) ? sum : undefined;
   });
 }
