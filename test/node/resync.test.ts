@@ -1,9 +1,12 @@
 /** Three nodes with real tokens and stores, of which one resynchronises (docs/spec/resync.md). */
+
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { TokenLimits } from '../../src/node/core/token-limits.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import { NEW_COUNTERS } from '../../src/protocol/quorum/counters.ts';
 import { PAGE_ENTRIES } from '../../src/protocol/quorum/resync/list.ts';
+import { epochOf } from '../../src/protocol/quorum/rollback-evidence.ts';
 import { accountId, PASSCODE } from '../../src/protocol/registration/slot.ts';
 import { TestFleet } from './fleet.ts';
 import { Person } from './person.ts';
@@ -48,6 +51,34 @@ test('a token takes every vote of a list with several pages, and a floor for vot
   await fleet.stop(2);
   await fleet.start(2);
   await votes(2);
+});
+
+test('each reporter and the token itself keep a fence at the epoch in which it resynchronised', async () => {
+  await resync(2);
+  await votes(2);
+  const epoch = epochOf(fleet.token(2).counters.sequence);
+  for (const node of [0, 1, 2]) {
+    const limits = new TokenLimits(fleet.fleet, fleet.token(node).counters);
+    await limits.load();
+    expect(limits.current?.fences.get(fleet.idOf(2)), `node ${node}`).toBe(epoch);
+  }
+});
+
+test('it takes no count that one node alone reports, names that node, and votes once another agrees', async () => {
+  const eve = await Person.of(fleet, 'eve');
+  await eve.deposit('135790', secret);
+  const counters = (node: number) => fleet.token(node).counters;
+  const active = async (node: number) => (await counters(node).read(eve.slot)).active;
+  await soon(async () => expect(await Promise.all([0, 1, 2].map(active))).not.toContain(0));
+  const honest = await counters(0).read(eve.slot);
+  await counters(0).commit(eve.slot, { ...honest, tried: 5 });
+  await resync(2);
+  await soon(async () => expect((await health(2)).resync?.get(fleet.idOf(0))).toBe('unsupported'));
+  expect(await health(2)).toMatchObject({ membership: 'quarantined' });
+  expect((await counters(2).read(eve.slot)).tried).toBe(0);
+  await counters(1).commit(eve.slot, { ...(await counters(1).read(eve.slot)), tried: 5 });
+  await votes(2);
+  expect((await counters(2).read(eve.slot)).tried).toBe(5);
 });
 
 test('after a readmission it does not cut the guesses that a success has refilled', async () => {

@@ -3,8 +3,9 @@
  */
 
 import { existsSync } from 'node:fs';
-import { Command, InvalidArgumentError } from 'commander';
+import { Command } from 'commander';
 import { print } from '#platform/output';
+import { seconds } from '#platform/prompts';
 import { readJsonLine, readSecret, writeAtomically } from '#platform/system';
 import { fail, fromBase64url, Secret, systemClock, systemRandom, toBase64url } from '#protocol/base';
 import {
@@ -27,12 +28,6 @@ interface FreeOptions {
   readonly user: string;
   readonly claim: string;
   readonly within: number;
-}
-
-function seconds(text: string): number {
-  const value = Number(text);
-  if (!Number.isInteger(value) || value < 0) throw new InvalidArgumentError('expected seconds');
-  return value;
 }
 
 export function tenantCommands(): Command {

@@ -73,6 +73,12 @@ const nothing = (nodes = [0, 1, 2], at = now) => old.say(nodes, first.registrati
 const owned = (by: Deal, nodes = [0, 1, 2]) => old.say(nodes, first.registration, [by.owner], now);
 
 describe('an account that is empty in this fleet', () => {
+  it.each([0, 1, 2])('does not begin if statement %i of the other fleet has a false signature', (at) => {
+    const all = nothing();
+    const forged = all.with(at, { ...all[at]!, signature: all[(at + 1) % 3]!.signature });
+    expect(() => outcome(first, forged)).toThrow(expect.objectContaining({ code: 'not-signed' }));
+  });
+
   it('begins when enough members of the other fleet say that nobody owns it there', () => {
     expect(outcome(first, nothing())).toBe('accepted');
   });

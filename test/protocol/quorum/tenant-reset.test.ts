@@ -68,6 +68,13 @@ describe('an act of two people of the tenant', () => {
     expect(outcome(bench.deal(2), act)).toBe('accepted');
   });
 
+  it.each([0, 1])('needs both signatures, and not only the other than number %i', (at) => {
+    const forged = act.with(at, { ...act[at]!, signature: act[1 - at]!.signature });
+    expect(() => a.handle(ask(bench.deal(2), forged))).toThrow(
+      expect.objectContaining({ code: 'not-signed' }),
+    );
+  });
+
   it('can be used only by the owner, whose device it names', () => {
     const mine = bench.deal(2, false, { by: 'thief' });
     const approvals = [
