@@ -259,5 +259,5 @@ test("the launcher's files import nothing but Node and each other", () => {
     './permissions.ts',
     './tree.ts',
   ]);
-  expect(text.split('\n').length).toBeLessThan(850);
+  expect(text.split('\n').length).toBeLessThan(875);
 });

@@ -6,7 +6,7 @@ import { meaningOf } from '../../../src/transparency/audit/explanations.ts';
 import { checkNames } from '../../../src/protocol/trust/check.ts';
 
 const SRC = join(import.meta.dirname, '../../../src');
-const sources = globSync(join(SRC, '{verify,auditor,cli/audit}/**/*.ts'))
+const sources = globSync(join(SRC, 'transparency/{audit,evidence,auditor,cli/audit}/**/*.ts'))
   .map((file) => readFileSync(file, 'utf8'))
   .join('\n');
 /**
