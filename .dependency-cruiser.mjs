@@ -97,7 +97,12 @@ export default {
         packages([name]),
       ),
     ),
-    rule('known-package', 'add a new package to PACKAGES', { ...src, pathNot: folders(Object.keys(PACKAGES)) }, {}),
+    rule(
+      'known-package',
+      'add a new package to PACKAGES',
+      { ...src, pathNot: folders(Object.keys(PACKAGES)) },
+      {},
+    ),
     rule(
       'no-member-rules',
       'what members share with clients and coordinators belongs in src/protocol/quorum',

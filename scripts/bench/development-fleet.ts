@@ -4,7 +4,11 @@
  */
 import { readdirSync, readFileSync, watch, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type FleetLayout, type Member, requireLayout } from '../../src/operator/ceremony/development/layout.ts';
+import {
+  type FleetLayout,
+  type Member,
+  requireLayout,
+} from '../../src/operator/ceremony/development/layout.ts';
 import { createFleet } from '../../src/operator/dev/fleet/create.ts';
 import { pidOf, start, stop } from '../../src/operator/dev/fleet/processes.ts';
 import { startFleet, startMember, stopFleet } from '../../src/operator/dev/fleet/start.ts';

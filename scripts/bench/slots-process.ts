@@ -5,12 +5,13 @@
 
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { createNodeKeys } from '../../src/hsm/provisioning/creation.ts';
-import { SOFTHSM_MODULE } from '../../src/hsm/provisioning/locations.ts';
 import { PASSCODE } from '../../src/client/index.ts';
 import { openToken, type Token } from '../../src/hsm/pkcs11/token.ts';
+import { createNodeKeys } from '../../src/hsm/provisioning/creation.ts';
+import { SOFTHSM_MODULE } from '../../src/hsm/provisioning/locations.ts';
 import { openRecords } from '../../src/node/core/store/records.ts';
 import type { Store } from '../../src/node/core/store/store.ts';
+import { sqliteTables } from '../../src/node/server/store/sqlite.ts';
 import { concatBytes, utf8 } from '../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
@@ -20,7 +21,6 @@ import { appendEvent, guessEvent } from '../../src/protocol/quorum/member/histor
 import type { SlotRecord } from '../../src/protocol/quorum/record.ts';
 import { slotId } from '../../src/protocol/registration/slot.ts';
 import { hash } from '../../src/protocol/statements/signed.ts';
-import { sqliteTables } from '../../src/node/server/store/sqlite.ts';
 import { serve } from './child.ts';
 import { type LoadResult, load } from './load.ts';
 import { residentMiB } from './proc.ts';

@@ -3,7 +3,7 @@
  * of what it exports, and a package.json with only the dependencies that these files need. Comments stay,
  * because people review what nodes run. The same sources give the same bytes.
  */
-import { withLinked } from './link.ts';
+
 import { execFileSync } from 'node:child_process';
 import {
   chmodSync,
@@ -20,6 +20,7 @@ import { dirname, join } from 'node:path';
 import { buildFleetPage, buildVerifyPage } from '../pages/build.ts';
 import { buildVaultPage } from '../pages/vault.ts';
 import { bundleCommands } from './bundle.ts';
+import { withLinked } from './link.ts';
 import { CONDITIONAL, type PackagePlan } from './packages.ts';
 
 const PROJECT = join(import.meta.dirname, '../..');
@@ -123,7 +124,13 @@ function compile({ entries, program }: PackagePlan, folder: string, sources: str
 }
 
 /** @param base the tsconfig.json to extend */
-function emit(files: readonly string[], folder: string, sources: string, base: string, declaration: boolean): void {
+function emit(
+  files: readonly string[],
+  folder: string,
+  sources: string,
+  base: string,
+  declaration: boolean,
+): void {
   const config = join(folder, 'tsconfig.json');
   const compilerOptions = {
     noEmit: false,
@@ -138,10 +145,7 @@ function emit(files: readonly string[], folder: string, sources: string, base: s
     outDir: join(folder, 'src'),
     typeRoots: [join(PROJECT, 'node_modules/@types')],
   };
-  writeFileSync(
-    config,
-    JSON.stringify({ extends: base, compilerOptions, include: [], files }),
-  );
+  writeFileSync(config, JSON.stringify({ extends: base, compilerOptions, include: [], files }));
   try {
     execFileSync(join(BIN, 'tsc'), ['-p', config], { stdio: ['ignore', 'inherit', 'inherit'] });
   } finally {

@@ -1,9 +1,10 @@
 /** Builds self-contained, single-file pages from the sources in a folder. The build is reproducible. */
-import { withLinked } from '../packages/link.ts';
+
 import { createHash } from 'node:crypto';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { type BuildOptions, buildSync } from 'esbuild';
+import { withLinked } from '../packages/link.ts';
 
 const require = createRequire(import.meta.url);
 
@@ -34,7 +35,9 @@ const LOOK = 'src/platform/look/look.css';
 type Skeleton = (script: string, digest: string, style: string) => string;
 
 function onePage(project: string, entry: string, styles: readonly string[], skeleton: Skeleton): string {
-  const script = withLinked(project, (linked) => bundled(linked, entry, { format: 'iife', platform: 'browser', target: 'es2022' }));
+  const script = withLinked(project, (linked) =>
+    bundled(linked, entry, { format: 'iife', platform: 'browser', target: 'es2022' }),
+  );
   const digest = createHash('sha256').update(script).digest('base64');
   return skeleton(script, digest, styles.map((style) => bundled(project, style, {})).join('\n'));
 }

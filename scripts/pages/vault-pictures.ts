@@ -1,8 +1,8 @@
 /** Brings the web client's pages into the states that the screenshots show, using a development fleet. */
 import type { Page } from 'playwright-core';
-import { requireLayout } from '../../src/operator/ceremony/development/layout.ts';
 import { expectAnswer, formatHandoff } from '../../src/backup/device/account/browser-handoff.ts';
 import { texts } from '../../src/backup/web/texts.ts';
+import { requireLayout } from '../../src/operator/ceremony/development/layout.ts';
 import { giveFolders, heading, press, type } from '../../test/e2e/devices.ts';
 import { choosePasscode, protect, signIn, writeDown } from './vault-steps.ts';
 

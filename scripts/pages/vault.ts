@@ -3,12 +3,13 @@
  * `vault.json` beside them says which fleet and which account service it is for (src/backup/web/settings.ts).
  * The build is reproducible.
  */
-import { withLinked } from '../packages/link.ts';
+
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, join, resolve as resolvePath } from 'node:path';
 import { parseArgs } from 'node:util';
 import { buildSync } from 'esbuild';
+import { withLinked } from '../packages/link.ts';
 
 const PROJECT = join(import.meta.dirname, '../..');
 const AS_THEY_ARE = ['index.html', 'icon.svg', 'manifest.webmanifest'];

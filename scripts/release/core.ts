@@ -5,10 +5,11 @@
  * follows static and dynamic imports, `require` in packages, worker threads and addons.
  * test/project/core.test.ts has the allow list, and a release lists these files in core.sha256.
  */
-import { withLinked } from '../packages/link.ts';
+
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { buildSync } from 'esbuild';
+import { withLinked } from '../packages/link.ts';
 
 /** Files that no import names: worker threads and our addons. */
 const BY_PATH = /new URL\('(\.[^']+\.[jt]s)', import\.meta\.url\)|'(\.[^']+\.node)'/g;
@@ -22,7 +23,9 @@ export const packageOf = (path: string): string | undefined =>
  * @returns sorted paths below `root`
  */
 export function coreFiles(root: string, extension: 'ts' | 'js'): string[] {
-  const [main, core, program] = ['cli/main', 'node/cli/core', 'cli/program'].map((name) => `src/${name}.${extension}`);
+  const [main, core, program] = ['cli/main', 'node/cli/core', 'cli/program'].map(
+    (name) => `src/${name}.${extension}`,
+  );
   const entries = new Set([main, core] as string[]);
   let files: string[] = [];
   for (let before = 0; before < entries.size; ) {

@@ -1,3 +1,4 @@
+import { pendingAnnouncements } from '../../src/backup/device/account/account.ts';
 import {
   type Deposited,
   generateRecoveryCode,
@@ -13,7 +14,6 @@ import {
   UNLIMITED_GUESSES,
 } from '../../src/client/index.ts';
 import { ownerOf } from '../../src/client/open-secret.ts';
-import { pendingAnnouncements } from '../../src/backup/device/account/account.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import { fail } from '../../src/protocol/base/errors.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';

@@ -3,9 +3,9 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, afterEach, expect, it, vi } from 'vitest';
+import { patternsOf } from '../../src/backup/cli/backup-options.ts';
 import { scanFolder } from '../../src/backup/create/scan.ts';
 import { SILENT, walk } from '../../src/backup/files/walk.ts';
-import { patternsOf } from '../../src/backup/cli/backup-options.ts';
 
 const top = realpathSync(mkdtempSync(join(tmpdir(), 'holdfast-survey-')));
 const root = join(top, 'folder [1]');

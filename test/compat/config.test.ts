@@ -7,8 +7,8 @@ import { readConfig } from '../../src/node/core/config.ts';
 import { rulesOf } from '../../src/node/core/tenants.ts';
 import { toBase64url } from '../../src/protocol/base/bytes.ts';
 import { readConfig as readWitnessConfig } from '../../src/transparency/witness/config.ts';
-import { refused } from '../refusal.ts';
 import { newClientKey } from '../node/server/http/passes.ts';
+import { refused } from '../refusal.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-old-config-'));
 afterAll(() => rmSync(folder, { recursive: true }));

@@ -1,9 +1,9 @@
 /** Metrics under their old names have the values of today's. */
 import { expect, test } from 'vitest';
-import { addOldNodeMetrics } from '../../src/node/server/old-metrics.ts';
-import { processRegistry } from '../../src/platform/http/metrics.ts';
 import type { TokenHealth } from '../../src/node/server/http/ports.ts';
 import { createMetrics } from '../../src/node/server/metrics.ts';
+import { addOldNodeMetrics } from '../../src/node/server/old-metrics.ts';
+import { processRegistry } from '../../src/platform/http/metrics.ts';
 
 test('holdfast_device_failing follows holdfast_hsm_failing', async () => {
   const token = {

@@ -1,5 +1,10 @@
 /** Writes and reads all that the web client keeps in a browser, through the web client's own functions. */
 import { parseVersionName } from '../../src/backup/storage/version-name.ts';
+import type { Account } from '../../src/backup/web/account.ts';
+import { lastStore, parseStore } from '../../src/backup/web/files/store.ts';
+import { newVersion } from '../../src/backup/web/files/version.ts';
+import { rememberBackup, rememberedBackup } from '../../src/backup/web/remembered.ts';
+import type { Vault } from '../../src/backup/web/session.ts';
 import { openBrowserStores } from '../../src/client/browser/index.ts';
 import { parseKnown } from '../../src/client/fleet-keys/known-store.ts';
 import { parseMemo } from '../../src/client/memo-store.ts';
@@ -7,11 +12,6 @@ import { ownerOf } from '../../src/client/open-secret.ts';
 import { type Id, toHex } from '../../src/protocol/base/bytes.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
 import { verifyP256 } from '../../src/protocol/registration/unlock.ts';
-import type { Account } from '../../src/backup/web/account.ts';
-import { lastStore, parseStore } from '../../src/backup/web/files/store.ts';
-import { newVersion } from '../../src/backup/web/files/version.ts';
-import { rememberBackup, rememberedBackup } from '../../src/backup/web/remembered.ts';
-import type { Vault } from '../../src/backup/web/session.ts';
 
 const [FLEET, ENTRY, SLOT] = ['a', 'b', 'c'].map((digit) => digit.repeat(64)) as [Id, Id, Id];
 const KEY = new Secret(new Uint8Array(32).fill(7));

@@ -4,6 +4,7 @@
  */
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { pendingAnnouncements } from '../../src/backup/device/account/account.ts';
 import {
   normalisePasscode,
   PASSCODE,
@@ -12,10 +13,9 @@ import {
   UNLIMITED_GUESSES,
 } from '../../src/client/index.ts';
 import { ownerOf } from '../../src/client/open-secret.ts';
-import { pendingAnnouncements } from '../../src/backup/device/account/account.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
-import { Device } from '../cli/person.ts';
 import { TwoFleets } from '../backup/device/two-fleets.ts';
+import { Device } from '../cli/person.ts';
 import { QUICK, type TestFleet } from './fleet.ts';
 
 let fleets: TwoFleets;

@@ -11,8 +11,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { buildVaultPage } from '../../scripts/pages/vault.ts';
 import { type DrivenBrowser, launchFirefox, launchWebKit } from '../../scripts/pages/webdriver.ts';
-import { freePorts } from '../../src/operator/ceremony/development/ports.ts';
 import { texts } from '../../src/backup/web/texts.ts';
+import { freePorts } from '../../src/operator/ceremony/development/ports.ts';
 import { Device } from '../cli/person.ts';
 import { TestFleet } from './fleet.ts';
 

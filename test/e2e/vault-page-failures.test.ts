@@ -9,6 +9,7 @@ import type { Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { buildVaultPage } from '../../scripts/pages/vault.ts';
 import { choosePasscode, protect, signIn, writeDown } from '../../scripts/pages/vault-steps.ts';
+import { texts } from '../../src/backup/web/texts.ts';
 import {
   DEFAULT_POLICY,
   KDF_MIN,
@@ -18,7 +19,6 @@ import {
   RECOVERY_CODE,
   Secret,
 } from '../../src/client/index.ts';
-import { texts } from '../../src/backup/web/texts.ts';
 import { TwoFleets } from '../backup/device/two-fleets.ts';
 import { cutActivation, Devices, heading, press, strangersArchive, type } from './devices.ts';
 import { guessWrongly } from './guess.ts';

@@ -12,12 +12,11 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { buildVaultPage } from '../../scripts/pages/vault.ts';
 import { choosePasscode, protect, signIn, signInHere } from '../../scripts/pages/vault-steps.ts';
 import { parseVersionName } from '../../src/backup/storage/version-name.ts';
-import { normalisePasscode, PASSCODE, Secret } from '../../src/client/index.ts';
 import { texts } from '../../src/backup/web/texts.ts';
+import { normalisePasscode, PASSCODE, Secret } from '../../src/client/index.ts';
 import { startProxy } from '../backup/s3/location.ts';
 import { startStore, storeInstalled } from '../backup/s3/object-store.ts';
 import { Device } from '../cli/person.ts';
-import { faultsOf } from './web/axe.ts';
 import {
   cutActivation,
   Devices,
@@ -31,6 +30,7 @@ import {
 } from './devices.ts';
 import { QUICK, TestFleet } from './fleet.ts';
 import { SecurityKey } from './security-key.ts';
+import { faultsOf } from './web/axe.ts';
 
 const PROJECT = join(import.meta.dirname, '../..');
 const BUSY_MS = 300_000;

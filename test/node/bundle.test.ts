@@ -3,10 +3,10 @@
  * (src/node/server/tasks/bundle.ts).
  */
 import { afterEach, expect, it } from 'vitest';
+import { startBundleTask } from '../../src/node/server/tasks/bundle.ts';
 import type { Loop } from '../../src/platform/loop.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import { type Code, HoldfastError } from '../../src/protocol/base/errors.ts';
-import { startBundleTask } from '../../src/node/server/tasks/bundle.ts';
 
 const [a, b] = ['a', 'b'].map((letter) => letter.repeat(64) as Id) as [Id, Id];
 let loop: Loop | undefined;

@@ -1,4 +1,5 @@
 import { describe, expect, test, vi } from 'vitest';
+import { type MemberAccess, runConversation } from '../../src/node/server/conversation.ts';
 import { systemTimer } from '../../src/platform/timers.ts';
 import { type Id, utf8 } from '../../src/protocol/base/bytes.ts';
 import { HoldfastError } from '../../src/protocol/base/errors.ts';
@@ -6,7 +7,6 @@ import { gather } from '../../src/protocol/quorum/coordinator/gather.ts';
 import type { StatementRequest } from '../../src/protocol/quorum/member/handler.ts';
 import type { MemberPort } from '../../src/protocol/quorum/ports.ts';
 import { type Reply, refuse } from '../../src/protocol/quorum/requests.ts';
-import { type MemberAccess, runConversation } from '../../src/node/server/conversation.ts';
 
 const ids = ['a', 'b', 'c'].map((letter) => letter.repeat(64) as Id);
 const [a, b, c] = ids as [Id, Id, Id];

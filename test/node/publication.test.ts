@@ -11,18 +11,18 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import type { Publication } from '../../src/node/core/publication.ts';
 import { openRecords } from '../../src/node/core/store/records.ts';
 import type { Store } from '../../src/node/core/store/store.ts';
+import { sqliteTables } from '../../src/node/server/store/sqlite.ts';
 import type { Listener } from '../../src/platform/http/listen.ts';
 import { fromBase64url, toHex } from '../../src/protocol/base/bytes.ts';
 import type { FleetEntry } from '../../src/protocol/fleet/entry.ts';
 import { makeFleet } from '../../src/protocol/fleet/fleet.ts';
 import { verifyP256 } from '../../src/protocol/registration/unlock.ts';
 import { decodeMessage } from '../../src/protocol/statements/message.ts';
-import { sqliteTables } from '../../src/node/server/store/sqlite.ts';
 import { nodeStatement, type SignedEntry } from '../../src/protocol/trust/signed-entry.ts';
 import { cosignatureKey } from '../protocol/tlog/keys.ts';
-import { tagOf } from './server/store/records.ts';
 import { DAY_MS, goodFleet, NOW_MS, World, without } from '../protocol/trust/world.ts';
 import { agent, CODE, listenFor, openPublication } from './publishing.ts';
+import { tagOf } from './server/store/records.ts';
 
 const NONCE = '5a'.repeat(32);
 const HEADERS = { 'content-type': 'application/json' };

@@ -1,20 +1,20 @@
 /** A node's publication with its public listener, as tests of bundles and entries ask it. */
 import { pino } from 'pino';
 import { Agent } from 'undici';
-import { makeTlsCertificates } from '../../src/operator/ceremony/development/certificates.ts';
 import { Publication } from '../../src/node/core/publication.ts';
 import type { Store } from '../../src/node/core/store/store.ts';
+import { startPublicListener } from '../../src/node/server/http/public-listener.ts';
+import { createMetrics } from '../../src/node/server/metrics.ts';
+import { makeTlsCertificates } from '../../src/operator/ceremony/development/certificates.ts';
 import type { Listener } from '../../src/platform/http/listen.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import type { FleetEntry } from '../../src/protocol/fleet/entry.ts';
 import { verifyP256 } from '../../src/protocol/registration/unlock.ts';
-import { startPublicListener } from '../../src/node/server/http/public-listener.ts';
-import { createMetrics } from '../../src/node/server/metrics.ts';
 import { FRESHNESS_MS } from '../../src/protocol/trust/log-checks.ts';
 import type { SignedEntry } from '../../src/protocol/trust/signed-entry.ts';
+import { signAsNode, type World } from '../protocol/trust/world.ts';
 import { calm } from './server/http/calm.ts';
 import { newPair, vaultOf } from './server/http/fleet.ts';
-import { signAsNode, type World } from '../protocol/trust/world.ts';
 
 export const CODE = 'cd'.repeat(32) as Id;
 const tls = newPair();

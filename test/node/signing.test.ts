@@ -3,11 +3,11 @@ import { hash, X509Certificate } from 'node:crypto';
 import { createSigner, createVerifier, httpbis } from 'http-message-signatures';
 import { describe, expect, it } from 'vitest';
 import { issueLeaf, requireHandshake } from '../../src/node/core/tls.ts';
+import { anchorOf } from '../../src/node/server/peers/trust.ts';
 import { signedHeaders, signerOf } from '../../src/platform/http/message-signatures.ts';
 import { keyObject } from '../../src/platform/x509.ts';
 import { concatBytes, utf8 } from '../../src/protocol/base/bytes.ts';
 import { keyId } from '../../src/protocol/statements/signed.ts';
-import { anchorOf } from '../../src/node/server/peers/trust.ts';
 import { newFleet, newPair, signWith } from './server/http/fleet.ts';
 
 it.each(['2026-06-01', '2049-12-30'])('OpenSSL accepts a leaf of %s under its anchor', async (day) => {

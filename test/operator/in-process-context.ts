@@ -24,7 +24,12 @@ import {
 } from '../../src/protocol/tlog/note.ts';
 import { encodeEntries, tileBytes } from '../../src/protocol/tlog/tile.ts';
 import { openRoot } from '../../src/protocol/trust/root-chain.ts';
-import { entryText, nodeStatement, parseSignedEntry, signerOf } from '../../src/protocol/trust/signed-entry.ts';
+import {
+  entryText,
+  nodeStatement,
+  parseSignedEntry,
+  signerOf,
+} from '../../src/protocol/trust/signed-entry.ts';
 import { goodFleet, NOW_MS, signAsNode, World } from '../protocol/trust/world.ts';
 
 export class Interrupted extends Error {}

@@ -7,8 +7,8 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { inheritedEnvironment, tokenEnvironment } from '../../src/operator/ceremony/development/layout.ts';
 import { normalisePasscode, PASSCODE, Secret } from '../../src/client/index.ts';
+import { inheritedEnvironment, tokenEnvironment } from '../../src/operator/ceremony/development/layout.ts';
 import { MAIN } from '../cli/holdfast.ts';
 import { QUICK, TestFleet } from '../e2e/fleet.ts';
 

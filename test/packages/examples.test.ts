@@ -58,7 +58,9 @@ it('every example in a docstring compiles', async () => {
       imports.set(name, `import { ${name} } from '${entry}';`);
 
   const files = globSync('src/**/*.ts', { cwd: PROJECT }).filter((file) => examplesIn(file).length > 0);
-  expect(files).toEqual(expect.arrayContaining(['src/client/vault-client.ts', 'src/protocol/trust/verify.ts']));
+  expect(files).toEqual(
+    expect.arrayContaining(['src/client/vault-client.ts', 'src/protocol/trust/verify.ts']),
+  );
   for (const file of files) {
     const given = /^src\/(transparency|protocol\/trust)\//.test(file) ? GIVEN_TO_VERIFY : GIVEN_TO_CLIENT;
     const program = [

@@ -12,6 +12,7 @@ import { dirname, join } from 'node:path';
 import * as v from 'valibot';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
+import { type Config, readConfig } from '../../src/node/core/config.ts';
 import {
   type FleetLayout,
   type Member,
@@ -19,7 +20,6 @@ import {
   requireLayout,
 } from '../../src/operator/ceremony/development/layout.ts';
 import { freePorts } from '../../src/operator/ceremony/development/ports.ts';
-import { type Config, readConfig } from '../../src/node/core/config.ts';
 import { readAccountsConfig } from '../../src/operator/dev/accounts/config.ts';
 import { createFleet } from '../../src/operator/dev/fleet/create.ts';
 import { holdfast, MAIN } from '../cli/holdfast.ts';

@@ -9,12 +9,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, test } from 'vitest';
-import { parseTranscript } from '../../src/operator/ceremony/transcript/transcript.ts';
 import { readConfig } from '../../src/node/core/config.ts';
+import { prepare } from '../../src/node/server/store/schema.ts';
+import { parseTranscript } from '../../src/operator/ceremony/transcript/transcript.ts';
 import { NO_ID } from '../../src/protocol/base/bytes.ts';
 import { parseEntry } from '../../src/protocol/fleet/entry.ts';
 import { decodeMessage, encodeMessage } from '../../src/protocol/statements/message.ts';
-import { prepare } from '../../src/node/server/store/schema.ts';
 import { refused } from '../refusal.ts';
 
 const golden = join(import.meta.dirname, '../protocol/fleet/golden');

@@ -1,8 +1,8 @@
 /** `holdfast cancel`. */
 import type { Command } from 'commander';
+import { print, printJson, say } from '#platform/output';
 import { cancelAnnounced } from '../device/account/cancel.ts';
 import { wayName } from '../device/format.ts';
-import { print, printJson, say } from '#platform/output';
 import { type CommonOptions, command, homeOf, type UnlockOptions, withUnlockOptions } from './options.ts';
 import { unlockOf } from './unlock.ts';
 

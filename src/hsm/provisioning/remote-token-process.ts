@@ -19,8 +19,8 @@ import { adoptToken, changesPins } from './adopt.ts';
 import { changePin } from './change-pin.ts';
 import { type Creation, initialiseToken, openCreation, readSlotInfo, type SlotConfig } from './creation.ts';
 import { drillSpare } from './drill.ts';
-import type { Targets } from './misuse.ts';
 import type { Facts } from './facts.ts';
+import type { Targets } from './misuse.ts';
 
 export interface CreationSlot extends SlotConfig {
   readonly profile?: string;

@@ -3,12 +3,13 @@
  * with its own environment (remote-token-process.ts). The first call starts the process, and calls run one after
  * the other. It asks for the PIN only when the token is first opened.
  */
-import type { Facts } from './facts.ts';
+
 import { type ChildProcess, fork } from 'node:child_process';
 import { Remote, type ResultOf } from '#platform/system';
 import { HoldfastError, type Secret } from '#protocol/base';
 import type { PinId } from '../pin/shares.ts';
 import type { KeySpec } from '../pkcs11/roles.ts';
+import type { Facts } from './facts.ts';
 import type { CreationSlot, Pin, TokenApi } from './remote-token-process.ts';
 
 export interface RemoteTokenOptions {

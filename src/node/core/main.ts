@@ -3,10 +3,10 @@
  * It may be killed at any instruction, because token and store hold everything that it acknowledged.
  */
 
-import { loadProofAddon } from '#platform/openssl';
 import { once } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import { hasUnrepeatablePins, type RestartReason, whenRestartNeeded } from '#hsm/config';
+import { loadProofAddon } from '#platform/openssl';
 import { Closers } from '#platform/system';
 import { fail, NO_ID, systemClock } from '#protocol/base';
 import { assemble, type Identity, type Setup, takeToken } from './assemble.ts';

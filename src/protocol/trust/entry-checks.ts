@@ -3,13 +3,7 @@
  * whose message says what does not hold.
  */
 import type { Id } from '../base/bytes.ts';
-import {
-  activeFleet,
-  type EntryFleet,
-  type FleetEntry,
-  fleetById,
-  simulatedNodes,
-} from '../fleet/entry.ts';
+import { activeFleet, type EntryFleet, type FleetEntry, fleetById, simulatedNodes } from '../fleet/entry.ts';
 import { isAbsent } from '../fleet/tokens.ts';
 import type { Verify } from '../statements/signed.ts';
 import type { Algorithms } from '../tlog/cosignature-format.ts';

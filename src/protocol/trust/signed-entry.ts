@@ -15,13 +15,7 @@ import { concatBytes, type Id, NO_ID, utf8 } from '../base/bytes.ts';
 import { fail } from '../base/errors.ts';
 import { type EntryFleet, type EntryNode, type FleetEntry, parseEntry } from '../fleet/entry.ts';
 import { type FleetNode, nodeOf } from '../fleet/fleet.ts';
-import {
-  destroyedStatement,
-  isAbsent,
-  replacementsOf,
-  successionOf,
-  tokensOf,
-} from '../fleet/tokens.ts';
+import { destroyedStatement, isAbsent, replacementsOf, successionOf, tokensOf } from '../fleet/tokens.ts';
 import { followChain } from '../statements/chain.ts';
 import { encodeMessage } from '../statements/message.ts';
 import type { Verify } from '../statements/signed.ts';

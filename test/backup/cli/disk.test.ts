@@ -8,8 +8,8 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
-import { newestIn } from '../newest.ts';
 import { Device } from '../../cli/person.ts';
+import { newestIn } from '../newest.ts';
 
 const KEY = 'a1'.repeat(32);
 let root = '';

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
-import { garageInstalled, type ObjectStore, startStore, storeInstalled } from '../s3/object-store.ts';
 import { Device } from '../../cli/person.ts';
+import { garageInstalled, type ObjectStore, startStore, storeInstalled } from '../s3/object-store.ts';
 
 const BUSY_MS = 600_000;
 const KEY = { key64: 'c3'.repeat(32) };

@@ -8,8 +8,8 @@ import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import { normalisePasscode } from '../../../src/protocol/registration/passcode.ts';
 import { PASSCODE } from '../../../src/protocol/registration/slot.ts';
-import { TestFleet, waitingForAll } from '../../e2e/fleet.ts';
 import { Device } from '../../cli/person.ts';
+import { TestFleet, waitingForAll } from '../../e2e/fleet.ts';
 
 const BUSY_MS = 400_000;
 let fleet: TestFleet;

@@ -16,9 +16,9 @@ import {
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { AccountStatus } from '../../../src/backup/device/account/status.ts';
-import { newestIn } from '../newest.ts';
-import { TestFleet, waitingForAll } from '../../e2e/fleet.ts';
 import { Device, type Secrets } from '../../cli/person.ts';
+import { TestFleet, waitingForAll } from '../../e2e/fleet.ts';
+import { newestIn } from '../newest.ts';
 
 const BUSY_MS = 400_000;
 const PIN = '271828';

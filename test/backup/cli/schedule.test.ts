@@ -13,8 +13,8 @@ import {
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { startStore, storeInstalled } from '../s3/object-store.ts';
 import { MAIN } from '../../cli/holdfast.ts';
+import { startStore, storeInstalled } from '../s3/object-store.ts';
 
 const place = mkdtempSync(join(tmpdir(), 'holdfast-schedule-'));
 afterAll(() => rmSync(place, { recursive: true }));

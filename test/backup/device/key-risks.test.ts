@@ -20,10 +20,10 @@ import { backUp } from '../../../src/backup/device/backups/backup.ts';
 import { DeviceHome } from '../../../src/backup/device/home.ts';
 import { readPublishedProfile } from '../../../src/platform/files/profile.ts';
 import { PASSCODE, RECOVERY_CODE } from '../../../src/protocol/registration/slot.ts';
-import { newestIn } from '../newest.ts';
 import { MAIN } from '../../cli/holdfast.ts';
 import { Device } from '../../cli/person.ts';
 import { TestFleet, waitingForAll } from '../../e2e/fleet.ts';
+import { newestIn } from '../newest.ts';
 import { restoreBackup } from './restore.ts';
 
 const BUSY_MS = 600_000;

@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { identityToRecipient } from 'age-encryption';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { legacyIdentityOf } from '../../../src/backup/format/key.ts';
 import {
   backUpWithKey64,
   checkKey64,
@@ -17,6 +16,7 @@ import {
 import { type BackupOptions, DEFAULT_OPTIONS } from '../../../src/backup/device/backups/preflight.ts';
 import type { BackupResult } from '../../../src/backup/device/backups/run-backup.ts';
 import { DeviceHome } from '../../../src/backup/device/home.ts';
+import { legacyIdentityOf } from '../../../src/backup/format/key.ts';
 import { toHex } from '../../../src/protocol/base/bytes.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import { refused } from '../../refusal.ts';

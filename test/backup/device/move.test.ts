@@ -5,7 +5,6 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ownerOf } from '../../../src/client/open-secret.ts';
 import { exportKey, readBackupKey } from '../../../src/backup/device/account/key.ts';
 import { setPasscode } from '../../../src/backup/device/account/passcode.ts';
 import { makeRecoveryCode } from '../../../src/backup/device/account/recovery-code.ts';
@@ -14,17 +13,18 @@ import { backUp } from '../../../src/backup/device/backups/backup.ts';
 import { withSession } from '../../../src/backup/device/fleet/connect.ts';
 import type { DeviceHome } from '../../../src/backup/device/home.ts';
 import { moveKey, moveWithKey, updateHeaders } from '../../../src/backup/device/move/move.ts';
+import { ownerOf } from '../../../src/client/open-secret.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import type { ShareCounts } from '../../../src/protocol/quorum/ports.ts';
 import { normalisePasscode } from '../../../src/protocol/registration/passcode.ts';
 import { PASSCODE, RECOVERY_CODE } from '../../../src/protocol/registration/slot.ts';
-import { newestIn } from '../newest.ts';
 import { holdfastJson } from '../../cli/holdfast.ts';
 import { Device } from '../../cli/person.ts';
 import { SoftwareAuthenticator } from '../../client/authenticator.ts';
 import type { TestFleet } from '../../e2e/fleet.ts';
 import { stride } from '../../sweep.ts';
+import { newestIn } from '../newest.ts';
 import { restoreBackup } from './restore.ts';
 import { TwoFleets } from './two-fleets.ts';
 

@@ -3,12 +3,12 @@
  * and nodes take the access token as a pass. docs/integrate/login.md says what such a provider must be told.
  */
 import { afterAll, expect, test } from 'vitest';
+import { refreshLogin } from '../../../src/backup/device/login/openid.ts';
+import { beginSignIn, finishSignIn } from '../../../src/backup/web/sign-in.ts';
 import { clientKeyOf, generateClientKeyPair } from '../../../src/client/client-key.ts';
 import { issuerKeys } from '../../../src/node/core/login/issuer-keys.ts';
 import { makePasses } from '../../../src/node/core/login/pass.ts';
-import { refreshLogin } from '../../../src/backup/device/login/openid.ts';
 import { accountId, PASSCODE } from '../../../src/protocol/registration/slot.ts';
-import { beginSignIn, finishSignIn } from '../../../src/backup/web/sign-in.ts';
 import { AUDIENCE, PAGE, startProvider, visit, WITH_DPOP } from '../../e2e/web/provider.ts';
 
 const { issuer, close } = await startProvider(WITH_DPOP);

@@ -4,11 +4,14 @@
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { makePasses } from '../../../src/node/core/login/pass.ts';
 import { NODE_KEYS } from '../../../src/hsm/pkcs11/roles.ts';
 import { openSigners, type Signers } from '../../../src/hsm/pkcs11/signers.ts';
+import { makePasses } from '../../../src/node/core/login/pass.ts';
 import type { TenantConfig } from '../../../src/node/core/tenants.ts';
 import { issueLeaf } from '../../../src/node/core/tls.ts';
+import { connectPeers, type Peers } from '../../../src/node/server/peers/client.ts';
+import { comparePeerClocks } from '../../../src/node/server/peers/clock-skew.ts';
+import { startPeerListener } from '../../../src/node/server/peers/listener.ts';
 import type { Listener } from '../../../src/platform/http/listen.ts';
 import type { TlsCredentials } from '../../../src/platform/tls/credentials.ts';
 import type { Id } from '../../../src/protocol/base/bytes.ts';
@@ -17,9 +20,6 @@ import { activeFleet } from '../../../src/protocol/fleet/entry.ts';
 import type { MemberPort } from '../../../src/protocol/quorum/ports.ts';
 import { encodeMessage, type Message, type MessageType } from '../../../src/protocol/statements/message.ts';
 import type { Signed } from '../../../src/protocol/statements/signed.ts';
-import { connectPeers, type Peers } from '../../../src/node/server/peers/client.ts';
-import { comparePeerClocks } from '../../../src/node/server/peers/clock-skew.ts';
-import { startPeerListener } from '../../../src/node/server/peers/listener.ts';
 import { forwardTo, memoryTrace, newPair, unpublished, vaultOf } from '../../node/server/http/fleet.ts';
 import { issuerWith } from '../../node/server/http/passes.ts';
 import type { TestFleet } from '../fleet.ts';

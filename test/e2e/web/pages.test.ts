@@ -307,7 +307,9 @@ describe('any page', () => {
   );
 
   it('is built from components that pass the accessibility checks', async () => {
-    const page = await open(`file://${join(import.meta.dirname, '../../../src/platform/look/specimen.html')}`);
+    const page = await open(
+      `file://${join(import.meta.dirname, '../../../src/platform/look/specimen.html')}`,
+    );
     expect(await faultsOf(page)).toEqual([]);
     await page.close();
   });

@@ -10,7 +10,10 @@ import { formatNote, parseNote } from '../../../src/protocol/tlog/note.ts';
 import { formatProof, parseProof } from '../../../src/protocol/tlog/proof.ts';
 import { encodeEntries, parseEntries, parseTilePath, tilePath } from '../../../src/protocol/tlog/tile.ts';
 import { parseVkey } from '../../../src/protocol/tlog/vkey.ts';
-import { formatAddCheckpoint, parseAddCheckpoint } from '../../../src/transparency/witness/cosigner/add-checkpoint.ts';
+import {
+  formatAddCheckpoint,
+  parseAddCheckpoint,
+} from '../../../src/transparency/witness/cosigner/add-checkpoint.ts';
 import { parseSignSubtree } from '../../../src/transparency/witness/cosigner/sign-subtree.ts';
 import { cosignatureKey, noteKey } from '../../protocol/tlog/keys.ts';
 import { formatSignSubtree } from '../../transparency/witness/other-log.ts';

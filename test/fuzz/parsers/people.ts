@@ -1,8 +1,7 @@
 /** What people type, bring on paper or write down in a ceremony, and passes. */
 
-import { cardOf, readCards } from '../../../src/operator/ceremony/cards/print.ts';
-import { splitPin } from '../../../src/operator/ceremony/cards/split.ts';
-import { parseTranscript, TRANSCRIPT_TYPE } from '../../../src/operator/ceremony/transcript/transcript.ts';
+import { formatHandoff, parseHandoff } from '../../../src/backup/device/account/browser-handoff.ts';
+import { formatKey64, parseKey64 } from '../../../src/backup/device/account/key64.ts';
 import {
   generateRecoveryCode,
   normalisePasscode,
@@ -18,8 +17,9 @@ import {
   shareMessage,
   unlockState,
 } from '../../../src/hsm/pin/unlock-messages.ts';
-import { formatHandoff, parseHandoff } from '../../../src/backup/device/account/browser-handoff.ts';
-import { formatKey64, parseKey64 } from '../../../src/backup/device/account/key64.ts';
+import { cardOf, readCards } from '../../../src/operator/ceremony/cards/print.ts';
+import { splitPin } from '../../../src/operator/ceremony/cards/split.ts';
+import { parseTranscript, TRANSCRIPT_TYPE } from '../../../src/operator/ceremony/transcript/transcript.ts';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { HoldfastError } from '../../../src/protocol/base/errors.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';

@@ -1,8 +1,8 @@
 /** The stream of asks between two nodes (src/node/server/peers/stream). */
 import { deepStrictEqual } from 'node:assert';
 import { Writable } from 'node:stream';
-import { PEER_BODY_BYTES_MAX } from '../../../src/protocol/codec/peer-api.ts';
 import { type Frame, framesOf, writeFrame } from '../../../src/node/server/peers/stream/frames.ts';
+import { PEER_BODY_BYTES_MAX } from '../../../src/protocol/codec/peer-api.ts';
 import type { Parser } from '../parser.ts';
 
 /** Inputs are far shorter than the longest frame. So this byte, which UTF-8 lacks, stands for most of one. */

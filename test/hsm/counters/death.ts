@@ -6,8 +6,8 @@ import { expect } from 'vitest';
 import type { CounterStore } from '../../../src/hsm/counters/counter-store.ts';
 import { Pkcs11Storage } from '../../../src/hsm/counters/token-objects.ts';
 import { findToken } from '../../../src/hsm/pkcs11/find.ts';
-import type { TokenConfig } from '../../../src/hsm/pkcs11/token.ts';
 import { Module } from '../../../src/hsm/pkcs11/pkcs11.ts';
+import type { TokenConfig } from '../../../src/hsm/pkcs11/token.ts';
 import type { SoftHsm } from '../pkcs11/softhsm.ts';
 import { SLOTS } from './rounds.ts';
 

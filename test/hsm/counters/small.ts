@@ -5,10 +5,10 @@
 import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { expect } from 'vitest';
-import { createPageStore } from '../../../src/hsm/provisioning/create-counters.ts';
 import type { CounterStore } from '../../../src/hsm/counters/counter-store.ts';
 import { decrease, ENTRY_BYTES } from '../../../src/hsm/counters/entry.ts';
 import { PAGE_OVERHEAD_BYTES } from '../../../src/hsm/counters/objects.ts';
+import { createPageStore } from '../../../src/hsm/provisioning/create-counters.ts';
 import { type Id, toHex } from '../../../src/protocol/base/bytes.ts';
 import { HoldfastError } from '../../../src/protocol/base/errors.ts';
 import { type Counters, NEW_COUNTERS } from '../../../src/protocol/quorum/counters.ts';

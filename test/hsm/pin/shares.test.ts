@@ -3,10 +3,10 @@
 import fc from 'fast-check';
 import decodeQR from 'qr/decode.js';
 import { describe, expect, it } from 'vitest';
-import { cardOf } from '../../../src/operator/ceremony/cards/print.ts';
-import { splitPin } from '../../../src/operator/ceremony/cards/split.ts';
 import { codeOn, readCard } from '../../../src/hsm/pin/card.ts';
 import { combineShares, type PinId, readCode } from '../../../src/hsm/pin/shares.ts';
+import { cardOf } from '../../../src/operator/ceremony/cards/print.ts';
+import { splitPin } from '../../../src/operator/ceremony/cards/split.ts';
 import { toBase64url } from '../../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';

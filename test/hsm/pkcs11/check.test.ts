@@ -1,12 +1,12 @@
 /** `holdfast token check` tells which HSMs a node can run with, and leaves nothing in them. */
 import { createHash } from 'node:crypto';
 import { afterAll, describe, expect, it } from 'vitest';
+import { P11 } from '../../../src/hsm/pkcs11/pkcs11.ts';
+import { openToken } from '../../../src/hsm/pkcs11/token.ts';
 import { checkHsm, type HsmReport } from '../../../src/hsm/provisioning/check/index.ts';
 import { adviseSessions } from '../../../src/hsm/provisioning/check/speed.ts';
 import { createNodeKeys } from '../../../src/hsm/provisioning/creation.ts';
 import { inspectToken } from '../../../src/hsm/provisioning/inspect.ts';
-import { openToken } from '../../../src/hsm/pkcs11/token.ts';
-import { P11 } from '../../../src/hsm/pkcs11/pkcs11.ts';
 import { type Id, toHex } from '../../../src/protocol/base/bytes.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import { NEW_COUNTERS } from '../../../src/protocol/quorum/counters.ts';

@@ -1,9 +1,9 @@
 /** Copies of shares from one real token to the next, and what a copy must not open. */
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { openToken, type Token } from '../../../src/hsm/pkcs11/token.ts';
 import { createNodeKeys } from '../../../src/hsm/provisioning/creation.ts';
 import { requireCopies } from '../../../src/hsm/provisioning/drill.ts';
-import { openToken, type Token } from '../../../src/hsm/pkcs11/token.ts';
 import { type Id, utf8 } from '../../../src/protocol/base/bytes.ts';
 import { decodePoint, encodePoint, multiply } from '../../../src/protocol/oprf/point.ts';
 import { decodeScalar, invertScalar, multiplyScalars } from '../../../src/protocol/oprf/scalar.ts';

@@ -1,10 +1,10 @@
 /** A signing token keeps one value for each name, over restarts and after a crash. On SoftHSM. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { openCreation } from '../../../src/hsm/provisioning/creation.ts';
 import { findToken } from '../../../src/hsm/pkcs11/find.ts';
-import type { KeySpec } from '../../../src/hsm/pkcs11/roles.ts';
 import { Module, P11, type Session } from '../../../src/hsm/pkcs11/pkcs11.ts';
+import type { KeySpec } from '../../../src/hsm/pkcs11/roles.ts';
 import { openSigners, type Signers } from '../../../src/hsm/pkcs11/signers.ts';
+import { openCreation } from '../../../src/hsm/provisioning/creation.ts';
 import { utf8 } from '../../../src/protocol/base/bytes.ts';
 import { makeSoftHsm } from './softhsm.ts';
 

@@ -1,13 +1,13 @@
 /** What the probe makes of each HSM, as its sources describe it (faults/hsm.ts). */
 import { afterAll, expect, it } from 'vitest';
-import { createNodeKeys, openCreation } from '../../../src/hsm/provisioning/creation.ts';
 import { claimsWithin } from '../../../src/hsm/pkcs11/claims.ts';
 import { findToken } from '../../../src/hsm/pkcs11/find.ts';
-import { openToken } from '../../../src/hsm/pkcs11/token.ts';
 import { type CallHook, HsmError, Module, P11 } from '../../../src/hsm/pkcs11/pkcs11.ts';
 import { describeToken, probeShares, probeToken } from '../../../src/hsm/pkcs11/probe.ts';
 import { recognise } from '../../../src/hsm/pkcs11/profiles.ts';
 import { TEST_ELEMENT, testCall, VECTOR } from '../../../src/hsm/pkcs11/test-share.ts';
+import { openToken } from '../../../src/hsm/pkcs11/token.ts';
+import { createNodeKeys, openCreation } from '../../../src/hsm/provisioning/creation.ts';
 import { uncompress } from '../../../src/platform/openssl/curve.ts';
 import { failure } from '../../refusal.ts';
 import { type HSMS, makeHsm } from './faults/hsm.ts';

@@ -5,8 +5,8 @@
 import { execFileSync } from 'node:child_process';
 import { chmodSync } from 'node:fs';
 import { afterAll, expect, it } from 'vitest';
-import { openCreation } from '../../../src/hsm/provisioning/creation.ts';
 import { NODE_KEYS } from '../../../src/hsm/pkcs11/roles.ts';
+import { openCreation } from '../../../src/hsm/provisioning/creation.ts';
 import { makeSoftHsm } from './softhsm.ts';
 
 const isRoot = process.getuid?.() === 0;

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { createNodeKeys, openCreation } from '../../../src/hsm/provisioning/creation.ts';
-import { inspectToken } from '../../../src/hsm/provisioning/inspect.ts';
 import { NODE_KEYS } from '../../../src/hsm/pkcs11/roles.ts';
 import { openSigner } from '../../../src/hsm/pkcs11/signers.ts';
+import { createNodeKeys, openCreation } from '../../../src/hsm/provisioning/creation.ts';
+import { inspectToken } from '../../../src/hsm/provisioning/inspect.ts';
 import { makeSoftHsm } from './softhsm.ts';
 
 const hsm = makeSoftHsm(['node', 'empty', 'witness']);

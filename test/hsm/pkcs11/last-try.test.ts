@@ -5,8 +5,8 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { openCreation } from '../../../src/hsm/provisioning/creation.ts';
 import { openToken } from '../../../src/hsm/pkcs11/token.ts';
+import { openCreation } from '../../../src/hsm/provisioning/creation.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import { failure, refused } from '../../refusal.ts';
 import { makeSoftHsm, type SoftHsm } from './softhsm.ts';

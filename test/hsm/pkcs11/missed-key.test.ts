@@ -3,8 +3,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
-import { createNodeKeys } from '../../../src/hsm/provisioning/creation.ts';
 import { openToken } from '../../../src/hsm/pkcs11/token.ts';
+import { createNodeKeys } from '../../../src/hsm/provisioning/creation.ts';
 import { makeSoftHsm } from './softhsm.ts';
 
 const hsm = makeSoftHsm(['node']);

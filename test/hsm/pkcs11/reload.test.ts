@@ -5,11 +5,11 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { createNodeKeys } from '../../../src/hsm/provisioning/creation.ts';
 import { findToken } from '../../../src/hsm/pkcs11/find.ts';
-import { openToken } from '../../../src/hsm/pkcs11/token.ts';
 import { Module } from '../../../src/hsm/pkcs11/pkcs11.ts';
 import { profiles } from '../../../src/hsm/pkcs11/profiles.ts';
+import { openToken } from '../../../src/hsm/pkcs11/token.ts';
+import { createNodeKeys } from '../../../src/hsm/provisioning/creation.ts';
 import { concatBytes } from '../../../src/protocol/base/bytes.ts';
 import { NEW_COUNTERS } from '../../../src/protocol/quorum/counters.ts';
 import { hash } from '../../../src/protocol/statements/signed.ts';

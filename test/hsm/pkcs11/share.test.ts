@@ -1,8 +1,8 @@
 /** Shares that are opened and used inside a real token, and every way in which one may be wrong. */
 import { createCipheriv, createECDH, createPrivateKey, generateKeyPairSync } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { createNodeKeys } from '../../../src/hsm/provisioning/creation.ts';
 import { openToken, type Token } from '../../../src/hsm/pkcs11/token.ts';
+import { createNodeKeys } from '../../../src/hsm/provisioning/creation.ts';
 import { concatBytes, toHex } from '../../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import * as curve from '../../../src/protocol/oprf/point.ts';

@@ -1,8 +1,8 @@
 import { createHash, createPublicKey, verify } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { createNodeKeys } from '../../../src/hsm/provisioning/creation.ts';
-import { openToken, type Token } from '../../../src/hsm/pkcs11/token.ts';
 import { NODE_KEYS } from '../../../src/hsm/pkcs11/roles.ts';
+import { openToken, type Token } from '../../../src/hsm/pkcs11/token.ts';
+import { createNodeKeys } from '../../../src/hsm/provisioning/creation.ts';
 import { concatBytes, type Id, toHex } from '../../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import * as curve from '../../../src/protocol/oprf/point.ts';

@@ -2,11 +2,11 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
+import { openCreation } from '../../../src/hsm/provisioning/creation.ts';
+import type { TokenLocation } from '../../../src/hsm/provisioning/locations.ts';
 import type { Custody } from '../../../src/operator/ceremony/cards/custody.ts';
 import { CeremonyWorkspace } from '../../../src/operator/ceremony/run/workspace.ts';
 import { prepareToken } from '../../../src/operator/ceremony/steps/prepare-token.ts';
-import { openCreation } from '../../../src/hsm/provisioning/creation.ts';
-import type { TokenLocation } from '../../../src/hsm/provisioning/locations.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import { makeHsm } from '../../hsm/pkcs11/faults/hsm.ts';
 import { makeSoftHsm, PIN } from '../../hsm/pkcs11/softhsm.ts';

@@ -8,11 +8,11 @@ import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFile
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { openNote, parseReleaseKey } from '../../../src/node/release/note.ts';
 import { parseTranscript } from '../../../src/operator/ceremony/transcript/transcript.ts';
 import { newestOf, readRoots } from '../../../src/platform/files/roots.ts';
 import { parseEntry } from '../../../src/protocol/fleet/entry.ts';
 import { parseVkey } from '../../../src/protocol/tlog/vkey.ts';
-import { openNote, parseReleaseKey } from '../../../src/node/release/note.ts';
 import { holdfast, MAIN } from '../../cli/holdfast.ts';
 import { makeSoftHsm, PIN, SOFTHSM } from '../../hsm/pkcs11/softhsm.ts';
 import { type Answer, CeremonyProcess } from './ceremony-process.ts';

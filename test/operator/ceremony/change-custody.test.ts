@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { combineShares, type PinId } from '../../../src/hsm/pin/shares.ts';
 import { openCards } from '../../../src/operator/ceremony/cards/encryption.ts';
 import { readCards } from '../../../src/operator/ceremony/cards/print.ts';
 import { openShares } from '../../../src/operator/ceremony/cards/share-files.ts';
@@ -12,7 +13,6 @@ import { rehearsalParameters } from '../../../src/operator/ceremony/run/rehearsa
 import { runCeremony } from '../../../src/operator/ceremony/run/run.ts';
 import { CeremonyWorkspace } from '../../../src/operator/ceremony/run/workspace.ts';
 import { verifyTranscript } from '../../../src/operator/ceremony/transcript/verify.ts';
-import { combineShares, type PinId } from '../../../src/hsm/pin/shares.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import { CeremonyProcess } from './ceremony-process.ts';
 import { exampleParameters, ScriptedPrompter } from './prompter.ts';

@@ -5,12 +5,15 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { combineShares } from '../../../src/hsm/pin/shares.ts';
 import { readCards } from '../../../src/operator/ceremony/cards/print.ts';
 import { rehearsalParameters } from '../../../src/operator/ceremony/run/rehearsal.ts';
 import { runCeremony } from '../../../src/operator/ceremony/run/run.ts';
 import { CeremonyWorkspace } from '../../../src/operator/ceremony/run/workspace.ts';
-import { type VerifiedTranscript, verifyTranscript } from '../../../src/operator/ceremony/transcript/verify.ts';
-import { combineShares } from '../../../src/hsm/pin/shares.ts';
+import {
+  type VerifiedTranscript,
+  verifyTranscript,
+} from '../../../src/operator/ceremony/transcript/verify.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import { type HSMS, makeHsm } from '../../hsm/pkcs11/faults/hsm.ts';
 import { makeSoftHsm, PIN, SOFTHSM, setPin } from '../../hsm/pkcs11/softhsm.ts';

@@ -8,13 +8,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { combineShares } from '../../../src/hsm/pin/shares.ts';
 import { readCards } from '../../../src/operator/ceremony/cards/print.ts';
 import { rehearsalParameters } from '../../../src/operator/ceremony/run/rehearsal.ts';
 import { runCeremony } from '../../../src/operator/ceremony/run/run.ts';
 import { bytesToSign } from '../../../src/operator/ceremony/transcript/signature.ts';
-import { type Line, parseTranscript, Transcript } from '../../../src/operator/ceremony/transcript/transcript.ts';
+import {
+  type Line,
+  parseTranscript,
+  Transcript,
+} from '../../../src/operator/ceremony/transcript/transcript.ts';
 import { verifyTranscript } from '../../../src/operator/ceremony/transcript/verify.ts';
-import { combineShares } from '../../../src/hsm/pin/shares.ts';
 import { errorOf } from '../../refusal.ts';
 import { exampleParameters, ScriptedPrompter } from './prompter.ts';
 

@@ -4,19 +4,22 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { openNote, parseReleaseKey } from '../../../src/node/release/note.ts';
 import { cardOf, readCards } from '../../../src/operator/ceremony/cards/print.ts';
 import { splitPin } from '../../../src/operator/ceremony/cards/split.ts';
 import { kindOf } from '../../../src/operator/ceremony/plans/kinds.ts';
 import { rehearsalParameters } from '../../../src/operator/ceremony/run/rehearsal.ts';
 import { rehearse, runCeremony } from '../../../src/operator/ceremony/run/run.ts';
 import { type Line, parseTranscript } from '../../../src/operator/ceremony/transcript/transcript.ts';
-import { type VerifiedTranscript, verifyTranscript } from '../../../src/operator/ceremony/transcript/verify.ts';
+import {
+  type VerifiedTranscript,
+  verifyTranscript,
+} from '../../../src/operator/ceremony/transcript/verify.ts';
 import { spkiOf } from '../../../src/platform/x509.ts';
 import { fromBase64url, toBase64url } from '../../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import { parseEntry } from '../../../src/protocol/fleet/entry.ts';
-import { openNote, parseReleaseKey } from '../../../src/node/release/note.ts';
 import { openRoot, openRoots } from '../../../src/protocol/trust/root-chain.ts';
 import { exampleParameters, ScriptedPrompter } from './prompter.ts';
 

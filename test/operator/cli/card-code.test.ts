@@ -1,9 +1,9 @@
 /** A custodian types the code on a card (src/operator/cli/ceremony/card-code.ts). */
 import { beforeEach, expect, it } from 'vitest';
+import { codeOn } from '../../../src/hsm/pin/card.ts';
 import { cardOf } from '../../../src/operator/ceremony/cards/print.ts';
 import { splitPin } from '../../../src/operator/ceremony/cards/split.ts';
 import { readCardCode } from '../../../src/operator/cli/ceremony/card-code.ts';
-import { codeOn } from '../../../src/hsm/pin/card.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 

@@ -7,12 +7,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
+import type { Share } from '../../../src/hsm/pin/shares.ts';
 import { readCards } from '../../../src/operator/ceremony/cards/print.ts';
 import { codeOf, splitPin } from '../../../src/operator/ceremony/cards/split.ts';
 import { signerFromPem } from '../../../src/operator/ceremony/transcript/signature.ts';
 import { LineReader } from '../../../src/operator/cli/ceremony/line-reader.ts';
 import { TerminalPrompter } from '../../../src/operator/cli/ceremony/terminal-prompter.ts';
-import type { Share } from '../../../src/hsm/pin/shares.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 

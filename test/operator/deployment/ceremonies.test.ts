@@ -18,20 +18,24 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse } from 'yaml';
+import { readConfig } from '../../../src/node/core/config.ts';
+import { collect, packRelease } from '../../../src/node/release/archive.ts';
 import { readCards } from '../../../src/operator/ceremony/cards/print.ts';
 import { openShares } from '../../../src/operator/ceremony/cards/share-files.ts';
 import { runCeremony } from '../../../src/operator/ceremony/run/run.ts';
-import { readConfig } from '../../../src/node/core/config.ts';
 import { firstParameters } from '../../../src/operator/deployment/first-ceremony.ts';
 import { generate } from '../../../src/operator/deployment/generate.ts';
 import { History } from '../../../src/operator/deployment/history.ts';
-import { custodyParameters, signParameters, spareParameters } from '../../../src/operator/deployment/later-ceremonies.ts';
+import {
+  custodyParameters,
+  signParameters,
+  spareParameters,
+} from '../../../src/operator/deployment/later-ceremonies.ts';
 import { readDeployment } from '../../../src/operator/deployment/read.ts';
 import { readRelease } from '../../../src/operator/deployment/release.ts';
-import { collect, packRelease } from '../../../src/node/release/archive.ts';
-import { ScriptedPrompter } from '../ceremony/prompter.ts';
 import { holdfast } from '../../cli/holdfast.ts';
 import { FACTS, layOut } from '../../node/release/small.ts';
+import { ScriptedPrompter } from '../ceremony/prompter.ts';
 import { example, save } from './example.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-deployment-'));

@@ -16,26 +16,29 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { collect, packRelease } from '../../../src/node/release/archive.ts';
 import { warningsOf } from '../../../src/operator/ceremony/plans/kind.ts';
 import { kindOf } from '../../../src/operator/ceremony/plans/kinds.ts';
 import { runCeremony } from '../../../src/operator/ceremony/run/run.ts';
+import { readOperatorConfig } from '../../../src/operator/config.ts';
 import { firstParameters } from '../../../src/operator/deployment/first-ceremony.ts';
 import { generate } from '../../../src/operator/deployment/generate.ts';
 import { History } from '../../../src/operator/deployment/history.ts';
 import { custodyParameters } from '../../../src/operator/deployment/later-ceremonies.ts';
-import { machineRecipient, writeOperatorSecrets } from '../../../src/operator/deployment/logged/operator-secrets.ts';
+import {
+  machineRecipient,
+  writeOperatorSecrets,
+} from '../../../src/operator/deployment/logged/operator-secrets.ts';
 import { rootCeremony } from '../../../src/operator/deployment/logged/root-ceremony.ts';
 import { readDeployment } from '../../../src/operator/deployment/read.ts';
 import { readRelease } from '../../../src/operator/deployment/release.ts';
-import { readOperatorConfig } from '../../../src/operator/config.ts';
 import { plannedOf } from '../../../src/operator/publish/open-context.ts';
 import { readRoots } from '../../../src/platform/files/roots.ts';
 import { spkiOf } from '../../../src/platform/x509.ts';
-import { collect, packRelease } from '../../../src/node/release/archive.ts';
 import { readConfig } from '../../../src/transparency/witness/config.ts';
-import { aKey, exampleParameters, ScriptedPrompter } from '../ceremony/prompter.ts';
 import { MAIN, ran } from '../../cli/holdfast.ts';
 import { FACTS, layOut } from '../../node/release/small.ts';
+import { aKey, exampleParameters, ScriptedPrompter } from '../ceremony/prompter.ts';
 import { example, save } from './example.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-logged-'));

@@ -9,15 +9,15 @@ import { getCACertificates, setDefaultCACertificates } from 'node:tls';
 import { afterAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { accountServices } from '../../../src/node/core/login/account-services.ts';
 import { tenants } from '../../../src/node/core/tenants.ts';
-import { checkProvider, type Provider, type ProviderOptions } from '../../../src/operator/doctor/provider.ts';
-import { Report } from '../../../src/operator/doctor/report.ts';
 import { configSchema } from '../../../src/node/exchange/config.ts';
 import { startExchange } from '../../../src/node/exchange/main.ts';
 import { providerAt } from '../../../src/node/exchange/provider.ts';
+import { checkProvider, type Provider, type ProviderOptions } from '../../../src/operator/doctor/provider.ts';
+import { Report } from '../../../src/operator/doctor/report.ts';
 import { parse } from '../../../src/protocol/base/schema.ts';
-import { privateAuthority } from '../../private-authority.ts';
 import { newIssuer } from '../../node/server/http/passes.ts';
 import { tagOf } from '../../node/server/store/records.ts';
+import { privateAuthority } from '../../private-authority.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-provider-'));
 const [authority, other] = [privateAuthority(folder), privateAuthority(folder)];

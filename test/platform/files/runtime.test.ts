@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { exchangeCommands } from '../../../src/node/cli/exchange.ts';
 import { foreground } from '../../../src/hsm/foreground.ts';
+import { exchangeCommands } from '../../../src/node/cli/exchange.ts';
 import { requireSafeNode } from '../../../src/platform/files/runtime.ts';
 import { refusalOf } from '../../refusal.ts';
 

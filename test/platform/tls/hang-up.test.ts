@@ -7,9 +7,9 @@ import { readdirSync } from 'node:fs';
 import { connect as connectPlain, type Socket } from 'node:net';
 import { connect } from 'node:tls';
 import { expect, test, vi } from 'vitest';
+import { anchorsOf } from '../../../src/node/server/peers/trust.ts';
 import type { ListenOptions } from '../../../src/platform/tls/messages.ts';
 import { tlsThread } from '../../../src/platform/tls/thread.ts';
-import { anchorsOf } from '../../../src/node/server/peers/trust.ts';
 import { credentialsOf, newFleet } from '../../node/server/http/fleet.ts';
 
 const PLACES = 4;

@@ -14,8 +14,8 @@ import { ML_DSA_COSIGNATURE_KEY, makeVkey, NOTE_KEY } from '../../../src/protoco
 import { assembleRoot, makeRoot, type RootPlan } from '../../../src/protocol/trust/make-root.ts';
 import { parseRoot, ROOT_BYTES_MAX, tufKeyId } from '../../../src/protocol/trust/root.ts';
 import { openRoot, openRoots } from '../../../src/protocol/trust/root-chain.ts';
-import { cosignatureKey, noteKey } from '../tlog/keys.ts';
 import { refusalText } from '../../refusal.ts';
+import { cosignatureKey, noteKey } from '../tlog/keys.ts';
 import { type RootKey, rootKey, World } from './world.ts';
 
 const world = new World();

@@ -5,8 +5,8 @@
 import { describe, expect, test } from 'vitest';
 import { consistencyProof } from '../../../src/protocol/tlog/merkle.ts';
 import { compareViews, formatSeen, parseSeen, type Seen } from '../../../src/protocol/trust/seen.ts';
-import { verifyBundle } from '../../../src/protocol/trust/verify.ts';
 import { requireTrusted } from '../../../src/protocol/trust/verdict.ts';
+import { verifyBundle } from '../../../src/protocol/trust/verify.ts';
 import { refused } from '../../refusal.ts';
 import { goodFleet, World } from './world.ts';
 

@@ -11,7 +11,11 @@ import { utf8 } from '../../../src/protocol/base/bytes.ts';
 import { LEAF_BYTES_MAX } from '../../../src/protocol/tlog/tile.ts';
 import { makeBundle } from '../../../src/protocol/trust/bundle.ts';
 import { checkNames } from '../../../src/protocol/trust/check.ts';
-import { isSignedByNode, makeSignedEntry, parseSignedEntry } from '../../../src/protocol/trust/signed-entry.ts';
+import {
+  isSignedByNode,
+  makeSignedEntry,
+  parseSignedEntry,
+} from '../../../src/protocol/trust/signed-entry.ts';
 import { verifyBundle } from '../../../src/protocol/trust/verify.ts';
 import { refused } from '../../refusal.ts';
 import { goodFleet, World } from './world.ts';

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { BUNDLE_BYTES_MAX } from '../../../src/protocol/trust/bundle.ts';
 import { checkNames, NEEDED_TO_RECOVER } from '../../../src/protocol/trust/check.ts';
-import { verifyBundle } from '../../../src/protocol/trust/verify.ts';
 import { requireTrusted } from '../../../src/protocol/trust/verdict.ts';
+import { verifyBundle } from '../../../src/protocol/trust/verify.ts';
 import { World } from './world.ts';
 
 test('docs/spec/transparency.md lists the checks in their order, and marks those that a recovery needs', () => {

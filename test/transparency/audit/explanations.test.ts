@@ -2,8 +2,8 @@
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { meaningOf } from '../../../src/transparency/audit/explanations.ts';
 import { checkNames } from '../../../src/protocol/trust/check.ts';
+import { meaningOf } from '../../../src/transparency/audit/explanations.ts';
 
 const SRC = join(import.meta.dirname, '../../../src');
 const sources = globSync(join(SRC, 'transparency/{audit,evidence,auditor,cli/audit}/**/*.ts'))

@@ -1,13 +1,14 @@
 /** A folder of two publications that an operator signed, for tests that check it and change copies of it. */
-import { verifyTranscript } from '../../../src/operator/ceremony/transcript/verify.ts';
+
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { openWeb } from '../../../src/transparency/auditor/sources.ts';
-import { verifyFleet } from '../../../src/transparency/auditor/verify-fleet.ts';
+import { verifyTranscript } from '../../../src/operator/ceremony/transcript/verify.ts';
 import { utf8 } from '../../../src/protocol/base/bytes.ts';
 import { hash } from '../../../src/protocol/statements/signed.ts';
 import type { Finding, Report } from '../../../src/transparency/audit/report.ts';
+import { openWeb } from '../../../src/transparency/auditor/sources.ts';
+import { verifyFleet } from '../../../src/transparency/auditor/verify-fleet.ts';
 import { goodFleet } from '../../protocol/trust/world.ts';
 import { commandFolder } from './claims.ts';
 import { fleetWithEvidence, publishInto } from './publications.ts';
@@ -71,7 +72,8 @@ export class EvidenceSite {
   async verify(place: string): Promise<Verified> {
     const web = await openWeb(undefined);
     const policy = { thirdParties: 1, allowSimulated: false };
-    const { report } = await verifyFleet({ verifyTranscript,
+    const { report } = await verifyFleet({
+      verifyTranscript,
       places: [place],
       root: readFileSync(this.rootFile, 'utf8'),
       policy,

@@ -14,11 +14,11 @@ import { formatNote, parseNote } from '../../../src/protocol/tlog/note.ts';
 import { formatProof } from '../../../src/protocol/tlog/proof.ts';
 import { parseEntries, tilePath, tileReader } from '../../../src/protocol/tlog/tile.ts';
 import { makeBundle } from '../../../src/protocol/trust/bundle.ts';
-import { verifyBundle } from '../../../src/protocol/trust/verify.ts';
 import { requireTrusted } from '../../../src/protocol/trust/verdict.ts';
+import { verifyBundle } from '../../../src/protocol/trust/verify.ts';
 import { publishedItems } from '../../../src/transparency/witness/admission/policy.ts';
-import { cosignatureKey } from '../../protocol/tlog/keys.ts';
 import { newPair } from '../../node/server/http/fleet.ts';
+import { cosignatureKey } from '../../protocol/tlog/keys.ts';
 import { rootKey } from '../../protocol/trust/world.ts';
 import { TestLog, TRANSCRIPT } from './running-log.ts';
 

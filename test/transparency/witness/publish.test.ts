@@ -7,7 +7,12 @@ import { Files } from '../../../src/platform/files/atomic-write.ts';
 import { utf8 } from '../../../src/protocol/base/bytes.ts';
 import { leafHash, MemoryTree } from '../../../src/protocol/tlog/merkle.ts';
 import { type Tile, tilePath } from '../../../src/protocol/tlog/tile.ts';
-import { PUBLIC, publishTiles, readTile, removePartialTiles } from '../../../src/transparency/witness/log/tiles.ts';
+import {
+  PUBLIC,
+  publishTiles,
+  readTile,
+  removePartialTiles,
+} from '../../../src/transparency/witness/log/tiles.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-tiles-'));
 afterAll(() => rmSync(folder, { recursive: true }));

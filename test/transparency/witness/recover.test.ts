@@ -12,8 +12,8 @@ import { openCheckpoint, parseCheckpoint } from '../../../src/protocol/tlog/chec
 import { leafHash, MemoryTree, treeRoot } from '../../../src/protocol/tlog/merkle.ts';
 import { newTiles, tilePath } from '../../../src/protocol/tlog/tile.ts';
 import { isoTime } from '../../../src/protocol/trust/entry-rules.ts';
-import { stride } from '../../sweep.ts';
 import { DAY_MS, NOW_MS, World } from '../../protocol/trust/world.ts';
+import { stride } from '../../sweep.ts';
 import { bareEntry, beginSoftwareLog, openSoftwareLog, SIGNED } from './software-log.ts';
 
 const top = mkdtempSync(join(tmpdir(), 'holdfast-log-'));

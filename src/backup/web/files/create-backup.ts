@@ -5,12 +5,7 @@ import { ARCHIVE_FILE, type Deposit } from '../../format/header.ts';
 import { type RecordKey, summarizeProblems } from '../../format/record.ts';
 import { tap } from '../../format/streams.ts';
 import { type EntryToWrite, writeTar } from '../../format/tar/write.ts';
-import {
-  downloadName,
-  packDownload,
-  type ReadableFile,
-  readOnlyTarget,
-} from '../../storage/download.ts';
+import { downloadName, packDownload, type ReadableFile, readOnlyTarget } from '../../storage/download.ts';
 import type { Target } from '../../storage/target.ts';
 import { commitVersion } from '../../storage/versions.ts';
 import { now } from '../clock.ts';

@@ -3,13 +3,13 @@
  * (device/account/browser-handoff.ts).
  */
 import { useState } from 'preact/hooks';
-import { encodeKey } from '../../format/key.ts';
 import {
   type Handoff,
   handoffWords,
   parseHandoff,
   sealAnswer,
 } from '../../device/account/browser-handoff.ts';
+import { encodeKey } from '../../format/key.ts';
 import { OpenVault } from '../components/open-vault.tsx';
 import { Page } from '../components/page.tsx';
 import { texts } from '../texts.ts';

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { openToken, type Token } from '../../../../src/hsm/pkcs11/token.ts';
 import { createNodeKeys } from '../../../../src/hsm/provisioning/creation.ts';
 import { inspectToken } from '../../../../src/hsm/provisioning/inspect.ts';
-import { openToken, type Token } from '../../../../src/hsm/pkcs11/token.ts';
 import { makeSoftHsm } from '../../pkcs11/softhsm.ts';
 import { slot, voted } from '../small.ts';
 

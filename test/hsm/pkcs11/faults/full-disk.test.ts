@@ -5,9 +5,9 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
-import { createNodeKeys } from '../../../../src/hsm/provisioning/creation.ts';
-import { openToken } from '../../../../src/hsm/pkcs11/token.ts';
 import { Module } from '../../../../src/hsm/pkcs11/pkcs11.ts';
+import { openToken } from '../../../../src/hsm/pkcs11/token.ts';
+import { createNodeKeys } from '../../../../src/hsm/provisioning/creation.ts';
 import { slot, voted } from '../../counters/small.ts';
 import { makeSoftHsm } from '../softhsm.ts';
 

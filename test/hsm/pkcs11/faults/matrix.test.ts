@@ -4,8 +4,8 @@
  */
 import { createHash } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { createNodeKeys } from '../../../../src/hsm/provisioning/creation.ts';
 import { openToken, type Token } from '../../../../src/hsm/pkcs11/token.ts';
+import { createNodeKeys } from '../../../../src/hsm/provisioning/creation.ts';
 import { concatBytes, type Id, toHex } from '../../../../src/protocol/base/bytes.ts';
 import { HoldfastError } from '../../../../src/protocol/base/errors.ts';
 import { encodePoint, GENERATOR, multiply } from '../../../../src/protocol/oprf/point.ts';

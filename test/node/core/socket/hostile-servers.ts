@@ -4,15 +4,15 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { vi } from 'vitest';
-import { type Member, requireLayout } from '../../../../src/operator/ceremony/development/layout.ts';
 import { SOCKET_VERSION } from '../../../../src/node/core/socket/protocol.ts';
 import type { SealedRecord, Tables } from '../../../../src/node/core/store/tables.ts';
+import { type CoreChannel, coreChannel } from '../../../../src/node/server/core-socket.ts';
+import { sqliteTables } from '../../../../src/node/server/store/sqlite.ts';
+import { type Member, requireLayout } from '../../../../src/operator/ceremony/development/layout.ts';
 import { logFile, pidOf, start, stop } from '../../../../src/operator/dev/fleet/processes.ts';
 import { toHex } from '../../../../src/protocol/base/bytes.ts';
 import { decodeMessage } from '../../../../src/protocol/statements/message.ts';
 import type { Signed } from '../../../../src/protocol/statements/signed.ts';
-import { type CoreChannel, coreChannel } from '../../../../src/node/server/core-socket.ts';
-import { sqliteTables } from '../../../../src/node/server/store/sqlite.ts';
 import type { TestFleet } from '../../../e2e/fleet.ts';
 
 const ignore = () => undefined;

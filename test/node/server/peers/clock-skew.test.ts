@@ -1,7 +1,7 @@
 /** Clocks that differ are noticed from what other nodes say, whatever the network's delays are. */
 import { expect, it } from 'vitest';
-import type { Id } from '../../../../src/protocol/base/bytes.ts';
 import { comparePeerClocks, medianSkewMs } from '../../../../src/node/server/peers/clock-skew.ts';
+import type { Id } from '../../../../src/protocol/base/bytes.ts';
 
 const [one, two, three] = ['1', '2', '3'].map((digit) => digit.repeat(64) as Id) as [Id, Id, Id];
 const at = (ms: number) => new Date(ms).toUTCString();

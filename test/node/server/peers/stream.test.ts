@@ -7,6 +7,12 @@ import { Duplex, Readable } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { connectPeers } from '../../../../src/node/server/peers/client.ts';
+import { comparePeerClocks } from '../../../../src/node/server/peers/clock-skew.ts';
+import { startPeerListener } from '../../../../src/node/server/peers/listener.ts';
+import { type Answer, StreamClient } from '../../../../src/node/server/peers/stream/client.ts';
+import { framesOf } from '../../../../src/node/server/peers/stream/frames.ts';
+import { StreamServer } from '../../../../src/node/server/peers/stream/server.ts';
 import { requestId, withTraceparent } from '../../../../src/platform/http/request-id.ts';
 import { NO_ID, utf8 } from '../../../../src/protocol/base/bytes.ts';
 import { fail } from '../../../../src/protocol/base/errors.ts';
@@ -14,12 +20,6 @@ import { PEER_BODY_BYTES_MAX } from '../../../../src/protocol/codec/peer-api.ts'
 import { traceparentOf } from '../../../../src/protocol/codec/request-id.ts';
 import type { StatementRequest } from '../../../../src/protocol/quorum/member/handler.ts';
 import { PASSCODE } from '../../../../src/protocol/registration/slot.ts';
-import { connectPeers } from '../../../../src/node/server/peers/client.ts';
-import { comparePeerClocks } from '../../../../src/node/server/peers/clock-skew.ts';
-import { startPeerListener } from '../../../../src/node/server/peers/listener.ts';
-import { type Answer, StreamClient } from '../../../../src/node/server/peers/stream/client.ts';
-import { framesOf } from '../../../../src/node/server/peers/stream/frames.ts';
-import { StreamServer } from '../../../../src/node/server/peers/stream/server.ts';
 import {
   credentialsOf,
   forwardTo,

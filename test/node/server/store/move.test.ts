@@ -5,8 +5,8 @@
 
 import { afterAll, expect, test } from 'vitest';
 import { openRecords } from '../../../../src/node/core/store/records.ts';
-import { toHex } from '../../../../src/protocol/base/bytes.ts';
 import { copyStore } from '../../../../src/node/server/store/copy.ts';
+import { toHex } from '../../../../src/protocol/base/bytes.ts';
 import { openSite, postgresKind, sqliteKind } from './kinds.ts';
 import { anyId, anyRecord, anySigned, seenVote, tagOf } from './records.ts';
 

@@ -10,8 +10,8 @@ import { chownSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client } from 'pg';
-import { freePorts } from '../../../../src/operator/ceremony/development/ports.ts';
 import type { DatabaseAddress } from '../../../../src/node/server/store/postgres/database.ts';
+import { freePorts } from '../../../../src/operator/ceremony/development/ports.ts';
 
 const BIN = '/usr/lib/postgresql/15/bin';
 const USER = 'holdfast';

@@ -9,18 +9,18 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { openRecords } from '../../../../src/node/core/store/records.ts';
 import type { Store } from '../../../../src/node/core/store/store.ts';
+import { sqliteTables } from '../../../../src/node/server/store/sqlite.ts';
 import { idToBytes } from '../../../../src/protocol/base/bytes.ts';
 import type { SlotRecord } from '../../../../src/protocol/quorum/record.ts';
 import {
   accountId,
   PASSCODE,
-  slotAddress,
   RECOVERY_CODE,
   type SlotAddress,
+  slotAddress,
   slotId,
 } from '../../../../src/protocol/registration/slot.ts';
 import { encodeMessage } from '../../../../src/protocol/statements/message.ts';
-import { sqliteTables } from '../../../../src/node/server/store/sqlite.ts';
 import { anyId, anyProof, tagOf } from './records.ts';
 
 let directory: string;

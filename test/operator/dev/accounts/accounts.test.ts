@@ -4,7 +4,11 @@ import { join } from 'node:path';
 import { createLocalJWKSet, jwtVerify } from 'jose';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { generateClientKey } from '../../../../src/client/client-key.ts';
-import { publicKeys, type RunningAccounts, startAccounts } from '../../../../src/operator/dev/accounts/service.ts';
+import {
+  publicKeys,
+  type RunningAccounts,
+  startAccounts,
+} from '../../../../src/operator/dev/accounts/service.ts';
 import { clientKeyId, clientKeyJwk } from '../../../../src/protocol/registration/client-key.ts';
 
 let dataDir: string;

@@ -5,12 +5,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createLocalJWKSet, jwtVerify } from 'jose';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { freePorts } from '../../../../src/operator/ceremony/development/ports.ts';
-import { clientKeyOf, generateClientKeyPair } from '../../../../src/client/client-key.ts';
-import { publicKeys, type RunningAccounts, startAccounts } from '../../../../src/operator/dev/accounts/service.ts';
 import { type Provider, refreshLogin } from '../../../../src/backup/device/login/openid.ts';
-import { clientKeyId } from '../../../../src/protocol/registration/client-key.ts';
 import { beginSignIn, finishSignIn } from '../../../../src/backup/web/sign-in.ts';
+import { clientKeyOf, generateClientKeyPair } from '../../../../src/client/client-key.ts';
+import { freePorts } from '../../../../src/operator/ceremony/development/ports.ts';
+import {
+  publicKeys,
+  type RunningAccounts,
+  startAccounts,
+} from '../../../../src/operator/dev/accounts/service.ts';
+import { clientKeyId } from '../../../../src/protocol/registration/client-key.ts';
 
 const PAGE = 'https://app.example.org';
 const BACK = `${PAGE}/vault/`;

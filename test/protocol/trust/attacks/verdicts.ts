@@ -5,8 +5,8 @@
 import { expect } from 'vitest';
 import { fastVerify } from '../../../../src/platform/openssl/verify.ts';
 import type { CheckName } from '../../../../src/protocol/trust/check.ts';
-import { verifyBundle } from '../../../../src/protocol/trust/verify.ts';
 import { requireTrusted, type Verdict, type VerifyOptions } from '../../../../src/protocol/trust/verdict.ts';
+import { verifyBundle } from '../../../../src/protocol/trust/verify.ts';
 import { World } from '../world.ts';
 
 const fast = fastVerify();
