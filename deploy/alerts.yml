@@ -35,7 +35,7 @@ groups:
         for: 5m
         annotations:
           summary: 'The disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B left. See "`disk-full`".'
-          description: 'Free space on the disk. The node resumes by itself.'
+          description: "Free space on the disk. The node resumes by itself."
       - alert: HoldfastCertificateEnds
         expr: holdfast_certificate_ends_timestamp_seconds - time() < 21 * 86400
         annotations:
@@ -74,7 +74,7 @@ groups:
           severity: page
         annotations:
           summary: 'The tokens of {{ $value }} nodes forgot a start within a day. Somebody may guess without limit. See "`start-lost`".'
-          description: 'If the power of this host failed and no other node reports this, do nothing. Otherwise find out who restored old copies of tokens.'
+          description: "If the power of this host failed and no other node reports this, do nothing. Otherwise find out who restored old copies of tokens."
       - alert: HoldfastChainForked
         expr: holdfast_trouble{what="chain-forked"} == 1
         labels:
@@ -87,7 +87,7 @@ groups:
         for: 2m
         annotations:
           summary: 'The security module of {{ $labels.instance }} answers {{ $labels.call }} with {{ $labels.returned }}. See "`token-unavailable`".'
-          description: 'The node recovers by itself once the operator has repaired its HSM, or the network path to it. Other nodes can serve meanwhile.'
+          description: "The node recovers by itself once the operator has repaired its HSM, or the network path to it. Other nodes can serve meanwhile."
       - alert: HoldfastTokenFull
         expr: holdfast_token_has_room == 0
         annotations:
@@ -98,7 +98,7 @@ groups:
         for: 1m
         annotations:
           summary: 'The store of {{ $labels.instance }} does not answer, or its disk is full. See "`store-unavailable`".'
-          description: 'The operator must repair the database of the node, or stop the other process that uses its store. Other nodes can serve meanwhile.'
+          description: "The operator must repair the database of the node, or stop the other process that uses its store. Other nodes can serve meanwhile."
       - alert: HoldfastPeerSilent
         expr: time() - holdfast_peer_heard_timestamp_seconds > 120
         for: 5m
@@ -110,24 +110,24 @@ groups:
         for: 10m
         annotations:
           summary: 'The clocks of {{ $labels.instance }} and {{ $labels.node }} differ. See "`clock-differs`".'
-          description: 'Set the clock of this node, and find out why its time service failed.'
+          description: "Set the clock of this node, and find out why its time service failed."
       - alert: HoldfastAccountServiceAway
         expr: holdfast_account_service_up == 0
         for: 10m
         annotations:
           summary: '{{ $labels.issuer }} does not answer. See "`account-service-away`".'
-          description: 'Repair the account service, or the network path to it.'
+          description: "Repair the account service, or the network path to it."
       - alert: HoldfastNoticesWait
         expr: holdfast_notices_waiting > 0
         for: 15m
         annotations:
           summary: 'The service of {{ $labels.tenant }} takes no notices, so owners are not told. See "`notices-wait`".'
-          description: 'Repair the tenant''s service. The node keeps the notices until then.'
+          description: "Repair the tenant's service. The node keeps the notices until then."
       - alert: HoldfastNoticesLost
         expr: increase(holdfast_notices_lost_total[1h]) > 0
         annotations:
           summary: 'The service of {{ $labels.tenant }} was never told of some events. See "`notice-lost`".'
-          description: 'Ask the tenant why its service did not accept the notice.'
+          description: "Ask the tenant why its service did not accept the notice."
       # Nodes report the following only in a fleet that has a spare.
       - alert: HoldfastKeysAtRisk
         expr: min(holdfast_backup_keys_at_risk) > 0

@@ -1,6 +1,6 @@
 /** Fleet bundles: one that verifies, and one for each check that refuses it. */
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
-import { type Verdict, type VerifyOptions } from '../../src/protocol/trust/verdict.ts';
+import type { Verdict, VerifyOptions } from '../../src/protocol/trust/verdict.ts';
 import { verifyBundle } from '../../src/protocol/trust/verify.ts';
 import { cosignatureKey } from '../../test/protocol/tlog/keys.ts';
 import { DAY_MS, goodFleet, NOW_MS, rootKey, World } from '../../test/protocol/trust/world.ts';

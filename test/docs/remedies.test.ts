@@ -41,6 +41,10 @@ function paragraph(remedy: string): string {
   return text.replace(/(.{1,100})(?: |$)/g, '$1\n');
 }
 
+/** As the formatter writes a string of YAML. */
+const quoted = (text: string): string =>
+  text.includes('"') ? `'${text.replaceAll("'", "''")}'` : `"${text}"`;
+
 test.each(PROBLEMS)('%s has a section with advice', (problem) => {
   expect(sectionOf(problem)).toMatch(ADVICE);
 });
@@ -59,7 +63,7 @@ test('each alert gives the advice of the section that it names', () => {
     (lines: string, indent: string, named: string) => {
       const problem = PROBLEMS.find((one) => headingOf(one) === named.replaceAll("''", "'"));
       if (problem === undefined) throw new Error(`no problem has the section ${named}`);
-      return `${lines.split('\n')[0]}\n${indent}description: '${REMEDIES[problem].replaceAll("'", "''")}'\n`;
+      return `${lines.split('\n')[0]}\n${indent}description: ${quoted(REMEDIES[problem])}\n`;
     },
   );
   return expect(written).toMatchFileSnapshot(join(ROOT, ALERTS));
