@@ -2,8 +2,10 @@
  * Where a node gets its token's PIN, as a real process. The PIN is in no argument, environment variable,
  * configuration or trace, and the node tries a wrong PIN once.
  */
+
 import { execFileSync, spawn } from 'node:child_process';
 import {
+  chmodSync,
   closeSync,
   existsSync,
   mkdirSync,
@@ -110,7 +112,9 @@ test('a node takes its PIN from a file descriptor', async () => {
 test('a node takes its PIN from a credential of systemd', async () => {
   const credentials = join(folder, 'credentials');
   mkdirSync(credentials, { mode: 0o700 });
-  writeFileSync(join(credentials, 'holdfast-pin'), pin, { mode: 0o400 });
+  writeFileSync(join(credentials, 'holdfast-pin'), pin);
+  // As systemd 254 and later leave it.
+  chmodSync(join(credentials, 'holdfast-pin'), 0o440);
   const node = new Node(member, config({ credential: 'holdfast-pin' }), {
     environment: { CREDENTIALS_DIRECTORY: credentials },
   });
@@ -140,6 +144,20 @@ describe('a node refuses to start, naming the configuration key, with', () => {
     expect(await node.end()).toBe(7);
     expect(node.output).toMatch(/error: pin-refused: the token refused its PIN/);
     expect(node.output).not.toContain('000000wrong');
+  });
+
+  test('a PIN that was refused before, without trying it again, while the right one still works', async () => {
+    const start = (text: string) =>
+      withFile(`${text}\n`, (three) => new Node(member, config({ fd: 3 }), { three }));
+    expect(await start('111111wrong').end()).toBe(7);
+    const again = start('111111wrong');
+    expect(await again.end()).toBe(7);
+    const [, file = ''] =
+      /refused this PIN before, and nothing was tried.* remove (\S+)/.exec(again.output) ?? [];
+    expect(readFileSync(file, 'utf8')).toMatch(/^([0-9a-f]{32} [0-9a-f]{64}\n)+$/);
+    const right = start(pin.trim());
+    await until(healthy, right);
+    expect(await right.end('SIGTERM')).toBe(0);
   });
 });
 

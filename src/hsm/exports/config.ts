@@ -6,6 +6,7 @@ export { foreground, tryAgain } from '../foreground.ts';
 export { codeOn, ROW_LETTERS, readCard, readRow, rowCheckOf } from '../pin/card.ts';
 export { obtainPin, type PinOptions, readPin, readPinAtOnce } from '../pin/pin.ts';
 export { hasUnrepeatablePins, inheritedPin } from '../pin/reexec.ts';
+export { unlessRefused } from '../pin/refused-pins.ts';
 export {
   CODE_MAX,
   checkOf,

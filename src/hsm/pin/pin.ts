@@ -77,7 +77,8 @@ function fromCredential(name: string, key: string): Secret<string> {
       'configuration',
       `${key}.pin.credential: systemd gave no credentials: LoadCredential= in the unit`,
     );
-  return firstLine(join(folder, name), `${key}.pin.credential`, name);
+  // From version 254 on, systemd grants access by an ACL, whose mask shows as the group's right to read.
+  return firstLine(join(folder, name), `${key}.pin.credential`, name, 0o037);
 }
 
 /** Reads the PIN and closes the descriptor, so that no child process and no later code can read it again. */
@@ -90,8 +91,8 @@ function fromDescriptor(fd: number, key: string): Secret<string> {
   return pin;
 }
 
-function firstLine(file: string, key: string, name: string): Secret<string> {
-  const others = (statSync(file, { throwIfNoEntry: false })?.mode ?? 0) & 0o077;
+function firstLine(file: string, key: string, name: string, forbidden = 0o077): Secret<string> {
+  const others = (statSync(file, { throwIfNoEntry: false })?.mode ?? 0) & forbidden;
   if (others !== 0)
     fail('configuration', `${key}: others may read ${name}: chmod 600`, { others: others.toString(8) });
   return new Secret(readSecret(file, key));

@@ -2,6 +2,7 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { unlessRefused } from '#hsm/config';
 import { claimsWithin, isHaGroup, openToken } from '#hsm/token';
 import { fastVerify } from '#platform/openssl';
 import { type Closers, writeAtomically } from '#platform/system';
@@ -57,7 +58,9 @@ export async function takeToken({ config, entry, pin, clock, logEvent, parts }: 
     heal,
   };
   const token = parts.add(
-    await openToken({ module, label, serial, profile, initString, pin, workers, outside }),
+    await unlessRefused(join(dataDir, 'refused-pins'), { label, pin }, () =>
+      openToken({ module, label, serial, profile, initString, pin, workers, outside }),
+    ),
     (it) => it.close(),
   );
   const { namespace } = entry;

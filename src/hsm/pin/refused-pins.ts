@@ -1,0 +1,37 @@
+/**
+ * Remembers the PINs that a token refused, so that no restart tries one again: a few wrong PINs lock an HSM.
+ * The file has a line of `SALT SCRYPT` for each, because a refused PIN may be nearly the right one.
+ */
+import { randomBytes, scryptSync } from 'node:crypto';
+import { existsSync, readFileSync } from 'node:fs';
+import { writeAtomically } from '#platform/system';
+import { fail, HoldfastError, type Secret } from '#protocol/base';
+
+const CKR_PIN_INCORRECT = '0xa0';
+
+/** Runs `logIn`, unless this token has refused this PIN before. @throws `pin-refused` */
+export async function unlessRefused<T>(
+  file: string,
+  { label, pin }: { readonly label: string; readonly pin: Secret<string> },
+  logIn: () => Promise<T>,
+): Promise<T> {
+  const lineFor = (salt: string): string =>
+    `${salt} ${scryptSync(pin.reveal(), salt + label, 32).toString('hex')}`;
+  const lines = existsSync(file) ? (readFileSync(file, 'utf8').match(/.+/g) ?? []) : [];
+  if (lines.some((line) => line === lineFor(line.split(' ')[0] ?? '')))
+    fail(
+      'pin-refused',
+      `the token refused this PIN before, and nothing was tried: if it is right now, remove ${file}`,
+    );
+  try {
+    return await logIn();
+  } catch (error) {
+    if (!(error instanceof HoldfastError && error.evidence['returned'] === CKR_PIN_INCORRECT)) throw error;
+    try {
+      writeAtomically(file, `${[...lines, lineFor(randomBytes(16).toString('hex'))].join('\n')}\n`);
+    } catch {
+      // The exit code of a refused PIN must come through, since it too keeps systemd from a restart.
+    }
+    throw error;
+  }
+}
