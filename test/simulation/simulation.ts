@@ -164,8 +164,8 @@ export class Simulation {
     this.quiet = true;
     this.faults.heal();
     this.story.tell('world', () => 'heals');
-    // A liar that has talked itself into quarantine would withhold its list, which is a fault like any other.
-    for (const node of this.nodes.filter((one) => this.isCompromised(one) && one.token.quarantined)) {
+    // A liar's false sequences would quarantine it. It would then withhold its list, which is a fault too.
+    for (const node of this.nodes.filter((one) => this.resyncs && this.isCompromised(one))) {
       node.kill();
       Object.assign(node.token, { quarantined: false, unvouched: undefined, sequence: 1n << 48n });
     }
