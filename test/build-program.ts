@@ -79,7 +79,6 @@ async function bundle(sources: ReadonlyMap<string, string>, folder: string): Pro
     outbase: ROOT,
     outdir: join(unfinished, 'bundle'),
     bundle: true,
-    splitting: true,
     format: 'esm',
     platform: 'node',
     external: ['pkcs11js', 'graphene-pk11', 'pg-native', 'vitest'],
@@ -102,12 +101,14 @@ async function bundle(sources: ReadonlyMap<string, string>, folder: string): Pro
       },
     ],
   };
-  // Apart, so that the tests' programs do not split the command into more files. The runner shares its modules.
-  for (const entryPoints of Map.groupBy(
-    new Set(entries),
-    (path) => path.startsWith(join(ROOT, 'src')) || path.endsWith('runner-program.ts'),
-  ).values())
-    await build({ ...options, entryPoints });
+  // Apart, so that other programs do not split the command into more files. The runner shares its modules.
+  // Each thread is one file, because a node starts five, and Node takes a millisecond to find a file.
+  const kindOf = (path: string) => {
+    if (/\/(cli\/main|runner-program)\.ts$/.test(path)) return 'command';
+    return path.startsWith(join(ROOT, 'src')) ? 'thread' : 'test';
+  };
+  for (const [kind, entryPoints] of Map.groupBy(new Set(entries), kindOf))
+    await build({ ...options, entryPoints, splitting: kind !== 'thread' });
   try {
     renameSync(join(unfinished, 'bundle'), folder);
   } catch (error) {
