@@ -6,8 +6,10 @@
 import { relative } from 'node:path';
 import { expect } from 'vitest';
 
-const IN_MEMORY = /^(hsm|node(?!\/release)|operator|transparency|e2e|conformance)\//;
+const IN_MEMORY = /^(hsm|node|operator|transparency|e2e|conformance)\//;
+/** scripts/opencryptoki gives its programs an empty /dev/shm. */
+const ON_DISK = /^node\/release\/|modules\.test\.ts$/;
 
 const folder = process.env['HOLDFAST_TMPFS'];
-if (folder !== undefined && IN_MEMORY.test(relative(import.meta.dirname, expect.getState().testPath ?? '')))
-  process.env['TMPDIR'] = folder;
+const file = relative(import.meta.dirname, expect.getState().testPath ?? '');
+if (folder !== undefined && IN_MEMORY.test(file) && !ON_DISK.test(file)) process.env['TMPDIR'] = folder;
