@@ -167,7 +167,7 @@ export class Simulation {
     // A liar's false sequences would quarantine it. It would then withhold its list, which is a fault too.
     for (const node of this.nodes.filter((one) => this.resyncs && this.isCompromised(one))) {
       node.kill();
-      Object.assign(node.token, { quarantined: false, unvouched: undefined, sequence: 1n << 48n });
+      Object.assign(node.token, { quarantined: false, unvouched: undefined, sequence: 1n << 52n });
     }
     if (plan.readmits && this.lost.size > this.absent.size) readmit(this);
     for (const node of this.nodes) if (!node.alive && !this.lost.has(node)) this.#start(node);
