@@ -1,5 +1,5 @@
 /**
- * Long-lived keys: finds them by label and reads them back (ceremony/token/new-key.ts creates them). A key
+ * Long-lived keys: finds them by label and reads them back (hsm/provisioning/new-key.ts creates them). A key
  * is accepted only if the HSM itself says that it was made inside (CKA_LOCAL), never left
  * (CKA_NEVER_EXTRACTABLE) and cannot be read (CKA_SENSITIVE). (Attack: somebody puts their own key under our
  * label before the ceremony.)

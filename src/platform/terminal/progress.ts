@@ -1,6 +1,6 @@
 /**
  * Shows the progress of work that takes longer than a second: how far it is and how long it has run, on one
- * line that is overwritten. Every command for people starts it (device/options.ts). It is silent while a
+ * line that is overwritten. Every command for people starts it (backup/cli/options.ts). It is silent while a
  * question waits for an answer (secret-prompt.ts).
  *
  * Also stops such work: Ctrl-C or a signal ends it at its next step, so that temporary files are removed.

@@ -1,7 +1,7 @@
 /**
  * Logins by OpenID Connect, with tokens that are bound to this device's client key (DPoP, RFC 9449). A bound
  * access token names the key's thumbprint in `cnf.jkt`, and so the nodes accept it as a pass. The web client
- * uses this too (web/vault/sign-in.ts).
+ * uses this too (backup/web/sign-in.ts).
  *
  * These functions store nothing. They trust the provider only for a person's identity.
  */
