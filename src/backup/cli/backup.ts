@@ -162,7 +162,8 @@ function printResult(folder: string, to: string, done: BackupResult, { json }: C
     '--keep did not remove',
     spared.map(({ version: path, why }) => ({ path, why: plainLine(why) })),
   );
-  const { attributes, ...others } = notKept;
+  const { attributes, deleted, ...others } = notKept;
+  if (deleted) say(`deleted during the backup, and so not in it: ${deleted} of the files`);
   const kinds = Object.entries(others).map(([kind, count]) => `${count} ${kind}`);
   if (kinds.length > 0) say(`left out on purpose: ${kinds.join(', ')}`);
   if (attributes)

@@ -26,8 +26,9 @@ const NO_SNAPSHOT =
 /**
  * Kinds of things that a backup leaves out. Sockets, pipes and devices mean nothing without the program or
  * hardware behind them. Attributes are left out if the program that reads them is not installed.
+ * `deleted` counts files that were deleted before their turn came.
  */
-export type OmittedKind = 'sockets' | 'pipes' | 'devices' | 'attributes' | SkipReason;
+export type OmittedKind = 'sockets' | 'pipes' | 'devices' | 'attributes' | 'deleted' | SkipReason;
 
 export interface PackObserver {
   /** Counts a folder that is in the backup. @param device identifies its file system */

@@ -4,15 +4,18 @@
  * what cannot be read.
  */
 
+import { type BigIntStats, lstatSync } from 'node:fs';
 import { readlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { withAttributes } from '../files/attributes.ts';
 import { fsPath } from '../files/disk.ts';
-import type { ExcludeOptions } from '../files/exclude.ts';
-import { isWithin, reportUnreadable, type WalkEntry, walk } from '../files/walk.ts';
+import { createExcluder, type ExcludeOptions } from '../files/exclude.ts';
+import { GONE, isWithin, reportUnreadable, type WalkEntry, walk } from '../files/walk.ts';
 import { createCompressor } from '../format/compress.ts';
 import { decodeName } from '../format/tar/names.ts';
 import { type EntryToWrite, writeTar } from '../format/tar/write.ts';
+import { MoveDetector } from './moves.ts';
 import { entryOf, type PackObserver, packFile } from './pack-file.ts';
 import { removeSnapshots } from './sqlite.ts';
 
@@ -48,24 +51,36 @@ export function pack(
 async function* packAll(
   root: string,
   except: string | undefined,
-  observer: PackObserver,
+  report: PackObserver,
   packing: PackOptions,
 ): AsyncGenerator<EntryToWrite> {
+  const moves = new MoveDetector(root);
+  const observer: PackObserver = {
+    ...report,
+    leftOut: (problem) => (problem.why === GONE ? moves.gone(problem.path) : report.leftOut(problem)),
+  };
   const databases = { scratch: packing.scratch ?? tmpdir(), covered: new Set<string>() };
   await removeSnapshots(databases.scratch);
   /** Files with several names: the first name stored, and how many are still to come. */
   const linked = new Map<string, { path: string; left: bigint }>();
-  const all = walk(root, { leftOut: observer.leftOut, skipped: observer.notKept }, packing);
+  const all = walk(
+    root,
+    { leftOut: observer.leftOut, skipped: observer.notKept, listed: moves.listed.bind(moves) },
+    packing,
+  );
   for await (const found of withAttributes(all, () => observer.notKept('attributes'))) {
-    const { absolute, names, stat, attributes } = found;
+    const { absolute, names, attributes } = found;
     const path = names.join('/');
+    const stat = statAgain(found);
     if (isWithin(absolute, except)) {
       // Skip the folder that the backup is written to.
+    } else if (stat === undefined) {
+      moves.gone(path);
     } else if (stat.isDirectory()) {
       observer.folder(names, stat.dev);
       yield entryOf('directory', names.length === 0 ? './' : `./${path}/`, stat, { attributes });
     } else if (stat.isSymbolicLink()) {
-      yield* packLink(found, observer);
+      yield* packLink({ ...found, stat }, observer);
     } else if (stat.isFile()) {
       if (databases.covered.delete(path)) continue;
       const key = `${stat.dev}:${stat.ino}`;
@@ -81,6 +96,29 @@ async function* packAll(
     } else {
       observer.notKept(stat.isSocket() ? 'sockets' : stat.isFIFO() ? 'pipes' : 'devices');
     }
+  }
+  const isExcluded = createExcluder(root, packing.exclude);
+  for await (const gap of moves.findGaps()) {
+    const path = typeof gap === 'string' ? gap : gap.path;
+    if (databases.covered.has(path) || isWithin(join(root, path), except)) continue;
+    if (path !== '.' && isExcluded(path)) continue;
+    if (typeof gap === 'string') report.notKept('deleted');
+    else report.leftOut(gap);
+  }
+}
+
+/**
+ * Time has passed since the walk, so a file may be gone or have become a link. A folder stays one, because
+ * the entries that follow need it.
+ * @returns undefined if the file is gone, or has become a folder that nobody listed
+ */
+function statAgain({ absolute, stat }: WalkEntry): BigIntStats | undefined {
+  if (stat.isDirectory()) return stat;
+  try {
+    const now = lstatSync(fsPath(absolute), { bigint: true, throwIfNoEntry: false });
+    return now?.isDirectory() ? undefined : now;
+  } catch {
+    return stat;
   }
 }
 

@@ -6,11 +6,9 @@
  * rights, and capabilities only with owners and set-id bits (restore/metadata.ts).
  */
 import { execFile, spawn } from 'node:child_process';
-import { type BigIntStats, lstatSync } from 'node:fs';
 import { text } from 'node:stream/consumers';
 import type { Attributes } from '../format/tar/entry.ts';
 import { decodeName, encodeName } from '../format/tar/names.ts';
-import { fsPath } from './disk.ts';
 import type { WalkEntry } from './walk.ts';
 
 /**
@@ -41,10 +39,8 @@ export async function* withAttributes(
   async function* read(): AsyncGenerator<WalkEntryWithAttributes> {
     const attributes = await readAttributes(group.map(({ absolute }) => absolute));
     for (const one of group) {
-      const stat = statAgain(one);
-      if (stat === undefined) continue;
       if (attributes === undefined) onUnknown();
-      yield { ...one, stat, attributes: attributes?.get(one.absolute) };
+      yield { ...one, attributes: attributes?.get(one.absolute) };
     }
     group = [];
   }
@@ -53,18 +49,6 @@ export async function* withAttributes(
     if (group.length === BATCH_SIZE) yield* read();
   }
   yield* read();
-}
-
-/**
- * Time has passed since the walk. The file may have been deleted or replaced by a link while others were
- * stored.
- */
-function statAgain({ absolute, stat }: WalkEntry): BigIntStats | undefined {
-  try {
-    return lstatSync(fsPath(absolute), { bigint: true, throwIfNoEntry: false });
-  } catch {
-    return stat;
-  }
 }
 
 /** The error and exit codes of `xargs` for a program that is missing or does not start. */
@@ -97,18 +81,17 @@ function parseGetfattr(output: string): ReadonlyMap<string, Attributes> {
     const [, name, value = ''] = /^([^#=][^=]*)=0s(.*)$/.exec(line) ?? [];
     if (path !== undefined) {
       current = new Map();
-      found.set(
-        fromLatin1(
-          path.replace(/\\([0-7]{3})/g, (_, digits: string) =>
-            String.fromCharCode(Number.parseInt(digits, 8)),
-          ),
-        ),
-        current,
-      );
+      found.set(unescapeOctal(path), current);
     } else if (name !== undefined) current.set(fromLatin1(name), Buffer.from(value, 'base64'));
   }
   return found;
 }
+
+/** Decodes a path in which Linux or one of its programs wrote special bytes as `\ooo`. */
+export const unescapeOctal = (latin1: string): string =>
+  fromLatin1(
+    latin1.replace(/\\([0-7]{3})/g, (_, digits: string) => String.fromCharCode(Number.parseInt(digits, 8))),
+  );
 
 const fromLatin1 = (latin1: string): string => decodeName(Buffer.from(latin1, 'latin1'));
 

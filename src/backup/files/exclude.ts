@@ -85,8 +85,8 @@ const CACHE_TAG = 'CACHEDIR.TAG';
 const CACHE_SIGNATURE = 'Signature: 8a477f597d28d172789f06886806bc55';
 
 /** Whether a folder is a cache that can be made again (bford.info/cachedir). */
-export function isCache({ withCaches }: ExcludeOptions, folder: string, inside: readonly Buffer[]): boolean {
-  if (withCaches || !inside.some((name) => name.equals(Buffer.from(CACHE_TAG)))) return false;
+export function isCache({ withCaches }: ExcludeOptions, folder: string, inside: readonly string[]): boolean {
+  if (withCaches || !inside.includes(CACHE_TAG)) return false;
   try {
     return readFileSync(fsPath(join(folder, CACHE_TAG)), 'latin1').startsWith(CACHE_SIGNATURE);
   } catch {

@@ -36,6 +36,8 @@ export interface WalkObserver {
   skipped(kind: SkipReason): void;
   /** Names what a pattern left out. */
   excluded?(path: string): void;
+  /** Reports a folder that the walk enters. The root is ".". @param names as `namesIn` returns them */
+  listed?(path: string, stat: BigIntStats, names: readonly string[]): void;
 }
 
 export const SILENT: WalkObserver = { leftOut: () => undefined, skipped: () => undefined };
@@ -46,22 +48,23 @@ export const SILENT: WalkObserver = { leftOut: () => undefined, skipped: () => u
  */
 export async function* walk(
   root: string,
-  { leftOut, skipped, excluded }: WalkObserver,
+  { leftOut, skipped, excluded, listed }: WalkObserver,
   excludeOptions: ExcludeOptions = {},
 ): AsyncGenerator<WalkEntry> {
   const stat = lstatSync(root, { bigint: true });
   yield { names: [], absolute: root, stat };
-  const levels = [await namesIn(root)];
+  const top = await namesIn(root);
+  listed?.('.', stat, top);
+  const levels = [top];
   const names: string[] = [];
   const isExcluded = createExcluder(root, excludeOptions.exclude);
   for (let level = levels.at(-1); level !== undefined; level = levels.at(-1)) {
-    const raw = level.shift();
-    if (raw === undefined) {
+    const name = level.shift()?.replace(/\/$/, '');
+    if (name === undefined) {
       levels.pop();
       names.pop();
       continue;
     }
-    const name = decodeName(raw);
     const path = [...names, name].join('/');
     if (isExcluded(path)) {
       skipped('excluded');
@@ -80,6 +83,7 @@ export async function* walk(
       if (found.dev !== stat.dev && (excludeOptions.oneFileSystem || isVirtual(absolute))) skipped('mounts');
       else if (isCache(excludeOptions, absolute, within)) skipped('caches');
       else {
+        listed?.(path, found, within);
         names.push(name);
         levels.push(within);
       }
@@ -91,7 +95,7 @@ export async function* walk(
 
 /** Whether an absolute path is the folder, or lies in it. */
 export function isWithin(path: string, folder: string | undefined): boolean {
-  return folder !== undefined && (path === folder || path.startsWith(`${folder}/`));
+  return folder !== undefined && (path === folder || path.startsWith(folder === '/' ? folder : `${folder}/`));
 }
 
 /** By `f_type` of statfs(2): proc, sysfs, devpts, cgroup2, debugfs, tracefs, securityfs, bpf, pstore. */
@@ -104,8 +108,11 @@ function isVirtual(folder: string): boolean {
   return VIRTUAL.has(statfsSync(fsPath(folder)).type);
 }
 
-async function namesIn(folder: string): Promise<Buffer[]> {
-  return (await readdir(fsPath(folder), { encoding: 'buffer' })).sort(Buffer.compare);
+/** The names of folders end with a slash. */
+export async function namesIn(folder: string): Promise<string[]> {
+  return (await readdir(fsPath(folder), { encoding: 'buffer', withFileTypes: true }))
+    .sort((a, b) => Buffer.compare(a.name, b.name))
+    .map((one) => decodeName(one.name) + (one.isDirectory() ? '/' : ''));
 }
 
 /**
@@ -120,12 +127,13 @@ export function reportUnreadable(
   const code =
     error instanceof Error && 'syscall' in error && 'code' in error ? String(error.code) : undefined;
   if (code === undefined) throw error;
-  // A file that is deleted meanwhile is rightly not in the backup.
-  if (code === 'ENOENT') return;
   leftOut({ path, why: REASONS[code] ?? `it could not be read (${code})` });
 }
 
+export const GONE = 'it was moved or removed during the backup';
+
 const REASONS: Record<string, string> = {
+  ENOENT: GONE,
   EACCES: 'it may not be read',
   EPERM: 'it may not be read',
   ENAMETOOLONG: 'its path is longer than the system allows',
