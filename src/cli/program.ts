@@ -6,9 +6,10 @@
 import { readFileSync } from 'node:fs';
 import { Command, CommanderError } from 'commander';
 import { loadOldFleetCommand } from '#operator/commands';
-import { EXIT, EXIT_CODES, exitCodeOf, plain, printError, say } from '#platform/output';
+import { EXIT, EXIT_CODES, exitCodeOf, plain, printError, say, watchOutput } from '#platform/output';
 import { endWaiting, Stopped } from '#platform/prompts';
 import { commands } from './commands.ts';
+import { refuseRepeatedOptions } from './repeated-options.ts';
 
 const newProgram = (): Command =>
   new Command('holdfast')
@@ -49,17 +50,13 @@ async function addCommands(program: Command, words: readonly string[]): Promise<
  */
 function inheriting(command: Command, parent: Command): Command {
   command.copyInheritedSettings(parent);
+  refuseRepeatedOptions(command);
   for (const one of command.commands) inheriting(one, command);
   return command;
 }
 
 export async function runProgram(): Promise<void> {
-  // A reader such as `head` may stop early. That is no error.
-  process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-    if (error.code !== 'EPIPE') throw error;
-    process.exit();
-  });
-
+  watchOutput();
   try {
     const program = newProgram();
     await addCommands(program, process.argv.slice(2));

@@ -23,10 +23,11 @@ export function readOptions(verb: 'start' | 'core', args: readonly string[]): No
   try {
     const { values } = parseArgs({
       args: [...args],
-      options: { config: { type: 'string' }, heal: flag, resync: flag, standby: flag },
+      options: { config: { type: 'string', multiple: true }, heal: flag, resync: flag, standby: flag },
     });
-    const { config, standby } = values;
-    return config === undefined || (verb === 'core' && standby) ? undefined : { ...values, config };
+    const [config, other] = new Set(values.config);
+    if (config === undefined || other !== undefined || (verb === 'core' && values.standby)) return undefined;
+    return { ...values, config };
   } catch {
     return undefined;
   }

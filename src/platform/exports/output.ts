@@ -16,4 +16,5 @@ export {
   progressLine,
   say,
   stderrLogger,
+  watchOutput,
 } from '../terminal/report.ts';

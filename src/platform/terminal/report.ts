@@ -105,7 +105,30 @@ export function print(text: string): void {
 /** Prints text with colours. The caller has escaped its words. */
 export function printStyled(text: string): void {
   clearLine();
-  process.stdout.write(`${text}\n`);
+  process.stdout.write(`${text}\n`, (error) => {
+    wasDelivered ||= !error;
+  });
+}
+
+let wasDelivered = false;
+
+/**
+ * Lets the work go on if stdout or stderr cannot be written, as with a log on a full disk. A command whose
+ * result is lost does not end with 0. A reader such as `head` may stop early, once it has got something.
+ */
+export function watchOutput(): void {
+  wasDelivered = false;
+  let failure: NodeJS.ErrnoException | undefined;
+  process.stderr.on('error', () => undefined);
+  process.stdout.on('error', (error) => {
+    failure ??= error;
+  });
+  process.once('exit', (code) => {
+    if (failure === undefined || code !== EXIT.ok || (failure.code === 'EPIPE' && wasDelivered)) return;
+    process.exitCode = EXIT.failure;
+    if (failure.code !== 'EPIPE')
+      say(`error: the command did its work, but could not write its output: ${coded(failure).message}`);
+  });
 }
 
 export function printJson(value: unknown): void {
