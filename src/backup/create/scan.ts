@@ -4,6 +4,7 @@
  */
 import type { BigIntStats } from 'node:fs';
 import { homedir } from 'node:os';
+import { plainLine } from '#platform/output';
 import { withoutInvisible } from '#protocol/base';
 import type { ExcludeOptions } from '../files/exclude.ts';
 import { matcherOf } from '../files/exclude.ts';
@@ -73,11 +74,23 @@ function interpretationsOf(roots: readonly string[], given: string): readonly st
   return [...new Set([literally(given), literally(meant), meant])];
 }
 
+/** Turns names as a listing prints them, such as `caf\xe9`, into the names of those files. */
+async function unescapeNames(root: string, patterns: readonly string[]): Promise<readonly string[]> {
+  if (!patterns.some((one) => /\\[nx]/.test(one))) return patterns;
+  const printed = new Map<string, string>();
+  for await (const { names } of walk(root, SILENT, { withCaches: true })) {
+    const name = names.at(-1) ?? '';
+    if (plainLine(name) !== name) printed.set(plainLine(name), name);
+  }
+  return patterns.map((one) => one.replace(/(?!^!)[^/]+/g, (name) => printed.get(name) ?? name));
+}
+
 async function resolvePatterns(
   roots: ScanOptions['roots'],
   excludeOptions: ExcludeOptions,
 ): Promise<readonly string[]> {
-  const readings = (excludeOptions.exclude ?? []).map((given) => interpretationsOf(roots, given));
+  const patterns = await unescapeNames(roots[0], excludeOptions.exclude ?? []);
+  const readings = patterns.map((given) => interpretationsOf(roots, given));
   const open = new Map(
     readings.flatMap((candidates) => candidates.slice(0, -1)).map((reading) => [reading, subjectOf(reading)]),
   );

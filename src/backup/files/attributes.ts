@@ -5,7 +5,7 @@
  * The archive has all of them, for `tar --xattrs` and bsdtar. A restore sets those that give nobody new
  * rights, and capabilities only with owners and set-id bits (restore/metadata.ts).
  */
-import { execFile, spawn } from 'node:child_process';
+import { execFile, spawn, spawnSync } from 'node:child_process';
 import { text } from 'node:stream/consumers';
 import type { Attributes } from '../format/tar/entry.ts';
 import { decodeName, encodeName } from '../format/tar/names.ts';
@@ -15,10 +15,10 @@ import type { WalkEntry } from './walk.ts';
  * The attributes to store. Labels of Linux security modules are skipped: every file has one, and it means
  * nothing on another machine.
  */
-const STORED_NAMES = '^(user\\.|system\\.posix_acl_|security\\.capability$)';
-const HARMLESS = /^(user\.|system\.posix_acl_)/;
-/** Lets a program do what only root may, as set-id bits do. */
-export const CAPABILITY = 'security.capability';
+const STORED_NAMES = '^(user\\.|trusted\\.|system\\.posix_acl_|security\\.capability$)';
+const ACL = 'system.posix_acl_';
+/** Whether only root may set it. A capability lets a program do what only root may, as set-id bits do. */
+export const isPrivileged = (name: string): boolean => /^(trusted\.|security\.capability$)/.test(name);
 const OUTPUT_BYTES_MAX = 1 << 28;
 
 export interface WalkEntryWithAttributes extends WalkEntry {
@@ -72,7 +72,7 @@ function readAttributes(paths: readonly string[]): Promise<ReadonlyMap<string, A
   });
 }
 
-/** Reads lines `# file: PATH` and `NAME=0sBASE64`. Special characters in a path are escaped in octal. */
+/** Reads lines `# file: PATH` and `NAME=0sBASE64`. Special characters are escaped in octal. */
 function parseGetfattr(output: string): ReadonlyMap<string, Attributes> {
   const found = new Map<string, Map<string, Uint8Array>>();
   let current = new Map<string, Uint8Array>();
@@ -82,7 +82,7 @@ function parseGetfattr(output: string): ReadonlyMap<string, Attributes> {
     if (path !== undefined) {
       current = new Map();
       found.set(unescapeOctal(path), current);
-    } else if (name !== undefined) current.set(fromLatin1(name), Buffer.from(value, 'base64'));
+    } else if (name !== undefined) current.set(attributeName(name), Buffer.from(value, 'base64'));
   }
   return found;
 }
@@ -93,19 +93,26 @@ export const unescapeOctal = (latin1: string): string =>
     latin1.replace(/\\([0-7]{3})/g, (_, digits: string) => String.fromCharCode(Number.parseInt(digits, 8))),
   );
 
+/** A pax record needs a name in UTF-8, so other bytes are escaped too. `setfattr` reads them back. */
+const attributeName = (latin1: string): string => fromLatin1(latin1).replace(/[\udc80-\udcff]/gu, escapePath);
+
 const fromLatin1 = (latin1: string): string => decodeName(Buffer.from(latin1, 'latin1'));
 
 /**
- * @param capabilities whether to set them too
+ * @param privileged whether to set those too that only root may set
  * @returns why some attributes could not be set; undefined if all were set
  */
 export async function writeAttributes(
   files: readonly { readonly path: string; readonly attributes: Attributes }[],
-  capabilities: boolean,
+  privileged: boolean,
 ): Promise<string | undefined> {
   const wanted = files.flatMap(({ path, attributes }) => {
     const lines = [...attributes]
-      .filter(([name]) => HARMLESS.test(name) || (capabilities && name === CAPABILITY))
+      .filter(
+        ([name]) => name.startsWith('user.') || name.startsWith(ACL) || (privileged && isPrivileged(name)),
+      )
+      // An access list comes last, because it may take away the permission to set the others.
+      .sort(([a], [b]) => Number(a.startsWith(ACL)) - Number(b.startsWith(ACL)))
       .map(([name, value]) => `${name}=0s${Buffer.from(value).toString('base64')}`);
     return lines.length === 0 ? [] : [`# file: ${escapePath(path)}\n${lines.join('\n')}\n\n`];
   });
@@ -121,6 +128,12 @@ export async function writeAttributes(
   // Keep only the reason: the message begins with a path in the temporary folder.
   const reason = stderr.split('\n')[0]?.split(': ').at(-1);
   return (await ended) ? undefined : reason || 'the program setfattr is missing (Debian: apt install attr)';
+}
+
+/** Removes the access lists that a new folder got from its parent, and would pass on to every file. */
+export function removeInheritedAcls(folder: string): void {
+  if (spawnSync('setfacl', ['-b', '-k', '--', folder]).error === undefined) return;
+  for (const kind of ['access', 'default']) spawnSync('setfattr', ['-x', ACL + kind, '--', folder]);
 }
 
 /** Escapes special bytes as `getfattr` does. */

@@ -2,20 +2,27 @@
  * Sets owners, permissions and times of restored files. Some file systems refuse all of them, so refusals are
  * counted.
  *
- * Owners are set only if root asks for it, and set-id bits with them. (Attack: somebody asks an administrator
+ * Owners are set only if root asks for it, and the set-id bits of files with them. (Attack: somebody asks an administrator
  * to restore a folder with a program that then runs as root.)
  */
-import { chmodSync, lchownSync, lutimesSync } from 'node:fs';
-import { CAPABILITY } from '../files/attributes.ts';
+import { chmodSync, lchownSync, lstatSync } from 'node:fs';
+import { isPrivileged } from '../files/attributes.ts';
 import { fsPath } from '../files/disk.ts';
-import type { Entry } from '../format/tar/entry.ts';
+import { type Entry, splitPath } from '../format/tar/entry.ts';
 import { type NotRestored, whyRefused } from './placement.ts';
+import { Times } from './times.ts';
 
 const SET_ID = 0o6000;
 
 export class Metadata {
   refused: number;
   readonly #owners: boolean;
+  readonly #uid = process.geteuid?.();
+  readonly #groups = process.getgroups?.() ?? [];
+  readonly #times = new Times();
+  readonly #differences: NotRestored[] = [];
+  /** The owner of the folder that was backed up. Whoever restores takes that place. */
+  #folderUid: number | undefined;
   #lost = 0;
 
   /** @param owners whether to restore the files' owners */
@@ -25,28 +32,48 @@ export class Metadata {
   }
 
   /** Call it first, because changing the owner clears set-id bits and capabilities. */
-  setOwner(path: string, { uid, gid, mode, attributes }: Entry): void {
-    if (this.#owners) this.#tolerate(() => lchownSync(fsPath(path), uid, gid));
-    else if (process.getuid?.() === 0 && (uid !== 0 || (mode & SET_ID) !== 0 || attributes?.has(CAPABILITY)))
-      this.#lost += 1;
+  setOwner(path: string, entry: Entry): void {
+    const { uid, gid, attributes = [] } = entry;
+    if (this.#owners) return this.#tolerate(() => lchownSync(fsPath(path), uid, gid));
+    if (this.#uid === undefined) return;
+    this.#folderUid ??= uid;
+    const hasPrivileges =
+      modeWithoutSetId(entry) !== entry.mode || [...attributes].some(([name]) => isPrivileged(name));
+    if (this.#uid === 0) this.#lost += uid !== 0 || hasPrivileges ? 1 : 0;
+    else if (uid !== this.#uid && uid !== this.#folderUid) this.#report(entry, `it belonged to user ${uid}`);
+    else if (hasPrivileges)
+      this.#report(entry, 'only root can restore its set-id bits or capabilities (--owners)');
+    // A group with the number of its user is that user's private group, which changes with the owner.
+    if (gid === uid && uid !== this.#uid) return;
+    if (this.#uid === 0 || this.#groups.includes(gid)) this.#tolerate(() => setGroup(path, gid));
+    else if (gid !== uid) this.#report(entry, `it belonged to group ${gid}, of which you are no member`);
   }
 
   /** Call it when nothing more is written to the file or into the folder. */
   setTime(path: string, entry: Entry): void {
-    this.#tolerate(() => lutimesSync(fsPath(path), seconds(entry), seconds(entry)));
+    this.#tolerate(() => {
+      if (!this.#times.set(path, entry.mtimeNs)) this.#report(entry, 'this file system cannot hold its time');
+    });
+  }
+
+  /** Call it after the last `setTime`, before permissions close a folder. */
+  finishTimes(): void {
+    this.#times.flush();
   }
 
   setMode(path: string, entry: Entry): void {
-    this.#tolerate(() => chmodSync(fsPath(path), this.#owners ? entry.mode : entry.mode & ~SET_ID));
+    this.#tolerate(() => chmodSync(fsPath(path), this.#owners ? entry.mode : modeWithoutSetId(entry)));
   }
 
   problems(): readonly NotRestored[] {
     const refused = `this file system refused owners, permissions or times of ${this.refused} entries`;
     const lost = `${this.#lost} files and folders belong to root now, and have no set-id bits or capabilities. --owners keeps all that`;
-    return [...(this.refused === 0 ? [] : [refused]), ...(this.#lost === 0 ? [] : [lost])].map((why) => ({
-      path: '.',
-      why,
-    }));
+    const counted = [...(this.refused === 0 ? [] : [refused]), ...(this.#lost === 0 ? [] : [lost])];
+    return [...counted.map((why) => ({ path: '.', why })), ...this.#differences];
+  }
+
+  #report({ path }: Entry, why: string): void {
+    this.#differences.push({ path: splitPath(path).join('/') || '.', why });
   }
 
   #tolerate(set: () => void): void {
@@ -59,10 +86,10 @@ export class Metadata {
   }
 }
 
-/**
- * Node sets times to the microsecond, and takes them as a double. Half a microsecond more makes up for its
- * rounding. A string, because node:fs treats a negative number as the current time.
- */
-function seconds({ mtimeNs }: Entry): string {
-  return String((Number(mtimeNs / 1000n) + (mtimeNs < 0n ? -0.5 : 0.5)) / 1e6);
+/** On a folder these bits give no rights: new files only get its group. */
+const modeWithoutSetId = ({ kind, mode }: Entry): number => (kind === 'directory' ? mode : mode & ~SET_ID);
+
+/** Some file systems refuse even the group that a file has already. */
+function setGroup(path: string, gid: number): void {
+  if (lstatSync(fsPath(path)).gid !== gid) lchownSync(fsPath(path), -1, gid);
 }

@@ -1,4 +1,5 @@
 /** Chooses some paths of a backup to restore. */
+import { plainLine } from '#platform/output';
 import { fail } from '#protocol/base';
 import { JOURNALS } from '../create/sqlite.ts';
 import type { Entry } from '../format/tar/entry.ts';
@@ -16,10 +17,13 @@ export interface PathFilter {
 
 export const ALL_PATHS: PathFilter = { matches: () => true, end: () => [] };
 
-/** A Mac may store a name in another Unicode form than people type. */
+/**
+ * Names are compared as a listing prints them, because some cannot be typed otherwise. And a Mac may store a
+ * name in another Unicode form than people type.
+ */
+const comparable = (name: string): string => plainLine(name.normalize());
 const split = (path: string): readonly string[] =>
-  path
-    .normalize()
+  comparable(path)
     .split('/')
     .filter((name) => name !== '' && name !== '.');
 const startsWith = (path: readonly string[], start: readonly string[]) =>
@@ -45,7 +49,7 @@ export function createPathFilter(paths: readonly string[]): PathFilter {
   const journals = new Set(wanted.flatMap((one) => JOURNALS.map((suffix) => one.join('/') + suffix)));
   return {
     matches({ kind }, text) {
-      const names = text.map((name) => name.normalize());
+      const names = text.map(comparable);
       const found = wanted.filter((one) => startsWith(names, one));
       for (const one of found) missing.delete(one);
       if (found.length > 0) return true;

@@ -13,6 +13,7 @@ import { access, chmod, constants, lstat, mkdir, readdir, rename, rm, stat, utim
 import { dirname, join, resolve } from 'node:path';
 import { getSystemErrorMessage } from 'node:util';
 import { fail, HoldfastError, systemClock } from '#protocol/base';
+import { removeInheritedAcls } from '../files/attributes.ts';
 import { addPathIfDiskFull, fsPath, isDiskFull } from '../files/disk.ts';
 import { isAbandoned, isLeftover, leftoverName, removeTree, tempName } from '../files/temporary.ts';
 import { SILENT, walk } from '../files/walk.ts';
@@ -82,6 +83,9 @@ export async function restore(
   const staging = join(parent, `${STAGING_PREFIX}${tempName()}`);
   await reclaimStaging(parent, staging, restoreId, onLeftover);
   await mkdir(staging, { recursive: true, mode: 0o700 });
+  removeInheritedAcls(staging);
+  // Without the setgid bit of its parent. Some file systems have no permissions.
+  await chmod(staging, 0o700).catch(() => undefined);
   // Shows other machines that the folder is in use.
   const touching = setInterval(
     () => void utimes(staging, new Date(), new Date()).catch(() => undefined),
@@ -228,6 +232,12 @@ export async function checkRestore(target: string): Promise<void> {
     // The restored folder replaces the target, which is impossible for a mount point.
     if (!isEmpty || there.dev !== (await stat(parent)).dev)
       fail('path', `${target} exists: choose a folder that does not, such as ${join(target, 'restored')}`);
+    const current = await stat('.').catch(() => undefined);
+    if (there.dev === current?.dev && there.ino === current.ino)
+      fail(
+        'path',
+        `a restore would replace the folder that you are in: choose another, such as ${join(target, 'restored')}`,
+      );
   }
   await access(parent, constants.W_OK | constants.X_OK).catch(({ errno }: NodeJS.ErrnoException) =>
     fail(

@@ -157,12 +157,15 @@ async function createSymlinks(
   }
 }
 
-/** Sets attributes, times and permissions, from the innermost entry out: permissions may close a folder. */
+/** Sets times, attributes and permissions, from the innermost entry out: permissions may close a folder. */
 async function finishDeferred(
   deferred: Placed[],
   owners: boolean,
   { placement, metadata, vouched }: Context,
 ): Promise<void> {
+  deferred.reverse();
+  for (const { path, entry } of deferred) metadata.setTime(path, entry);
+  metadata.finishTimes();
   const extended = deferred.flatMap(({ path, entry }) =>
     entry.attributes === undefined ? [] : [{ path, attributes: entry.attributes }],
   );
@@ -172,8 +175,6 @@ async function finishDeferred(
       : 'no device of yours vouches for the backup';
   if (why !== undefined)
     placement.notRestored.push({ path: '.', why: `extended attributes or access lists are missing: ${why}` });
-  deferred.reverse();
-  for (const { path, entry } of deferred) metadata.setTime(path, entry);
   for (const { path, entry } of deferred) metadata.setMode(path, entry);
 }
 
