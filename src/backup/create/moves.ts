@@ -61,13 +61,15 @@ export class MoveDetector {
     if (isReplaced) yield { path: folder, why: 'another folder took its place during the backup' };
     const now = stat && !isReplaced ? await namesIn(absolute).catch(() => undefined) : undefined;
     const [before, after] = [new Set(listing.names.split('\0')), new Set(now)];
-    for (const name of this.#gone.get(folder) ?? []) {
+    const gone = this.#gone.get(folder);
+    for (const name of gone ?? []) {
       const isDeleted = now && before.has(name) && !after.has(name) && !after.has(`${name}/`);
       yield isDeleted ? join(folder, name) : { path: join(folder, name), why: GONE };
     }
-    for (const name of after.difference(before)) {
-      const path = join(folder, name.replace(/\/$/, ''));
-      if (await this.#holdsOldFile(join(this.#root, path)))
+    for (const listed of after.difference(before)) {
+      const name = listed.replace(/\/$/, '');
+      const path = join(folder, name);
+      if (!gone?.has(name) && (await this.#holdsOldFile(join(this.#root, path))))
         yield { path, why: 'it was moved there during the backup' };
     }
   }
