@@ -11,15 +11,15 @@
  *   HOME/memos/FLEET/  unfinished operations (client/memo-store.ts); by fleet, because slots share their ids
  */
 
-import { mkdir, readFile, rename, rmdir, stat } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { fileStorage } from '#client/node';
 import { type PublishedProfile, parseAs, publishedSchema } from '#platform/deployment';
 import { fail, type Id } from '#protocol/base';
 import * as v from '#protocol/schema';
+import { withLock } from './lock.ts';
 import { isInV1Fleet } from './move/v1-fleet.ts';
 import {
   type BackupIndex,
@@ -36,11 +36,10 @@ import {
   type v1FleetFields,
 } from './state.ts';
 
-/** A lock of this age is stale. Renewing a login takes less time. */
-const STALE_MS = 60_000;
-
 export class DeviceHome {
   readonly path: string;
+  /** The profile as this command last read or saved it. */
+  #known: Profile | undefined;
 
   /** @param path by default the platform's folder for the state of applications */
   constructor(path?: string) {
@@ -53,9 +52,9 @@ export class DeviceHome {
 
   /** @throws `configuration` */
   async load(): Promise<Profile> {
-    const read = await this.#read('device.json', profileSchema);
+    this.#known = await this.#read('device.json', profileSchema);
     return (
-      read ??
+      this.#known ??
       fail(
         'configuration',
         'this device is not set up. Run: holdfast setup --profile FILE --user NAME. Whoever runs your vault gives you the file',
@@ -69,6 +68,7 @@ export class DeviceHome {
    */
   async setUp(from: PublishedProfile, user: string): Promise<void> {
     const before = await this.#read('device.json', profileSchema);
+    this.#known = before;
     if (before === undefined) return this.save({ ...from, user });
     const had = v.parse(v.object(personalFields), before);
     if (before.user === user && isInV1Fleet(before))
@@ -85,8 +85,17 @@ export class DeviceHome {
     return this.save({ ...from, user });
   }
 
-  save(value: Profile): Promise<void> {
-    return this.#write('device.json', v.parse(profileSchema, value));
+  /** Saves the fields that this command changed, so that what another one saved meanwhile stays. */
+  async save(value: Profile): Promise<void> {
+    const [known, wanted] = [this.#known, v.parse(profileSchema, value)];
+    await this.withLock(async () => {
+      const stored = known && (await this.#read('device.json', profileSchema));
+      await this.#write(
+        'device.json',
+        stored ? v.parse(profileSchema, merge(known, wanted, stored)) : wanted,
+      );
+      this.#known = wanted;
+    });
   }
 
   login(): Promise<StoredLogin | undefined> {
@@ -97,31 +106,9 @@ export class DeviceHome {
     return this.#write('login.json', value);
   }
 
-  /**
-   * Runs `run` under a lock that all commands share. A lock older than `STALE_MS` belongs to a killed
-   * command.
-   */
-  async withLock<T>(run: () => Promise<T>): Promise<T> {
-    const lock = join(this.path, 'lock');
-    const isTaken = () =>
-      mkdir(lock, { mode: 0o700 }).then(
-        () => false,
-        (error: NodeJS.ErrnoException) => {
-          if (error.code !== 'EEXIST') throw error;
-          return true;
-        },
-      );
-    while (await isTaken()) {
-      const { mtimeMs } = await stat(lock).catch(() => ({ mtimeMs: Date.now() }));
-      // The clock may have been ahead when the lock was taken.
-      if (Math.abs(Date.now() - mtimeMs) > STALE_MS) await removeLock(lock, mtimeMs);
-      else await pause(50);
-    }
-    try {
-      return await run();
-    } finally {
-      await rmdir(lock).catch(() => undefined);
-    }
+  /** Runs `run` under a lock that all commands share. It must not take the lock again. */
+  withLock<T>(run: () => Promise<T>): Promise<T> {
+    return withLock(this.path, run);
   }
 
   /** Returns what this device stores for a 64-digit key, if there is one. @throws `configuration` */
@@ -135,7 +122,7 @@ export class DeviceHome {
   }
 
   saveKey64(value: Key64State): Promise<void> {
-    return this.#write('key64.json', value);
+    return this.withLock(() => this.#write('key64.json', value));
   }
 
   /** @throws `configuration` */
@@ -143,8 +130,16 @@ export class DeviceHome {
     return this.#read('backups.json', backupIndexSchema);
   }
 
-  saveBackupIndex(value: BackupIndex): Promise<void> {
-    return this.#write('backups.json', value);
+  /** @param first the index to change if there is none yet; without it, none is made */
+  async updateBackupIndex(
+    change: (last: BackupIndex['last']) => BackupIndex['last'],
+    first?: BackupIndex,
+  ): Promise<void> {
+    if (first === undefined && (await this.backupIndex()) === undefined) return;
+    await this.withLock(async () => {
+      const index = (await this.backupIndex()) ?? first;
+      if (index !== undefined) await this.#write('backups.json', { ...index, last: change(index.last) });
+    });
   }
 
   async #read<T>(name: string, schema: v.Schema<T>): Promise<T | undefined> {
@@ -198,15 +193,13 @@ async function v1FleetToLeave(
   };
 }
 
-/**
- * Parses the profile that an operator publishes, which has no user.
- * @throws `configuration` naming the file
- */
-/** Removes a stale lock, but not a new one that another command has just put in its place. */
-async function removeLock(lock: string, createdMs: number): Promise<void> {
-  const moved = `${lock}-${process.pid}`;
-  await rename(lock, moved).catch(() => undefined);
-  const { mtimeMs } = await stat(moved).catch(() => ({ mtimeMs: createdMs }));
-  if (mtimeMs !== createdMs) await rename(moved, lock).catch(() => undefined);
-  await rmdir(moved).catch(() => undefined);
+type Fields = Readonly<Record<string, unknown>>;
+
+/** A three-way merge by field. If both changed a field, `ours` wins. */
+function merge(base: Fields, ours: Fields, theirs: Fields): Fields {
+  const fields = Object.keys({ ...ours, ...theirs }).map((name) => [
+    name,
+    (isDeepStrictEqual(ours[name], base[name]) ? theirs : ours)[name],
+  ]);
+  return Object.fromEntries(fields.filter(([, value]) => value !== undefined));
 }

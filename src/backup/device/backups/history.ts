@@ -52,12 +52,12 @@ export async function recordBackup(
   what: FolderAndTarget,
   { version, files, contentBytes, leftOut, changed }: NewVersion,
 ): Promise<void> {
-  // Read again, because other backups may have ended meanwhile.
-  const index = (await home.backupIndex()) ?? { device, last: [] };
   const isThis = (one: BackupIndex['last'][number]) =>
     one.folder === what.folder && one.target === what.target;
-  const last = { ...index.last.find(isThis), ...what, atMs: systemClock() };
-  await home.saveBackupIndex({ ...index, last: [last, ...index.last.filter((one) => !isThis(one))] });
+  await home.updateBackupIndex(
+    (all) => [{ ...all.find(isThis), ...what, atMs: systemClock() }, ...all.filter((one) => !isThis(one))],
+    { device, last: [] },
+  );
   await addToHistory(home, {
     version,
     ...what,
@@ -89,13 +89,12 @@ export async function recordSchedule(
   what: FolderAndTarget,
   schedule?: Schedule,
 ): Promise<void> {
-  const [known, isThis] = [await home.backupIndex(), await matching(what)];
+  const isThis = await matching(what);
   const noted = ({ scheduled: _, ...one }: BackupIndex['last'][number]) => ({
     ...one,
     ...(schedule && { scheduled: schedule }),
   });
-  if (known !== undefined)
-    await home.saveBackupIndex({ ...known, last: known.last.map((one) => (isThis(one) ? noted(one) : one)) });
+  await home.updateBackupIndex((all) => all.map((one) => (isThis(one) ? noted(one) : one)));
 }
 
 /** A device that has made no backup yet gets a random id. */

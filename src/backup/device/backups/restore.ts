@@ -135,12 +135,9 @@ const sourceOf = ({ version, key, record }: OpenedBackup): ArchiveSource => ({
 
 /** Remembers that the backups at a place were read with the person's key. */
 export async function recordCheck(home: DeviceHome, from: string): Promise<void> {
-  const index = await home.backupIndex();
-  if (index === undefined) return;
   const place = openTarget(from).folder ?? from;
   const checkedMs = systemClock();
-  await home.saveBackupIndex({
-    ...index,
-    last: index.last.map((one) => (one.target === place ? { ...one, checkedMs } : one)),
-  });
+  await home.updateBackupIndex((all) =>
+    all.map((one) => (one.target === place ? { ...one, checkedMs } : one)),
+  );
 }

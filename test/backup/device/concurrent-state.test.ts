@@ -1,0 +1,57 @@
+/** Commands that run at once lose nothing of the device's state. */
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { DeviceHome } from '../../../src/backup/device/home.ts';
+import { ran } from '../../cli/holdfast.ts';
+
+let folder = '';
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'holdfast-concurrent-'));
+});
+afterEach(() => rmSync(folder, { recursive: true }));
+
+const program = (file: string, code: string) => [
+  '--input-type=module',
+  '-e',
+  `import * as it from '${join(import.meta.dirname, '../../../src/backup/device', file)}'; ${code}`,
+];
+
+it('processes that record backups at once keep all of them', async () => {
+  const record = (name: string) => `await Promise.all([...'0123456789'].map((target) =>
+    new it.DeviceHome('${folder}').updateBackupIndex(
+      (all) => [...all, { folder: '${name}', target, atMs: 1 }], { device: '01234567', last: [] })));`;
+  const ended = await Promise.all(
+    ['a', 'b'].map((name) => ran(process.execPath, program('home.ts', record(name)))),
+  );
+  expect(ended).toMatchObject([{ code: 0 }, { code: 0 }]);
+  expect((await new DeviceHome(folder).backupIndex())?.last).toHaveLength(20);
+});
+
+it('a command that saves the profile keeps what another one added or removed meanwhile', async () => {
+  const [one, other] = [new DeviceHome(folder), new DeviceHome(folder)];
+  const profile = {
+    entryFile: 'entry',
+    accounts: 'https://accounts.example',
+    tenant: 't',
+    allowSimulated: false,
+    user: 'bob',
+  };
+  await one.save({ ...profile, overStale: true });
+  const old = await other.load();
+  await one.save({ ...profile, caFile: 'ca' });
+  await other.save({ ...old, allowSimulated: true });
+  expect(await one.load()).toEqual({ ...profile, caFile: 'ca', allowSimulated: true });
+});
+
+it('the lock of a killed command is removed', async () => {
+  spawnSync(
+    process.execPath,
+    program('lock.ts', `await it.withLock('${folder}', () => process.kill(process.pid, 9));`),
+  );
+  expect(readdirSync(folder)).toHaveLength(1);
+  await new DeviceHome(folder).withLock(async () => undefined);
+  expect(readdirSync(folder)).toEqual([]);
+});
