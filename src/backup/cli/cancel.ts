@@ -23,7 +23,8 @@ export function cancel(): Command {
       homeOf(options),
       unlockOf(options),
       (waiting) => {
-        for (const { way } of waiting) say(`announced: a replacement of your ${wayName(way)}`);
+        for (const { way } of waiting)
+          say(`announced: a replacement of your ${wayName(way)}, or its deletion`);
       },
       say,
     );

@@ -58,7 +58,9 @@ export function printAccount(account: AccountStatus, profile: Profile): void {
   );
   if (passkeys.length > 0) print(`Passkeys: ${plainLine(passkeys.join(', '))}.`);
   for (const { way } of waiting)
-    print(`ANNOUNCED: a replacement of your ${wayName(way)}. If it is not yours: holdfast cancel`);
+    print(
+      `ANNOUNCED: a replacement of your ${wayName(way)}, or its deletion. If it is not yours: holdfast cancel`,
+    );
   const freeing = pendingReset(history);
   if (freeing !== undefined) {
     const day = new Date(freeing.timeMs).toISOString().slice(0, 10);

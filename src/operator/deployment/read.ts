@@ -11,6 +11,8 @@ import { deploymentSchema } from './schema.ts';
 
 export const DEPLOYMENT_FILE = 'holdfast.yaml';
 const CHARACTERS_MAX = 100_000;
+/** What comes along with text from a web page, outside a comment. */
+const ODD_SPACE = /^[^#\n]*?(?! )[\p{Zs}\u200b\u2060\ufeff]/mu;
 
 /** @throws `configuration` naming the file, and the line and key of each problem */
 export function readDeployment(file: string): Deployment {
@@ -20,14 +22,18 @@ export function readDeployment(file: string): Deployment {
   const lineCounter = new LineCounter();
   const document = parseDocument(text, { lineCounter, prettyErrors: false });
   const where = (offset: number): string => `${file}:${lineCounter.linePos(offset).line}`;
+  const odd = ODD_SPACE.exec(text);
+  const hint = odd
+    ? `\n${where(odd.index)}: this line has a no-break or invisible space, which YAML takes for a letter: type it again`
+    : '';
   const [broken] = document.errors;
-  if (broken !== undefined) fail('configuration', `${where(broken.pos[0])}: ${broken.message}`);
+  if (broken !== undefined) fail('configuration', `${where(broken.pos[0])}: ${broken.message}${hint}`);
   const refuse = (problems: readonly Problem[]): never => {
     const lines = problems.map(
       ({ path, message }) =>
         `${where(offsetOf(document, path))}: ${path.join('.') || 'the file'}: ${message}`,
     );
-    return fail('configuration', [...new Set(lines)].join('\n'));
+    return fail('configuration', [...new Set(lines)].join('\n') + hint);
   };
   const value = contentOf(document, file);
   const open = placeholdersIn(value, []);

@@ -1,7 +1,7 @@
 /** profile.json, in which an operator names a fleet for devices (docs/reference/profile.md). */
 import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { fail, parseJsonFile } from '#protocol/base';
+import { fail, parseJsonFile, withoutInvisible } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { readText } from './input.ts';
 
@@ -72,7 +72,11 @@ export function parseAs<T>(schema: v.Schema<T>, text: string, file: string): T {
 }
 
 export function parsePublishedProfile(text: string, file: string): PublishedProfile {
-  return parseAs(publishedSchema, text, file);
+  const profile = parseAs(publishedSchema, text, file);
+  const { tenant } = profile;
+  if (withoutInvisible(tenant).trim() !== tenant)
+    fail('configuration', `${file}: tenant: "${tenant}" has a space around it, or an invisible character`);
+  return profile;
 }
 
 /**

@@ -15,16 +15,28 @@ export interface Site {
 }
 
 /** @returns the first group of t or more names that have the same key; else none */
-function crowded(names: readonly string[], threshold: number, keyOf = (name: string) => name): string[] {
+function crowded(names: readonly string[], threshold: number, keyOf: (name: string) => string): string[] {
   const groups = names.map((name) => names.filter((other) => keyOf(other) === keyOf(name)));
   return groups.find(({ length }) => length >= threshold) ?? [];
 }
 
+/** Drops case, accents, spaces and punctuation: "Zürich" and "zurich " are one place. */
+const withoutSpelling = (name: string): string =>
+  name
+    .normalize('NFKD')
+    .toLowerCase()
+    .replace(/[^\p{L}\p{N}]/gu, '') || name;
+
 /** `spread`. Whoever controls t nodes can open keys. */
-export function spreadViolation(sites: readonly Site[], threshold: number, spread: Spread): RuleResult {
+export function spreadViolation(
+  sites: readonly Site[],
+  threshold: number,
+  spread: Spread,
+  keyOf = withoutSpelling,
+): RuleResult {
   for (const what of spread === 'regions' ? (['region'] as const) : (['region', 'operator'] as const)) {
     const names = sites.map((site) => site[what]);
-    const [name, ...more] = crowded(names, threshold);
+    const [name, ...more] = crowded(names, threshold, keyOf);
     if (name !== undefined)
       return {
         words: `one ${what} has enough nodes of the fleet to reach the threshold`,
@@ -34,8 +46,9 @@ export function spreadViolation(sites: readonly Site[], threshold: number, sprea
   return undefined;
 }
 
+/** Compares exactly: the names of a signed fleet are permanent, and one that a log admitted must stay valid. */
 export const checkSpread = ({ fleet, nodes }: EntryFleet, spread: Spread): RuleResult =>
-  spreadViolation(nodes, fleet.threshold, spread);
+  spreadViolation(nodes, fleet.threshold, spread, (name) => name);
 
 /** Drops numbers, punctuation and a last single letter: "Acme 1", "ACME-2" and "Acme C" are all "acme". */
 const stemOf = (name: string): string =>

@@ -13,6 +13,7 @@ import type { RecordKey } from '../../format/record.ts';
 import { type Anomaly, detectAnomaly, previousVersions } from '../../retention/anomalies.ts';
 import type { Target } from '../../storage/target.ts';
 import { listVersions } from '../../storage/versions.ts';
+import { formatDate } from '../format.ts';
 import type { DeviceHome } from '../home.ts';
 import type { Progress } from '../ui.ts';
 import { refuseAnomaly } from './anomaly-messages.ts';
@@ -34,6 +35,8 @@ export interface BackupOptions {
 }
 
 const DAY_MS = 86_400_000;
+/** A clock that is corrected by less than this is not worth a warning. */
+const CLOCK_SKEW_MS = 300_000;
 
 /** Refuses any backup that looks like an accident. */
 export const DEFAULT_OPTIONS: BackupOptions = {
@@ -69,6 +72,10 @@ export async function preflight(
     recordKey,
     lastMs: Math.max(newest?.startedMs ?? 0, previous[0]?.version.startedMs ?? 0),
   };
+  if (author.lastMs > systemClock() + CLOCK_SKEW_MS)
+    progress.log(
+      `warning: an earlier backup here is dated ${formatDate(author.lastMs)}, so the clock was wrong then or is wrong now. New backups get that date too, to stay in order. If the clock is right now, back up to another target, and delete the backups with that date afterwards`,
+    );
   const anomaly = await detectAnomaly(root, except, previous, packing);
   if (anomaly !== undefined) await options.confirm(anomaly, root);
   return {

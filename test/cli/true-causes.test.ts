@@ -1,0 +1,55 @@
+/** A mistake that nobody can see is named where it is made. */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, it, vi } from 'vitest';
+import { backUpWithKey64, enterKey64 } from '../../src/backup/device/account/key64.ts';
+import { DeviceHome } from '../../src/backup/device/home.ts';
+import { readDeployment } from '../../src/operator/deployment/read.ts';
+import { parsePublishedProfile } from '../../src/platform/files/profile.ts';
+import { spreadViolation } from '../../src/protocol/trust/spread.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'holdfast-causes-'));
+afterAll(() => rmSync(root, { recursive: true }));
+
+const SPACES = ['\u00a0', '\u202f', '\u3000', '\u200b'];
+
+it.for([' ', '\t', ...SPACES].flatMap((space) => [`${space}acme`, `acme${space}`]))(
+  'the tenant %j is refused',
+  (tenant) => {
+    const profile = {
+      entryFile: 'entry',
+      accounts: 'https://accounts.example',
+      tenant,
+      allowSimulated: false,
+    };
+    expect(() => parsePublishedProfile(JSON.stringify(profile), 'profile.json')).toThrow('a space around it');
+  },
+);
+
+it.for(SPACES.flatMap((space) => [`level:${space}pinned`, `${space}${space}level: pinned`]))(
+  'the line %j of a deployment file is named',
+  (line) => {
+    writeFileSync(join(root, 'holdfast.yaml'), `# a\u00a0comment\nname: a\n${line}\nsites: []\n`);
+    expect(() => readDeployment(join(root, 'holdfast.yaml'))).toThrow(':3: this line has a no-break');
+  },
+);
+
+it.for(['zürich', 'ZURICH', 'Zu\u0308rich', 'Zürich ', 'Zü-rich'])('%j is the region Zürich', (other) => {
+  const sites = ['Zürich', other, 'Oslo'].map((region) => ({ region, operator: region }));
+  expect(spreadViolation(sites, 2, 'regions')).toMatchObject({ evidence: { region: 'Zürich' } });
+});
+
+it('a backup warns if an earlier one is dated in the future', async () => {
+  const home = new DeviceHome(join(root, 'home'));
+  await enterKey64(home, async () => 'a1'.repeat(32));
+  mkdirSync(join(root, 'folder'));
+  const log = vi.fn();
+  const backUp = () =>
+    backUpWithKey64(home, join(root, 'folder'), join(root, 'usb'), { log, bytes: () => undefined });
+  vi.setSystemTime(Date.now() + 3650 * 86_400_000);
+  await backUp().finally(() => vi.useRealTimers());
+  expect(log).not.toHaveBeenCalledWith(expect.stringContaining('clock'));
+  await backUp();
+  expect(log).toHaveBeenCalledWith(expect.stringContaining('the clock was wrong'));
+});
