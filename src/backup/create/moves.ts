@@ -45,8 +45,8 @@ export class MoveDetector {
   async *findGaps(): AsyncGenerator<FileProblem | string> {
     for (const [folder, listing] of this.#listings) yield* this.#compare(folder, listing);
     const now = mountPoints();
-    for (const point of now.symmetricDifference(this.#mounts))
-      if (isWithin(point, this.#root))
+    for (const point of [...now, ...this.#mounts])
+      if (now.has(point) !== this.#mounts.has(point) && isWithin(point, this.#root))
         yield {
           path: relative(this.#root, point) || '.',
           why: `a disk was ${now.has(point) ? 'mounted' : 'unmounted'} there during the backup`,
@@ -66,7 +66,8 @@ export class MoveDetector {
       const isDeleted = now && before.has(name) && !after.has(name) && !after.has(`${name}/`);
       yield isDeleted ? join(folder, name) : { path: join(folder, name), why: GONE };
     }
-    for (const listed of after.difference(before)) {
+    for (const listed of after) {
+      if (before.has(listed)) continue;
       const name = listed.replace(/\/$/, '');
       const path = join(folder, name);
       if (!gone?.has(name) && (await this.#holdsOldFile(join(this.#root, path))))
