@@ -29,7 +29,7 @@ function atTerminal(command: string, answers: Answers): Promise<Shown> {
 function programAtTerminal(program: string, answers: Answers): Promise<Shown> {
   const file = join(root, 'program.ts');
   const imports = Object.entries({ prompt: 'secret-prompt', report: 'report', progress: 'progress' }).map(
-    ([name, file]) => `import * as ${name} from '${join(SOURCES, 'cli', file)}.ts';`,
+    ([name, file]) => `import * as ${name} from '${join(SOURCES, 'platform/terminal', file)}.ts';`,
   );
   writeFileSync(file, `${imports.join('\n')}\n${program}`);
   return showAtTerminal(`${process.execPath} ${file}`, answers);
