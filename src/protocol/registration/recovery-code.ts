@@ -64,7 +64,7 @@ export function generateRecoveryCode(random: Random): Secret<string> {
  * @returns digits and capital letters alone, as `generateRecoveryCode` writes them
  * @throws nothing
  * @example
- * const isWrittenDown = canonicalCode(typed) === code.split('-')[2];
+ * const isWrittenDown = canonicalCode(typed) === text.split('-')[2];
  */
 export function canonicalCode(typed: string): string {
   return typed
