@@ -128,6 +128,14 @@ groups:
         annotations:
           summary: 'The service of {{ $labels.tenant }} was never told of some events. See "`notice-lost`".'
           description: "Ask the tenant why its service did not accept the notice."
+      - alert: HoldfastRecordsLost
+        expr: holdfast_lost_records > 0
+        for: 30m
+        labels:
+          severity: page
+        annotations:
+          summary: '{{ $labels.instance }} lacks {{ $value }} records that its token counts. See "Records are lost".'
+          description: 'Start every node, and put back the newest copy of any store. If the number stays, ask people to run "holdfast status" on their devices.'
       # Nodes report the following only in a fleet that has a spare.
       - alert: HoldfastKeysAtRisk
         expr: min(holdfast_backup_keys_at_risk) > 0

@@ -28,6 +28,7 @@ import {
 } from '#protocol/formats';
 import type { ClientKey } from './client-key.ts';
 import type { FleetHttp } from './fleet-http.ts';
+import { keepDeposited } from './kept-registration.ts';
 import type { MemoStore } from './memo-store.ts';
 import { blindInput, type ClientCrypto, type Input, openRegistration, tryElement } from './open-secret.ts';
 import type { RenewedPass } from './pass.ts';
@@ -108,7 +109,8 @@ async function performEffect(
     case 'recall':
       return memos.load(slot);
     case 'keep':
-      return memos.save(slot, effect.memo);
+      await memos.save(slot, effect.memo);
+      return keepDeposited(memos, slot, effect.memo.deposit);
     case 'request':
       return signRequest(session, effect);
     case 'owners':

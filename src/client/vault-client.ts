@@ -14,7 +14,6 @@ import {
   type Deposited,
   fetchEvents,
   fetchGuessDelay,
-  fetchProvenStatus,
   fetchStatus,
   isHidden,
   type Objected,
@@ -23,6 +22,7 @@ import {
   pushConfirmation,
   type Recovered,
   recover,
+  requireShown,
   type SlotStatus,
 } from '#protocol/client';
 import {
@@ -36,6 +36,7 @@ import {
 } from '#protocol/formats';
 import type { Depositor } from './depositor.ts';
 import type { LearnedFleet } from './fleet-keys/learn.ts';
+import { statusWithRepair } from './kept-registration.ts';
 import { objectorOf, type WithOldNames, withOldNames } from './old-names.ts';
 import type { Input } from './open-secret.ts';
 import { openSession } from './open-session.ts';
@@ -99,15 +100,16 @@ export class VaultClient {
   }
 
   /**
-   * Asks the nodes for the status of a way in: the registration in force, and each node's counters.
+   * Asks the nodes for the status of a way in: the registration in force, and each node's counters. If the
+   * nodes have lost its record and this device has it, the client brings it back.
    * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
    * @returns the registration in force, if there is one, whether it is locked, and the report of each node
-   * @throws `no-quorum` if fewer than a quorum of nodes answer
+   * @throws `no-quorum` if fewer than a quorum of nodes answer; `record-lost` if none has any record of it
    * @example
    * const { registration, locked } = await client.status(PASSCODE);
    */
   async status(way: WayIn): Promise<WithOldNames<SlotStatus>> {
-    return withOldNames(await this.run(way, fetchProvenStatus));
+    return withOldNames(await this.#status(way));
   }
 
   /**
@@ -181,7 +183,7 @@ export class VaultClient {
    * void client.prepare(PASSCODE);
    */
   async prepare(way: WayIn): Promise<void> {
-    const status = this.push(way).then(() => this.run(way, fetchProvenStatus));
+    const status = this.push(way).then(() => this.#status(way));
     this.#prepared.set(this.slot(way), status);
     await status.catch(() => this.#prepared.delete(this.slot(way)));
   }
@@ -193,7 +195,7 @@ export class VaultClient {
    * @param options whether to return the secret before the nodes know of the success
    * @returns `opened` with the secret, `wrong` with the number of guesses left, or the reason why no guess
    * was made
-   * @throws `no-quorum` if too few nodes answer
+   * @throws `no-quorum` if too few nodes answer; `record-lost`
    * @example
    * const got = await client.recover(PASSCODE, normalisePasscode(typed));
    * if (got.kind === 'opened') decrypt(backup, got.opened.secret);
@@ -371,6 +373,12 @@ export class VaultClient {
     return new Depositor(this, this.#session, this.#place(way), (start, inputs) =>
       this.run(way, start, inputs),
     );
+  }
+
+  async #status(way: WayIn): Promise<SlotStatus> {
+    const { fleet, memos } = this.#session;
+    const at = { fleet, place: this.#place(way) };
+    return requireShown(at, await statusWithRepair(memos, at, (start) => this.run(way, start)));
   }
 
   #place(way: WayIn): SlotAddress {

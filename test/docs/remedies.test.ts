@@ -25,6 +25,7 @@ const HEADINGS: Partial<Record<Problem, string>> = {
   'entry-ends': 'The fleet entry ends',
   'root-ends': 'The root expires',
   'shares-missing': 'Shares are missing',
+  'records-lost': 'Records are lost',
   'spare-missing': 'A spare is missing',
   'spare-behind': 'A spare is behind',
 };

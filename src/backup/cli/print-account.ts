@@ -1,7 +1,14 @@
 /** Prints what the nodes say of an account, for `holdfast status`. */
 import { plainLine, print, printTable } from '#platform/output';
 import { systemClock } from '#protocol/base';
-import { describeEvent, type HistoryEvent, pendingReset, readableHistory } from '../device/account/events.ts';
+import {
+  describeEvent,
+  describeHistoryGaps,
+  type HistoryEvent,
+  pendingReset,
+  readableHistory,
+  TIME_UNKNOWN,
+} from '../device/account/events.ts';
 import type { AccountStatus } from '../device/account/status.ts';
 import { describeSkipped, describeUnsettled, describeWait, formatDate, wayName } from '../device/format.ts';
 import type { Profile } from '../device/state.ts';
@@ -85,12 +92,15 @@ export function printAccount(account: AccountStatus, profile: Profile): void {
   );
   if (history.length === 0) return;
   print('');
-  for (const event of readableHistory(history).slice(0, EVENTS_SHOWN)) print(describe(event));
+  const events = readableHistory(history);
+  for (const event of events.slice(0, EVENTS_SHOWN)) print(describe(event));
+  const gaps = describeHistoryGaps(events);
+  if (gaps !== undefined) print(gaps);
 }
 
 function describe(event: HistoryEvent): string {
   const { timeMs, certain, nodes } = event;
   return plainLine(
-    `${formatDate(timeMs)}  ${describeEvent(event)}${certain ? '' : ` Reported only by ${nodes.join(', ')}.`}`,
+    `${timeMs === 0 ? TIME_UNKNOWN.padEnd(16) : formatDate(timeMs)}  ${describeEvent(event)}${certain ? '' : ` Reported only by ${nodes.join(', ')}.`}`,
   );
 }

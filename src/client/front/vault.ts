@@ -4,9 +4,11 @@ import {
   fail,
   idToBytes,
   isId,
+  requireRecord,
   Secret,
   systemRandom,
   toHex,
+  unlessLost,
   utf8,
   withoutInvisible,
 } from '#protocol/base';
@@ -103,12 +105,12 @@ export class Vault {
   /**
    * Asks whether a key is stored under a passcode. It uses no guess.
    * @returns `nothing`, `locked`, or `stored` with the guesses that are left
-   * @throws `no-quorum`
+   * @throws `no-quorum`; `record-lost` if the nodes have lost the key's record, and this device lacks it too
    * @example
    * const isNew = (await vault.status()).kind === 'nothing';
    */
   async status(): Promise<VaultStatus> {
-    const { registration, reports, locked } = await this.client.status(PASSCODE);
+    const { registration, reports, locked } = requireRecord(await this.client.status(PASSCODE));
     if (registration === undefined || registration.core.tombstone) return { kind: 'nothing' };
     if (locked) return { kind: 'locked' };
     const left = guessesLeft(this.fleet.fleet, registration, reports, 0);
@@ -133,7 +135,8 @@ export class Vault {
     const owner = typeof replace === 'boolean' ? ownerOf(secret) : ownerOf(secretOf(replace));
     const input = await choosePasscode(withoutInvisible(textOf(passcode)), about);
     await depositNoted(async (note) => {
-      const { core } = (await this.client.registration(PASSCODE)) ?? {};
+      const asked = this.client.registration(PASSCODE);
+      const { core } = (await (replace ? asked.catch(unlessLost) : asked)) ?? {};
       const hasKey = core !== undefined && equalBytes(core.ownerKey, ownerOf(secret).publicKey);
       if (core !== undefined && !hasKey && replace !== true && !equalBytes(core.ownerKey, owner.publicKey))
         fail('not-allowed', 'the vault has another key, which opens the backups so far: recover that one');

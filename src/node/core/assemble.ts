@@ -189,6 +189,7 @@ function makeCore(
     self,
     chain: successor?.chain,
     spare: succession.spare,
+    countsLostRecords: true,
     token: { counters, open, tag, evaluate, copy, sign },
     store,
     server: link.peers,

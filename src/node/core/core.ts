@@ -18,6 +18,7 @@ import { type Readmission, recordReadmission } from './readmission.ts';
 import type { WayReport } from './support.ts';
 import { copiesTask } from './tasks/copies.ts';
 import { dueTask } from './tasks/due.ts';
+import { lostRecordsTask } from './tasks/lost-records.ts';
 import { firstMembership, rejoinTask } from './tasks/rejoin.ts';
 import { Resync } from './tasks/resync.ts';
 import { jitter, Tasks, type Turn } from './tasks/tasks.ts';
@@ -34,6 +35,8 @@ export interface CoreParts extends MemberParts {
   readonly random?: Random;
   /** Syncs the token's files. By default it does nothing, because the token syncs what it writes. */
   readonly syncToken?: () => void;
+  /** Whether to compare the whole store with the token after each start. By default not. */
+  readonly countsLostRecords?: boolean;
   /** By default code from source, which no entry restricts. */
   readonly code?: RunningCode;
 }
@@ -110,6 +113,8 @@ export class Core implements CorePort {
       const { catchUpIntervalMs } = this.#timing;
       this.#tasks.start('copies', copiesTask(parts, driver, catchUpIntervalMs), catchUpIntervalMs);
     }
+    if (parts.countsLostRecords)
+      this.#tasks.start('lost-records', lostRecordsTask(parts, driver, dueIntervalMs), dueIntervalMs);
     this.#loops = {
       rejoin: this.#tasks.start('rejoin', this.#rejoin, rejoinIntervalMs),
       readmission: this.#tasks.start('readmission', readmit, rejoinIntervalMs),
@@ -171,12 +176,13 @@ export class Core implements CorePort {
 
   async health(): Promise<MemberHealth> {
     const { token, store } = this.#parts;
-    const { membership, isReplaced, lostShares, startLostMs, locks, happened } = this.#driver;
+    const { membership, isReplaced, lostShares, lostRecords, startLostMs, locks, happened } = this.#driver;
     const notVoting = isReplaced ? 'replaced' : 'starting';
     return {
       membership: membership === 'full' ? 'voting' : membership === 'none' ? notVoting : 'quarantined',
       sequence: token.counters.sequence,
       ...(lostShares.size > 0 && { lostShares: lostShares.size }),
+      ...(lostRecords > 0 && { lostRecords }),
       ...(startLostMs !== undefined && { startLostMs }),
       ...(this.#forked.size > 0 && { forked: [...this.#forked] }),
       ...(this.#resync && token.counters.quarantined && { resync: this.#resync.obstacles }),

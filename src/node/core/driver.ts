@@ -19,6 +19,7 @@ import {
 } from '#protocol/formats';
 import {
   appendEvent,
+  countedHistory,
   type Effect,
   type EffectKind,
   type EventKind,
@@ -115,6 +116,8 @@ export class Driver {
   isReplaced = false;
   /** Slots whose share an earlier token of this member had, and this one lacks. tasks/copies.ts sets it. */
   readonly lostShares = new Set<Id>();
+  /** Slots whose record is missing, or behind the token. tasks/lost-records.ts sets it. */
+  lostRecords = 0;
   /** How often each kind of event happened here since this process started, over all accounts. */
   readonly happened = new Map<EventKind, number>();
   readonly #parts: MemberParts;
@@ -250,8 +253,11 @@ export class Driver {
       }
       case 'sign':
         return token.sign(effect.bytes);
-      case 'history':
-        return (await store.load(effect.slot))?.history ?? [];
+      case 'history': {
+        const record = await store.load(effect.slot);
+        if (record?.place.way.kind !== 'passcode') return record?.history ?? [];
+        return countedHistory(record, await token.counters.read(effect.slot), token.counters.readmitted > 0);
+      }
       case 'lastSequence':
         return store.seen(effect.node);
       case 'saveEvidence':

@@ -40,6 +40,8 @@ export type EventName =
   | 'counters-listed'
   /** It cannot, because its token counts registrations that its store lacks. */
   | 'records-lacking'
+  /** So many records are missing, or behind the token. */
+  | 'records-lost'
   /** A successor of this token has started, so this one votes no more. */
   | 'replaced'
   /** A token of a peer certified two successors. The line has the proof. */
@@ -132,6 +134,7 @@ const WARNINGS: ReadonlySet<EventName> = new Set([
   'rolled-back',
   'chain-forked',
   'records-lacking',
+  'records-lost',
   'start-lost',
   'task-failed',
   'peer-unreachable',

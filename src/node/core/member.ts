@@ -5,6 +5,7 @@
 
 import { HoldfastError, type Id } from '#protocol/base';
 import {
+  type Counters,
   copiesIn,
   decodeMessage,
   type Fleet,
@@ -23,6 +24,7 @@ import {
   type EventsReply,
   type Holding,
   type InventoryPage,
+  isBehindToken,
   isRefusal,
   type MemberPort,
   type Proof,
@@ -156,12 +158,14 @@ export class MemberService implements MemberPort {
 
   async inventory(after: Id | undefined, limit: number): Promise<InventoryPage> {
     const { records, ...rest } = await this.#parts.store.recordsAfter(after, limit);
-    return {
-      holdings: records.flatMap(
-        ({ slot, record }) => holdingOf(slot, record, this.#parts.fleet, this.#parts.self) ?? [],
-      ),
-      ...rest,
-    };
+    const { fleet, self, token } = this.#parts;
+    const holdings: Holding[] = [];
+    // One slot at a time, so that people's requests reach the token in between.
+    for (const { slot, record } of records) {
+      const holding = holdingOf(slot, record, await token.counters.read(slot), fleet, self);
+      if (holding !== undefined) holdings.push(holding);
+    }
+    return { holdings, ...rest };
   }
 
   readonly #slotOf = (standing: ProvenRegistration): Id => registrationOf(standing, this.#parts.fleet).slot;
@@ -199,8 +203,16 @@ export class MemberService implements MemberPort {
 }
 
 /** @returns undefined if the slot has no registration in force here, or cannot be read */
-function holdingOf(slot: Id, record: SlotRecord, fleet: Fleet, self: Id): Holding | undefined {
+function holdingOf(
+  slot: Id,
+  record: SlotRecord,
+  counters: Counters,
+  fleet: Fleet,
+  self: Id,
+): Holding | undefined {
   try {
+    if (isBehindToken(counters, record, record.standing && registrationOf(record.standing, fleet)))
+      return { slot, generation: counters.active, share: 'missing' };
     return record.standing && readHolding(slot, record, record.standing, fleet, self);
   } catch (error) {
     if (error instanceof HoldfastError) return undefined;

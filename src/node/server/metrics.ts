@@ -128,6 +128,7 @@ function meterHealth(registry: Registry, node: NodeHealth): () => Promise<void> 
   const store = gauge('store_answers', '0 while the store does not answer, or its disk is full');
   const waiting = gauge('waiting_calls', 'Calls that wait for their slot');
   const slots = gauge('slots', 'Slots in the store');
+  const lost = gauge('lost_records', 'Slots whose record is missing, or older than the token');
   const accounts = gauge('accounts', 'Accounts of each tenant, if one of them has a limit', ['tenant']);
   const events = new Counter({
     name: 'holdfast_events_total',
@@ -172,6 +173,7 @@ function meterHealth(registry: Registry, node: NodeHealth): () => Promise<void> 
     store.set(health.store && !health.isFull ? 1 : 0);
     waiting.set(health.waiting);
     slots.set(health.slots);
+    lost.set(health.lostRecords ?? 0);
     for (const [tenant, count] of health.accounts ?? []) accounts.set({ tenant }, count);
     due.set(health.due);
     events.reset();

@@ -162,7 +162,9 @@ export class NodeService implements ServicePort, ServerPort {
         page: (after, limit) => this.members.at(id, this.#peerSignal()).inventory(after, limit),
       }),
     );
-    return countShares(this.fleet, inventories, undefined, await this.#sites());
+    const counts = await countShares(this.fleet, inventories, undefined, await this.#sites());
+    const { lostRecords } = await this.#parts.core.health();
+    return { ...counts, ...(lostRecords && { lostRecords }) };
   }
 
   /** A successor without a spare has signed no node/spare, and shows its incarnation only in its sequences. */

@@ -15,6 +15,7 @@ const counts = v.object({
   deleted: number,
   moved: number,
   silent: v.array(v.string()),
+  lostRecords: v.optional(number),
   spares: v.optional(
     v.array(
       v.object({

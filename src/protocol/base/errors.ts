@@ -144,6 +144,11 @@ export const codes = {
     503,
     'Too few nodes answered: try again when more are up. Nothing is lost: an unfinished guess goes on, and counts once.',
   ),
+  'record-lost': entry(
+    503,
+    'Tell the operator. A device that has used this key lately brings the record back when it asks for the status. Otherwise deposit the key again.',
+    'Tell the operator. On every device that has used this account, run: holdfast status. That brings the record back if the device has it. Otherwise, with a copy of your key: holdfast passcode set --with-key',
+  ),
   'untrusted-answer': entry(
     502,
     'An answer does not verify under the fleet entry: report it, and ask another node.',

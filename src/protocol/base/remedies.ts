@@ -57,6 +57,8 @@ export const REMEDIES = {
   'entry-ends': 'Run "holdfast operator publish --renew" with the custodians of the release keys.',
   'root-ends': 'Sign the next root: "holdfast deploy root --renew", or the ceremony "next-root".',
   'shares-missing': 'Run "holdfast operator shares". Bring back or replace the nodes that it names.',
+  'records-lost':
+    'Start every node, and put back the newest copy of any store. If the number stays, ask people to run "holdfast status" on their devices.',
   'spare-missing': 'Run "holdfast deploy spare SITE", or hold the ceremony "prepare-spare".',
   'spare-behind': 'Run "holdfast operator shares". If the number does not fall, read the log of that core.',
 } as const;

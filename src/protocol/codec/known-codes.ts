@@ -43,6 +43,7 @@ const KNOWN: Readonly<Record<Code, true>> = {
   overloaded: true,
   timeout: true,
   'no-quorum': true,
+  'record-lost': true,
   'untrusted-answer': true,
   'wrong-passcode': true,
   'not-confirmed': true,

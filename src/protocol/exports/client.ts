@@ -19,6 +19,7 @@ export {
   type Opened,
   type OpenResult,
   type Owner,
+  type PendingDeposit,
   perform,
 } from '../quorum/client/effects.ts';
 export { type AccountEvents, fetchEvents, type SeenEvent } from '../quorum/client/events.ts';
@@ -34,13 +35,13 @@ export {
   REQUEST_LIFETIME_SECONDS,
   type Refusals,
 } from '../quorum/client/refusals.ts';
-export { pushActivation, pushConfirmation } from '../quorum/client/resend.ts';
+export { pushActivation, pushConfirmation, sendActivation } from '../quorum/client/resend.ts';
 export {
   credibleMax,
-  fetchProvenStatus,
   fetchStatus,
   isHidden,
   nextNumber,
+  requireShown,
   type SlotStatus,
   type Status,
 } from '../quorum/client/status.ts';

@@ -21,7 +21,8 @@ export interface Holding {
   /** The generation in force. */
   readonly generation: number;
   /**
-   * `missing`: the share did not open here, or never arrived. `erased`: after a lock. `deleted` or `moved` to
+   * `missing`: the share did not open here, never arrived, or its record is behind the token.
+   * `erased`: after a lock. `deleted` or `moved` to
    * another fleet: there is no share any more.
    */
   readonly share: 'held' | 'missing' | 'erased' | 'deleted' | 'moved';
@@ -54,6 +55,8 @@ export interface ShareCounts {
   readonly moved: number;
   /** Nodes whose inventory could not be read. Their shares are not counted. */
   readonly silent: readonly Id[];
+  /** Slots whose record the counting node lacks, or has only in an older state than its token. */
+  readonly lostRecords?: number;
   /** For each node, if any has ever had a spare. */
   readonly spares?: readonly SpareCount[];
 }

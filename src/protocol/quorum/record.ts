@@ -201,6 +201,9 @@ export type EventKind =
   /** The signature counter of a passkey did not rise: somebody may have copied it. */
   | 'copied';
 
+/** In place of the time of an event that a member learned of later, from another member's proof. */
+export const UNKNOWN_TIME = 0;
+
 /** One line of a slot's history, as this member recorded it (member/history.ts). */
 export interface SlotEvent {
   /** What happened. */
@@ -215,9 +218,9 @@ export interface SlotEvent {
   readonly attempt: number;
   /** How often it happened. */
   readonly count: number;
-  /** When it happened first, in milliseconds since 1970 by this member's clock. */
+  /** When it happened first, in milliseconds since 1970 by this member's clock; 0 if unknown. */
   readonly firstTime: number;
-  /** When it happened last. */
+  /** When it happened last; 0 if unknown. */
   readonly time: number;
 }
 

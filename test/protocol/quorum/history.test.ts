@@ -1,12 +1,20 @@
 /** The history that a member reports of a slot stays short and complete, whatever strangers do. */
+import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { NO_ID, toId } from '../../../src/protocol/base/bytes.ts';
 import { EVENTS_LENGTH_MAX } from '../../../src/protocol/codec/client-api.ts';
 import { parseEvents } from '../../../src/protocol/codec/events.ts';
+import { medianTimeMs } from '../../../src/protocol/quorum/client/events.ts';
 import { NEW_COUNTERS } from '../../../src/protocol/quorum/counters.ts';
-import { appendEvent, guessEvent, type NewEvent } from '../../../src/protocol/quorum/member/history.ts';
+import {
+  appendEvent,
+  countedHistory,
+  guessEvent,
+  type NewEvent,
+} from '../../../src/protocol/quorum/member/history.ts';
 import type { EventKind, SlotEvent } from '../../../src/protocol/quorum/record.ts';
 import { PASSKEYS, type WayKind } from '../../../src/protocol/registration/slot.ts';
+import { accepted, Bench } from './bench.ts';
 
 const digestOf = (n: number) => toId(n.toString(16).padStart(64, '0'));
 const waited = { passedMs: 0, noted: { wallMs: 0, run: '', steadyMs: 0 } };
@@ -102,5 +110,47 @@ describe('the history of a slot', () => {
     const text = JSON.stringify(events);
     expect(text.length).toBeLessThanOrEqual(EVENTS_LENGTH_MAX);
     expect(parseEvents(text)).toEqual(events);
+  });
+});
+
+describe('times in a history', () => {
+  it('are those at which the member saw the event itself, or unknown', () => {
+    fc.assert(
+      fc.property(fc.array(fc.boolean(), { minLength: 1 }), (areLate) => {
+        const [line] = historyOf(areLate.map((isLate, i) => ({ ...guess(i + 1), isLate })));
+        expect(line).toMatchObject({
+          count: areLate.length,
+          firstTime: areLate[0] ? 0 : 1000,
+          time: areLate.at(-1) ? 0 : 999 + areLate.length,
+        });
+      }),
+    );
+    expect(historyOf([guess(3)])).toMatchObject([{ firstTime: 0, time: 1000 }]);
+    expect(historyOf([guess(1), { ...guess(1), isLate: true }])).toEqual(historyOf([guess(1)]));
+  });
+
+  it('are not outvoted by nodes that do not know them', () => {
+    fc.assert(
+      fc.property(fc.array(fc.integer({ min: 1 })), fc.nat(6), (known, others) => {
+        expect(medianTimeMs([...known, ...Array<number>(others).fill(0)])).toBe(medianTimeMs(known));
+      }),
+    );
+  });
+
+  it('are unknown for the guesses and the lock that a member only finds in its token', () => {
+    const bench = new Bench();
+    const [a, b, c] = bench.members;
+    const deal = bench.deal(1);
+    const { slot, core } = deal.registration;
+    bench.activateEverywhere(deal);
+    for (const attempt of [1, 2, 3]) bench.guess(deal, attempt, Uint8Array.of(attempt), [a, b]);
+    c.learn({ lock: [a, b].map((member) => accepted(member.handle({ op: 'lock', place: core.place }, 2))) });
+    expect(countedHistory(c.records.get(slot)!, c.counters.get(slot)!, false)).toMatchObject([
+      { kind: 'locked', attempt: 3, time: 0 },
+      { kind: 'guess', attempt: 1, count: 3, firstTime: 0, time: 0 },
+    ]);
+    expect(countedHistory(c.records.get(slot)!, c.counters.get(slot)!, true)).toMatchObject([
+      { kind: 'locked' },
+    ]);
   });
 });

@@ -17,7 +17,7 @@ import {
   type VaultClient,
   type WayIn,
 } from '#client';
-import { equalBytes, systemClock } from '#protocol/base';
+import { equalBytes, requireRecord, systemClock, unlessLost } from '#protocol/base';
 import type { Deposit } from '../../format/header.ts';
 import { wayName } from '../format.ts';
 import type { Log } from '../ui.ts';
@@ -68,12 +68,12 @@ export async function readAccountStatus(
   const [passcode, events, recoveryCode, passkeys] = await Promise.all([
     readPasscodeStatus(session, history),
     history,
-    client.registration(RECOVERY_CODE),
+    client.status(RECOVERY_CODE).catch(unlessLost),
     asked,
   ]);
   return {
     ...passcode,
-    recoveryCode: recoveryCode !== undefined,
+    recoveryCode: recoveryCode?.registration?.core.tombstone === false && !recoveryCode.lost,
     passkeys: passkeys.map(({ name }) => name),
     waiting: await pendingChanges(client, events),
     history: toAccountEvents(session, events, passkeys),
@@ -90,8 +90,11 @@ function toAccountEvents(
   return events.map(({ seen, ...event }) => {
     const known = ALL_WAYS.find((one) => client.slot(one) === event.slot);
     const way = known === undefined ? event.slot : wayName(known);
-    const middle = (times: readonly number[]) =>
-      times.toSorted((a, b) => a - b)[Math.floor(times.length / 2)] ?? 0;
+    const middle = (times: readonly number[]) => {
+      // Nodes that do not know the time give 0, and have no say.
+      const sorted = times.filter((ms) => ms !== 0).sort((a, b) => a - b);
+      return sorted[Math.floor(sorted.length / 2)] ?? 0;
+    };
     const [firstTimeMs, timeMs] = [
       middle(seen.map((one) => one.firstTimeMs)),
       middle(seen.map((one) => one.timeMs)),
@@ -120,7 +123,7 @@ async function readPasscodeStatus(
   { client, fleet }: AccountSession,
   history: Promise<readonly SeenEvent[]>,
 ): Promise<Omit<AccountStatus, 'recoveryCode' | 'passkeys' | 'waiting' | 'history'>> {
-  const status = await client.status(PASSCODE);
+  const status = requireRecord(await client.status(PASSCODE));
   const { reports, registration, locked } = status;
   const nodes = fleet.nodes.flatMap(({ id, name }) =>
     reports

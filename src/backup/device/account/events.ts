@@ -4,7 +4,7 @@
 import type { SeenEvent } from '#client';
 
 export interface HistoryEvent extends Omit<SeenEvent, 'seen'> {
-  /** The median of the nodes' clocks, in milliseconds since 1970. */
+  /** The median of the nodes' clocks, in milliseconds since 1970; 0 if no node knows it. */
   readonly timeMs: number;
   /** When it first happened, if it happened more than once. */
   readonly firstTimeMs: number;
@@ -23,6 +23,10 @@ export interface HistoryEvent extends Omit<SeenEvent, 'seen'> {
  */
 export function readableHistory(events: readonly HistoryEvent[]): readonly HistoryEvent[] {
   return events.flatMap((event) => {
+    // A node that came later takes the first registration that it sees for the first of the slot.
+    const replacedAnother = ({ kind, digest }: HistoryEvent) =>
+      digest === event.digest && (kind === 'replaced' || kind === 'freed');
+    if (event.kind === 'registered' && events.some(replacedAnother)) return [];
     if (event.kind !== 'guess') return [event];
     // Guesses are counted together until one is right, and that is the last of them.
     const last = event.attempt + event.count - 1;
@@ -74,4 +78,13 @@ export function describeEvent({
 export function pendingReset<T extends Pick<SeenEvent, 'kind'>>(events: readonly T[]): T | undefined {
   const last = events.find(({ kind }) => kind === 'freeing' || kind === 'freed');
   return last?.kind === 'freeing' ? last : undefined;
+}
+
+export const TIME_UNKNOWN = 'time unknown';
+
+/** @returns a note if the history may lack events, because some of it is only known from later proofs */
+export function describeHistoryGaps(events: readonly HistoryEvent[]): string | undefined {
+  return events.some(({ timeMs }) => timeMs === 0)
+    ? 'The nodes that recorded some of this are away, or were replaced. Earlier events may be missing.'
+    : undefined;
 }

@@ -13,7 +13,7 @@ import {
   type VaultClient,
 } from '#client';
 import type { NewSecretPrompt } from '#platform/prompts';
-import { fail, type Secret } from '#protocol/base';
+import { fail, type Secret, unlessLost } from '#protocol/base';
 import type { Deposit } from '../../format/header.ts';
 import { type BackupKey, generateBackupKey, recipientOf } from '../../format/key.ts';
 import { type DeviceSession, withSession } from '../fleet/connect.ts';
@@ -64,7 +64,8 @@ export async function setPasscode(
     const { backup: now } = profile;
     if (given === undefined && now !== undefined && now.recipient !== known?.recipient) return now;
     // Do not replace another device's key without being asked, because it opens the existing backups.
-    const replaces = await client.registration(PASSCODE);
+    const asked = client.registration(PASSCODE);
+    const replaces = await (replace ? asked.catch(unlessLost) : asked);
     if (!replace && replaces !== undefined) {
       return fail(
         'not-allowed',

@@ -1,7 +1,7 @@
 /** Asks one fleet whether it keeps the backup key of this device, and what endangers that key. */
 
 import { countGuesses, PASSCODE, type Registration, type SeenEvent } from '#client';
-import { HoldfastError } from '#protocol/base';
+import { HoldfastError, RECORD_LOST, unlessLost } from '#protocol/base';
 import { opensKeyOf, pendingChanges } from '../account/account.ts';
 import { pendingReset } from '../account/events.ts';
 import { ownerIn } from '../account/local-keys.ts';
@@ -21,6 +21,7 @@ const OTHER =
   'this account has another backup key now, so your passcode would not open this backup. To use that key on this device, run: holdfast passcode change';
 const NOTHING =
   'no fleet keeps the backup key of this device any more, so no passcode would open this backup. Begin with a new key: holdfast passcode set --new-key';
+const LOST = `${RECORD_LOST}, and no passcode would open this backup. To see what to do: holdfast status`;
 const LOCKED = 'your passcode is locked, because all guesses are used up';
 const LOCKED_OUT = `${LOCKED}, and there is no recovery code and no passkey, so nothing would open this backup. If another device keeps the key, run there: holdfast passcode change. If you wrote the key down: holdfast passcode set --with-key. Otherwise begin with a new key: holdfast passcode set --new-key`;
 
@@ -32,7 +33,12 @@ export async function assessKey(session: DeviceSession): Promise<KeyHealth> {
   const owner = ownerIn(profile);
   // Devices of earlier releases may have no owner key to compare.
   const isOwn = (one: Registration): boolean => owner === undefined || opensKeyOf(one, owner.publicKey);
-  const [status, { events }] = await Promise.all([client.status(PASSCODE), client.events(PASSCODE)]);
+  const [status, { events }] = await Promise.all([
+    client.status(PASSCODE).catch(unlessLost),
+    client.events(PASSCODE),
+  ]);
+  // The backup is still worth making, because the record may come back.
+  if (status === undefined || status.lost) return { keeps: 'own', risks: [LOST] };
   const { registration, locked } = status;
   const passcode = registration?.core.tombstone === false ? registration : undefined;
   if (passcode !== undefined && !isOwn(passcode))

@@ -44,6 +44,7 @@ export const isTolerable = (error: unknown): error is HoldfastError =>
 const TRY_NEXT_FLEET: ReadonlySet<string> = new Set([
   'not-found',
   'no-quorum',
+  'record-lost',
   'overloaded',
   'rate-limited',
   'timeout',

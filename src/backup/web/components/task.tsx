@@ -67,6 +67,8 @@ function messageOf(error: unknown): string {
     case 'quarantined':
     case 'token-unavailable':
       return texts.failed.noQuorum;
+    case 'record-lost':
+      return texts.failed.recordLost;
     case 'untrusted-bundle':
     case 'untrusted-answer':
     case 'alarm':

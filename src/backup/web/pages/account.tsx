@@ -1,5 +1,5 @@
 /** What opens the account, and what happened to it. Each change asks for something that opens it now. */
-import { readableHistory } from '../../device/account/events.ts';
+import { readableHistory, TIME_UNKNOWN } from '../../device/account/events.ts';
 import { type Place, useApp } from '../components/context.ts';
 import { Actions, Button, Item, Page } from '../components/page.tsx';
 import { texts } from '../texts.ts';
@@ -48,7 +48,7 @@ export function Account() {
           {readableHistory(status.history).map((event) => (
             <li key={`${event.slot} ${event.kind} ${event.generation} ${event.attempt} ${event.digest}`}>
               <p>{texts.event(event)}</p>
-              <p class="muted small">{texts.time(event.timeMs)}</p>
+              <p class="muted small">{event.timeMs === 0 ? TIME_UNKNOWN : texts.time(event.timeMs)}</p>
             </li>
           ))}
         </ol>

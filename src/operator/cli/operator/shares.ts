@@ -5,6 +5,7 @@
 import { resolve } from 'node:path';
 import { Command } from 'commander';
 import { print, printJson, printTable } from '#platform/output';
+import { REMEDIES } from '#protocol/base';
 import { requireLayout } from '../../ceremony/development/layout.ts';
 import { type Counts, fetchCounts } from '../../clients/shares.ts';
 import { folderOption } from '../dev/options.ts';
@@ -41,7 +42,7 @@ export function shares(): Command {
     .addHelpText('after', '\nExample:\n  holdfast operator shares --metrics http://127.0.0.1:9464');
 }
 
-function show({ nodes, threshold, slots, erased, deleted, moved, silent }: Counts): void {
+function show({ nodes, threshold, slots, erased, deleted, moved, silent, lostRecords }: Counts): void {
   const rows = slots.map((count, held) => ({ held, count })).reverse();
   printTable(
     ['SHARES', 'BACKUP KEYS', ''],
@@ -55,9 +56,11 @@ function show({ nodes, threshold, slots, erased, deleted, moved, silent }: Count
     `Locked and erased: ${erased}. Deleted by their owners: ${deleted}. Moved to another fleet: ${moved}.`,
   );
   const left = slots.reduce((sum, count) => sum + count, 0);
-  if (left === 0 && silent.length === 0 && moved > 0)
+  if (left === 0 && silent.length === 0 && !lostRecords && moved > 0)
     print('No backup key is left here: once it is retired, this fleet may be destroyed.');
   else if (moved > 0) print(`Still here: ${left}. Do not destroy this fleet before they have moved.`);
+  if (lostRecords)
+    print(`Records that the counting node has lost: ${lostRecords}. ${REMEDIES['records-lost']}`);
   if (silent.length > 0) print(`Not counted, because they did not answer: ${silent.join(', ')}`);
 }
 
@@ -80,5 +83,5 @@ function meaning(held: number, nodes: number, threshold: number): string {
   if (held > threshold) return `can lose ${held - threshold} more`;
   return held === threshold
     ? 'one more loss, and these are gone'
-    : 'cannot be recovered, unless the missing nodes come back';
+    : 'cannot be recovered, unless the missing nodes or records come back';
 }

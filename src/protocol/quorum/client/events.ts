@@ -8,7 +8,7 @@
 import { type Id, utf8 } from '../../base/bytes.ts';
 import { hash } from '../../statements/signed.ts';
 import { maxFaulty } from '../certificate.ts';
-import type { AccountEvent } from '../record.ts';
+import { type AccountEvent, UNKNOWN_TIME } from '../record.ts';
 import { send, signQuery, verifiedStatements } from './calls.ts';
 import { type CallResult, type Client, type ClientMachine, type Feed, switchCoordinator } from './effects.ts';
 import { explainRefusals, failWithCause } from './refusals.ts';
@@ -19,7 +19,7 @@ export interface SeenEvent extends Omit<AccountEvent, 'count' | 'firstTime' | 't
   readonly count: number;
   /**
    * The nodes that report it, and when it happened first and last by their own clocks, in milliseconds since
-   * 1970.
+   * 1970. A time is 0 if the node does not know it, because it learned of the event later.
    */
   readonly seen: readonly { readonly node: Id; readonly firstTimeMs: number; readonly timeMs: number }[];
   /**
@@ -33,7 +33,7 @@ export interface SeenEvent extends Omit<AccountEvent, 'count' | 'firstTime' | 't
 export interface AccountEvents {
   /** The nodes that answered, at least a quorum. */
   readonly nodes: readonly Id[];
-  /** Newest first, by the median of the reported times. */
+  /** Newest first, by the median of the known times. Events without one come last. */
   readonly events: readonly SeenEvent[];
 }
 
@@ -73,7 +73,7 @@ function merge({ fleet }: Client, feeds: readonly Feed[]): SeenEvent[] {
   }
   return [...merged.values()]
     .map((byNode) => seenBy(byNode, maxFaulty(fleet)))
-    .sort((a, b) => medianTimeMs(b.seen) - medianTimeMs(a.seen));
+    .sort((a, b) => timeOf(b) - timeOf(a) || b.generation - a.generation || b.attempt - a.attempt);
 }
 
 /**
@@ -95,6 +95,10 @@ function seenBy(byNode: ReadonlyMap<Id, AccountEvent>, faultyMax: number): SeenE
   };
 }
 
-function medianTimeMs(seen: SeenEvent['seen']): number {
-  return seen.map(({ timeMs }) => timeMs).sort((a, b) => a - b)[Math.floor(seen.length / 2)] ?? 0;
+const timeOf = ({ seen }: SeenEvent): number => medianTimeMs(seen.map(({ timeMs }) => timeMs));
+
+/** Nodes that do not know the time have no say. @returns `UNKNOWN_TIME` if none knows it */
+export function medianTimeMs(timesMs: readonly number[]): number {
+  const known = timesMs.filter((ms) => ms !== UNKNOWN_TIME).sort((a, b) => a - b);
+  return known[Math.floor(known.length / 2)] ?? UNKNOWN_TIME;
 }

@@ -9,6 +9,7 @@
 
 import { equalBytes, type Id } from '../../base/bytes.ts';
 import { fail } from '../../base/errors.ts';
+import { requireRecord } from '../../base/record-lost.ts';
 import { type Fleet, shareIndex } from '../../fleet/fleet.ts';
 import type { Registration } from '../../registration/registration.ts';
 import type { Message } from '../../statements/message.ts';
@@ -99,13 +100,13 @@ export function* recover(
   client: Client,
   { prepared, confirmLater }: Shortcuts = {},
 ): ClientMachine<Recovered> {
-  const guessed = prepared && (yield* guessAtOnce(client, prepared, confirmLater));
+  const guessed = prepared && !prepared.lost ? yield* guessAtOnce(client, prepared, confirmLater) : undefined;
   if (guessed !== undefined) return guessed;
   let forced = 0;
   let unanswered = 0;
   let allRefusals: CallResult['refused'] = [];
   for (let round = 0; round < ROUNDS_MAX; round += 1) {
-    const { reports, registration, locked } = yield* fetchProvenStatus(client);
+    const { reports, registration, locked } = requireRecord(yield* fetchProvenStatus(client));
     if (registration === undefined || registration.core.tombstone) return { kind: 'nothing' };
     if (locked) {
       yield* updateMemo({ attempt: undefined });

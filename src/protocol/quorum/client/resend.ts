@@ -4,9 +4,11 @@ import { decodeMessage } from '../../statements/message.ts';
 import { maxFaulty } from '../certificate.ts';
 import { verifiedStatements } from './calls.ts';
 import {
+  type CallResult,
   type Client,
   type ClientMachine,
   loadMemo,
+  type PendingDeposit,
   perform,
   switchCoordinator,
   updateMemo,
@@ -66,13 +68,21 @@ function* isObsolete(client: Client, generation: number): ClientMachine<boolean>
 export function* pushActivation(client: Client): ClientMachine<boolean> {
   const { deposit } = yield* loadMemo();
   if (deposit?.votes === undefined) return true;
-  const { registration, votes, activation, copies } = deposit;
-  const { said } = yield* perform('call', {
-    call: { op: 'activate', standing: { registration, votes, activation }, ...(copies && { copies }) },
-  });
-  const { digest } = decodeMessage('unlock/activate', activation.bytes);
+  const { said } = yield* sendActivation(deposit);
+  const { digest } = decodeMessage('unlock/activate', deposit.activation.bytes);
   const acks = verifiedStatements(client, 'node/activation-ack', said, { digest, opened: true });
   if (acks.length < client.fleet.nodes.length) return false;
   yield* updateMemo({ deposit: undefined });
   return true;
+}
+
+export function sendActivation({
+  registration,
+  votes = [],
+  activation,
+  copies,
+}: PendingDeposit): ClientMachine<CallResult> {
+  return perform('call', {
+    call: { op: 'activate', standing: { registration, votes, activation }, ...(copies && { copies }) },
+  });
 }

@@ -1,7 +1,8 @@
 /** Reads the state of a slot from the fleet, and chooses the next numbers from it. */
 
-import type { Id } from '../../base/bytes.ts';
+import { type Id, NO_ID } from '../../base/bytes.ts';
 import { fail } from '../../base/errors.ts';
+import { requireRecord } from '../../base/record-lost.ts';
 import type { Fleet } from '../../fleet/fleet.ts';
 import type { Registration } from '../../registration/registration.ts';
 import { slotId } from '../../registration/slot.ts';
@@ -23,6 +24,13 @@ export interface SlotStatus {
   readonly reports: readonly Status[];
   /** The registration in force, proven by the votes of a quorum and the depositor's activation. */
   readonly registration?: Registration;
+  /** Its proof, as the coordinator showed it. */
+  readonly proof?: ProvenRegistration;
+  /**
+   * Set if the nodes that answer have lost the record that their tokens count, so that no guess can be made.
+   * `registration` may then be one that was replaced.
+   */
+  readonly lost?: true;
   /** True if a lock's certificate of that registration exists: its guesses are used up for good. */
   readonly locked: boolean;
   /** The `node/spare` statements that came along, if tokens have spares. They are not verified. */
@@ -79,7 +87,8 @@ export function* fetchStatus(client: Client): ClientMachine<SlotStatus> {
       const registration = version1 ?? (standing && verifiedRegistration(client, standing, slot));
       const proven = registration?.generation ?? 0;
       if (best === undefined || proven > (best.registration?.generation ?? 0)) {
-        best = { reports, ...(registration && { registration }), locked: false, ...(spares && { spares }) };
+        const shown = registration && { registration, ...(standing && { proof: standing }) };
+        best = { reports, ...shown, locked: false, ...(spares && { spares }) };
       }
       if (registration && best.registration === registration && isLocked(client, registration, reports, lock))
         best = { ...best, locked: true };
@@ -90,17 +99,27 @@ export function* fetchStatus(client: Client): ClientMachine<SlotStatus> {
         best = { ...best, locked: true };
       // If honest nodes report a later generation than the coordinator can prove, it is behind: ask
       // through another node.
-      if (credibleGeneration(client, reports) <= proven) return best;
+      if (credibleGeneration(client, reports) <= proven) break;
     }
     yield* switchCoordinator();
   }
-  return (
-    best ??
-    failWithCause(
-      explainRefusals(client, refusals),
-      `fewer than ${client.fleet.quorum} nodes report the status of this account`,
-    )
+  if (best !== undefined) return isLost(client, best) ? { ...best, lost: true } : best;
+  return failWithCause(
+    explainRefusals(client, refusals),
+    `fewer than ${client.fleet.quorum} nodes report the status of this account`,
   );
+}
+
+/**
+ * Tells whether more members than may lie sign that they lack the record, and no report names a registration
+ * that is shown and in force. From such a member the others would catch up.
+ */
+function isLost(client: Client, { registration, reports }: SlotStatus): boolean {
+  const inForce = Math.max(1, credibleGeneration(client, reports), registration?.generation ?? 0);
+  const current = reports.filter(({ generation }) => generation >= inForce);
+  const isHeld =
+    registration?.generation === inForce && current.some(({ digest }) => digest === registration.digest);
+  return !isHeld && current.filter(({ digest }) => digest === NO_ID).length > maxFaulty(client.fleet);
 }
 
 function credibleGeneration({ fleet }: Pick<Client, 'fleet'>, reports: readonly Status[]): number {
@@ -112,11 +131,17 @@ function credibleGeneration({ fleet }: Pick<Client, 'fleet'>, reports: readonly 
  * Reads the state like `fetchStatus`, for callers that act if nothing is registered. (Attack: coordinators
  * leave out the registration that members report. The owner believes that there is none, and gives it up.)
  *
- * @throws `no-quorum` also if no registration or a deletion is shown, but members report a later generation
+ * @throws `no-quorum` also if no registration or a deletion is shown, but members report a later
+ *   generation; `record-lost` if they say that they lack its record
  */
 export function* fetchProvenStatus(client: Client): ClientMachine<SlotStatus> {
-  const status = yield* fetchStatus(client);
+  return requireShown(client, yield* fetchStatus(client));
+}
+
+/** @throws as `fetchProvenStatus` */
+export function requireShown(client: Pick<Client, 'fleet'>, status: SlotStatus): SlotStatus {
   if (isHidden(client, status)) {
+    requireRecord(status);
     return fail(
       'no-quorum',
       'the nodes report a registration, but none returns it: ask again when all are up. If they have lost it, deposit again',

@@ -20,6 +20,25 @@ import { areFromLatestEpochs, recordVotes } from './rollback.ts';
 
 /** @throws `malformed`, `not-certified`, `not-signed`, `wrong-fleet` if the sender is faulty or lies */
 export function* learn(member: Member, proof: Proof): Machine<void> {
+  // A proof does not say when its parts happened, so the history must not date them now.
+  const machine = learnParts(member, proof);
+  let step = machine.next();
+  while (!step.done) {
+    const effect = step.value;
+    let result: unknown;
+    try {
+      result = yield effect.kind === 'save' && effect.event
+        ? { ...effect, event: { ...effect.event, isLate: true } }
+        : effect;
+    } catch (error) {
+      step = machine.throw(error);
+      continue;
+    }
+    step = machine.next(result);
+  }
+}
+
+function* learnParts(member: Member, proof: Proof): Machine<void> {
   if (proof.standing !== undefined)
     yield* activate(member, proof.standing, isLocked(member, proof), proof.copies);
   if (proof.confirmation !== undefined) yield* confirm(member, proof.confirmation);

@@ -7,8 +7,9 @@
  * to the passcode, and so has no digest to object to.)
  */
 import type { WayKind } from '../../registration/slot.ts';
+import { decodeMessage } from '../../statements/message.ts';
 import type { Counters } from '../counters.ts';
-import type { Announcement, SlotEvent, SlotRecord } from '../record.ts';
+import { type Announcement, type SlotEvent, type SlotRecord, UNKNOWN_TIME } from '../record.ts';
 import { skippedIn } from './readmission.ts';
 
 /**
@@ -21,7 +22,10 @@ const PASSKEY_LINES_KEPT = 2;
 
 /** An event as a machine reports it. The driver adds the time. */
 export type NewEvent = Pick<SlotEvent, 'kind' | 'generation' | 'digest' | 'attempt'> &
-  Partial<Pick<SlotEvent, 'count'>>;
+  Partial<Pick<SlotEvent, 'count'>> & {
+    /** True if it happened earlier, and this member does not know when. */
+    readonly isLate?: boolean;
+  };
 
 /**
  * Returns the event of a guess. All guesses since the last success are one line, under the number after that
@@ -51,7 +55,7 @@ export function guessEvent(
  */
 export function appendEvent(
   history: readonly SlotEvent[],
-  { count = 1, ...event }: NewEvent,
+  { count = 1, isLate = false, ...event }: NewEvent,
   time: number,
   waiting: readonly Announcement[],
   way: WayKind,
@@ -63,11 +67,12 @@ export function appendEvent(
     one.generation === event.generation &&
     one.digest === event.digest;
   const before = history.find(isSame);
+  if (isLate && before !== undefined && before.count >= count) return history;
   const line = {
     ...event,
     count: Math.max(count, before?.count ?? 0),
-    firstTime: before?.firstTime ?? time,
-    time,
+    firstTime: before?.firstTime ?? (isLate || count > 1 ? UNKNOWN_TIME : time),
+    time: isLate ? UNKNOWN_TIME : time,
   };
   const kept = new Map<string, number>();
   return [line, ...history.filter((one) => !isSame(one))].filter(({ kind, digest }) => {
@@ -75,4 +80,27 @@ export function appendEvent(
     kept.set(kind, lines);
     return lines <= linesMax || (kind === 'announced' && waiting.some((one) => one.digest === digest));
   });
+}
+
+/**
+ * Returns a passcode's history with the guesses and the lock that the token counts. A member that missed them,
+ * healed or replaced another has no line of its own for them.
+ * @param wasReadmitted then some numbers were skipped, and are no guesses
+ */
+export function countedHistory(
+  { history = [], standing, announcements = [] }: SlotRecord,
+  { active, tried, cleared, locked }: Counters,
+  wasReadmitted: boolean,
+): readonly SlotEvent[] {
+  const activation = standing && decodeMessage('unlock/activate', standing.activation.bytes);
+  if (activation?.generation !== active) return history;
+  const late = { generation: active, digest: activation.digest, isLate: true };
+  const events: NewEvent[] = [];
+  if (tried > cleared && !wasReadmitted)
+    events.push({ ...late, kind: 'guess', attempt: cleared + 1, count: tried - cleared });
+  if (locked) events.push({ ...late, kind: 'locked', attempt: tried });
+  return events.reduce(
+    (lines, event) => appendEvent(lines, event, UNKNOWN_TIME, announcements, 'passcode'),
+    history,
+  );
 }

@@ -17,7 +17,7 @@ import { registrationOf, verifyLock } from '../proofs.ts';
 import { isRefusal, type Member, type Reply, refuse } from '../requests.ts';
 import { isUnproven } from '../resync/limits.ts';
 import { isSameEpoch } from '../rollback-evidence.ts';
-import { activeRegistration, activeRegistrationFor } from './active-registration.ts';
+import { activeRegistration, activeRegistrationFor, lacksShare } from './active-registration.ts';
 import { isAcknowledged } from './confirm.ts';
 import { passedMs, startWaiting } from './cooling-off.ts';
 import { refuseVote } from './not-voting.ts';
@@ -62,10 +62,13 @@ export function* voteForLock(member: Member, address: SlotAddress, peersSynced: 
     });
   const sequence = yield* perform('commit', { slot, counters: { ...counters, locked: true } });
   const lockStatement = yield* signStatement(member, 'node/lock-statement', { ...lock, sequence });
+  // A member that saw none of the guesses, or states its lock again, may be long after the others.
+  const isLate =
+    counters.locked || !record?.history?.some((one) => one.kind === 'guess' && one.digest === digest);
   yield* perform('save', {
     slot,
     record: { place: address, ...record, lockStatement },
-    event: { kind: 'locked', generation, digest, attempt: tried },
+    event: { kind: 'locked', generation, digest, attempt: tried, isLate },
   });
   return lockStatement;
 }
@@ -145,11 +148,13 @@ export function* erase(member: Member, address: SlotAddress): Machine<boolean> {
   const graceMs = active.core.policy.graceSeconds * 1000;
   if (record.grace === undefined || passedMs(record.grace, member.now) < graceMs) return false;
   const { copies: _, ...kept } = record;
+  // If the record came without shares, the others had erased them before.
+  const isLate = lacksShare(member, active);
   const registration = dropShares(registrationOf(record.standing, member.fleet), member.fleet).bytes;
   yield* perform('save', {
     slot,
     record: { ...kept, standing: { ...record.standing, registration }, erased: true },
-    event: { kind: 'erased', generation: lock.generation, digest: lock.digest, attempt: lock.tried },
+    event: { kind: 'erased', generation: lock.generation, digest: lock.digest, attempt: lock.tried, isLate },
   });
   return true;
 }

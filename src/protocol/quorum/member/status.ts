@@ -18,6 +18,7 @@ import {
 import { votedUpTo } from '../resync/limits.ts';
 import { activeRegistration } from './active-registration.ts';
 import { accountSlots } from './authority.ts';
+import { isBehindToken } from './lost-record.ts';
 import { mayVoteOn } from './rollback.ts';
 import { signStatement } from './sign.ts';
 import { verifyRequest } from './verify-request.ts';
@@ -28,10 +29,12 @@ export function* reportStatus(member: Member, request: MemberRequest & { op: 'st
   const state = yield* perform('load', { slot });
   const { active, tried, cleared, locked } = state.counters;
   const registration = activeRegistration(member, state);
+  const lacksRecord =
+    isRefusal(registration) || isBehindToken(state.counters, state.record ?? {}, registration);
   return yield* signStatement(member, 'node/status', {
     slot,
     generation: active,
-    digest: isRefusal(registration) ? NO_ID : registration.digest,
+    digest: lacksRecord ? NO_ID : registration.digest,
     nonce,
     voted: votedUpTo(member, state.counters),
     tried,

@@ -1,0 +1,66 @@
+/**
+ * Keeps the latest proven registration that a device has made or seen, and brings it back if all nodes lose
+ * it (docs/spec/protocol.md, "Lost records"). It has a memo of its own, which earlier releases never read.
+ */
+import { type Id, utf8 } from '#protocol/base';
+import {
+  type Client,
+  type ClientMachine,
+  fetchStatus,
+  type PendingDeposit,
+  type SlotStatus,
+  sendActivation,
+} from '#protocol/client';
+import { decodeMessage, hash, slotId } from '#protocol/formats';
+import type { MemoStore } from './memo-store.ts';
+
+const memoOf = (slot: Id): Id => hash(utf8(`registration ${slot}`));
+
+const generationOf = (kept: PendingDeposit | undefined): number =>
+  kept ? decodeMessage('unlock/activate', kept.activation.bytes).generation : 0;
+
+/** The copy is a precaution, so a store that fails here must not fail the operation. */
+async function loadKept(memos: MemoStore, slot: Id): Promise<PendingDeposit | undefined> {
+  return (await memos.load(memoOf(slot)).catch(() => undefined))?.deposit;
+}
+
+async function saveKept(memos: MemoStore, slot: Id, deposit?: PendingDeposit): Promise<void> {
+  await memos.save(memoOf(slot), deposit ? { deposit } : {}).catch(() => undefined);
+}
+
+/** Keeps a deposit of this device once a quorum has voted for it. */
+export async function keepDeposited(memos: MemoStore, slot: Id, deposit?: PendingDeposit): Promise<void> {
+  if (deposit?.votes === undefined || deposit.told) return;
+  const { registration, votes, activation, copies } = deposit;
+  await saveKept(memos, slot, { registration, votes, activation, ...(copies && { copies }) });
+}
+
+/**
+ * Reads the status. Brings a lost record back if this device has it, and keeps a newer one.
+ * @param run runs a machine for the slot
+ */
+export async function statusWithRepair(
+  memos: MemoStore,
+  { fleet, place }: Pick<Client, 'fleet' | 'place'>,
+  run: <T>(start: (client: Client) => ClientMachine<T>) => Promise<T>,
+): Promise<SlotStatus> {
+  const slot = slotId(place);
+  const status = await run(fetchStatus);
+  const { registration, proof, reports, locked, lost } = status;
+  if (!lost && proof === undefined) return status;
+  const kept = await loadKept(memos, slot);
+  const generation = generationOf(kept);
+  if (lost) {
+    if (kept === undefined || !reports.some((one) => one.generation === generation)) return status;
+    await run(() => sendActivation(kept));
+    return run(fetchStatus);
+  }
+  if (registration === undefined || registration.generation < generation) return status;
+  // Shares must not outlive their lock or their registration here. A record without them would only hide a loss.
+  const shares = registration.shares.filter((share) => !('hash' in share)).length;
+  const isUseful = registration.core.tombstone || (!locked && shares >= fleet.threshold);
+  const isNewer = registration.generation > generation;
+  if (isUseful ? isNewer : kept !== undefined && (isNewer || locked))
+    await saveKept(memos, slot, isUseful ? proof : undefined);
+  return status;
+}

@@ -1,0 +1,65 @@
+/** A device tells a lost record from a healthy one, and brings back what it has seen, whichever stores go back. */
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { statusWithRepair } from '../../src/client/kept-registration.ts';
+import { type MemoStore, memoryMemos } from '../../src/client/memo-store.ts';
+import { NO_ID } from '../../src/protocol/base/bytes.ts';
+import type { Client, ClientEffect, ClientMachine } from '../../src/protocol/quorum/client/effects.ts';
+import { isRefusal } from '../../src/protocol/quorum/requests.ts';
+import { decodeMessage } from '../../src/protocol/statements/message.ts';
+import { accepted, Bench } from '../protocol/quorum/bench.ts';
+import type { Deal } from '../simulation/cryptography.ts';
+
+/** Asks for the status as a device with these memos does. Each node coordinates in turn. */
+function statusAt(bench: Bench, { registration }: Deal, memos: MemoStore) {
+  const client = { fleet: bench.fleet, place: registration.core.place, verify: bench.keys.verify };
+  const asked = bench.request('status', { ...registration, generation: 0, digest: NO_ID }, 0, NO_ID);
+  let via = 0;
+  const perform = (effect: ClientEffect): unknown => {
+    if (effect.kind === 'turn') via = (via + 1) % bench.members.length;
+    if (effect.kind === 'request')
+      return { request: asked.request, nonce: decodeMessage('client/request', asked.request.bytes).nonce };
+    if (effect.kind !== 'call') return undefined;
+    const { call } = effect;
+    const said = bench.members.flatMap((member) => {
+      const reply = member.handle(call.op === 'activate' ? call : { op: 'status', ...asked });
+      return isRefusal(reply) ? [] : { node: member.key.id, signed: reply };
+    });
+    return { said, refused: [], standing: bench.members[via]!.records.get(registration.slot)?.standing };
+  };
+  return statusWithRepair(memos, client, async <T>(start: (client: Client) => ClientMachine<T>) => {
+    const machine = start(client);
+    let step = machine.next();
+    while (!step.done) step = machine.next(perform(step.value));
+    return step.value;
+  });
+}
+
+test('a key is called lost exactly if no store and not this device has its latest registration', async () => {
+  const upTo = fc.integer({ min: 0, max: 3 });
+  await fc.assert(
+    fc.asyncProperty(fc.tuple(upTo, upTo, upTo), upTo, async (backTo, seenUpTo) => {
+      const bench = new Bench();
+      const memos = memoryMemos();
+      const copies = [bench.members.map(({ records }) => new Map(records))];
+      const deals = [1, 2, 3].map((generation) => bench.deal(generation));
+      for (const [i, deal] of deals.entries()) {
+        bench.activateEverywhere(deal, deals[i - 1] && bench.replacing(deal, deals[i - 1]!));
+        copies.push(bench.members.map(({ records }) => new Map(records)));
+        if (i < seenUpTo) await statusAt(bench, deal, memos);
+      }
+      const last = deals[2]!;
+      bench.guess(last, 1, Uint8Array.of(1), bench.members);
+      for (const [i, member] of bench.members.entries()) member.records = copies[backTo[i]!]![i]!;
+
+      const { lost = false, registration, reports } = await statusAt(bench, last, memos);
+      expect(lost).toBe(![...backTo, seenUpTo].includes(3));
+      if (!lost) expect(registration?.digest).toBe(last.registration.digest);
+      expect(reports.map(({ tried }) => tried)).toEqual([1, 1, 1]);
+      const shown = reports.map((one) => one.as);
+      if (!lost && !backTo.includes(3))
+        for (const member of bench.members)
+          accepted(member.handle(bench.attempt('attempt-vote', last, 2, Uint8Array.of(2), shown)));
+    }),
+  );
+});
