@@ -27,6 +27,13 @@ const DEFAULT_COOLING_OFF = { minSeconds: 0, maxSeconds: 30 * 86_400 };
 /** A time in milliseconds, up to 30 days. */
 const days = v.int(1_000, 30 * 86_400_000);
 
+const anyOf = (claim: string, example: string) =>
+  documented(
+    v.optional(v.list(word, 1, 16)),
+    `Refuses a pass unless its \`${claim}\` has one of these values, such as \`${example}\`.`,
+    'accept weaker logins, or keep people out',
+  );
+
 const accountService = v.pipe(
   v.strictObject({
     issuer: documented(
@@ -53,6 +60,10 @@ const accountService = v.pipe(
       v.optional(v.list(word, 0, 64), []),
       'Applications for which the passes are issued (`azp`, `client_id` or `cid`). An empty list allows all applications of the account service.',
       'accept passes that another application got',
+    ),
+    requiredClaims: v.optional(
+      v.strictObject({ aal: anyOf('aal', 'aal2'), acr: anyOf('acr', 'phr'), amr: anyOf('amr', 'mfa') }),
+      {},
     ),
     jwksFile: documented(
       v.optional(word),

@@ -60,6 +60,16 @@ export const configSchema = v.strictObject({
     'File with the secret of that application, if it has one.',
     'log in as people whose codes they have',
   ),
+  subjectClaim: documented(
+    v.optional(word, 'sub'),
+    "The claim that the nodes' `subjectClaim` names. Passes get it from the ID token.",
+    'keep everybody out',
+  ),
+  allowAnonymous: documented(
+    v.optional(v.boolean(), false),
+    'Gives passes for the anonymous logins of Firebase and Supabase, which anybody can make in any number.',
+    "let strangers use up the tenant's accounts",
+  ),
   audience: documented(word, '`aud` of the passes.', 'keep everybody out'),
   dataDir: documented(word, 'Folder of the keys that sign passes. The first start makes them.', ANYONE),
   origins: documented(

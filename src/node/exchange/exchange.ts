@@ -88,6 +88,8 @@ async function exchangeIdToken(parts: Parts, form: URLSearchParams, jkt: string)
   if (claims['cnf'] !== undefined && Object(claims['cnf']).jkt !== jkt)
     return refusal('invalid_request', 'it is bound to another key');
   const client = config.clientId ?? [claims.aud].flat().find((one) => audiences.includes(one ?? ''));
+  const unfit = whyUnfit(config, claims);
+  if (unfit !== undefined) return refusal('invalid_request', unfit);
   const pass = await passOf(parts, claims, client, jkt);
   return { status: 200, body: { ...pass, issued_token_type: tokenType('access_token') } };
 }
@@ -120,6 +122,8 @@ async function relayGrant(parts: Parts, request: URLSearchParams, jkt: string): 
     );
   const claims = await provider.verify(idToken, { audience: clientId, clockTolerance: '5 minutes' });
   if (typeof claims !== 'object') return unavailable("the provider's ID token does not verify");
+  const unfit = whyUnfit(config, claims);
+  if (unfit !== undefined) return refusal('invalid_grant', unfit);
   const tokens = {
     ...others,
     id_token: idToken,
@@ -151,9 +155,24 @@ async function relay(
   return { status: response.status, body };
 }
 
-/** The pass keeps the provider's issuer and subject, so the account id is the same without an exchange. */
-async function passOf({ config, keys }: Parts, { sub }: JWTPayload, client: string | undefined, jkt: string) {
-  const claims = { iss: config.issuer, sub, aud: config.audience, client_id: client, cnf: { jkt } };
+/** @returns why a true ID token gets no pass */
+function whyUnfit({ subjectClaim, allowAnonymous }: Config, claims: JWTPayload): string | undefined {
+  const isAnonymous =
+    claims['is_anonymous'] === true || Object(claims['firebase']).sign_in_provider === 'anonymous';
+  if (isAnonymous && !allowAnonymous) return 'the login is anonymous, and this exchange lacks allowAnonymous';
+  return claims[subjectClaim] === undefined
+    ? `the ID token lacks the claim ${subjectClaim}: ask for a scope that has it`
+    : undefined;
+}
+
+/**
+ * The pass keeps the provider's issuer and subject, so the account id is the same without an exchange. It also
+ * keeps how the person signed in, for the nodes' `requiredClaims`.
+ */
+async function passOf({ config, keys }: Parts, login: JWTPayload, client: string | undefined, jkt: string) {
+  const kept = ['sub', config.subjectClaim, 'aal', 'acr', 'amr'].map((claim) => [claim, login[claim]]);
+  const own = { iss: config.issuer, aud: config.audience, client_id: client, cnf: { jkt } };
+  const claims = { ...Object.fromEntries(kept), ...own };
   const pass = await keys.sign(claims, `${PASS_SECONDS}s`);
   return { access_token: pass, token_type: 'DPoP', expires_in: PASS_SECONDS };
 }

@@ -64,10 +64,12 @@ export function nodeConfig(
 ): unknown {
   const site = sites.find(({ name }) => name === self) ?? fail('alarm', 'a node without a site');
   const ports = innerPorts(runtime, site);
+  // ID tokens name the app in `aud`, and those of Apple nowhere else.
+  const listsApps = login.node['boundByNonce'] === true && 'audience' in login.node;
   const accountService = {
     issuer: login.issuer,
     audience: login.audience,
-    clients: [login.clientId],
+    ...(!listsApps && { clients: [login.clientId] }),
     ...(login.caFile !== undefined && { caFile: LOGIN_CA }),
   };
   const generated = {

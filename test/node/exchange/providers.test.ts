@@ -3,6 +3,7 @@
  * readers of configurations, the exchange and the node's check of passes are the real ones.
  * @suite full
  */
+
 import { createHmac } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -20,6 +21,7 @@ import { tenants } from '../../../src/node/core/tenants.ts';
 import { readConfig } from '../../../src/node/exchange/config.ts';
 import { startExchange } from '../../../src/node/exchange/main.ts';
 import { freePorts } from '../../../src/operator/ceremony/development/ports.ts';
+import { clientProfile, type Fleet, nodeConfig } from '../../../src/operator/deployment/configs.ts';
 import { parsePublishedProfile } from '../../../src/platform/files/profile.ts';
 import * as v from '../../../src/protocol/base/schema.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
@@ -29,9 +31,34 @@ import { startProvider, visit, WITH_DPOP } from '../../e2e/web/provider.ts';
 import { PLAYED, SECRET, startProviders } from './providers.ts';
 
 interface Block {
-  readonly accountService: { readonly issuer: string };
-  readonly exchange?: { readonly clientSecretFile?: string };
-  readonly profile: { readonly accounts?: object };
+  readonly accountService: { readonly issuer: string; readonly audience: string | string[] };
+  readonly exchange?: {
+    readonly clientSecretFile?: string;
+    readonly idTokens?: { readonly audiences: string[] };
+  };
+  readonly profile: { readonly accounts?: { readonly clientId: string } };
+}
+
+interface Changes {
+  /** In place of the block's. */
+  readonly realIssuer?: string;
+  readonly node?: object;
+  readonly exchange?: object;
+  readonly byFile?: boolean;
+}
+
+/** The block as `holdfast deploy generate` writes it, from a deployment file filled in as the page says. */
+function generated({ accountService, exchange, profile }: Block) {
+  const audience = [accountService.audience].flat()[0];
+  const clientId = profile.accounts?.clientId ?? exchange?.idTokens?.audiences[0] ?? audience;
+  const { issuer } = accountService;
+  const login = { issuer, clientId, audience, tenant: 'example', node: accountService, client: {} };
+  const site = { name: 'node-1', url: 'https://localhost', peer: 'localhost:1', metrics: 'localhost:2' };
+  const fleet = { runtime: 'systemd', login, tls: {}, profile, sites: [site] } as unknown as Fleet;
+  return {
+    accountService: Object(nodeConfig(fleet, site.name, {})).tenants[0].accountServices[0],
+    profile: Object(clientProfile(fleet, true)),
+  };
 }
 
 const sections = readPage('docs/integrate/providers.md').matchAll(
@@ -46,15 +73,17 @@ afterAll(() => {
   rmSync(folder, { recursive: true });
 });
 
-/** Starts what the block describes. @param realIssuer in place of the block's */
-async function deploy(name: string, realIssuer = '') {
+/** Starts what the block describes. */
+async function deploy(name: string, { realIssuer = '', byFile = false, ...changes }: Changes = {}) {
   const dataDir = mkdtempSync(join(folder, 'block-'));
   const [port = 0] = await freePorts(1);
   const json = (BLOCKS.get(name)?.json ?? '')
     .replaceAll('https://login.example.org/holdfast', `http://127.0.0.1:${port}`)
     .replaceAll('https://login.example.org', realIssuer)
     .replace(/https:\/\/(?!holdfast)/g, played.base);
-  const { accountService, exchange, profile } = JSON.parse(json) as Block;
+  const block = JSON.parse(json) as Block;
+  const { accountService, profile } = byFile ? generated(block) : block;
+  const exchange = block.exchange && { ...block.exchange, ...changes.exchange };
   if (exchange !== undefined) {
     writeFileSync(join(dataDir, exchange.clientSecretFile ?? 'unused'), `${SECRET}\n`);
     const file = join(dataDir, 'exchange.json');
@@ -62,7 +91,9 @@ async function deploy(name: string, realIssuer = '') {
     onTestFinished((await startExchange(readConfig(file))).close);
   }
   const { passes, stop } = await accountServices({
-    tenants: v.parse(tenants, [{ name: 'example', accountServices: [accountService] }]),
+    tenants: v.parse(tenants, [
+      { name: 'example', accountServices: [{ ...accountService, ...changes.node }] },
+    ]),
     dataDir,
     tag: async (bytes) => createHmac('sha256', 'token').update(bytes).digest(),
     namespace: 'example.org',
@@ -110,7 +141,15 @@ async function byCommand(
 const idToken = (name: string, { publicKey }: ClientKey, changed: JWTPayload = {}) =>
   played.sign(PLAYED[name]!, { ...PLAYED[name]!.inApp?.(nonceFor(publicKey)), ...changed });
 const REFUSED = { code: 'pass-refused' };
-const IN_APPS = ['Apple', 'Google in an app', 'Google with the command', 'Firebase', 'Cognito', 'Supabase'];
+const IN_APPS = [
+  'Apple',
+  'Google in an app',
+  'Google with the command',
+  'Firebase',
+  'Cognito',
+  'Supabase',
+  'Entra',
+];
 const IN_COMMAND = ['Google with the command', 'Okta', 'Keycloak', 'Auth0'];
 
 test('every block is tested, and says against what', () => {
@@ -119,10 +158,13 @@ test('every block is tested, and says against what', () => {
     expect(tried).toMatch(name in PLAYED ? /^Tried against its (documentation|source)/ : /the real one/);
 });
 
-test.each(IN_APPS)(
-  "%s: the app's ID token leads to a pass, for this device and this app only",
-  async (name) => {
-    const { exchange, accountOf, idOf } = await deploy(name);
+const bothWays = (names: string[]) =>
+  names.flatMap((name) => [false, true].map((byFile) => ({ name, byFile })));
+
+test.each(bothWays(IN_APPS))(
+  "$name, by the deployment file $byFile: the app's ID token leads to a pass, for this device and this app only",
+  async ({ name, byFile }) => {
+    const { exchange, accountOf, idOf } = await deploy(name, { byFile });
     const [clientKey, other] = [await generateClientKey(), await generateClientKey()];
     const enter = async (changed: JWTPayload = {}) =>
       passFor(await idToken(name, clientKey, changed), { clientKey, fetch, exchange });
@@ -138,19 +180,22 @@ test.each(IN_APPS)(
   },
 );
 
-test.each(IN_COMMAND)('%s: the command signs in and renews its login, for one account', async (name) => {
-  const deployed = await deploy(name);
-  const shown: string[] = [];
-  const account = deployed.idOf(PLAYED[name]!.user);
-  expect(await byCommand(deployed, {}, (url) => shown.push(url))).toEqual([account, account]);
-  expect(shown).toEqual(['https://example.com/activate']);
-});
+test.each(bothWays(IN_COMMAND))(
+  '$name, by the deployment file $byFile: the command signs in and renews its login, for one account',
+  async ({ name, byFile }) => {
+    const deployed = await deploy(name, { byFile });
+    const shown: string[] = [];
+    const account = deployed.idOf(PLAYED[name]!.user);
+    expect(await byCommand(deployed, {}, (url) => shown.push(url))).toEqual([account, account]);
+    expect(shown).toEqual(['https://example.com/activate']);
+  },
+);
 
 test('oidc-provider: a client with a secret signs in, through an exchange or with the secret in the profile', async () => {
   const client = { client_secret: SECRET, token_endpoint_auth_method: 'client_secret_basic' };
   const { issuer, close } = await startProvider({ ...WITH_DPOP, deviceFlow: { enabled: true } }, client);
   onTestFinished(close);
-  const deployed = await deploy('oidc-provider', issuer);
+  const deployed = await deploy('oidc-provider', { realIssuer: issuer });
   const agree = (url: string) => void visit(url, 'alice');
   const direct = { issuer, clientId: 'vault', scope: 'openid' };
   const [accounts, { stored }] = await Promise.all([
@@ -203,3 +248,82 @@ test('a phone whose clock is an hour fast gets a pass', async () => {
   expect(counted).toHaveBeenCalledTimes(2);
   expect(await accountOf(pass, clientKey)).toBe(idOf(PLAYED['Firebase']!.user));
 });
+
+/** @returns a function that takes an ID token with these claims to a node */
+async function door(name: string, changes: Changes) {
+  const { exchange, accountOf } = await deploy(name, changes);
+  const clientKey = await generateClientKey();
+  return async (claims: JWTPayload) =>
+    accountOf(
+      await passFor(await idToken(name, clientKey, claims), { clientKey, fetch, exchange }),
+      clientKey,
+    );
+}
+
+test.each([
+  ['Supabase', { is_anonymous: true }, { is_anonymous: false }],
+  [
+    'Firebase',
+    { firebase: { sign_in_provider: 'anonymous' } },
+    { firebase: { sign_in_provider: 'password' } },
+  ],
+])('%s: an anonymous login gets a pass only if the exchange allows it', async (name, anonymous, named) => {
+  const enter = await door(name, {});
+  await expect(enter(anonymous)).rejects.toThrow('the login is anonymous');
+  expect(await (await door(name, { exchange: { allowAnonymous: true } }))(anonymous)).toBe(
+    await enter(named),
+  );
+});
+
+test.each(['Supabase', 'Apple'])(
+  '%s: a pass needs one wanted value of every required claim',
+  async (name) => {
+    const enter = await door(name, { node: { requiredClaims: { aal: ['aal2'], amr: ['totp', 'mfa'] } } });
+    const levels = [
+      ['aal2', true],
+      ['aal1', false],
+      ['aal', false],
+      [undefined, false],
+      [2, false],
+    ] as const;
+    const methods = [
+      [['pwd', 'mfa'], true],
+      [
+        [
+          { method: 'totp', timestamp: 1 },
+          { method: 'password', timestamp: 1 },
+        ],
+        true,
+      ],
+      [[{ method: 'password', timestamp: 1 }], false],
+      ['no mfa', false],
+      [[null], false],
+      [undefined, false],
+    ] as const;
+    for (const [aal, isHigh] of levels)
+      for (const [amr, isStrong] of methods) {
+        const outcome = await enter({ aal, amr }).then(() => 'in', String);
+        expect(outcome, JSON.stringify({ aal, amr })).toMatch(
+          isHigh && isStrong ? /^in$/ : /a stronger login/,
+        );
+      }
+  },
+);
+
+test('Entra: an ID token without the claim for the account names the cause', async () => {
+  await expect((await door('Entra', {}))({ oid: undefined })).rejects.toThrow('lacks the claim oid');
+});
+
+test.each([-3_600_000, 40_000])(
+  'Keycloak: a clock that is off by %i ms is named as the cause',
+  async (ms) => {
+    const deployed = await deploy('Keycloak');
+    const { now } = Date;
+    const moved = vi.spyOn(Date, 'now').mockImplementation(() => now() + ms);
+    onTestFinished(() => moved.mockRestore());
+    await expect(byCommand(deployed)).rejects.toMatchObject({
+      code: 'request-expired',
+      message: expect.stringContaining('the clock of this device'),
+    });
+  },
+);

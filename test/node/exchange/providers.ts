@@ -6,9 +6,10 @@
  * - Google: developers.google.com/identity/protocols/oauth2/limited-input-device
  * - Firebase: the checks of firebase.google.com/docs/auth/admin/verify-id-tokens, as its verifiers make them
  * - Cognito: "Understanding the identity (ID) token" in its developer guide
- * - Supabase: apps/docs/content/guides/auth/jwts.mdx in supabase/supabase
+ * - Supabase: apps/docs/content/guides/auth/jwts.mdx and jwt-fields.mdx in supabase/supabase
  * - Okta: the guides dpop and device-authorization-grant in okta/okta-developer-docs
- * - Keycloak: DeviceEndpoint.java in keycloak/keycloak
+ * - Entra: docs/identity-platform/id-token-claims-reference.md in MicrosoftDocs/entra-docs
+ * - Keycloak: DeviceEndpoint.java and DPoPUtil.java in keycloak/keycloak
  * - Auth0: "Access Token Profiles" and "Demonstrating Proof-of-Possession" in auth0.com/docs
  */
 import { createHash } from 'node:crypto';
@@ -53,6 +54,8 @@ interface DeviceFlow {
 }
 
 const sha256 = (input: string, as: 'hex' | 'base64url') => createHash('sha256').update(input).digest(as);
+/** Tests move `Date.now` to play a device with a wrong clock. */
+const serverSeconds = () => (performance.timeOrigin + performance.now()) / 1000;
 const inSeconds = (seconds: number) => Math.floor(Date.now() / 1000) + seconds;
 
 const google: Played = {
@@ -98,6 +101,12 @@ export const PLAYED: Readonly<Record<string, Played>> = {
     user: '123e4567-e89b-12d3-a456-426614174000',
     keys: 'example.supabase.co/auth/v1/.well-known/jwks.json',
     inApp: () => ({ aud: 'authenticated', role: 'authenticated', email: 'someone@example.com' }),
+  },
+  Entra: {
+    issuer: 'login.microsoftonline.com/TENANT-ID/v2.0',
+    user: '00aa00aa-bb11-cc22-dd33-44ee44ee44ee',
+    // Each application sees another `sub`.
+    inApp: () => ({ aud: 'APPLICATION-ID', sub: crypto.randomUUID(), oid: PLAYED['Entra']?.user }),
   },
   Okta: {
     issuer: 'example.okta.com/oauth2/default',
@@ -145,6 +154,7 @@ export async function startProviders() {
     const form = new URLSearchParams(await text(request));
     const route = routes.get(request.url?.slice(1) ?? '');
     const [status, body, headers] = (await route?.(form, request.headers['dpop'] as string)) ?? [404, {}];
+    response.sendDate = !request.url?.includes('keycloak');
     response.writeHead(status, { 'content-type': 'application/json', ...headers }).end(JSON.stringify(body));
   });
   await new Promise<void>((done) => server.listen(0, '127.0.0.1', done));
@@ -211,6 +221,8 @@ function deviceFlow(flow: DeviceFlow, sign: (claims: JWTPayload) => Promise<stri
     const proof = dpop === undefined ? undefined : await jwtVerify(dpop, EmbeddedJWK, { typ: 'dpop+jwt' });
     if (needs === 'dpop-nonce' && proof?.payload['nonce'] !== 'fresh')
       return [400, { error: 'use_dpop_nonce' }, { 'dpop-nonce': 'fresh' }];
+    if (needs === 'pkce' && Math.abs((proof?.payload.iat ?? 0) - serverSeconds()) > 25)
+      return [400, { error: 'invalid_request', error_description: 'DPoP proof is not active' }];
     const refusal = refusalOf(form);
     if (refusal !== undefined) return refusal;
     const claims = flow.access(asked);

@@ -42,11 +42,14 @@ async function descriptionIn(error: unknown): Promise<string | undefined> {
 
 /**
  * A provider refuses a DPoP proof that is not dated now (RFC 9449, section 4.3). Its answer has the right
- * time.
+ * time. Keycloak has words of its own, allows only seconds, and may send no date.
  */
 function requireRightClock(issuer: string, error: unknown): void {
-  if (!(error instanceof oauth.ResponseBodyError) || !error.error.includes('dpop')) return;
+  if (!(error instanceof oauth.ResponseBodyError)) return;
+  const isMisdated = error.error_description === 'DPoP proof is not active';
+  if (!isMisdated && !error.error.includes('dpop')) return;
   const aheadSeconds = Math.round((Date.now() - Date.parse(error.response.headers.get('date') ?? '')) / 1000);
   if (Math.abs(aheadSeconds) > CLOCK_OFF_SECONDS)
     fail('request-expired', `${describeClock(aheadSeconds)}, so ${issuer} refuses it`);
+  if (isMisdated) fail('request-expired', `the clock of this device differs from that of ${issuer}: set it`);
 }

@@ -44,6 +44,8 @@ export interface Issuer {
    * audience.)
    */
   readonly clients: readonly string[];
+  /** How people must have signed in: for each claim, the values of which a pass needs one. */
+  readonly requiredClaims?: Readonly<Record<string, readonly string[] | undefined>>;
   /** The tenant to whom its accounts belong. */
   readonly tenant: string;
   /** Finds the public key of a pass. */
@@ -162,12 +164,18 @@ function issuerOf(pass: string, issuers: readonly Issuer[]): Issuer {
   );
 }
 
-async function verify(
-  pass: string,
-  { issuer, audience, clients, tenant, keys, lifeMaxMs, boundByNonce = false, subjectClaim = 'sub' }: Issuer,
-  namespace: string,
-  now: number,
-) {
+function requireClaims(payload: JWTPayload, { requiredClaims = {} }: Issuer): void {
+  for (const [claim, wanted] of Object.entries(requiredClaims)) {
+    // `amr` is a list of names (RFC 8176). Supabase lists objects.
+    const values = [payload[claim]].flat().map((one) => Object(one).method ?? one);
+    if (wanted !== undefined && !wanted.some((one) => values.includes(one)))
+      fail('pass-refused', `this vault needs a stronger login (${claim}: ${wanted.join(' or ')})`, { claim });
+  }
+}
+
+async function verify(pass: string, service: Issuer, namespace: string, now: number) {
+  const { issuer, audience, clients, tenant, keys, lifeMaxMs } = service;
+  const { boundByNonce = false, subjectClaim = 'sub' } = service;
   const { payload } = await jwtVerify(pass, keys, {
     issuer: spellingsOf(issuer),
     audience: [audience].flat(),
@@ -190,6 +198,7 @@ async function verify(
   if (clients.length > 0 && !clients.some((one) => one === client)) {
     return fail('pass-refused', 'the pass was issued for another application (azp, client_id, cid)');
   }
+  requireClaims(payload, service);
   const expiresMs = (exp ?? 0) * 1000;
   // Auth0's tokens live exactly a day, by a clock that may be ahead of this one.
   if (expiresMs - now > lifeMaxMs + CLOCK_TOLERANCE_SECONDS * 1000)
