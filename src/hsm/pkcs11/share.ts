@@ -154,6 +154,24 @@ export function withShare<T>(
   });
 }
 
+/** Most HSMs refuse a template that names the length. A Luna before firmware 7.9.3 demands it. */
+function unwrapAesKey(
+  session: Session,
+  { wrapping: mechanism }: ShareSuite,
+  key: Handle,
+  wrapped: Uint8Array,
+  template: Template,
+): Handle {
+  const { [P11.CKA_VALUE_LEN]: _, ...withoutLength } = template;
+  try {
+    return session.unwrap({ mechanism }, key, wrapped, withoutLength);
+  } catch (error) {
+    const aboutTemplate: number[] = [P11.CKR_TEMPLATE_INCOMPLETE, P11.CKR_TEMPLATE_INCONSISTENT];
+    if (!(error instanceof HsmError && aboutTemplate.includes(error.returned))) throw error;
+    return session.unwrap({ mechanism }, key, wrapped, template);
+  }
+}
+
 /**
  * Makes the key that unwraps the share. It is sensitive, and the caller destroys it.
  * @param use CKA_UNWRAP, or CKA_EXTRACTABLE to copy it
@@ -168,14 +186,12 @@ export function keyEncryptionKey(
   observe?: KeyObserver,
 ): Handle {
   if (copy !== undefined) {
-    // C_UnwrapKey takes the length from the wrapped key, and refuses a template that names it.
-    const { [P11.CKA_VALUE_LEN]: _, ...hidden } = HIDDEN_AES;
     // openCryptoki makes every unwrapped key extractable, and refuses a template that asks for it.
     const isImplied = suite.protectsAfterUnwrap && use === P11.CKA_EXTRACTABLE;
-    const template = { ...hidden, [use]: !isImplied };
+    const template = { ...HIDDEN_AES, [use]: !isImplied };
     const transport = deriveTransportKey(session, sealing, suite, copy, peer ?? 'from', P11.CKA_UNWRAP);
     return using(session, transport, (wrapping) => {
-      const unwrap = () => session.unwrap({ mechanism: suite.wrapping }, wrapping, copy.wrapped, template);
+      const unwrap = () => unwrapAesKey(session, suite, wrapping, copy.wrapped, template);
       const key = chosenByClient(session, sealing, unwrap);
       if (suite.protectsAfterUnwrap) protect(session, key, use === P11.CKA_EXTRACTABLE);
       return key;

@@ -6,7 +6,6 @@
 
 import { equalBytes, fail, type Id } from '#protocol/base';
 import { type DrillShare, decodeText, drillEnd, drillHeader, drillShare } from '#protocol/formats';
-import { probeCopies } from '../pkcs11/copy.ts';
 import { asRefusal } from '../pkcs11/failure.ts';
 import { findToken, type OpenConfig } from '../pkcs11/find.ts';
 import { CONTEXT_BYTES } from '../pkcs11/key-agreement.ts';
@@ -70,11 +69,6 @@ function shareTrial(session: Session, suite: ShareSuite) {
     if (mine.some(({ byMember }, i) => byMember && !outcomes[i])) return 'failed';
     return outcomes.includes(true) ? 'opened' : 'lacking';
   };
-}
-
-/** @throws `token-unsuitable` naming the call, unless the token can have a spare and be one */
-export function requireCopies(config: OpenConfig): Promise<void> {
-  return withSession(config, undefined, probeCopies);
 }
 
 async function withSession<T>(

@@ -116,10 +116,14 @@ export function resolveLocation(folder: string, label: string, configured: Token
   return { location: { module, label: configured.label ?? label, ...optional }, environment };
 }
 
+const tokenDirIn = (conf: string): string =>
+  resolve(/^\s*directories\.tokendir\s*=\s*(.*?)\s*$/m.exec(readFileSync(conf, 'utf8'))?.[1] ?? '');
+
 function ensureSoftHsmConfig(folder: string): string {
-  const conf = join(folder, 'softhsm2.conf');
-  if (existsSync(conf)) return conf;
-  const tokens = join(folder, 'tokens');
+  const [own, tokens] = [join(folder, 'softhsm2.conf'), join(folder, 'tokens')];
+  if (existsSync(own) && (!existsSync(tokens) || tokenDirIn(own) === tokens)) return own;
+  // A folder that was mounted or moved has the path of its host in its own file, which must stay.
+  const conf = existsSync(own) ? join(folder, 'softhsm2-mounted.conf') : own;
   mkdirSync(tokens, { recursive: true, mode: 0o700 });
   writeFileSync(conf, readFileSync(TEMPLATE, 'utf8').replace('@TOKENS@', tokens), { mode: 0o600 });
   return conf;

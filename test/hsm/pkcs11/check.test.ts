@@ -37,7 +37,7 @@ describe('a check of an HSM', () => {
       works: true,
       numbers: { batches: expect.any(Number) },
     });
-    for (const step of ['start', 'deposit', 'guess', 'restart'])
+    for (const step of ['start', 'deposit', 'guess', 'restart', 'copies for a spare'])
       expect(trial(report, step)).toMatchObject({ works: true });
     expect(trial(report, 'evaluations')?.found).toMatch(/set tokenSessions to \d+$/);
     expect(trial(report, 'calls a second')?.numbers?.['calls']).toBeGreaterThan(0);
@@ -77,6 +77,12 @@ describe('a check of an HSM', () => {
     expect(await checkHsm({ ...hsm.config('twin'), serial })).toMatchObject({ label: 'twin', serial });
   });
 
+  it("says that a PIN has expired, as a new Luna partition's first one has", async () => {
+    const shim = new Shim(hsm.folder);
+    shim.set({ function: 'C_Login', action: 'answer', value: P11.CKR_PIN_EXPIRED });
+    await expect(checkHsm({ ...config, module: shim.module })).rejects.toThrow('as expired: change it');
+  });
+
   it('says that a wrong PIN is wrong', async () => {
     await expect(checkHsm({ ...config, pin: new Secret('654321') })).rejects.toMatchObject({
       code: 'pin-refused',
@@ -93,7 +99,7 @@ it.each([
   expect(adviseSessions(withOne, withFour)).toBe(sessions);
 });
 
-it('a node can run on AWS CloudHSM as documented', async () => {
+it('a node could run on AWS CloudHSM if it knew its constant for X9.63', async () => {
   const cloud = { ...withUserInPin, module: makeHsm(hsm.folder, 'cloudHsm') };
   const report = await checkHsm(cloud);
   expect(failed(report)).toEqual(['readable derived value', 'sealing suite aes-cbc', 'confined keys']);

@@ -2,8 +2,8 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { openToken, type Token } from '../../../src/hsm/pkcs11/token.ts';
+import { checkHsm } from '../../../src/hsm/provisioning/check/index.ts';
 import { createNodeKeys } from '../../../src/hsm/provisioning/creation.ts';
-import { requireCopies } from '../../../src/hsm/provisioning/drill.ts';
 import { type Id, utf8 } from '../../../src/protocol/base/bytes.ts';
 import { decodePoint, encodePoint, multiply } from '../../../src/protocol/oprf/point.ts';
 import { decodeScalar, invertScalar, multiplyScalars } from '../../../src/protocol/oprf/scalar.ts';
@@ -98,7 +98,16 @@ it('a token that cannot wrap names the call, and goes on opening shares', async 
     await expect(limited.copy(share, between(limited, first))).rejects.toMatchObject(refusal);
   expect([limited.state, limited.failing]).toEqual(['up', undefined]);
   expect(await limited.open(share.sealed, CONTEXT, share.publicShare)).toBe(true);
-  await expect(requireCopies(on('limited', noKwpWrap))).rejects.toMatchObject(refusal);
+  // The check ends every session of the token.
+  await limited.close();
+  const { trials, verdict } = await checkHsm(on('limited', noKwpWrap));
+  expect(trials).toContainEqual({
+    what: 'copies for a spare',
+    needed: false,
+    works: false,
+    found: refusal.message,
+  });
+  expect(verdict.words).toContain('can neither have a spare nor be one');
 });
 
 it.for([undefined, 'luna'] as const)('the copies of SoftHSM (as %s) are those of OpenSSL', async (name) => {

@@ -3,6 +3,7 @@
 import { SEALING_SUITES, type SealingSuite } from '#protocol/formats';
 import { probeObjectFormat } from '../../counters/object-format.ts';
 import { constantName } from '../../pkcs11/constants.ts';
+import { probeCopies } from '../../pkcs11/copy.ts';
 import { probeMacKey } from '../../pkcs11/mac-key.ts';
 import type { Session } from '../../pkcs11/pkcs11.ts';
 import { probeShares, probeSigning, requireMechanisms, tryOpening } from '../../pkcs11/probe.ts';
@@ -11,7 +12,7 @@ import type { Readout } from '../../pkcs11/readout.ts';
 import { NODE_KEYS } from '../../pkcs11/roles.ts';
 import type { ShareSuite } from '../../pkcs11/share.ts';
 import { refusedAttributes } from '../new-key.ts';
-import { type Check, type CheckResult, describeRefusal, runCheck } from './result.ts';
+import { type Check, type CheckResult, COPIES_CHECK, describeRefusal, runCheck } from './result.ts';
 
 interface Capabilities {
   readonly trials: Check[];
@@ -57,6 +58,7 @@ export function checkCapabilities(
     ...SEALING_SUITES.map((name) =>
       runCheck(`sealing suite ${name}`, false, () => checkSuite(session, name, suite)),
     ),
+    runCheck(COPIES_CHECK, false, () => checkCopies(session, suite)),
     runCheck('place for counters', true, () => {
       hasData = probeObjectFormat(session).name === 'data';
       const found = hasData
@@ -77,6 +79,12 @@ function checkSuite(session: Session, name: SealingSuite, suite: ShareSuite | un
   if (suite === undefined) return { works: undefined, found: 'not tried alone, because no share opens' };
   tryOpening(session, { ...suite, sealings: [name] });
   return { works: true, found: 'a share that is sealed by it opens' };
+}
+
+function checkCopies(session: Session, suite: ShareSuite | undefined): CheckResult {
+  if (suite === undefined) return { works: undefined, found: 'not tried, because no share opens' };
+  probeCopies(session, suite);
+  return { works: true, found: 'it copies a share for a spare, and opens such a copy' };
 }
 
 function describeReadout(readout: Readout | undefined): CheckResult {

@@ -19,6 +19,8 @@ export interface Check extends CheckResult {
   readonly needed: boolean;
 }
 
+export const COPIES_CHECK = 'copies for a spare';
+
 /** Runs a check. If the HSM refuses, that is the result, and nothing is thrown. */
 export function runCheck(what: string, needed: boolean, run: () => CheckResult): Check {
   try {

@@ -1,6 +1,6 @@
 /** Says in one sentence whether a node can run with an HSM, and for how many accounts. */
 import type { Profile } from '../../pkcs11/profiles.ts';
-import type { Check } from './result.ts';
+import { type Check, COPIES_CHECK } from './result.ts';
 import type { Capacity } from './storage.ts';
 
 export interface Verdict {
@@ -23,7 +23,10 @@ export function verdictOf(checks: readonly Check[], { name, tried }: Profile, ca
       suitable: false,
       words: `A node cannot run with this HSM, because of: ${missing.map(({ what }) => what).join(', ')}.`,
     };
-  const warning = tried ? '' : ' Nobody has reported this HSM yet.';
+  const lacksCopies = checks.some(({ what, works }) => what === COPIES_CHECK && works === false);
+  const warning =
+    (lacksCopies ? ' But it can neither have a spare nor be one: if it dies, its shares are gone.' : '') +
+    (tried ? '' : ' Nobody has reported this HSM yet.');
   if (capacity === undefined || capacity.pages === 0)
     return { suitable: true, words: `A node can run with profile ${name}.${warning}` };
   const { pages, pageBytes, slots } = capacity;

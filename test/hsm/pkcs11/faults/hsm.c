@@ -81,6 +81,12 @@ static CK_RV unwrap(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism, CK_OB
                     CK_ATTRIBUTE_PTR template, CK_ULONG count, CK_OBJECT_HANDLE_PTR unwrapped) {
   CK_MECHANISM real = translated(mechanism);
   if (UNWRAP) return UNWRAP;
+  CK_ATTRIBUTE_PTR class = attribute(template, count, CKA_CLASS);
+  if (UNWRAP_WITHOUT_LENGTH && class && *(CK_OBJECT_CLASS *)class->pValue == CKO_SECRET_KEY) {
+    CK_ATTRIBUTE kept[32];
+    if (!attribute(template, count, CKA_VALUE_LEN)) return UNWRAP_WITHOUT_LENGTH;
+    return module->C_UnwrapKey(session, &real, key, wrapped, bytes, kept, without(kept, template, count, CKA_VALUE_LEN), unwrapped);
+  }
   return module->C_UnwrapKey(session, &real, key, wrapped, bytes, template, count, unwrapped);
 }
 

@@ -34,6 +34,8 @@ const RULES = {
   ECDH_WITHOUT_KDF: 'CKR_OK',
   RAW_POINT: 'CKR_OK',
   UNWRAP: 'CKR_OK',
+  /** For a secret key whose template lacks CKA_VALUE_LEN. */
+  UNWRAP_WITHOUT_LENGTH: 'CKR_OK',
   PRIVATE_DATA: 'CKR_OK',
   READ_ONLY_SESSION: 'CKR_OK',
   /** The makers' own tools initialise tokens. */
@@ -55,6 +57,7 @@ const luna: Rules = {
   READABLE_DERIVE: 'CKR_TEMPLATE_INCONSISTENT', // [Besu design], section 2: the default policy
   RAW_POINT: '0x8000002f', // [Besu on Luna Cloud], section 9: points must be DER, as on a K7
   X963: '1', // the same table
+  UNWRAP_WITHOUT_LENGTH: 'CKR_TEMPLATE_INCOMPLETE', // [Luna AES-KW], before 7.9.3; not confirmed for AES-KWP
 };
 const lunaFips: Rules = {
   ...luna,
@@ -64,7 +67,7 @@ const cloudHsm: Rules = {
   MANUFACTURER: '"Marvell Semiconductors, Inc."',
   AES_KWP: '0x8000216f', // [CloudHSM wrapping]: only "zero padding" is RFC 5649
   LACKS: 'CKM_AES_CBC_ENCRYPT_DATA,CKM_AES_KEY_WRAP,', // [CloudHSM mechanisms]
-  X963: '1', // [CloudHSM mechanisms]
+  X963: '1', // Unlike the real one, under the standard's constant: [CloudHSM mechanisms] gives no number for its own.
   WRAPS_NOT: 'CKM_AES_CBC,CKM_AES_CBC_PAD,CKM_AES_ECB,', // [Besu design], section 9
   READABLE_DERIVE: 'CKR_ATTRIBUTE_VALUE_INVALID', // [Besu design], section 9
   READ_ONLY_SESSION: 'CKR_FUNCTION_FAILED', // [Besu design], section 9
