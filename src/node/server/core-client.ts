@@ -29,7 +29,7 @@ export class CoreClient implements CorePort {
   latest: CoreHealth;
   readonly #call: CoreCall;
   readonly #tables: Pick<Tables, 'isCurrent' | 'isFull'>;
-  #healthCall: Promise<CoreHealth> | undefined;
+  #healthCall: Promise<CoreHealth | undefined> | undefined;
 
   /** @param served and `health` are the core's first answers */
   constructor(
@@ -68,13 +68,16 @@ export class CoreClient implements CorePort {
   readonly keepCursor: CorePort['keepCursor'] = (peer, cursor) => this.#call('keepCursor', { peer, cursor });
 
   async health(): Promise<MemberHealth> {
-    // Anybody may ask for `/ready`, so callers share one call.
-    this.#healthCall ??= this.#call('health', undefined).finally(() => {
-      this.#healthCall = undefined;
+    // Anybody may ask for `/ready`, so callers share one call. Once it is overdue, nobody waits for it.
+    this.#healthCall ??= new Promise((resolve, reject) => {
+      const cancel = systemTimer(HEALTH_MS, () => resolve(undefined));
+      const end = (): void => {
+        cancel();
+        this.#healthCall = undefined;
+      };
+      this.#call('health', undefined).finally(end).then(resolve, reject);
     });
-    const late = Promise.withResolvers<undefined>();
-    const cancel = systemTimer(HEALTH_MS, () => late.resolve(undefined));
-    const fresh = await Promise.race([this.#healthCall, late.promise]).finally(cancel);
+    const fresh = await this.#healthCall;
     this.latest = fresh ?? { ...this.latest, token: { ...this.latest.token, state: 'away' } };
     return { ...this.latest.member, store: this.#tables.isCurrent, isFull: this.#tables.isFull };
   }

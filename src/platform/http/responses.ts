@@ -5,7 +5,7 @@
  */
 import type { IncomingMessage } from 'node:http';
 import express, { type ErrorRequestHandler, type RequestHandler } from 'express';
-import { codes, fail, fromUtf8, HoldfastError } from '#protocol/base';
+import { codes, fromUtf8, HoldfastError } from '#protocol/base';
 import type { errorBody } from '#protocol/formats';
 import type { Input } from '#protocol/schema';
 
@@ -23,17 +23,13 @@ export interface Diagnostics {
  * gain little anyway, because most of the content is random.
  */
 export function jsonBody(bytesMax: number): RequestHandler[] {
-  return [
-    limitContentLength(bytesMax),
-    express.json({ limit: bytesMax, inflate: false, strict: false, type: isJson }),
-  ];
+  return [limited(bytesMax, express.json({ limit: bytesMax, inflate: false, strict: false, type: isJson }))];
 }
 
 /** As `jsonBody`, for text of any content type. */
 export function textBody(bytesMax: number): RequestHandler[] {
   return [
-    limitContentLength(bytesMax),
-    express.raw({ limit: bytesMax, inflate: false, type: () => true }),
+    limited(bytesMax, express.raw({ limit: bytesMax, inflate: false, type: () => true })),
     (request, _, next) => {
       request.body = fromUtf8(Buffer.isBuffer(request.body) ? request.body : new Uint8Array());
       next();
@@ -41,11 +37,22 @@ export function textBody(bytesMax: number): RequestHandler[] {
   ];
 }
 
-/** Refuses a body by its declared length, before it arrives. Express's parsers would read all of it first. */
-function limitContentLength(bytesMax: number): RequestHandler {
-  return ({ headers }, _, next) => {
-    if (Number(headers['content-length'] ?? 0) > bytesMax) fail('too-large', TOO_LARGE, { bytesMax });
-    next();
+/** Refuses a body as soon as it is known to be too long. Express's parsers would wait for its end. */
+function limited(bytesMax: number, parse: RequestHandler): RequestHandler {
+  const tooLarge = () => new HoldfastError('too-large', TOO_LARGE, { bytesMax });
+  return (request, response, next) => {
+    if (Number(request.headers['content-length'] ?? 0) > bytesMax) throw tooLarge();
+    let [bytes, isDone] = [0, false];
+    const finish = (error?: unknown): void => {
+      if (isDone) return;
+      isDone = true;
+      next(error);
+    };
+    parse(request, response, finish);
+    request.on('data', ({ length }: Buffer) => {
+      bytes += length;
+      if (bytes > bytesMax && !isDone) finish(tooLarge());
+    });
   };
 }
 

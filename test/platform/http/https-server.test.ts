@@ -1,4 +1,5 @@
 /** What every listener for many people does before a route sees a request, also behind load balancers. */
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { connect } from 'node:tls';
@@ -53,6 +54,19 @@ async function serve(
   open.push(listener);
   return listener.address.port;
 }
+
+it.each([[101], [60, 41], [100, 1], [70_000]])(
+  'a chunked body that never ends gets 413 once it passes the limit: %i',
+  async (...sizes) => {
+    const socket = connect({ port: await serve([]), host: '127.0.0.1', rejectUnauthorized: false });
+    const head = ['POST /ask HTTP/1.1', 'host: a', 'authorization: a', 'content-type: application/json'];
+    socket.write(`${head.join('\r\n')}\r\ntransfer-encoding: chunked\r\n\r\n`);
+    for (const size of sizes) socket.write(`${size.toString(16)}\r\n${' '.repeat(size)}\r\n`);
+    const [answer] = await once(socket, 'data');
+    socket.destroy();
+    expect(String(answer)).toMatch(/^HTTP\/1.1 413/);
+  },
+);
 
 it('a listener answers ENOSPC with 503 overloaded, and does not treat it as a bug', () => {
   const full = () => writeFileSync('/dev/full', 'x');
