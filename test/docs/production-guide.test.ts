@@ -82,8 +82,10 @@ describe.runIf(process.getuid?.() === 0)('the production guide', () => {
     const [host, name] = [hosts[i]!, NODES[i]!];
     const [installing = '', give = ''] = commandsOf('5.');
     host.receive(vault('hosts', name));
+    const isFirst = !existsSync(join(host.root, 'run/holdfast'));
     await host.type(installing.replace('node-1', name));
-    await host.waitsForCustodians();
+    // At the first start, the custodian's command does the waiting.
+    if (!isFirst) await host.waitsForCustodians();
     for (const custodian of custodians) await host.type(give, room.custodian(custodian, 'nodes'));
   }
 

@@ -75,7 +75,7 @@ export function nodeCommands(): Command {
   group
     .command('export-copies')
     .description(
-      "write a site's sealed shares into a file, for a drill of its spare; run it as the server's user",
+      "write a site's sealed shares into a file, for a drill of its spare; run it as root or as the server's user",
     )
     .requiredOption('--config <file>', 'the configuration of a node that runs on this machine')
     .requiredOption('--out <file>', 'a new file; destroy it after the drill')

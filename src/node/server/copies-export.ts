@@ -6,7 +6,16 @@
  * that it can write to the server's folder: it puts a secret there, and sends it with each request.
  */
 import { randomBytes, timingSafeEqual } from 'node:crypto';
-import { closeSync, fsyncSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  fchownSync,
+  fsyncSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { HttpClient } from '#platform/http';
 import type { Answer } from '#platform/server';
@@ -39,6 +48,19 @@ function isInFolder(secret: Id, dataDir: string): boolean {
   } catch {
     // No export runs, or another user began it.
     return false;
+  }
+}
+
+function writeSecret(secret: Uint8Array, dataDir: string): void {
+  // Attack: the server's user leaves a link there, through which root would write.
+  rmSync(secretFile(dataDir), { force: true });
+  const fd = openSync(secretFile(dataDir), 'wx', 0o600);
+  try {
+    const { uid, gid } = statSync(dataDir);
+    if (process.getuid?.() === 0) fchownSync(fd, uid, gid);
+    writeFileSync(fd, secret);
+  } finally {
+    closeSync(fd);
   }
 }
 
@@ -89,7 +111,7 @@ export async function exportCopies(
   const secret = randomBytes(32);
   const out = openSync(file, 'wx', 0o600);
   try {
-    writeFileSync(secretFile(dataDir), secret, { mode: 0o600 });
+    writeSecret(secret, dataDir);
     let shares = 0;
     for (let after: number | undefined = 0; after !== undefined; ) {
       const page = await fetchPage(metrics, { secret: idFromBytes(secret), site, after });
@@ -118,7 +140,7 @@ async function fetchPage({ host, port }: NonNullable<Config['metrics']>, request
     .catch((cause: unknown) =>
       fail('no-quorum', `the node does not answer at ${url}: does it run?`, {}, cause),
     );
-  if (status === 403) fail('not-allowed', "the node cannot read the secret: run this as the server's user");
+  if (status === 403) fail('not-allowed', 'the node cannot read the secret: run this as root');
   if (status === 404) fail('not-found', 'the fleet has no node with this name');
   if (status !== 200) fail('store-unavailable', 'the node cannot list its records now', { status });
   return decodeText(drillPage.reply, body.toString(), "the node's answer");

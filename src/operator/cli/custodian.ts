@@ -2,6 +2,10 @@
  * `holdfast custodian`: for the people who each hold a share of a token's PIN, and give it when a node
  * starts.
  */
+
+import { existsSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { Command } from 'commander';
 import type { UnlockState } from '#hsm/config';
 import { print, printJson, say } from '#platform/output';
@@ -24,6 +28,16 @@ interface Options {
 /** On a node's host, and beside a deployment file. */
 const SHARE_FOLDERS = ['/etc/holdfast', 'ceremonies'];
 
+const NODE_SOCKET = '/run/holdfast/custodians';
+const START_SECONDS = 120;
+
+/** systemd makes the folder at once. The socket comes when the launcher has verified the release. */
+async function waitForStart(socket: string): Promise<void> {
+  if (socket !== NODE_SOCKET || existsSync(socket) || !existsSync(dirname(socket))) return;
+  say(`No node asks for its PIN now. Waiting up to ${START_SECONDS} seconds for one that is starting.`);
+  for (let waited = 0; waited < START_SECONDS && !existsSync(socket); waited += 1) await pause(1_000);
+}
+
 export function custodianCommands(): Command {
   const group = new Command('custodian').description(
     "Give your share of a token's PIN to a node, or another program, that waits for it",
@@ -35,7 +49,7 @@ export function custodianCommands(): Command {
       .option(
         '--socket <path>',
         'the socket where the program waits (for a node: token.pin.custodians.socket of its configuration)',
-        '/run/holdfast/custodians',
+        NODE_SOCKET,
       )
       .option('--json', 'print JSON');
   command(
@@ -52,6 +66,7 @@ export function custodianCommands(): Command {
       `where TOKEN.shares.json is, which a card for a role opens (default: ${SHARE_FOLDERS.join(' and ')})`,
     )
     .action(async ({ socket, cardFd, shares, json }: Options) => {
+      await waitForStart(socket);
       const { token, ceremony } = await readUnlockState(socket);
       say(
         `A program waits for the PIN of token ${token} (ceremony ${ceremony}). Is that the one that you came for?`,
