@@ -90,6 +90,10 @@ export class History {
     return fail('missing', `no ceremony in ${this.folder} made the token ${token}`);
   }
 
+  hasCards(token: string): boolean {
+    return this.#finished.some(({ shareDigests }) => Object.hasOwn(shareDigests, token));
+  }
+
   /** The newest shares of a token's PINs, which also say who holds them. @throws `missing` */
   custodyOf(token: string): ShareFile {
     const made =

@@ -9,6 +9,8 @@ import { fail } from '#protocol/base';
 import { verifyTranscript } from '../ceremony/transcript/verify.ts';
 import { Web } from '../clients/https.ts';
 import { readOperatorConfig } from '../config.ts';
+import { formerCustodians } from '../deployment/former-custodians.ts';
+import { History } from '../deployment/history.ts';
 import { CLIENTS, HOSTS } from '../deployment/layout.ts';
 import { readDeployment } from '../deployment/read.ts';
 import { readRelease } from '../deployment/release.ts';
@@ -61,24 +63,35 @@ export async function examine(file: string, options: DoctorOptions): Promise<Rep
   return report;
 }
 
-async function checkProfile(report: Report, file: string, { metrics }: DoctorOptions): Promise<void> {
+async function checkProfile(
+  report: Report,
+  file: string,
+  { metrics }: DoctorOptions,
+  measurement?: string,
+): Promise<void> {
   const profile = await readPublishedProfile(file);
   const { accounts } = profile;
   if (typeof accounts !== 'string') {
     const provider = { ...accounts, caFile: accounts.caFile ?? profile.caFile };
     await checkProvider(report, provider, { bindsTokens: accounts.exchange === undefined });
   }
-  await checkFleet(report, profile, metrics);
+  await checkFleet(report, profile, metrics, measurement);
 }
 
 /** After the ceremony, the generated files say what there is. */
 async function checkDeployment(report: Report, file: string, options: DoctorOptions): Promise<void> {
   const deployment = readDeployment(file);
-  await report.check('release', () => readRelease(deployment), `${deployment.release} is whole`);
+  const release = await report.check(
+    'release',
+    () => readRelease(deployment),
+    `${deployment.release} is whole`,
+  );
   const profile = deployment.at(`${CLIENTS}/profile.json`);
   if (!existsSync(profile)) return checkPlanned(report, deployment);
   checkCustodians(report, deployment);
-  await checkProfile(report, profile, options);
+  const cards = await report.check('cards', () => formerCustodians(deployment, new History(deployment)));
+  for (const message of cards ?? []) report.add('warning', 'cards', message);
+  await checkProfile(report, profile, options, release?.measurement);
   // A node that runs has shown its certificate, which may be newer than the operator's copy.
   for (const { name, url } of deployment.sites) {
     const [subject, pem] = [`certificate of ${name}`, deployment.at(`${HOSTS}/${name}/tls.pem`)];

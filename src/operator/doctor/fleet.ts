@@ -24,8 +24,16 @@ export type Pinned = { readonly caFile?: string | undefined } & (
   | { readonly rootFile: string; readonly urls: readonly string[]; readonly thirdParties?: number }
 );
 
-/** @param metrics the addresses of the nodes' metrics, by name */
-export async function checkFleet(report: Report, pinned: Pinned, metrics: ReadonlyMap<string, string>) {
+/**
+ * @param metrics the addresses of the nodes' metrics, by name
+ * @param measurement of the release that the nodes should run
+ */
+export async function checkFleet(
+  report: Report,
+  pinned: Pinned,
+  metrics: ReadonlyMap<string, string>,
+  measurement?: string,
+) {
   const { caFile } = pinned;
   if (caFile !== undefined && !(await checkAuthorities(report, 'nodes', caFile))) return;
   const ca = caFile && readAuthorities(caFile, 'caFile');
@@ -53,6 +61,14 @@ export async function checkFleet(report: Report, pinned: Pinned, metrics: Readon
     await monitor.poll();
     const { nodes = [], endings = [], keysFault } = monitor.overview ?? {};
     for (const node of nodes) reportNode(report, node.name, node);
+    for (const [name, runs] of monitor.measurements)
+      if (measurement !== undefined && runs !== measurement)
+        report.add(
+          'warning',
+          name,
+          `it runs the release ${runs.slice(0, 12)}, and the file names ${measurement.slice(0, 12)}`,
+          'Bring its folder of hosts to its host, and install it there.',
+        );
     if (keysFault !== undefined)
       report.add('error', 'fleet keys', `nobody can register: ${keysFault}`, REMEDIES['bundle-old']);
     for (const ending of endings) addDuty(report, ending);

@@ -48,6 +48,8 @@ interface NodeMetrics {
 }
 
 export class FleetMonitor {
+  /** The code that each node last said it runs, by the node's name. */
+  readonly measurements = new Map<string, string>();
   readonly #options: MonitorOptions;
   readonly #history = new History();
   #overview: Overview | undefined;
@@ -91,6 +93,7 @@ export class FleetMonitor {
       // A node that is not ready answers 503 with the reason.
       const text = await this.#read(new URL('/ready', url).href, 503);
       const { ready, token, store, membership, inReach, ...rest } = parse(readiness, parseReadyJson(text));
+      this.measurements.set(name, rest.measurement);
       const troubles = rest.troubles && ((await this.#fetchTroubles(name)) ?? rest.troubles);
       const { about, ...measured } = await this.#measure(name);
       const state = {

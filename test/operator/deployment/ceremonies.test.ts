@@ -3,6 +3,7 @@
  * test/docs/production-guide.test.ts runs such a fleet.
  * @needs containers
  */
+
 import { execFileSync } from 'node:child_process';
 import {
   createWriteStream,
@@ -24,6 +25,7 @@ import { readCards } from '../../../src/operator/ceremony/cards/print.ts';
 import { openShares } from '../../../src/operator/ceremony/cards/share-files.ts';
 import { runCeremony } from '../../../src/operator/ceremony/run/run.ts';
 import { firstParameters } from '../../../src/operator/deployment/first-ceremony.ts';
+import { formerCustodians } from '../../../src/operator/deployment/former-custodians.ts';
 import { generate } from '../../../src/operator/deployment/generate.ts';
 import { History } from '../../../src/operator/deployment/history.ts';
 import {
@@ -136,8 +138,19 @@ test('a new release reaches the hosts only after the custodians signed it', asyn
 
 test('a custodian is replaced, on the spare too, and the node then asks for the new cards', async () => {
   const old = prompter.cardsOf.get('Fay west')!;
+  const left = (changes = {}) =>
+    load(changes).then(({ deployment, history }) => formerCustodians(deployment, history));
+  expect(await left()).toEqual([]);
+  const [first, ...others] = file.people.custodians;
+  expect(await left({ people: { ...file.people, custodians: ['Newcomer', ...others] } })).toEqual([
+    expect.stringMatching(`^Cards of ${first}, .*"holdfast deploy custody release"`),
+  ]);
   file.sites[2].custodians[0] = 'Ida west';
+  expect(await left()).toEqual([
+    expect.stringMatching(/Fay west.* open node-3, node-3-spare-1: run "holdfast deploy custody node-3"/),
+  ]);
   await hold('4-change-custody', custodyParameters(await load(), 'node-3'));
+  expect(await left()).toEqual([]);
   await generated();
   const { ceremony = '' } = readConfig(at('hosts/node-3/etc/node.json')).token.pin?.custodians ?? {};
   for (const [token = '', where = ''] of [

@@ -1,4 +1,5 @@
 /** `holdfast doctor` on the hosts of a fleet, and on the fleet while it runs. */
+
 import { X509Certificate } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,7 +7,9 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { ConfigFile } from '../../../src/node/core/config.ts';
 import { type Member, requireLayout } from '../../../src/operator/ceremony/development/layout.ts';
 import { examine } from '../../../src/operator/doctor/doctor.ts';
-import type { Report } from '../../../src/operator/doctor/report.ts';
+import { checkFleet } from '../../../src/operator/doctor/fleet.ts';
+import { Report } from '../../../src/operator/doctor/report.ts';
+import { readPublishedProfile } from '../../../src/platform/files/profile.ts';
 import { REMEDIES } from '../../../src/protocol/base/remedies.ts';
 import { holdfast } from '../../cli/holdfast.ts';
 import { TestFleet } from '../../e2e/fleet.ts';
@@ -38,6 +41,17 @@ test('a healthy fleet has no error, and its duties have dates and commands', asy
   );
   expect(out).toMatch(/^ok +node-3 +ready$/m);
   expect(out).toMatch(/^warning +spare of .*none +now .*"holdfast deploy spare/m);
+});
+
+test.each([
+  ['00', []],
+  ['ab', ['node-1', 'node-2', 'node-3']],
+])('with the release %s… in the file, nodes that run another are named', async (byte, named) => {
+  const report = new Report();
+  const profile = await readPublishedProfile(join(fleet.folder, 'profile.json'));
+  await checkFleet(report, profile, new Map(), byte.repeat(32));
+  const found = report.findings.filter(({ message }) => message.includes('runs the release 000000000000'));
+  expect(found.map(({ subject }) => subject).sort()).toEqual(named);
 });
 
 test('the host of a running node is checked without its PIN, and the node goes on', async () => {

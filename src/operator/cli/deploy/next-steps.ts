@@ -1,9 +1,11 @@
 /** Says what was generated, and what to do with it. */
+
 import { existsSync } from 'node:fs';
 import { relative } from 'node:path';
 import { readRequest, requestDigest } from '#platform/deployment';
 import { print } from '#platform/output';
 import type { Deployment } from '../../deployment/deployment.ts';
+import { formerCustodians } from '../../deployment/former-custodians.ts';
 import type { History } from '../../deployment/history.ts';
 import {
   CEREMONIES,
@@ -45,7 +47,8 @@ export function showGenerated(deployment: Deployment, history: History): void {
     ...(level === 'logged' ? toLog : []),
     `Give users the folder ${shown(CLIENTS)}, and each custodian their sheet from ${shown(SHEETS)}.`,
   ];
+  const next = pendingRoot(deployment, history) ? [steps[0], ...toSign()] : steps;
   print(
-    `\nThe files are written. Next:\n${(pendingRoot(deployment, history) ? [steps[0], ...toSign()] : steps).map((step) => `  * ${step}`).join('\n')}`,
+    `\nThe files are written. Next:\n${[...formerCustodians(deployment, history), ...next].map((step) => `  * ${step}`).join('\n')}`,
   );
 }

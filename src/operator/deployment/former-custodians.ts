@@ -1,0 +1,29 @@
+/** Taking somebody out of the file takes no card from them. This finds the cards that still open a token. */
+import { type Deployment, LOGGED_ROLES, RELEASE_ROLE } from './deployment.ts';
+import type { History } from './history.ts';
+
+/** @returns for each role that somebody has left, a sentence with the command that ends their cards */
+export function formerCustodians({ signing, people, sites }: Deployment, history: History): string[] {
+  const central = Object.entries({ [RELEASE_ROLE]: [signing.name], ...LOGGED_ROLES });
+  const groups = [
+    ...central.map(([role, tokens]) => ({ role, tokens, custodians: people.custodians })),
+    ...sites.map(({ name, role, custodians }) => {
+      const { inForce, spare } = history.tokensOf(name);
+      return { role, custodians, tokens: spare === undefined ? [inForce] : [inForce, spare] };
+    }),
+  ];
+  const cards = groups.flatMap(({ role, tokens, custodians }) =>
+    tokens
+      .filter((token) => history.hasCards(token))
+      .flatMap((token) =>
+        history.custodyOf(token).shares.map(({ custodian }) => ({ role, token, custodian })),
+      )
+      .filter(({ custodian }) => !custodians.some(({ name }) => name === custodian)),
+  );
+  const listed = (names: string[]): string => [...new Set(names)].join(', ');
+  return [...new Set(cards.map(({ role }) => role))].map((role) => {
+    const held = cards.filter((card) => card.role === role);
+    const [who, what] = [held.map(({ custodian }) => custodian), held.map(({ token }) => token)];
+    return `Cards of ${listed(who)}, whom the file no longer names, still open ${listed(what)}: run "holdfast deploy custody ${role}".`;
+  });
+}
