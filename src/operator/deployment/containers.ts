@@ -12,6 +12,15 @@ type Environment = Readonly<Record<string, string>>;
 const yamlText = (comment: string, value: object): string =>
   `# ${comment}\n${stringify(value, { version: '1.1', aliasDuplicateObjects: false })}`;
 
+/** The host's folders of these names would hide the image's own libraries and programs. */
+const SYSTEM_FOLDER = /^\/((usr(\/local)?\/)?lib(64)?(\/\w+-linux-gnu)?|usr(\/local)?|opt)?$/;
+
+/** A module may need the libraries beside it, so it comes with its folder where that hides nothing. */
+export function mountOf(module: string): string {
+  const path = SYSTEM_FOLDER.test(dirname(module)) ? module : dirname(module);
+  return `${path}:${path}:ro`;
+}
+
 export function composeFiles({ image }: Deployment, site: Site, environment: Environment): Files {
   const [outer, inner] = [outerPorts(site), innerPorts('compose', site)];
   const { token } = site.token;
@@ -25,8 +34,7 @@ export function composeFiles({ image }: Deployment, site: Site, environment: Env
     security_opt: ['no-new-privileges:true'],
     ulimits: { core: 0 },
   });
-  const moduleFolder =
-    'module' in token ? [literal(`${dirname(token.module)}:${dirname(token.module)}:ro`)] : [];
+  const mounted = 'module' in token ? [literal(mountOf(token.module))] : [];
   const core = {
     ...program('core'),
     // A core has no PIN after a restart, so it cannot try a refused one again.
@@ -34,7 +42,7 @@ export function composeFiles({ image }: Deployment, site: Site, environment: Env
     environment: Object.fromEntries(
       Object.entries(environment).map(([name, value]) => [name, literal(value)]),
     ),
-    volumes: ['./etc:/etc/holdfast:ro', 'socket:/run/holdfast', 'core:/var/lib/holdfast', ...moduleFolder],
+    volumes: ['./etc:/etc/holdfast:ro', 'socket:/run/holdfast', 'core:/var/lib/holdfast', ...mounted],
     healthcheck: { disable: true },
   };
   const server = {
