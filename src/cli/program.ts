@@ -4,12 +4,12 @@
  */
 
 import { readFileSync } from 'node:fs';
+import { isDeepStrictEqual } from 'node:util';
 import { Command, CommanderError } from 'commander';
 import { loadOldFleetCommand } from '#operator/commands';
 import { EXIT, EXIT_CODES, exitCodeOf, plain, printError, say, watchOutput } from '#platform/output';
 import { endWaiting, Stopped } from '#platform/prompts';
 import { commands } from './commands.ts';
-import { refuseRepeatedOptions } from './repeated-options.ts';
 
 const newProgram = (): Command =>
   new Command('holdfast')
@@ -73,5 +73,28 @@ export async function runProgram(): Promise<void> {
       printError(error, process.argv.includes('--json'));
       process.exitCode = exitCodeOf(error);
     }
+  }
+}
+
+const itemsOf = (value: unknown): unknown[] =>
+  Array.isArray(value) || value instanceof Map || value instanceof Set ? [...value] : [value];
+
+/** Whether nothing is dropped: the value is the same, or is a collection that has grown. */
+function keeps(now: unknown, before: unknown): boolean {
+  const earlier = itemsOf(before);
+  return isDeepStrictEqual(itemsOf(now).slice(0, earlier.length), earlier);
+}
+
+/** Commander lets a second value of an option replace the first. This refuses it instead. */
+export function refuseRepeatedOptions(command: Command): void {
+  for (const option of command.options.filter(({ variadic }) => !variadic)) {
+    let before: unknown;
+    // Commander's own listener has stored the value by then.
+    command.on(`option:${option.name()}`, () => {
+      const now: unknown = command.getOptionValue(option.attributeName());
+      if (before !== undefined && !keeps(now, before))
+        command.error(`error: option '${option.flags}' is given twice with different values, and takes one`);
+      before = now;
+    });
   }
 }

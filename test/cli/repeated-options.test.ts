@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { expect, it } from 'vitest';
 import { commands } from '../../src/cli/commands.ts';
-import { refuseRepeatedOptions } from '../../src/cli/repeated-options.ts';
+import { refuseRepeatedOptions } from '../../src/cli/program.ts';
 import { holdfast } from './holdfast.ts';
 
 const withSubcommands = (command: Command): Command[] => [
@@ -30,11 +30,14 @@ it.for(Object.values(commands).flatMap((listed) => Object.entries(listed)))(
             return `refused: ${(error as Error).message}`;
           }
         };
-        const pairs = option.argChoices ? [option.argChoices] : PAIRS;
+        const pairs = option.argChoices
+          ? [option.argChoices]
+          : PAIRS.slice(/<\w+=/.test(option.flags) ? 1 : 0);
         const [first, second] = pairs.find(([one]) => !give(one).startsWith('refused')) ?? [];
         if (second === undefined) continue;
         expect(give(first), option.flags).not.toMatch(/^refused/);
-        expect(give(second), option.flags).toMatch(/given twice|^\[.*3.*5/);
+        const mustAddUp = /may be repeated|<\w+=/.test(option.flags + option.description);
+        expect(give(second), option.flags).toMatch(mustAddUp ? /^\[.*3.*5/ : /given twice|^\[.*3.*5/);
       }
     }
   },

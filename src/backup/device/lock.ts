@@ -2,7 +2,6 @@
  * A lock that the commands of a device share. Each command announces itself with a folder of its own, and
  * goes ahead only if it sees no other. So the lock of a killed command can be removed without a race.
  */
-import { randomInt } from 'node:crypto';
 import { mkdir, readdir, rmdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -21,7 +20,7 @@ export async function withLock<T>(folder: string, run: () => Promise<T>): Promis
     } finally {
       await rmdir(join(folder, own)).catch(() => undefined);
     }
-    await pause(randomInt(10, 100));
+    await pause(10 + Math.random() * 90);
   }
 }
 

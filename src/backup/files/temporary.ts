@@ -11,7 +11,6 @@
  * before a reboot, or on systems other than Linux. Their files count as abandoned after a day without
  * changes.
  */
-import { createHash } from 'node:crypto';
 import { readFileSync, readlinkSync } from 'node:fs';
 import { chmod, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -69,6 +68,8 @@ function machine(): string {
 function identify(): string {
   try {
     const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
+    // Not imported: every command loads this file, and node:crypto is slow to load.
+    const { createHash } = process.getBuiltinModule('node:crypto');
     return createHash('sha256')
       .update(`${boot} ${readlinkSync('/proc/self/ns/pid')}`)
       .digest('hex')
