@@ -1,6 +1,6 @@
 /**
  * Keeps short values in a token, each as a private data object with a name. The witness uses it to notice if
- * its folder was rolled back (src/transparency/witness/cosigner/rollback-guard.ts), and custodians for their cards (token/smart-card.ts).
+ * its folder was rolled back (src/transparency/witness/cosigner/rollback-guard.ts), and custodians for their cards (hsm/provisioning/smart-card.ts).
  * `keep` creates the new value before it destroys older ones. After a crash in between both exist, and the
  * caller takes the later one by its contents. Objects that a crash left incomplete are ignored and removed.
  *

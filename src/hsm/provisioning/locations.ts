@@ -43,7 +43,7 @@ export const hsmLocation = v.strictObject({
   adopt: v.optional(v.strictObject({ pinFile: v.nonEmptyText(), keepPin: v.optional(v.boolean()) })),
   /**
    * Says that the token is in a real HSM, with this class, and how the people in the room know
-   * (core/pkcs11/claims.ts).
+   * (hsm/pkcs11/claims.ts).
    */
   hardware: v.optional(
     v.strictObject({
