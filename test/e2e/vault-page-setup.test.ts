@@ -2,7 +2,6 @@
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Route } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { buildVaultPage } from '../../scripts/pages/vault.ts';
 import { choosePasscode, signIn, writeDown } from '../../scripts/pages/vault-steps.ts';
@@ -66,12 +65,13 @@ it(
     const page = await devices.new();
     await signIn(page, url, 'bob');
     // The nodes answer nothing more as soon as the passcode is in force.
-    const last = async (route: Route) => {
-      const response = await route.fetch();
-      await page.route('**/v1/*', (next) => next.abort());
-      await route.fulfill({ response });
-    };
-    await page.route('**/v1/activate', last, { times: 1 });
+    // One route does it: while a page has none, the browser lets the waiting requests through.
+    let activated = false;
+    await page.route('**/v1/*', (route) => {
+      if (activated) return route.abort();
+      activated = route.request().method() === 'POST' && route.request().url().endsWith('/v1/activate');
+      return route.continue();
+    });
     await choosePasscode(page, PIN);
     await page.getByRole('alert').waitFor();
     expect(await page.locator('.code').count()).toBe(0);
