@@ -136,6 +136,12 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} lacks {{ $value }} records that its token counts. See "Records are lost".'
           description: 'Start every node, and put back the newest copy of any store. If the number stays, ask people to run "holdfast status" on their devices.'
+      - alert: HoldfastOverloaded
+        expr: sum by (instance) (rate(holdfast_requests_shed_total[5m])) > 0.1
+        for: 5m
+        annotations:
+          summary: '{{ $labels.instance }} refuses people for lack of capacity. See "The fleet is overloaded".'
+          description: 'Let the app invite fewer people at once. If the processors are idle, raise "tokenSessions" to what "holdfast token check" advises.'
       # Nodes report the following only in a fleet that has a spare.
       - alert: HoldfastKeysAtRisk
         expr: min(holdfast_backup_keys_at_risk) > 0

@@ -22,8 +22,11 @@ export interface Account {
 export interface BenchClient {
   /** @throws unless the registration is in force at a quorum */
   register(): Promise<void>;
-  /** @throws unless the fleet answered and acknowledged the success */
-  recover(): Promise<void>;
+  /**
+   * @param givesUp whether to throw `Refused` at a refusal for overload, and not to ask again
+   * @throws unless the fleet answered and acknowledged the success
+   */
+  recover(givesUp?: boolean): Promise<void>;
   /** Recovers as an app does while a person types. @returns the milliseconds from the last key to the secret */
   typed?(): Promise<number>;
 }

@@ -10,7 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { buildPackage } from '../packages/build.ts';
 import { packages } from '../packages/packages.ts';
 import { Child } from './child.ts';
-import { closing, temporaryFolder } from './cleanup.ts';
+import { temporaryFolder } from './cleanup.ts';
 import { DevelopmentFleet } from './development-fleet.ts';
 import { clientSetupOf, type FleetLoad } from './fleet-recoveries.ts';
 import { type LoadResult, requireAllDone } from './load.ts';
@@ -29,20 +29,24 @@ export function buildProgram(folder: string): void {
   symlinkSync(join(PROJECT, 'node_modules'), join(folder, 'node_modules'));
 }
 
+/** @param project a checkout of any release since 0.3 @returns the main file of its program, in a new folder */
+export async function builtProgram(project: string): Promise<string> {
+  const { folder } = temporaryFolder();
+  const its: { buildProgram: typeof buildProgram } = await import(join(project, 'scripts/bench/built.ts'));
+  its.buildProgram(folder);
+  execFileSync(join(project, 'scripts/build-provider'), [folder]);
+  return join(folder, 'src/cli/main.js');
+}
+
 /** @param restMs how long the nodes idle before the measurement, and again during it */
 export async function built(options: FleetLoad, restMs: number): Promise<void> {
-  const { folder, remove } = temporaryFolder();
-  buildProgram(folder);
-  execFileSync(join(PROJECT, 'scripts/build-provider'), [folder]);
-  const main = join(folder, 'src/cli/main.js');
+  const main = await builtProgram(PROJECT);
+  const folder = join(main, '../../..');
   startsAlone(main, folder);
 
-  const at = await DevelopmentFleet.make(options.nodes, moduleAt(options.deviceMs));
+  const at = await DevelopmentFleet.make(options.nodes, moduleAt(options.deviceMs), {}, main);
   try {
-    const dev = (word: string) =>
-      execFileSync(process.execPath, [main, 'dev', word, '--dir', at.folder], { stdio: 'ignore' });
-    at.down = closing(() => dev('down'));
-    dev('up');
+    await at.up();
     logProgress(`they rest, ${(2 * restMs) / 1000} s`);
     await sleep(restMs);
     const before = at.spent().nodes;
@@ -81,7 +85,6 @@ export async function built(options: FleetLoad, restMs: number): Promise<void> {
     startsWithFleet(main, folder, at);
   } finally {
     await at.remove();
-    await remove();
   }
 }
 

@@ -5,7 +5,7 @@
 import { type BenchClient, logIn } from './accounts.ts';
 import { serve } from './child.ts';
 import { type FleetAccess, fullClients } from './full-client.ts';
-import { type LoadResult, load } from './load.ts';
+import { type LoadResult, load, openLoad } from './load.ts';
 import { rawClients } from './raw-client.ts';
 
 export interface ClientSetup extends FleetAccess {
@@ -34,6 +34,12 @@ serve({
     });
   },
   recover: (options: LoadOptions) => again(options, (client) => client.recover()),
+  arrive: ({ perSecond, durationMs }: { perSecond: number; durationMs: number }) =>
+    openLoad(
+      perSecond,
+      durationMs,
+      withIdleClient((client) => client.recover(true)),
+    ),
   typed: async (options: LoadOptions): Promise<LoadResult> => {
     const latenciesMs: number[] = [];
     const loaded = await again(options, async (client) => {
@@ -52,16 +58,20 @@ interface LoadOptions {
 }
 
 /** Gives each account at most one client at a time: its requests would only queue at its slot. */
-function again(
-  { inFlight, durationMs, count = Number.POSITIVE_INFINITY }: LoadOptions,
-  work: (client: BenchClient) => Promise<void>,
-): Promise<LoadResult> {
+function withIdleClient(work: (client: BenchClient) => Promise<void>): () => Promise<void> {
   const idle = [...clients];
-  const task = async () => {
+  return async () => {
     const client = idle.shift();
     if (client === undefined) throw new Error('there are fewer accounts than clients at work');
     await work(client).finally(() => idle.push(client));
   };
+}
+
+function again(
+  { inFlight, durationMs, count = Number.POSITIVE_INFINITY }: LoadOptions,
+  work: (client: BenchClient) => Promise<void>,
+): Promise<LoadResult> {
+  const task = withIdleClient(work);
   let begun = 0;
   return load(Math.min(inFlight, clients.length), () => (begun++ < count ? task : undefined), durationMs);
 }

@@ -2,6 +2,7 @@
  * A development fleet in a temporary folder, with real processes, SoftHSM and mutual TLS. Its tokens can also
  * be used while the nodes are stopped.
  */
+import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, watch, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import {
@@ -38,6 +39,10 @@ export interface Totals {
   readonly feedBytes: number;
 }
 
+function devUp(main: string, folder: string, ...options: readonly string[]): void {
+  execFileSync(process.execPath, [main, 'dev', 'up', '--dir', folder, ...options], { stdio: 'pipe' });
+}
+
 export class DevelopmentFleet {
   readonly folder: string;
   readonly module: string;
@@ -45,8 +50,10 @@ export class DevelopmentFleet {
   readonly profile: Profile;
   readonly fleet: EntryFleet;
   readonly #remove: () => Promise<void>;
+  readonly #main: string | undefined;
 
-  private constructor(folder: string, module: string, remove: () => Promise<void>) {
+  private constructor(folder: string, module: string, remove: () => Promise<void>, main?: string) {
+    this.#main = main;
     this.folder = folder;
     this.module = module;
     this.layout = requireLayout(folder);
@@ -61,12 +68,23 @@ export class DevelopmentFleet {
    * Makes a fleet without starting it.
    * @param module PKCS#11 module with which the nodes open their tokens
    * @param settings further keys of each node's configuration
+   * @param main a built program that makes and runs the fleet, in place of the sources
    */
-  static async make(size: number, module: string, settings: object = {}): Promise<DevelopmentFleet> {
+  static async make(
+    size: number,
+    module: string,
+    settings: object = {},
+    main?: string,
+  ): Promise<DevelopmentFleet> {
     logProgress(`making a fleet of ${size}`);
     const { folder, remove } = temporaryFolder();
-    await createFleet(folder, size, () => undefined);
-    const fleet = new DevelopmentFleet(folder, module, remove);
+    if (main === undefined) await createFleet(folder, size, () => undefined);
+    else {
+      const down = closing(() => stopFleet(folder));
+      devUp(main, folder, '--nodes', `${size}`);
+      await down();
+    }
+    const fleet = new DevelopmentFleet(folder, module, remove, main);
     for (const { config } of fleet.layout.nodes) {
       const said = JSON.parse(readFileSync(config, 'utf8')) as { token: object };
       writeFileSync(config, JSON.stringify({ ...said, ...settings, token: { ...said.token, module } }));
@@ -78,6 +96,7 @@ export class DevelopmentFleet {
   async up(profileInto?: string): Promise<void> {
     this.down = closing(() => stopFleet(this.folder));
     logProgress('starting it');
+    if (this.#main !== undefined) return devUp(this.#main, this.folder);
     const { nodes } = this.layout;
     for (const node of nodes) start(node);
     await startFleet(this.folder, { mode: 'pinned', report: () => undefined, say: () => undefined });

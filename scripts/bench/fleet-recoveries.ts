@@ -29,6 +29,8 @@ export interface FleetLoad {
   /** `tokenSessions` of the nodes, and of the ceiling. By default that of the configuration. */
   readonly sessions?: number | undefined;
   readonly profileInto?: string | undefined;
+  /** A built program that runs the nodes, in place of the sources. */
+  readonly main?: string | undefined;
 }
 
 interface Phase {
@@ -39,11 +41,18 @@ interface Phase {
   readonly objectsMade: number;
 }
 
-/** @returns recoveries a second @throws if any request failed */
-export async function fleetRecoveries(options: FleetLoad): Promise<number> {
+/** @returns what the fleet did in a second @throws if any request failed */
+export async function fleetRecoveries(
+  options: FleetLoad,
+): Promise<{ registrations: number; recoveries: number }> {
   const { nodes, accounts, inFlight, durationMs, warmUpMs, ceilingMs, raw, deviceMs, profileInto } = options;
   const { sessions = POOL_DEFAULTS.workers } = options;
-  const at = await DevelopmentFleet.make(nodes, moduleAt(deviceMs), { tokenSessions: sessions });
+  const at = await DevelopmentFleet.make(
+    nodes,
+    moduleAt(deviceMs),
+    { tokenSessions: sessions },
+    options.main,
+  );
   try {
     const before = await tokenCeiling(at, ceilingMs, sessions);
     await at.up(profileInto);
@@ -69,7 +78,8 @@ export async function fleetRecoveries(options: FleetLoad): Promise<number> {
     report('fleet-registrations', { ...common, ...figuresOf(registering, ceiling, 'registrations') });
     report('fleet-recoveries', { ...common, ...figuresOf(recovering, ceiling, 'recoveries'), residentMiB });
     for (const { loaded } of [registering, recovering]) requireAllDone(loaded);
-    return recovering.loaded.done / recovering.loaded.seconds;
+    const rateOf = ({ loaded }: Phase) => loaded.done / loaded.seconds;
+    return { registrations: rateOf(registering), recoveries: rateOf(recovering) };
   } finally {
     await at.remove();
   }

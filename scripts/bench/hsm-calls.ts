@@ -1,4 +1,4 @@
-/** Counts the PKCS#11 calls of one recovery in a module in front of all tokens. Load does not change it. */
+/** Counts the PKCS#11 calls of a registration and a recovery in a module in front of all tokens. Load does not change it. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Child } from './child.ts';
@@ -14,7 +14,7 @@ const SETTLE_MS = 3_000;
 /** @param count recoveries, one at a time, so that no two share a write to the token */
 export async function hsmCalls(options: FleetLoad, count: number): Promise<void> {
   const module = countingModule(0);
-  const at = await DevelopmentFleet.make(options.nodes, module.path);
+  const at = await DevelopmentFleet.make(options.nodes, module.path, {}, options.main);
   try {
     // How many notices share a signature depends on the speed of the machine.
     for (const { config } of at.layout.nodes) {
@@ -24,17 +24,24 @@ export async function hsmCalls(options: FleetLoad, count: number): Promise<void>
     await at.up();
     const clients = Child.start(new URL('./clients-process.ts', import.meta.url));
     await clients.call('prepare', clientSetupOf(at, options));
-    requireAllDone(await clients.call<LoadResult>('register', { inFlight: 1 }));
-    const countsAfter = async (count: number) => {
-      const each = { inFlight: 1, durationMs: Number.POSITIVE_INFINITY, count };
-      requireAllDone(await clients.call<LoadResult>('recover', each));
+    const countsAfter = async (call: string, argument: object) => {
+      requireAllDone(await clients.call<LoadResult>(call, argument));
       await sleep(SETTLE_MS);
       return module.counts();
     };
+    // The first registrations open the connections, whose handshakes the tokens sign.
+    const register = { inFlight: 1, count: options.accounts / 2 };
+    const [connected, registered] = [
+      await countsAfter('register', register),
+      await countsAfter('register', register),
+    ];
     logProgress(`${count} recoveries, one at a time`);
-    const [before, after] = [await countsAfter(options.accounts), await countsAfter(count)];
+    const recover = { inFlight: 1, durationMs: Number.POSITIVE_INFINITY };
+    const before = await countsAfter('recover', { ...recover, count: options.accounts });
+    const after = await countsAfter('recover', { ...recover, count });
     report('hsm-calls', {
       nodes: options.nodes,
+      registrationCallsAtNode: round((registered.calls - connected.calls) / register.count / options.nodes),
       recoveries: count,
       callsEach: round((after.calls - before.calls) / count),
       deviceCallsEach: round((after.deviceCalls - before.deviceCalls) / count),

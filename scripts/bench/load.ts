@@ -1,6 +1,5 @@
-/**
- * Closed-loop load: a fixed number of workers, each of which begins its next task when the last one is done.
- */
+/** Load in a closed loop, where a worker begins its next task when the last is done, and in an open one. */
+import { setTimeout as sleep } from 'node:timers/promises';
 
 export interface LoadResult {
   readonly done: number;
@@ -36,11 +35,58 @@ export async function load(
         await piece();
         latenciesMs.push(performance.now() - pieceMs);
       } catch (error) {
-        const why = error instanceof Error ? error.message.slice(0, 160) : String(error);
-        failed[why] = (failed[why] ?? 0) + 1;
+        note(failed, error);
       }
     }
   };
   await Promise.all(Array.from({ length: workers }, (_, worker) => work(worker)));
   return { done: latenciesMs.length, seconds: (performance.now() - beganMs) / 1000, latenciesMs, failed };
+}
+
+function note(failed: Record<string, number>, error: unknown): void {
+  const why = error instanceof Error ? error.message.slice(0, 160) : String(error);
+  failed[why] = (failed[why] ?? 0) + 1;
+}
+
+/** A node's refusal of a request for lack of capacity. */
+export class Refused extends Error {
+  readonly afterMs: number;
+
+  constructor(afterMs: number) {
+    super('overloaded');
+    this.afterMs = afterMs;
+  }
+}
+
+export interface OpenLoadResult extends LoadResult {
+  readonly refusalsMs: readonly number[];
+}
+
+/** Begins tasks at a fixed rate, however long they take. */
+export async function openLoad(
+  perSecond: number,
+  durationMs: number,
+  task: () => Promise<unknown>,
+): Promise<OpenLoadResult> {
+  const [latenciesMs, refusalsMs]: [number[], number[]] = [[], []];
+  const failed: Record<string, number> = {};
+  const beganMs = performance.now();
+  const tasks: Promise<unknown>[] = [];
+  for (let dueMs = beganMs; dueMs < beganMs + durationMs; dueMs += 1000 / perSecond) {
+    if (dueMs > performance.now()) await sleep(dueMs - performance.now());
+    tasks.push(
+      task().then(
+        () => latenciesMs.push(performance.now() - dueMs),
+        (error) => (error instanceof Refused ? refusalsMs.push(error.afterMs) : note(failed, error)),
+      ),
+    );
+  }
+  await Promise.all(tasks);
+  return {
+    done: latenciesMs.length,
+    seconds: (performance.now() - beganMs) / 1000,
+    latenciesMs,
+    failed,
+    refusalsMs,
+  };
 }

@@ -7,6 +7,7 @@
  *
  * --goals measures only what goals.ts lists, except memory: `--only node --seconds 1800` does that.
  */
+
 import { cpus } from 'node:os';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -21,7 +22,9 @@ import { distance } from './distance.ts';
 import { fleetRecoveries } from './fleet-recoveries.ts';
 import { compare } from './goals.ts';
 import { hsmCalls } from './hsm-calls.ts';
+import { lastRelease } from './last-release.ts';
 import { networkHsm } from './network-hsm.ts';
+import { overload } from './overload.ts';
 import { busyCores } from './proc.ts';
 import { logProgress, results, round } from './report.ts';
 import { slots } from './slots.ts';
@@ -90,10 +93,15 @@ const benches: Readonly<Record<string, () => Promise<unknown>>> = {
   devices: () => fleetRecoveries({ ...usual, deviceMs: 2 }),
   node: () => built(usual, quick ? 1_000 : 60_000),
   distance: () => distance({ ...usual, accounts: 4, inFlight: 1, durationMs: durationMs / 3 }, [0, 80]),
+  overload: () => overload({ ...usual, accounts: deviceMs > 0 ? 256 : 768 }),
+  'last-release': () => lastRelease(usual, quick ? 1_000 : 60_000),
   slots: () => slots(counts, durationMs),
   counters: () => counters(outside, durationMs),
   backup: () => backup(quick ? 32 : 512),
 };
+
+/** Benches with a fleet measure the ceiling themselves. The others say nothing in a short run. */
+const ON_REQUEST = ['token-ceiling', 'overload', 'last-release'];
 
 /** How many cores other programs may keep busy before a measurement. */
 const QUIET = 0.2;
@@ -115,8 +123,7 @@ if (unknown !== undefined) {
 } else {
   try {
     for (const [name, run] of Object.entries(benches)) {
-      // Benches with a fleet measure the ceiling themselves.
-      const part = only === undefined ? name !== 'token-ceiling' : only.includes(name);
+      const part = only === undefined ? !ON_REQUEST.includes(name) : only.includes(name);
       if (!part) continue;
       const busy = await busyCores();
       if (busy > QUIET)

@@ -19,7 +19,12 @@ export async function networkHsm(options: FleetLoad): Promise<void> {
   const sessions = advisedSessions(moduleAt(DEVICE_MS));
   const without = await fleetRecoveries({ ...options, deviceMs: 0 });
   const delayed = await fleetRecoveries({ ...options, deviceMs: DEVICE_MS, sessions });
-  report('network-hsm', { deviceMs: DEVICE_MS, sessions, ofNoDelay: round(delayed / without) });
+  report('network-hsm', {
+    deviceMs: DEVICE_MS,
+    sessions,
+    ofNoDelay: round(delayed.recoveries / without.recoveries),
+    registrationsOfNoDelay: round(delayed.registrations / without.registrations),
+  });
 }
 
 function advisedSessions(module: string): number {

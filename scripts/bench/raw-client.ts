@@ -4,6 +4,7 @@
  * the real client, each with its own signature: status, register, activate; then status, attempt, confirm.
  * For each recovery it only makes two signatures with the client key and one with the unlock key.
  */
+
 import { Pool } from 'undici';
 import { KDF_MIN, PASSCODE, parseEntry, Secret } from '../../src/client/index.ts';
 import { dealRegistration } from '../../src/client/make-registration.ts';
@@ -14,10 +15,11 @@ import { activeFleet } from '../../src/protocol/fleet/entry.ts';
 import { clientKeyId } from '../../src/protocol/registration/client-key.ts';
 import { parseRegistration, type Registration } from '../../src/protocol/registration/registration.ts';
 import { accountId } from '../../src/protocol/registration/slot.ts';
-import { encodeMessage, type Operation } from '../../src/protocol/statements/message.ts';
+import { decodeMessage, encodeMessage, type Operation } from '../../src/protocol/statements/message.ts';
 import { hash, keyId, type Signed, signMessage } from '../../src/protocol/statements/signed.ts';
 import { type Account, BENCH_POLICY, type BenchClient, INPUT } from './accounts.ts';
 import type { FleetAccess } from './full-client.ts';
+import { Refused } from './load.ts';
 
 interface SignedJson {
   readonly signed: string;
@@ -69,9 +71,10 @@ export function rawClients(
     const elementHash = hash(element);
     const caller = { way: { kind: 'passcode', name: '' }, clientKey: toBase64url(clientKey.publicKey) };
     const signer = clientKeyId(clientKey.publicKey);
-    let tried = 0;
+    let [tried, givesUp] = [0, false];
 
     const post = async (operation: Operation, own: object): Promise<Envelope> => {
+      const beganMs = performance.now();
       const { statusCode, body } = await (pools[via % pools.length] as Pool).request({
         method: 'POST',
         path: `/v1/${operation}`,
@@ -79,9 +82,11 @@ export function rawClients(
         body: JSON.stringify({ ...caller, ...own }),
       });
       const answer: unknown = await body.json();
-      if (statusCode !== 200)
-        throw new Error(`${operation}: ${statusCode} ${(answer as { error: { code: string } }).error.code}`);
-      return answer as Envelope;
+      if (statusCode === 200) return answer as Envelope;
+      const { code } = (answer as { error: { code: string } }).error;
+      if (code !== 'overloaded') throw new Error(`${operation}: ${statusCode} ${code}`);
+      if (givesUp) throw new Refused(performance.now() - beganMs);
+      return post(operation, own);
     };
     const request = async (
       operation: Operation,
@@ -107,10 +112,10 @@ export function rawClients(
     const status = async () =>
       enough('status', await post('status', { request: await request('status', {}, 0, NO_ID) }));
     const attempt = async () => {
-      tried += 1;
-      const asked = await request('attempt', { generation, digest }, tried, elementHash);
+      const asked = await request('attempt', { generation, digest }, tried + 1, elementHash);
       const attempted = await post('attempt', { request: asked, element: toBase64url(element) });
       enough('attempt', attempted);
+      tried += 1;
       return attempted;
     };
     const confirm = async ({ votes }: Envelope) => {
@@ -130,8 +135,11 @@ export function rawClients(
         };
         enough('activate', await post('activate', { standing }));
       },
-      recover: async () => {
-        await status();
+      recover: async (once = false) => {
+        givesUp = once;
+        const [first] = await status();
+        if (first && decodeMessage('node/status', Buffer.from(first.signed, 'base64url')).tried > tried)
+          throw new Error('a refused request cost a guess');
         await confirm(await attempt());
       },
     };

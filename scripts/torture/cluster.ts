@@ -51,6 +51,9 @@ export interface Cluster {
   down(): Promise<void>;
 }
 
+/** The nodes whose counters are in the format of the earlier release. It refuses those of the others. */
+export const MADE_BY_EARLIER: readonly number[] = [1, 3, 5];
+
 /** What may happen to which node. The protocol tolerates one token that forgets. */
 export interface Roles {
   readonly forgets: number;
@@ -87,6 +90,14 @@ export async function startCluster(
     const configure = (name: string, config: Config, folder: string): Config => {
       const node = NODES.find((one) => nameOf(one) === name);
       if (node === undefined) return config;
+      if (!allInFolders && MADE_BY_EARLIER.includes(node)) {
+        const env = { ...process.env, SOFTHSM2_CONF: join(folder, name, 'softhsm2.conf') };
+        execFileSync(
+          process.execPath,
+          [join(import.meta.dirname, 'earlier-counters.ts'), join(folder, name)],
+          { env },
+        );
+      }
       const shim = new Shim(join(folder, name));
       shims.set(node, shim);
       return {

@@ -1,8 +1,10 @@
 /** Metrics under their old names have the values of today's. */
+
 import { expect, test } from 'vitest';
+import { Admission } from '../../src/node/server/admission.ts';
 import type { TokenHealth } from '../../src/node/server/http/ports.ts';
-import { createMetrics } from '../../src/node/server/metrics.ts';
 import { addOldNodeMetrics } from '../../src/node/server/old-metrics.ts';
+import { createMetrics } from '../../src/node/server/request-metrics.ts';
 import { processRegistry } from '../../src/platform/http/metrics.ts';
 
 test('holdfast_device_failing follows holdfast_hsm_failing', async () => {
@@ -13,7 +15,7 @@ test('holdfast_device_failing follows holdfast_hsm_failing', async () => {
     waiting: 0,
     spentMs: 0,
   } satisfies TokenHealth;
-  const { registry } = createMetrics(token);
+  const { registry } = createMetrics(token, new Admission(60_000));
   addOldNodeMetrics(registry);
   token.failing = { call: 'C_Sign', returned: '0x30' };
   expect(await registry.metrics()).toContain('holdfast_device_failing{call="C_Sign",returned="0x30"} 1\n');

@@ -26,6 +26,7 @@ const HEADINGS: Partial<Record<Problem, string>> = {
   'root-ends': 'The root expires',
   'shares-missing': 'Shares are missing',
   'records-lost': 'Records are lost',
+  overloaded: 'The fleet is overloaded',
   'spare-missing': 'A spare is missing',
   'spare-behind': 'A spare is behind',
 };

@@ -76,6 +76,12 @@ function economical(config: Config): Config {
   };
 }
 
+/** A test machine may be so busy that a node would take it for overload. */
+function patient(config: Config): Config {
+  if (!('token' in config && process.env['VITEST'])) return config;
+  return { ...config, public: { ...(config['public'] as Config), latencyTargetMs: 120_000 } };
+}
+
 const configFile = (folder: string, name: string): string =>
   join(folder, name, name === 'accounts' ? 'accounts.json' : 'node.json');
 const readConfig = (folder: string, name: string): Config =>
@@ -116,7 +122,7 @@ export class TestFleet {
     try {
       await newFleet(folder, nodes, mode);
       for (const name of ['accounts', ...Array.from({ length: nodes }, (_, i) => `node-${i + 1}`)]) {
-        configureIn(folder, name, economical);
+        configureIn(folder, name, (config) => patient(economical(config)));
         if (configure !== undefined) configureIn(folder, name, (config) => configure(name, config, folder));
       }
       await startFleet(folder, { mode, report: ignore, say: ignore });
@@ -143,7 +149,7 @@ export class TestFleet {
       for (const folder of folders) {
         writeFileSync(entryIn(folder), entry);
         for (const node of ['node-1', 'node-2', 'node-3'])
-          configureIn(folder, node, (config) => ({ ...config, tenants }));
+          configureIn(folder, node, (config) => patient({ ...config, tenants }));
       }
       await Promise.all(
         folders.map((folder) => startFleet(folder, { mode: 'pinned', report: ignore, say: ignore })),

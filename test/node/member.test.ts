@@ -38,6 +38,13 @@ it('a node counts one of two simultaneous guesses under one number', async () =>
   expect(await countersOf()).toMatchObject({ tried: 1 });
 });
 
+it('a node whose token is far behind counts no new guess, and still finishes an activation', async () => {
+  Object.assign(node.body.token, { waitMs: 3000 });
+  expect(codeOf(await vote(1))).toBe('overloaded');
+  expect(await countersOf()).toMatchObject({ tried: 0 });
+  expect(codeOf(await node.member.ask({ op: 'activate', standing }))).toBe('accepted');
+});
+
 it('a node counts the next guess when the delay since it counted the last one is over', async () => {
   node.bench.pass(10 * GUESS_DELAY_MS);
   await guess(1);

@@ -1,10 +1,12 @@
 /** A node's publication with its public listener, as tests of bundles and entries ask it. */
+
 import { pino } from 'pino';
 import { Agent } from 'undici';
 import { Publication } from '../../src/node/core/publication.ts';
 import type { Store } from '../../src/node/core/store/store.ts';
+import { Admission } from '../../src/node/server/admission.ts';
 import { startPublicListener } from '../../src/node/server/http/public-listener.ts';
-import { createMetrics } from '../../src/node/server/metrics.ts';
+import { createMetrics } from '../../src/node/server/request-metrics.ts';
 import { makeTlsCertificates } from '../../src/operator/ceremony/development/certificates.ts';
 import type { Listener } from '../../src/platform/http/listen.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
@@ -76,6 +78,7 @@ export async function listenFor(
       vault,
       passes: {} as never,
       limitTenant: () => undefined,
+      admission: new Admission(60_000),
       entryLine: first.entry.line,
       publication,
       token: { state: 'up', failing: undefined, calls: 0, waiting: 0, spentMs: 0 },
@@ -94,7 +97,10 @@ export async function listenFor(
       connectionsPerAddressMax: 20,
       requestLimitMs: 5000,
       trace: pino({ level: 'silent' }),
-      meter: createMetrics({ state: 'up', failing: undefined, calls: 0, waiting: 0, spentMs: 0 }),
+      meter: createMetrics(
+        { state: 'up', failing: undefined, calls: 0, waiting: 0, spentMs: 0 },
+        new Admission(60_000),
+      ),
     },
   );
 }

@@ -88,6 +88,7 @@ const line = v.variant('bench', [
     bench: v.literal('hsm-calls'),
     nodes: v.literal(5),
     recoveries: integer,
+    registrationCallsAtNode: rate,
     callsEach: rate,
     deviceCallsEach: rate,
     ...every,
@@ -97,6 +98,7 @@ const line = v.variant('bench', [
     deviceMs: rate,
     sessions: integer,
     ofNoDelay: rate,
+    registrationsOfNoDelay: rate,
     ...every,
   }),
   v.strictObject({

@@ -42,9 +42,18 @@ export function fetchWith(ca?: string): Web {
   };
 }
 
+/**
+ * For each node. Requests beyond this wait here, where no node can refuse them, and may time out after their
+ * guess was counted. Nodes take twice as many from one address.
+ */
+const CONNECTIONS_MAX = 64;
+
 /** Loads undici with the first request. It takes as long as a whole command that makes none. */
 async function open(ca: string | undefined) {
   const { EnvHttpProxyAgent, fetch } = await import('undici');
   const trust = ca === undefined ? {} : { ca };
-  return { agent: new EnvHttpProxyAgent({ connect: trust, requestTls: trust, connections: 4 }), fetch };
+  return {
+    agent: new EnvHttpProxyAgent({ connect: trust, requestTls: trust, connections: CONNECTIONS_MAX }),
+    fetch,
+  };
 }

@@ -8,7 +8,7 @@ import { randomBytes } from 'node:crypto';
 import { alarm, assert, fail, HoldfastError, type Id, LruCache, toHex } from '#protocol/base';
 import type { Counters } from '#protocol/formats';
 import { Census, type Unlisted } from './census.ts';
-import { decrease, encodeCounters } from './entry.ts';
+import { decrease, encodeCounters, KEY_BYTES } from './entry.ts';
 import { ALL_VOUCHED } from './objects.ts';
 import { type Commit, startOf } from './pages/journal.ts';
 
@@ -51,6 +51,8 @@ export interface Backend {
   readonly slots: number;
   /** The key of a slot: 16 bytes. */
   keyOf(slot: Id): Uint8Array;
+  /** The id of the store, if each key is a MAC by the token (slot-keys.ts). */
+  readonly macsSlotsWith?: Uint8Array | undefined;
   /** Returns `NEW_COUNTERS` for an unknown slot. */
   read(key: Uint8Array): Counters;
   /**
@@ -72,7 +74,7 @@ export interface Backend {
 }
 
 /** The state of the store, which the worker sends back after each batch of calls. */
-export interface CounterState {
+export interface CounterState extends Pick<Backend, 'macsSlotsWith'> {
   readonly sequence: bigint;
   readonly foundSequence: bigint;
   /**
@@ -141,12 +143,14 @@ export class CounterStore {
 
   get state(): CounterState {
     const { sequence, quarantined, readmitted } = this.#status;
-    const { hasRoom, slots } = this.#backend;
-    return { ...this.#found, sequence, quarantined, readmitted, hasRoom, slots };
+    const { hasRoom, slots, macsSlotsWith } = this.#backend;
+    return { ...this.#found, sequence, quarantined, readmitted, hasRoom, slots, macsSlotsWith };
   }
 
-  read(slot: Id): Counters {
+  /** @param mac the slot's MAC, if another session has made it already */
+  read(slot: Id, mac?: Uint8Array): Counters {
     this.#requireUninterrupted();
+    if (mac !== undefined) this.#keys.keep(slot, mac.subarray(0, KEY_BYTES));
     return this.#backend.read(this.#keyOf(slot));
   }
 

@@ -3,7 +3,7 @@
  * and their first bytes tell them apart. They never change: a new version is created before the old one is
  * destroyed. Integers are big-endian.
  *
- *   object  = "HFB2" | u8 kind | 16 store id | body | 32 seal
+ *   object  = "HFB2" or "HFB3" | u8 kind | 16 store id | body | 32 seal
  *   seal    = HMAC-SHA256(tag secret, "holdfast/v1/token/object" | SHA-256(all before the seal)), in the token
  *
  *   1 page    = u16 index | u16 pages | u64 version | u32 count | count x entry
@@ -15,6 +15,9 @@
  *   5 digest  = 32 previous | 32 end | u64 first | u64 last | u64 vouched | u32 count
  *               | count x (u32 ahead | u32 prefix | entry)
  *   6 tree    = u64 sequence | 32 root hash | u32 slots | flag quarantine | u32 readmitted | u64 vouched | flag paged
+ *
+ * *Store id.* If it begins with "derived:", the keys of slots are derived on the host (slot-keys.ts), and the
+ * objects begin with "HFB3". Earlier releases refuse those. They would find no slot, and count from zero.
  *
  * *Sequence.* A sequence is u32 start | u32 commit. Each start counts its commits from a random number below
  * 2^31. So a token that was rolled back does not state the same sequence twice.
@@ -43,7 +46,7 @@
  * place of pages, journal and root. `rootHash` is the hash of all counters after the commit `sequence`, and
  * `slots` their number. `paged` says that some of them were in pages before.
  */
-import { createHash } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import { concatBytes, equalBytes, fail, fromUtf8, utf8 } from '#protocol/base';
 import { decode, type Field, flag, nonce, struct, u8, u16, u32, u64 } from '#protocol/fields';
 import { ENTRY_BYTES, JOURNAL_ENTRY_BYTES } from './entry.ts';
@@ -53,6 +56,8 @@ export const DIGEST_ENTRY_BYTES = 4 + JOURNAL_ENTRY_BYTES;
 
 /** The last digit is the version of the format. */
 const MAGIC = utf8('HFB2');
+const DERIVED_MAGIC = utf8('HFB3');
+const DERIVED = utf8('derived:');
 const HEAD_BYTES = MAGIC.length + 1 + 16;
 const SEAL_BYTES = 32;
 /** Length of a page without its entries. */
@@ -67,6 +72,11 @@ export const MERKLE_ROOT_BYTES = HEAD_BYTES + 8 + 32 + 4 + 1 + 4 + 8 + 1 + SEAL_
 export const ALL_VOUCHED = (1n << 64n) - 1n;
 /** Value of `previous` in the first journal object. */
 export const NO_SEAL = new Uint8Array(SEAL_BYTES);
+
+export const newPagesId = (): Uint8Array => concatBytes(DERIVED, randomBytes(16 - DERIVED.length));
+export const derivesKeys = (storeId: Uint8Array): boolean =>
+  equalBytes(storeId.subarray(0, DERIVED.length), DERIVED);
+const magicOf = (storeId: Uint8Array): Uint8Array => (derivesKeys(storeId) ? DERIVED_MAGIC : MAGIC);
 
 const bytes16: Field<Uint8Array> = { form: '16', write: (value) => value, read: (from) => from.take(16) };
 
@@ -163,7 +173,7 @@ export function encodeObject<K extends Kind>(
   body: Fields<K>,
 ): { value: Uint8Array; seal: Uint8Array } {
   const field = bodies[kind] as unknown as Field<Fields<K>>;
-  const sealed = concatBytes(MAGIC, u8.write(KINDS.indexOf(kind) + 1), storeId, field.write(body));
+  const sealed = concatBytes(magicOf(storeId), u8.write(KINDS.indexOf(kind) + 1), storeId, field.write(body));
   const seal = sealOf(mac, sealed);
   return { value: concatBytes(sealed, seal), seal };
 }
@@ -179,11 +189,12 @@ export function decodeObject(mac: Mac, value: Uint8Array): VerifiedObject | unde
   const magic = sealed.subarray(0, MAGIC.length);
   const isOurs = sealed.length >= HEAD_BYTES && equalBytes(magic.subarray(0, -1), MAGIC.subarray(0, -1));
   if (!isOurs || !equalBytes(seal, sealOf(mac, sealed))) return undefined;
-  if (!equalBytes(magic, MAGIC)) refuseFormat(fromUtf8(magic));
+  const storeId = sealed.subarray(MAGIC.length + 1, HEAD_BYTES);
+  if (!equalBytes(magic, magicOf(storeId))) refuseFormat(fromUtf8(magic));
   const kind = KINDS[(sealed[MAGIC.length] ?? 0) - 1];
   if (kind === undefined) return undefined;
   const body = decode(bodies[kind] as Field<unknown>, sealed.subarray(HEAD_BYTES));
-  return { kind, storeId: sealed.subarray(MAGIC.length + 1, HEAD_BYTES), body, seal } as VerifiedObject;
+  return { kind, storeId, body, seal } as VerifiedObject;
 }
 
 /**

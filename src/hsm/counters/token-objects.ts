@@ -3,16 +3,14 @@
  * token, except the MAC. Nothing that a module says is taken on trust: a search only proposes objects, an
  * object is what its sealed value says, and a write counts once it was read back.
  */
-import { concatBytes, equalBytes, fail, type Id, idToBytes, utf8 } from '#protocol/base';
+import { equalBytes, fail } from '#protocol/base';
 import { findKey } from '../pkcs11/keys.ts';
 import { type Handle, HsmError, P11, type Session, type Template } from '../pkcs11/pkcs11.ts';
 import { NODE_KEYS } from '../pkcs11/roles.ts';
 import type { SoftHsmFolder } from '../pkcs11/softhsm-folder.ts';
-import { KEY_BYTES } from './entry.ts';
 import { formatOf, isOurLabel, type ObjectFormat } from './object-format.ts';
 import { decodeObject, encodeObject, type Fields, type Kind, type VerifiedObject } from './objects.ts';
 
-const SLOT = utf8('holdfast/v1/token/slot');
 /**
  * How often an object is read before it counts as torn or unreadable. Devices fail single calls at random.
  */
@@ -69,11 +67,6 @@ export abstract class TokenStorage {
       if (!(error instanceof HsmError)) throw error;
     }
   }
-}
-
-/** The key of a slot in a store: 16 bytes (src/hsm/counters/entry.ts). */
-export function slotKey(storage: TokenStorage, storeId: Uint8Array, slot: Id): Uint8Array {
-  return storage.mac(concatBytes(SLOT, storeId, idToBytes(slot))).subarray(0, KEY_BYTES);
 }
 
 export const verifiedIn = (found: readonly Found[]): VerifiedObject[] =>

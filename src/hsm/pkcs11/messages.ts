@@ -21,7 +21,7 @@ export type ComputeCall =
 
 /** Calls for the thread that writes the counters. */
 export type CounterCall =
-  | { readonly op: 'read'; readonly slot: Id }
+  | { readonly op: 'read'; readonly slot: Id; readonly mac?: Uint8Array | undefined }
   | { readonly op: 'commit'; readonly slot: Id; readonly counters: Counters }
   | { readonly op: 'quarantine' }
   | { readonly op: 'endQuarantine' }

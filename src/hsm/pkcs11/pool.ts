@@ -175,6 +175,10 @@ export class Pool {
     return this.#queue.spentMs;
   }
 
+  get waitMs(): number {
+    return this.#queue.waitMs('compute');
+  }
+
   call(lane: LaneName, call: Call): Promise<Value> {
     return this.#queue.submit(lane, call);
   }

@@ -42,7 +42,12 @@ interface Lane<Q, R> extends LaneOptions {
   readonly free: Server<Q, R>[];
   /** Whether the lane will be served at the end of the tick. */
   called: boolean;
+  readonly servers: number;
+  /** The moving average of the time that a server takes for a call. */
+  callMs: number;
 }
+
+const AVERAGED_BATCHES = 16;
 
 export class Queue<Lanes extends string, Q, R> {
   readonly #limits: QueueLimits;
@@ -60,7 +65,14 @@ export class Queue<Lanes extends string, Q, R> {
   }
 
   addLane(name: Lanes, servers: readonly Server<Q, R>[], options: LaneOptions): void {
-    this.#lanes.set(name, { ...options, waiting: [], free: [...servers], called: false });
+    this.#lanes.set(name, {
+      ...options,
+      waiting: [],
+      free: [...servers],
+      called: false,
+      servers: servers.length,
+      callMs: 0,
+    });
   }
 
   /** Number of calls that were accepted since the start. */
@@ -76,6 +88,12 @@ export class Queue<Lanes extends string, Q, R> {
   /** Total time that callers waited for their answers. */
   get spentMs(): number {
     return this.#spentMs;
+  }
+
+  /** Estimates how long a new call would wait for its turn. */
+  waitMs(name: Lanes): number {
+    const { waiting, callMs, servers } = this.#lanes.get(name) as Lane<Q, R>;
+    return (waiting.length * callMs) / servers;
   }
 
   submit(name: Lanes, request: Q): Promise<R> {
@@ -176,7 +194,9 @@ export class Queue<Lanes extends string, Q, R> {
       lane.free.push(server);
       this.#serve(lane);
     };
-    const restMs = lane.restMs?.(batch.length, performance.now() - beganMs) ?? 0;
+    const tookMs = performance.now() - beganMs;
+    lane.callMs += (tookMs / batch.length - lane.callMs) / AVERAGED_BATCHES;
+    const restMs = lane.restMs?.(batch.length, tookMs) ?? 0;
     if (restMs > 0) setTimeout(free, restMs);
     else free();
     if (this.#running === 0) for (const resolve of this.#whenIdle.splice(0)) resolve();

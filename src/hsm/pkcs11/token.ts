@@ -12,6 +12,7 @@ import { CounterCache } from '../counters/cache.ts';
 import type { Unlisted } from '../counters/census.ts';
 import type { CounterState } from '../counters/counter-store.ts';
 import type { CountersFolder } from '../counters/open-counters.ts';
+import { slotMessage } from '../counters/slot-keys.ts';
 import type { Claims } from './claims.ts';
 import { Pool } from './pool.ts';
 import type { FailingCall } from './retry.ts';
@@ -124,6 +125,8 @@ export interface Token {
   readonly waiting: number;
   /** Total time that callers waited for the token. */
   readonly spentMs: number;
+  /** How long a signature or an evaluation that is asked for now would wait for its turn. */
+  readonly waitMs: number;
   /** Signs SHA-256(bytes) with the identity key (ECDSA P-256). @returns r || s, 64 bytes */
   sign(bytes: Uint8Array): Promise<Uint8Array>;
   signWith(signingKey: KeySpec, bytes: Uint8Array): Promise<Uint8Array>;
@@ -174,6 +177,7 @@ export async function openToken(config: TokenConfig): Promise<Token> {
   const key = ({ label }: KeySpec): Uint8Array => publicKeys[label] as Uint8Array;
   const sign = async (spec: KeySpec, bytes: Uint8Array) =>
     (await pool.call('compute', { op: 'sign', spec, bytes })) as Uint8Array;
+  const tag = (bytes: Uint8Array) => sign(NODE_KEYS.tags, bytes);
   return {
     identityKey: key(NODE_KEYS.identity),
     sealingKey: key(NODE_KEYS.sealing),
@@ -187,7 +191,7 @@ export async function openToken(config: TokenConfig): Promise<Token> {
       simulated: findings.simulated,
       sealings: findings.suite.sealings,
     },
-    counters: countersOf(pool),
+    counters: countersOf(pool, tag),
     died: pool.died,
     get state() {
       return pool.state;
@@ -204,6 +208,9 @@ export async function openToken(config: TokenConfig): Promise<Token> {
     get waiting() {
       return pool.waiting;
     },
+    get waitMs() {
+      return pool.waitMs;
+    },
     get spentMs() {
       return pool.spentMs;
     },
@@ -211,7 +218,7 @@ export async function openToken(config: TokenConfig): Promise<Token> {
     signWith: sign,
     signHandshake: async (bytes) =>
       (await pool.call('handshakes', { op: 'sign', spec: NODE_KEYS.tls, bytes })) as Uint8Array,
-    tag: (bytes) => sign(NODE_KEYS.tags, bytes),
+    tag,
     open: async (sealed, context, publicShare, copy) =>
       (await pool.call('compute', { op: 'open', share: { sealed, context, publicShare, copy } })) as boolean,
     evaluate: async (sealed, context, element, copy) =>
@@ -226,20 +233,21 @@ export async function openToken(config: TokenConfig): Promise<Token> {
   };
 }
 
-function countersOf(pool: Pool): TokenCounters {
+function countersOf(pool: Pool, tag: Token['tag']): TokenCounters {
   const state = (): CounterState => {
     assert(pool.counters !== undefined, 'the writer proved the counters');
     return pool.counters;
   };
   const cache = new CounterCache();
+  const read = async (slot: Id): Promise<Counters> => {
+    // One session keeps all counters, so the others make the MACs for it.
+    const storeId = state().macsSlotsWith;
+    const mac = storeId && (await tag(slotMessage(storeId, slot)));
+    return (await pool.call('reads', { op: 'read', slot, mac })) as Counters;
+  };
   return {
-    read: async (slot) => {
-      const current = pool.state === 'up' ? cache.get(slot) : undefined;
-      return (
-        current ??
-        cache.reading(slot, async () => (await pool.call('reads', { op: 'read', slot })) as Counters)
-      );
-    },
+    read: async (slot) =>
+      (pool.state === 'up' ? cache.get(slot) : undefined) ?? cache.reading(slot, () => read(slot)),
     commit: (slot, counters) =>
       cache.writing(
         slot,

@@ -237,7 +237,7 @@ function count(store: CounterStore, calls: readonly CounterCall[]): CallOutcome[
   }
   let next = 0;
   return calls.map((call) => {
-    if (call.op === 'read') return read(() => store.read(call.slot));
+    if (call.op === 'read') return read(() => store.read(call.slot, call.mac));
     if (call.op === 'list') return read(() => store.list(call.census, call.slots));
     if (call.op === 'unlisted') return read(() => store.unlisted(call.census) ?? false);
     if (call.op === 'restart') return { value: store.state.sequence };

@@ -5,7 +5,13 @@ import { randomBytes } from 'node:crypto';
 import { fail } from '#protocol/base';
 import { COMMITS_MAX } from '../counters/counter-store.ts';
 import { ENTRY_BYTES, JOURNAL_ENTRY_BYTES } from '../counters/entry.ts';
-import { ALL_VOUCHED, NO_SEAL, PAGE_BYTES_MIN, PAGE_OVERHEAD_BYTES } from '../counters/objects.ts';
+import {
+  ALL_VOUCHED,
+  NO_SEAL,
+  newPagesId,
+  PAGE_BYTES_MIN,
+  PAGE_OVERHEAD_BYTES,
+} from '../counters/objects.ts';
 import { requireReadable } from '../counters/owner.ts';
 import { OBJECTS_MAX } from '../counters/pages/page-store.ts';
 import { isBlank } from '../counters/pages/proof.ts';
@@ -21,13 +27,17 @@ export const PAGES_MAX = 96;
  * @param pageBytes maximum value of a data object on this HSM
  * @throws `configuration` if there is a store already
  */
-export function createPageStore(storage: TokenStorage, pages: number, pageBytes: number): void {
+export function createPageStore(
+  storage: TokenStorage,
+  pages: number,
+  pageBytes: number,
+  storeId: Uint8Array = newPagesId(),
+): void {
   if (!(Number.isInteger(pages) && pages > 0 && pages <= PAGES_MAX))
     fail('configuration', 'the number of pages is out of range', { pages, max: PAGES_MAX });
   if (pageBytes < PAGE_BYTES_MIN) fail('configuration', 'a page is too small', { pageBytes });
   clearUncreated(storage);
   proveSpace(storage, pages, pageBytes);
-  const storeId = randomBytes(16);
   const named = Array.from({ length: pages }, (_, index) => {
     const { seal } = storage.create(storeId, 'page', {
       index,

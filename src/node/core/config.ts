@@ -55,6 +55,11 @@ const publicListener = v.strictObject({
     'Requests that one address may make in a minute.',
     'deny service, or allow a flood',
   ),
+  latencyTargetMs: documented(
+    v.optional(ms, 1000),
+    'The node refuses new people as `overloaded` rather than take longer than this for a status.',
+    DENY,
+  ),
   connectionsMax: documented(v.optional(count, 1024), 'Connections at one time.', DENY),
   connectionsPerAddressMax: documented(
     v.optional(count, 128),

@@ -10,9 +10,10 @@ import { fail, type Id, NO_ID, type Random, systemRandom, toBase64url } from '#p
 import { ALL_WAYS, type Message, nodeOf, onFork, slotId } from '#protocol/formats';
 import { answersToRejoin, startsId } from '#protocol/member';
 import { CounterLists } from './counter-lists.ts';
-import { Driver, type MemberParts } from './driver.ts';
+import { Driver } from './driver.ts';
 import { permits, type RunningCode } from './measurement.ts';
 import { MemberService } from './member.ts';
+import { type MemberParts } from './member-parts.ts';
 import type { CorePort, MemberHealth, ServerPort } from './ports.ts';
 import { type Readmission, recordReadmission } from './readmission.ts';
 import type { WayReport } from './support.ts';

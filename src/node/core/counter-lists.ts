@@ -21,8 +21,9 @@ import {
   signStatement,
   skippedIn,
 } from '#protocol/member';
-import type { Driver, MemberParts } from './driver.ts';
+import type { Driver } from './driver.ts';
 import { messageOf } from './log.ts';
+import type { MemberParts } from './member-parts.ts';
 import { reservedSlots } from './token-limits.ts';
 
 /** Slots in one call of the token. Commits wait meanwhile, and each slot may cost a MAC. */

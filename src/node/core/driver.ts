@@ -4,19 +4,9 @@
  * proof verifies.
  */
 
-import type { Token, TokenCounters } from '#hsm/token';
 import { fastIsProven } from '#platform/openssl';
-import type { Timer } from '#platform/system';
-import { type Clock, HoldfastError, type Id } from '#protocol/base';
-import {
-  type Counters,
-  type Fleet,
-  type Registration,
-  type Spare,
-  type Verify,
-  verifyProvenRegistration,
-  withVote,
-} from '#protocol/formats';
+import { HoldfastError, type Id } from '#protocol/base';
+import { type Counters, type Registration, verifyProvenRegistration, withVote } from '#protocol/formats';
 import {
   appendEvent,
   countedHistory,
@@ -34,62 +24,22 @@ import {
   type SlotRecord,
   type SlotState,
   startWaiting,
-  type TenantRules,
   withProgress,
 } from '#protocol/member';
 import { DeviceRateLimit } from './device-rate-limit.ts';
 import { type DueAction, nextDueAction } from './due-slots.ts';
 import { guessMark } from './guess-mark.ts';
 import { LastCounted } from './last-counted.ts';
-import type { LogEvent } from './log.ts';
 import { verifyAssertion } from './login/passkey-assertion.ts';
 import { PasskeyNonces } from './login/passkey-nonces.ts';
-import type { Machines } from './machines.ts';
+import type { MemberParts } from './member-parts.ts';
 import { noticeOf } from './notices.ts';
 import { evaluateShare, openShare } from './own-shares.ts';
 import { SlotLocks } from './slot-locks.ts';
 import type { Notice } from './store/outbox.ts';
-import type { Store } from './store/store.ts';
 import { reportWay, type WayReport } from './support.ts';
 import { momentsOf } from './time.ts';
 import { TokenLimits } from './token-limits.ts';
-
-/** The parts of a member. */
-export interface MemberParts {
-  readonly fleet: Fleet;
-  /** `Member.elsewhere`, from the fleet entry in force now. By default there is no other fleet. */
-  readonly elsewhere?: () => readonly Fleet[];
-  readonly self: Id;
-  /** `Member.chain`. */
-  readonly chain?: Uint8Array | undefined;
-  /** Returns the spare that this very token certified, if it has one by now. Shares are copied to no other. */
-  readonly spare?: () => Spare | undefined;
-  readonly token: Pick<Token, 'sign' | 'tag' | 'open' | 'evaluate'> &
-    Partial<Pick<Token, 'copy'>> & { readonly counters: TokenCounters };
-  readonly store: Store;
-  readonly clock: Clock;
-  /** Reads both clocks of the machine. By default the wall clock `clock` and the kernel's steady clock. */
-  readonly moment?: () => Moment;
-  readonly verify: Verify;
-  readonly logEvent: LogEvent;
-  /**
-   * How long after the last guess to seek a lock. That guess may have been right, and its confirmation needs
-   * time to arrive: a slow phone spends seconds on Argon2id, and may then have no network.
-   */
-  readonly lockDelayMs: number;
-  /** Returns the rules of a tenant; without a name, or for one that left, the longest times of all. */
-  readonly rulesOf: (tenant?: string) => TenantRules;
-  /** Whether a tenant's service gets notices about accounts. By default none does. */
-  readonly getsNotices?: (tenant: string) => boolean;
-  /** A monotonic clock, in milliseconds. By default that of this process. */
-  readonly monotonicMs?: () => number;
-  /** By default the system's timers. */
-  readonly timer?: Timer;
-  /** By default the machines of the protocol. */
-  readonly machines?: Machines;
-  /** Whether a token in quarantine resynchronises (tasks/resync.ts). By default it stays there. */
-  readonly resync?: boolean;
-}
 
 const RESCHEDULED_MAX = 10_000;
 
@@ -181,6 +131,7 @@ export class Driver {
         began: this.#began,
         ...rules,
       });
+      if (slots.length > 1) await this.#prefetch(slots);
       const seen: CountersRead = new Map();
       let step = machine.next();
       while (!step.done) {
@@ -195,6 +146,12 @@ export class Driver {
       }
       return step.value;
     });
+  }
+
+  /** Fills the caches with one message to the store and one to the token. The machine meets any error again. */
+  async #prefetch(slots: readonly Id[]): Promise<void> {
+    const { store, token } = this.#parts;
+    await Promise.allSettled(slots.flatMap((slot) => [store.load(slot), token.counters.read(slot)]));
   }
 
   /** Loads the record of a slot without the parts whose proof does not verify. */

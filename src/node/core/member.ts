@@ -39,10 +39,25 @@ import {
   type Summary,
 } from '#protocol/member';
 import type { CounterLists } from './counter-lists.ts';
-import type { Driver, MemberParts } from './driver.ts';
+import type { Driver } from './driver.ts';
 import { MACHINES, type Machines } from './machines.ts';
+import type { MemberParts } from './member-parts.ts';
 import { completedProof, coversSummary, newParts, slotsOf, summaryOf } from './proof-diff.ts';
 import { proofOf } from './store/row.ts';
+
+/** Requests that begin something. A member that refuses one has counted nothing. */
+const BEGINNING: ReadonlySet<StatementRequest['op']> = new Set([
+  'status',
+  'register-vote',
+  'attempt-vote',
+  'nonce',
+  'assert',
+]);
+/**
+ * Coordinators admit only what a quorum can serve (server/admission.ts). A slower token would fall ever
+ * further behind, and work for callers that have left.
+ */
+const TOKEN_WAIT_MAX_MS = 2_500;
 
 export class MemberService implements MemberPort {
   readonly counters: MemberPort['counters'];
@@ -72,6 +87,9 @@ export class MemberService implements MemberPort {
   }
 
   async ask(request: StatementRequest): Promise<Reply> {
+    const tokenWaitMs = Math.round(this.#parts.token.waitMs ?? 0);
+    if (BEGINNING.has(request.op) && tokenWaitMs > TOKEN_WAIT_MAX_MS)
+      return refuse('overloaded', 'too many calls wait for the token', { secondsLeft: 2, tokenWaitMs });
     const reply = await this.#reply(
       request,
       request.op === 'lock' ? await this.#beforeLock(slotId(request.place)) : 0,

@@ -10,93 +10,18 @@
  *   GET /shares    how many slots have all shares, and how many have fewer (JSON); asks all nodes and takes a while
  */
 
-import type { RequestHandler } from 'express';
-import { Counter, Gauge, Histogram, type Registry } from 'prom-client';
+import { Counter, Gauge, type Registry } from 'prom-client';
 import type { Address, Listener } from '#platform/http';
-import { type Answer, HEALTH_PAGE, metricsPage, processRegistry, servePages } from '#platform/server';
+import { type Answer, HEALTH_PAGE, metricsPage, servePages } from '#platform/server';
 import type { SignedHttpMessage } from '#platform/system';
 import { HoldfastError, type Id, LruCache } from '#protocol/base';
-import { publicOperations, withStanding } from '#protocol/formats';
+import { withStanding } from '#protocol/formats';
 import { parseBundle, parseRoot, parseSignedEntry } from '#protocol/trust';
 import { serveCopies } from './copies-export.ts';
 import { meterDurability } from './durability.ts';
-import type { TokenHealth } from './http/ports.ts';
 import { type NodeHealth, readinessOf, type TenantsHealth, troublesIn } from './http/readiness.ts';
 import { addOldNodeMetrics } from './old-metrics.ts';
-import { catchUpReadBytes, storeWrittenBytes } from './traffic.ts';
-
-export interface RequestMetrics {
-  readonly registry: Registry;
-  /** Measures every public request. */
-  readonly requests: RequestHandler;
-}
-
-const KNOWN = new Set<string>([
-  '/v1/fleet',
-  '/health',
-  '/ready',
-  '/openapi.json',
-  ...publicOperations.map((operation) => `/v1/${operation}`),
-]);
-
-export function createMetrics(token: TokenHealth): RequestMetrics {
-  const registry = processRegistry();
-  for (const counter of [storeWrittenBytes, catchUpReadBytes]) registry.registerMetric(counter);
-  const duration = new Histogram({
-    name: 'holdfast_request_seconds',
-    help: 'Public requests by path and status',
-    labelNames: ['path', 'status'],
-    buckets: [0.005, 0.02, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10],
-    registers: [registry],
-  });
-  new Counter({
-    name: 'holdfast_token_calls_total',
-    help: 'Calls to the token since this node started',
-    registers: [registry],
-    collect() {
-      this.reset();
-      this.inc(token.calls);
-    },
-  });
-  new Gauge({
-    name: 'holdfast_token_waiting_calls',
-    help: 'Calls that wait for the token, or run in it',
-    registers: [registry],
-    collect() {
-      this.set(token.waiting);
-    },
-  });
-  new Counter({
-    name: 'holdfast_token_seconds_total',
-    help: 'Total time of all calls to the token, including waiting',
-    registers: [registry],
-    collect() {
-      this.reset();
-      this.inc(token.spentMs / 1000);
-    },
-  });
-  new Gauge({
-    name: 'holdfast_hsm_failing',
-    help: '1 for an HSM function that fails on every call',
-    labelNames: ['call', 'returned'],
-    registers: [registry],
-    collect() {
-      this.reset();
-      if (token.failing !== undefined) this.set({ ...token.failing }, 1);
-    },
-  });
-  return {
-    registry,
-    requests: ({ path }, response, next) => {
-      const done = duration.startTimer();
-      // All unknown paths share one label. Otherwise a stranger could create any number of labels.
-      response.once('finish', () =>
-        done({ path: KNOWN.has(path) ? path : 'other', status: response.statusCode }),
-      );
-      next();
-    },
-  };
-}
+import type { RequestMetrics } from './request-metrics.ts';
 
 const MEMBERSHIPS = ['voting', 'starting', 'quarantined', 'replaced'] as const;
 

@@ -17,18 +17,20 @@ import { type LogEvent, messageOf, type NodeNames } from '../core/log.ts';
 import type { Call } from '../core/socket/channel.ts';
 import type { CoreOperations } from '../core/socket/protocol.ts';
 import { Tasks } from '../core/tasks/tasks.ts';
+import { Admission } from './admission.ts';
 import type { CoreClient } from './core-client.ts';
 import type { Healing } from './healing.ts';
 import { tooFewDescriptors, watchHost } from './host-health.ts';
 import type { TokenHealth } from './http/ports.ts';
 import { startPublicListener } from './http/public-listener.ts';
 import { logReadiness } from './http/readiness.ts';
-import { createMetrics, startMetricsListener } from './metrics.ts';
+import { startMetricsListener } from './metrics.ts';
 import { startDelivery } from './notices.ts';
 import { connectPeers } from './peers/client.ts';
 import { comparePeerClocks } from './peers/clock-skew.ts';
 import { leafCredentials } from './peers/credentials.ts';
 import { startPeerListener } from './peers/listener.ts';
+import { createMetrics } from './request-metrics.ts';
 import { NodeService } from './service.ts';
 import { KnownSpares, sparesTask } from './spares.ts';
 import type { Starting } from './starting.ts';
@@ -128,11 +130,13 @@ export async function startNetwork(server: OpenServer) {
   const token = new Proxy(core.latest.token, {
     get: (_, name: keyof TokenHealth) => core.latest.token[name],
   });
-  const meter = createMetrics(token);
+  const admission = new Admission(config.public.latencyTargetMs);
+  const meter = createMetrics(token, admission);
   const node = {
     vault,
     passes,
     limitTenant: limitTenants(config),
+    admission,
     tenants: {
       accountServices: () => core.latest.accountServices,
       notices: () =>

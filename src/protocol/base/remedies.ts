@@ -59,6 +59,8 @@ export const REMEDIES = {
   'shares-missing': 'Run "holdfast operator shares". Bring back or replace the nodes that it names.',
   'records-lost':
     'Start every node, and put back the newest copy of any store. If the number stays, ask people to run "holdfast status" on their devices.',
+  overloaded:
+    'Let the app invite fewer people at once. If the processors are idle, raise "tokenSessions" to what "holdfast token check" advises.',
   'spare-missing': 'Run "holdfast deploy spare SITE", or hold the ceremony "prepare-spare".',
   'spare-behind': 'Run "holdfast operator shares". If the number does not fall, read the log of that core.',
 } as const;

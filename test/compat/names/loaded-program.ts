@@ -90,8 +90,9 @@ async function metrics(): Promise<string[]> {
     ]);
   const address = { host: '127.0.0.1', port: 0 };
   const ofServer = await importFile('src/{node/server,server,host/http,web}/metrics.ts');
-  const { createMetrics = ofServer.makeMeter, startMetricsListener } = ofServer;
-  await startMetricsListener(createMetrics(unused), unused, address);
+  const ofRequests = await importFile('src/{node/server/request-,server/,host/http/,web/}metrics.ts');
+  const { createMetrics = ofRequests.makeMeter } = ofRequests;
+  await ofServer.startMetricsListener(createMetrics(unused, unused), unused, address);
   const ofNode = namesOf('node');
   await (await importFile('src/{**/witness/http/metrics,**/witness-metrics}.ts')).startWitnessMetrics(
     unused,

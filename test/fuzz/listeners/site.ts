@@ -1,10 +1,12 @@
 /** The node of test/node/one-node.ts behind both of its listeners, with real TLS and real passes. */
+
 import { pino } from 'pino';
 import { Agent, request } from 'undici';
+import { Admission } from '../../../src/node/server/admission.ts';
 import { Coordinator } from '../../../src/node/server/coordinator.ts';
 import { startPublicListener } from '../../../src/node/server/http/public-listener.ts';
-import { createMetrics } from '../../../src/node/server/metrics.ts';
 import { startPeerListener } from '../../../src/node/server/peers/listener.ts';
+import { createMetrics } from '../../../src/node/server/request-metrics.ts';
 import { OneNode } from '../../node/one-node.ts';
 import { calm } from '../../node/server/http/calm.ts';
 import {
@@ -57,6 +59,7 @@ export async function openSite() {
       publication: unpublished,
       entryLine: '{}',
       limitTenant: () => undefined,
+      admission: new Admission(60_000),
     },
     {
       ...both,
@@ -64,7 +67,7 @@ export async function openSite() {
       proxies: [],
       requestsPerMinute: 1e9,
       connectionsPerAddressMax: 100,
-      meter: createMetrics(token),
+      meter: createMetrics(token, new Admission(60_000)),
     },
   );
   const forPeers = await startPeerListener(vault, {

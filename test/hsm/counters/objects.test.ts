@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { encodeCounters } from '../../../src/hsm/counters/entry.ts';
 import { ALL_VOUCHED, encodeObject, type Fields, type Kind } from '../../../src/hsm/counters/objects.ts';
-import { slotKey } from '../../../src/hsm/counters/token-objects.ts';
+import { pageKeys } from '../../../src/hsm/counters/slot-keys.ts';
 import { concatBytes, type Id, toHex } from '../../../src/protocol/base/bytes.ts';
 import { MemoryStorage } from './memory.ts';
 
@@ -13,7 +13,7 @@ const golden = JSON.parse(readFileSync(new URL('./objects.golden.json', import.m
 >;
 const storage = new MemoryStorage();
 const store = new Uint8Array(16).fill(0xba);
-const key = slotKey(storage, store, '5'.repeat(64) as Id);
+const key = pageKeys((message) => storage.mac(message), store)('5'.repeat(64) as Id);
 const counters = encodeCounters({
   voted: 0x01020304,
   active: 3,

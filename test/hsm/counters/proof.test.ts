@@ -9,7 +9,7 @@ import { encodeCounters } from '../../../src/hsm/counters/entry.ts';
 import type { Fields } from '../../../src/hsm/counters/objects.ts';
 import { commitsOf } from '../../../src/hsm/counters/pages/journal.ts';
 import { inspectPages, openPages } from '../../../src/hsm/counters/pages/open-pages.ts';
-import { slotKey } from '../../../src/hsm/counters/token-objects.ts';
+import { pageKeys } from '../../../src/hsm/counters/slot-keys.ts';
 import { concatBytes } from '../../../src/protocol/base/bytes.ts';
 import type { Counters } from '../../../src/protocol/quorum/counters.ts';
 import { failure } from '../../refusal.ts';
@@ -21,7 +21,10 @@ describe('the proof of a counter store', () => {
     openPages(storage).commit([{ slot: slot(1), counters: voted(2) }]);
     const proven = inspectPages(storage);
     const entry = (counters: Counters) =>
-      concatBytes(slotKey(storage, proven.storeId, slot(1)), encodeCounters(counters));
+      concatBytes(
+        pageKeys((message) => storage.mac(message), proven.storeId)(slot(1)),
+        encodeCounters(counters),
+      );
     /** Writes the next object of the journal. */
     const append = (entries: Uint8Array, other: Partial<Fields<'journal'>> = {}) => {
       const [first, previous] = [proven.sequence + 1n, proven.tailSeal];
@@ -59,7 +62,7 @@ describe('the proof of a counter store', () => {
       expect({ sequence, quarantined, readmitted }).toEqual(pick(store.state));
       const sequences = chain.flatMap((link) => [...commitsOf(link)].map((commit) => commit.sequence));
       expect(sequences).toEqual(sequences.toSorted((a, b) => Number(a - b)));
-      expect(slots.map((one) => pages.read(slotKey(storage, name, one)))).toEqual(
+      expect(slots.map((one) => pages.read(pageKeys((message) => storage.mac(message), name)(one)))).toEqual(
         slots.map((one) => store.read(one)),
       );
     };

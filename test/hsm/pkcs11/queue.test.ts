@@ -155,3 +155,20 @@ describe('the queue of a token', () => {
     await expect(queue.submit('lane', 2)).rejects.toMatchObject({ code: 'token-unavailable' });
   });
 });
+
+it('a queue estimates the wait of a new call from the calls before it and from their time so far', async () => {
+  const now = vi.spyOn(performance, 'now').mockReturnValue(0);
+  const server = slowServer();
+  const queue = queueWith(server.serve, 1, { ...limits, queueMax: 100 });
+  for (let i = 0; i < 71; i += 1) void queue.submit('lane', i);
+  await tick();
+  expect(queue.waitMs('lane')).toBe(0);
+  for (let i = 1; i <= 60; i += 1) {
+    now.mockReturnValue(100 * i);
+    server.release();
+    await tick();
+  }
+  now.mockRestore();
+  expect(queue.waitMs('lane')).toBeGreaterThan(950);
+  expect(queue.waitMs('lane')).toBeLessThanOrEqual(1000);
+});

@@ -3,7 +3,8 @@
  * rejoining.
  */
 
-import type { Driver, MemberParts } from '../../../src/node/core/driver.ts';
+import type { Driver } from '../../../src/node/core/driver.ts';
+import type { MemberParts } from '../../../src/node/core/member-parts.ts';
 import type { ServerPort } from '../../../src/node/core/ports.ts';
 import type { Readmission } from '../../../src/node/core/readmission.ts';
 import { rejoinTask } from '../../../src/node/core/tasks/rejoin.ts';

@@ -58,6 +58,20 @@ it('a member stores the new registration before the token ends the old one, and 
   ]);
 });
 
+it('a member opens its share at the activation unless it did so for its own vote on that registration', () => {
+  const [a, b, c] = bench.members;
+  const approved = bench.replacing(second, first);
+  const votes = [a, b].map((one) => accepted(one.handle(bench.register(second, approved))));
+  const rival = bench.deal(2);
+  accepted(c.handle(bench.register(rival, bench.replacing(rival, first))));
+  const standing = bench.activated(second, votes);
+  for (const member of [a, c]) {
+    const ack = accepted(member.handle({ op: 'activate', standing }));
+    expect(decodeMessage('node/activation-ack', ack.bytes).opened).toBe(true);
+    expect(member.did.includes('open')).toBe(member === c);
+  }
+});
+
 it('a member reserves space for a new slot in a nearly full token before it stores the registration', () => {
   const fresh = new Bench();
   const [, , c] = fresh.members;

@@ -8,14 +8,21 @@
  *   checkpoint   one page; a root that names it; owner still there?; destroy the old root and page;
  *                later the journal that no page needs
  */
-import { assert, concatBytes, fail, type Id, toHex } from '#protocol/base';
+import { assert, concatBytes, fail, toHex } from '#protocol/base';
 import type { Counters } from '#protocol/formats';
 import type { Handle } from '../../pkcs11/pkcs11.ts';
 import type { Backend, NodeStatus, Write } from '../counter-store.ts';
 import { encodeCounters, JOURNAL_ENTRY_BYTES } from '../entry.ts';
-import { DIGEST_ENTRY_BYTES, JOURNAL_OVERHEAD_BYTES, PAGE_OVERHEAD_BYTES, type Root } from '../objects.ts';
+import {
+  DIGEST_ENTRY_BYTES,
+  derivesKeys,
+  JOURNAL_OVERHEAD_BYTES,
+  PAGE_OVERHEAD_BYTES,
+  type Root,
+} from '../objects.ts';
 import { checkOwner } from '../owner.ts';
-import { type Stored, slotKey, type TokenStorage } from '../token-objects.ts';
+import { pageKeys, type SlotKeys } from '../slot-keys.ts';
+import type { Stored, TokenStorage } from '../token-objects.ts';
 import { digestOf, type Link, longestRun, numbered } from './journal.ts';
 import type { Pages } from './pages.ts';
 import type { Proven } from './proof.ts';
@@ -55,6 +62,8 @@ export interface Found {
 }
 
 export class PageBackend implements Backend {
+  readonly keyOf: SlotKeys;
+  readonly macsSlotsWith: Uint8Array | undefined;
   readonly #storage: TokenStorage;
   readonly #storeId: Uint8Array;
   readonly #owner: Stored;
@@ -83,6 +92,8 @@ export class PageBackend implements Backend {
     this.#storage = storage;
     this.#owner = owner;
     this.#storeId = proven.storeId;
+    this.keyOf = pageKeys((message) => storage.mac(message), proven.storeId);
+    this.macsSlotsWith = derivesKeys(proven.storeId) ? undefined : proven.storeId;
     this.#pages = proven.pages;
     this.#root = { handle: handleOf(proven.rootSeal), body: proven.root };
     this.#pageHandles = proven.root.pages.map(({ seal }) => handleOf(seal));
@@ -100,10 +111,6 @@ export class PageBackend implements Backend {
 
   get slots(): number {
     return this.#pages.slots;
-  }
-
-  keyOf(slot: Id): Uint8Array {
-    return slotKey(this.#storage, this.#storeId, slot);
   }
 
   read(key: Uint8Array): Counters {

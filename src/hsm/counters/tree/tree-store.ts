@@ -11,8 +11,7 @@
  * Older ones are destroyed together, when no commit waits. So a batch waits for the MAC, one write to the
  * token and two reads.
  */
-import { createHmac, createSecretKey, type KeyObject } from 'node:crypto';
-import { concatBytes, type Id, idToBytes, toHex, utf8 } from '#protocol/base';
+import { concatBytes, type Id, toHex } from '#protocol/base';
 import { type Counters, NEW_COUNTERS } from '#protocol/formats';
 import type { Handle } from '../../pkcs11/pkcs11.ts';
 import type { Backend, NodeStatus, Write } from '../counter-store.ts';
@@ -20,11 +19,11 @@ import { encodeCounters, JOURNAL_ENTRY_BYTES, KEY_BYTES, TAG_BYTES } from '../en
 import type { Fields } from '../objects.ts';
 import { checkOwner } from '../owner.ts';
 import type { Commit } from '../pages/journal.ts';
-import { type Stored, slotKey, type TokenStorage } from '../token-objects.ts';
+import { derivedKeys, pageKeys, type SlotKeys } from '../slot-keys.ts';
+import type { Stored, TokenStorage } from '../token-objects.ts';
 import type { Disk } from './disk.ts';
 import type { Tree } from './tree.ts';
 
-const PLACES = utf8('holdfast/v1/token/places');
 /**
  * How many nodes and writes may wait for the disk. The more wait, the fewer are written twice. They take up
  * to 80 MiB of memory, and a second at the next start.
@@ -53,11 +52,8 @@ export class TreeBackend implements Backend {
   readonly #disk: Disk;
   readonly #found: Found;
   readonly #tree: Tree;
-  /**
-   * Derives the keys of slots on the host, because a MAC by the token for each slot would cost more than the
-   * commit. Whoever learns this secret can tell which entry is whose. The node's store can tell that too.
-   */
-  readonly #slotSecret: KeyObject;
+  readonly #keyOf: SlotKeys;
+  readonly #pageKeyOf: SlotKeys;
   #slots: number;
   #sealed: Uint8Array;
   #rows = 0;
@@ -71,7 +67,9 @@ export class TreeBackend implements Backend {
     this.#disk = disk;
     this.#found = found;
     this.#tree = found.tree;
-    this.#slotSecret = createSecretKey(storage.mac(concatBytes(PLACES, found.storeId)));
+    const mac = (message: Uint8Array) => storage.mac(message);
+    this.#keyOf = derivedKeys(mac, found.storeId);
+    this.#pageKeyOf = pageKeys(mac, found.storeId);
     this.#slots = found.slots;
     this.#sealed = found.sealed;
     this.#newest = found.newest;
@@ -86,14 +84,9 @@ export class TreeBackend implements Backend {
   }
 
   keyOf(slot: Id): Uint8Array {
-    const key = createHmac('sha256', this.#slotSecret)
-      .update(idToBytes(slot))
-      .digest()
-      .subarray(0, KEY_BYTES);
+    const key = this.#keyOf(slot);
     if (!this.#found.paged || this.#tree.read(key) !== undefined) return key;
-    const earlier = keyOfPaged(
-      slotKey(this.#storage, this.#found.storeId, slot).subarray(KEY_BYTES - TAG_BYTES),
-    );
+    const earlier = keyOfPaged(this.#pageKeyOf(slot).subarray(KEY_BYTES - TAG_BYTES));
     return this.#tree.read(earlier) === undefined ? key : earlier;
   }
 

@@ -26,17 +26,13 @@ import { type Change, type ChangePage, decodeEvidence, type SlotRecord } from '#
 import { MemoryIndex } from './memory-index.ts';
 import { type Notice, Outbox } from './outbox.ts';
 import { packStatement, unpackStatement } from './packed-statement.ts';
+import { CACHED_MAX, type Found, RecordCache } from './record-cache.ts';
 import { addressIn, proofOf } from './row.ts';
 import { RecordSealer } from './sealed-record.ts';
 import { Sealer, type Tag } from './sealer.ts';
 import type { OnUnreadable, RecordPage, Seen, Store } from './store.ts';
 import type { ChangeRow, MemberRow, Rows, SealedRecord, SlotRow, Write } from './tables.ts';
 
-/**
- * Number of cached records, about 10 MB. A conversation loads its slot five times, and reading a row costs a
- * hundred times as much as a hit.
- */
-const CACHED_MAX = 1024;
 /** Number of names to open before other work gets a turn. It takes a few milliseconds. */
 const NAMES_AT_ONCE = 512;
 
@@ -95,8 +91,7 @@ class Records implements StoreWithOutbox {
   #accounts: ReadonlyMap<string, number> | undefined;
   /** The highest cursor that was given to a slot. */
   #latest = 0;
-  /** Cache of recently used records. A slot that is being read has a promise here. */
-  #cache = new LruCache<Id, SlotRecord | Promise<SlotRecord | undefined>>(CACHED_MAX);
+  #cache = new RecordCache((slots) => this.#read(slots));
   /** The latest changes by their cursors. Each peer reads them within seconds. */
   #recent = new LruCache<number, Change>(CACHED_MAX);
   #members = new Map<Id, Known>();
@@ -119,7 +114,7 @@ class Records implements StoreWithOutbox {
       );
     this.#index.close();
     this.#index = new MemoryIndex();
-    this.#cache = new LruCache(CACHED_MAX);
+    this.#cache = new RecordCache((slots) => this.#read(slots));
     this.#recent = new LruCache(CACHED_MAX);
     this.#indexed = this.#counted = this.#accounts = undefined;
     this.#latest = await this.#tables.latest();
@@ -158,15 +153,7 @@ class Records implements StoreWithOutbox {
 
   async load(slot: Id): Promise<SlotRecord | undefined> {
     this.#requireCurrent();
-    const cached = this.#cache.find(slot);
-    if (cached !== undefined) return cached;
-    const read = this.#read(slot);
-    this.#cache.keep(slot, read);
-    // Cache only records that exist. A write that came meanwhile has replaced this promise.
-    const settle = (record?: SlotRecord) =>
-      this.#cache.find(slot) === read && (record ? this.#cache.keep(slot, record) : this.#cache.drop(slot));
-    read.then(settle, () => settle());
-    return read;
+    return this.#cache.load(slot);
   }
 
   async save(slot: Id, record: SlotRecord, dueMs?: number, notice?: Notice): Promise<void> {
@@ -174,8 +161,7 @@ class Records implements StoreWithOutbox {
     // Wait until a running count has read its last record, so that no account is counted twice.
     const counted = way.kind === 'passcode' && (await this.#counted);
     const isNew = counted && (await this.load(slot)) === undefined;
-    const cached = this.#cache.find(slot);
-    const stored = cached instanceof Promise ? undefined : cached;
+    const stored = this.#cache.find(slot);
     const sealed = this.#records.seal(slot, record, stored);
     const keepsProof =
       sealed.guesses && record.attempt === stored?.attempt && record.confirmation === stored?.confirmation;
@@ -186,24 +172,23 @@ class Records implements StoreWithOutbox {
       changed: keepsProof ? 0 : this.#latest,
       due: dueMs === undefined ? null : this.#sealer.seal(`due ${slot}`, utf8(`${dueMs}`)),
     };
-    this.#cache.drop(slot);
     const queued = notice && this.outbox.add(notice);
-    await this.#tables.write([{ kind: 'slot', ...row }, ...(queued ? [queued.write] : [])]);
+    await this.#cache.write(slot, record, () =>
+      this.#tables.write([{ kind: 'slot', ...row }, ...(queued ? [queued.write] : [])]),
+    );
     queued?.written();
-    this.#cache.keep(slot, record);
     if (!keepsProof) this.#recent.keep(row.changed, { cursor: row.changed, slot, proof: proofOf(record) });
     if (isNew) counted.set(tenant, (counted.get(tenant) ?? 0) + 1);
     this.#index.setDue(slot, dueMs);
     if (this.#indexed !== undefined) this.#index.add([slot]);
   }
 
-  async #read(slot: Id): Promise<SlotRecord | undefined> {
-    const [row] = await this.#tables.slots([this.#sealer.nameOf(slot)]);
-    return row && this.#recordIn(row, slot);
-  }
-
-  #recordIn(row: SealedRecord, slot: Id): SlotRecord | undefined {
-    return this.#readable(slot, () => this.#records.open(slot, row));
+  async #read(slots: readonly Id[]): Promise<readonly Found[]> {
+    const rows = await this.#tables.slots(slots.map((slot) => this.#sealer.nameOf(slot)));
+    return slots.map((slot, i) => {
+      const row = rows[i];
+      return row ? this.#readable(slot, () => this.#records.open(slot, row)) : 'empty';
+    });
   }
 
   async changesAfter(cursor: number, limit: number): Promise<ChangePage> {
@@ -233,11 +218,10 @@ class Records implements StoreWithOutbox {
     });
     await this.#indexed;
     const slots = this.#index.slotsAfter(after, limit);
-    const rows = await this.#tables.slots(slots.map((slot) => this.#sealer.nameOf(slot)));
+    const found = await this.#read(slots);
     const records = slots.flatMap((slot, i) => {
-      const row = rows[i];
-      const record = row && this.#recordIn(row, slot);
-      return record === undefined ? [] : [{ slot, record }];
+      const record = found[i];
+      return typeof record === 'object' ? [{ slot, record }] : [];
     });
     const last = slots.length === limit ? slots.at(-1) : undefined;
     return { records, ...(last && { next: last }) };

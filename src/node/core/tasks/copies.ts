@@ -6,7 +6,8 @@
 import { equalBytes, type Id } from '#protocol/base';
 import { copiesIn, decodeMessage, incarnationOf, registrationOf, type Spare } from '#protocol/formats';
 import { keepOwnCopy, type Proof } from '#protocol/member';
-import type { Driver, MemberParts } from '../driver.ts';
+import type { Driver } from '../driver.ts';
+import type { MemberParts } from '../member-parts.ts';
 import { copyOwnShare } from '../own-shares.ts';
 import type { Turn } from './tasks.ts';
 

@@ -5,8 +5,9 @@
 
 import type { Id } from '#protocol/base';
 import { decodeMessage, type SlotAddress, slotId } from '#protocol/formats';
-import type { Driver, MemberParts } from '../driver.ts';
+import type { Driver } from '../driver.ts';
 import { MACHINES } from '../machines.ts';
+import type { MemberParts } from '../member-parts.ts';
 import type { ServerPort } from '../ports.ts';
 
 export interface DueOptions {

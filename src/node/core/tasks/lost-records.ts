@@ -6,7 +6,8 @@ import { setTimeout } from 'node:timers/promises';
 import type { Id } from '#protocol/base';
 import { registrationOf } from '#protocol/formats';
 import { isBehindToken } from '#protocol/member';
-import type { Driver, MemberParts } from '../driver.ts';
+import type { Driver } from '../driver.ts';
+import type { MemberParts } from '../member-parts.ts';
 import { reservedSlots } from '../token-limits.ts';
 import type { Turn } from './tasks.ts';
 

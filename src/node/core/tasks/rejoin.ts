@@ -17,8 +17,9 @@ import {
   type Replies,
   signStatement,
 } from '#protocol/member';
-import type { Driver, MemberParts } from '../driver.ts';
+import type { Driver } from '../driver.ts';
 import { MACHINES } from '../machines.ts';
+import type { MemberParts } from '../member-parts.ts';
 import type { ServerPort } from '../ports.ts';
 import type { Readmission } from '../readmission.ts';
 import type { Resync } from './resync.ts';

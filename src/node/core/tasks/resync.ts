@@ -20,8 +20,9 @@ import {
   verifyPage,
   withSupport,
 } from '#protocol/member';
-import type { Driver, MemberParts } from '../driver.ts';
+import type { Driver } from '../driver.ts';
 import { MACHINES } from '../machines.ts';
+import type { MemberParts } from '../member-parts.ts';
 import type { ServerPort } from '../ports.ts';
 
 /**

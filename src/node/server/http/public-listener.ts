@@ -18,7 +18,7 @@ import {
   serveHttps,
 } from '#platform/server';
 import { BUNDLE_HEADER, REQUEST_ID_HEADER } from '#protocol/formats';
-import type { RequestMetrics } from '../metrics.ts';
+import type { RequestMetrics } from '../request-metrics.ts';
 import { addPublicRoutes, type PublicParts } from './public-routes.ts';
 import { COSTLY_PER_MINUTE } from './publication-routes.ts';
 

@@ -22,10 +22,12 @@ import {
   type RequestOf,
   requests,
   type Signed,
+  slotId,
   withStanding,
 } from '#protocol/formats';
 import type { Caller, CoordinatorPort } from '#protocol/member';
 import type { Passes } from '../../core/login/pass.ts';
+import type { Admission, Stage } from '../admission.ts';
 import { withoutChains } from './old-clients.ts';
 import { refuseFormat1, withUpdateNotice } from './old-requests.ts';
 import type { PublicationPort, ServicePort } from './ports.ts';
@@ -36,6 +38,7 @@ export interface PublicParts extends NodeHealth {
   readonly passes: Passes;
   /** Called for each request of a tenant's people. @throws `rate-limited` */
   readonly limitTenant: (name: string) => void;
+  readonly admission: Admission;
   /** The fleet entry as one line of JSON. */
   readonly entryLine: string;
   readonly publication: PublicationPort;
@@ -103,6 +106,18 @@ function enveloped({ said, refused, votes, standing, lock }: Outcome): Envelope 
   };
 }
 
+async function stageOf(
+  operation: PublicOperation,
+  { place }: Caller,
+  { admission, vault }: PublicParts,
+): Promise<Stage> {
+  if (operation === 'confirm' || operation === 'activate' || operation === 'cancel') return 'finishing';
+  if (operation !== 'status' && operation !== 'events') return 'continuing';
+  // Both begin with a status. The difference matters only if somebody has to wait.
+  const isEmpty = admission.isBusy && (await vault.member.proofOf(slotId(place)))?.standing === undefined;
+  return isEmpty ? 'registering' : 'recovering';
+}
+
 /** @throws `pass-refused` */
 function passOf(request: Request): string {
   const [, pass] = /^Bearer ([A-Za-z0-9._-]+)$/.exec(request.get('authorization') ?? '') ?? [];
@@ -113,7 +128,7 @@ function passOf(request: Request): string {
 
 /** @param costly the rate limit for routes that cost signatures */
 export function addPublicRoutes(app: Express, parts: PublicParts, costly: RequestHandler): void {
-  const { vault, passes, limitTenant, entryLine, publication } = parts;
+  const { vault, passes, limitTenant, admission, entryLine, publication } = parts;
   type Perform = Record<PublicOperation, (body: unknown, caller: Caller) => Promise<Envelope>>;
   const perform = operations(vault, vault.clients) as Perform;
   const performForEarlier = operations(vault, vault.earlierClients ?? vault.clients) as Perform;
@@ -132,9 +147,18 @@ export function addPublicRoutes(app: Express, parts: PublicParts, costly: Reques
         const caller = await passes.check(passOf(request), body.way, body.clientKey);
         limitTenant(caller.place.tenant);
         const bundle = bundleFor(request.get(BUNDLE_HEADER), publication);
-        const outcome = /;\s*chains=1\b/.test(request.get('accept') ?? '')
-          ? await perform[operation](body, caller)
-          : withoutChains(await performForEarlier[operation](body, caller), vault.fleet.quorum);
+        const { tenant, account } = caller.place;
+        const outcome = await admission.run(
+          { tenant, account, stage: await stageOf(operation, caller, parts) },
+          (giveUp) => (response.closed ? giveUp() : response.once('close', giveUp)),
+          async () =>
+            /;\s*chains=1\b/.test(request.get('accept') ?? '')
+              ? perform[operation](body, caller)
+              : withoutChains(await performForEarlier[operation](body, caller), vault.fleet.quorum),
+          ({ said, refused }) =>
+            said.length < vault.fleet.quorum &&
+            refused.some(({ refusal }) => refusal.evidence?.['tokenWaitMs'] !== undefined),
+        );
         const answer = encodeText(envelope, { ...bundle, ...outcome });
         // Our later clients all send this header.
         const mayBeOld = outcome.standing !== undefined && request.get(REQUEST_ID_HEADER) === undefined;

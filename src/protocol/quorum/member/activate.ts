@@ -96,8 +96,7 @@ function* supersede(
   // A token without room for a new slot could never catch up, so let it refuse first.
   if (counters.voted === 0 && !state.hasRoom)
     yield* perform('commit', { slot, counters: afterVote(counters, generation) });
-  const opened =
-    registration.core.tombstone || (yield* perform('open', { registration, copies: active.copies }));
+  const opened = yield* opens(member, state, active, registration);
   const kind = state.record?.freeing?.for === digest ? 'freed' : eventOf(registration, counters);
   const record = supersedingRecord(state, registration, active);
   yield* perform('save', { slot, record, event: { kind, generation, digest, attempt: 0 } });
@@ -125,14 +124,34 @@ function* completeRecord(
   if (stored?.generation === generation && !isSame) {
     return refuse('stale-generation', 'another registration is in force under this generation');
   }
-  const opened =
-    registration.core.tombstone || (yield* perform('open', { registration, copies: active.copies }));
+  const opened = yield* opens(member, state, active, registration);
   const ack = yield* acknowledge(member, registration, opened, state);
   const record = isSame
     ? { ...state.record, place: registration.core.place, ...active }
     : supersedingRecord(state, registration, active);
   yield* perform('save', { slot, record: { ...record, activationAck: ack } });
   return ack;
+}
+
+/**
+ * A member votes only after its share has opened, and the digest covers that share. A successor opens it
+ * again: it may have voted with a copy that the activation lacks.
+ */
+function* opens(
+  member: Member,
+  { record }: SlotState,
+  { copies }: Active,
+  registration: Registration,
+): Machine<boolean> {
+  if (registration.core.tombstone) return true;
+  const { slot, generation, digest } = registration;
+  const vote = storedStatement(member, 'node/register-vote', record?.registerVote, {
+    slot,
+    generation,
+    digest,
+  });
+  if (vote !== undefined && member.chain === undefined && !lacksShare(member, registration)) return true;
+  return yield* perform('open', { registration, copies });
 }
 
 /**

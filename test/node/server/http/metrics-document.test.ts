@@ -2,13 +2,16 @@
  * docs/reference/metrics.md lists the metrics of a node as they are, and deploy/alerts.yml uses only those.
  * @needs prometheus
  */
+
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { Admission } from '../../../../src/node/server/admission.ts';
 import type { Health, ServicePort } from '../../../../src/node/server/http/ports.ts';
-import { createMetrics, startMetricsListener } from '../../../../src/node/server/metrics.ts';
+import { startMetricsListener } from '../../../../src/node/server/metrics.ts';
+import { createMetrics } from '../../../../src/node/server/request-metrics.ts';
 import { NO_ID } from '../../../../src/protocol/base/bytes.ts';
 import { EXPIRIES, REMEDIES, TROUBLES } from '../../../../src/protocol/base/remedies.ts';
 import { calm } from './calm.ts';
@@ -34,7 +37,7 @@ const health: Health = {
 
 async function metrics(): Promise<readonly { name: string; help: string; labels: readonly string[] }[]> {
   const token = { state: 'up', failing: undefined, calls: 0, waiting: 0, spentMs: 0 } as const;
-  const meter = createMetrics(token);
+  const meter = createMetrics(token, new Admission(60_000));
   const node = {
     ...calm,
     vault: { fleet, health: async () => health } as unknown as ServicePort,

@@ -2,15 +2,18 @@
  * What clients can ask over real TLS, and what is refused before it reaches the vault. No secret gets into
  * the trace.
  */
+
 import { connect as connectPlain } from 'node:net';
 import { connect } from 'node:tls';
 import { gzipSync } from 'node:zlib';
 import { pino } from 'pino';
 import { Agent, request } from 'undici';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { Admission } from '../../../../src/node/server/admission.ts';
 import type { Health, TokenHealth } from '../../../../src/node/server/http/ports.ts';
 import { publicApp, startPublicListener } from '../../../../src/node/server/http/public-listener.ts';
-import { createMetrics, startMetricsListener } from '../../../../src/node/server/metrics.ts';
+import { startMetricsListener } from '../../../../src/node/server/metrics.ts';
+import { createMetrics } from '../../../../src/node/server/request-metrics.ts';
 import { makeTlsCertificates } from '../../../../src/operator/ceremony/development/certificates.ts';
 import type { Listener } from '../../../../src/platform/http/listen.ts';
 import { type Id, NO_ID, toBase64url } from '../../../../src/protocol/base/bytes.ts';
@@ -113,6 +116,7 @@ const parts = {
   vault,
   passes,
   limitTenant: (name: string) => limited.push(name),
+  admission: new Admission(60_000),
   tenants: {
     accountServices: () => [{ issuer: 'https://accounts.example.org', trouble, fetchedMs: 5000 }],
     notices: () => [{ tenant: 'example', waiting: 4, lost: 1, trouble }],
@@ -144,7 +148,11 @@ afterAll(async () => {
   await Promise.all(open.map((it) => it.close(100)));
 });
 const serve = async (change: Partial<typeof options> = {}): Promise<Listener> => {
-  const listener = await startPublicListener(parts, { ...options, ...change, meter: createMetrics(token) });
+  const listener = await startPublicListener(parts, {
+    ...options,
+    ...change,
+    meter: createMetrics(token, new Admission(60_000)),
+  });
   open.push(listener);
   return listener;
 };
@@ -187,6 +195,37 @@ const get = async (path: string, headers = {}, at = base) => {
   const response = await request(`${at}${path}`, { headers, dispatcher: agent });
   return { status: response.statusCode, headers: response.headers, text: await response.body.text() };
 };
+
+test('beyond its limit the listener refuses a guess before the vault is asked, but never a confirmation', async () => {
+  const admission = new Admission(2);
+  const done = Promise.withResolvers<void>();
+  const busy = Array.from({ length: 2 * admission.limit }, (_, i) =>
+    admission.run(
+      { tenant: 'example', account: `${i}` as Id, stage: 'continuing' },
+      () => undefined,
+      () => done.promise,
+      () => false,
+    ),
+  );
+  const meter = createMetrics(token, admission);
+  const listener = await startPublicListener({ ...parts, admission }, { ...options, meter });
+  open.push(listener);
+  const at = `https://127.0.0.1:${listener.address.port}`;
+  const before = calls.length;
+  expect(await post('/v1/attempt', spell('attempt'), {}, at)).toMatchObject({
+    status: 503,
+    headers: { 'retry-after': '2' },
+    body: { error: { code: 'overloaded' } },
+  });
+  await post('/v1/confirm', spell('confirm'), {}, at);
+  expect(calls.splice(before).map(({ operation }) => operation)).toEqual(['confirm']);
+  expect(await meter.registry.metrics()).toContain('holdfast_requests_shed_total{stage="continuing"} 1');
+  done.resolve();
+  await Promise.all(busy);
+  expect(await post('/v1/attempt', spell('attempt'), {}, at)).toMatchObject({ status: 200 });
+  calls.splice(before);
+  limited.length = 0;
+});
 
 describe('the public listener passes on', () => {
   test('status, with the registration in force', async () => {
@@ -425,7 +464,10 @@ describe('anybody may read', () => {
   });
 
   test('the metrics, on a listener of their own', async () => {
-    const metrics = await startMetricsListener(createMetrics(token), parts, { host: '127.0.0.1', port: 0 });
+    const metrics = await startMetricsListener(createMetrics(token, new Admission(60_000)), parts, {
+      host: '127.0.0.1',
+      port: 0,
+    });
     open.push(metrics);
     const at = `http://127.0.0.1:${metrics.address.port}`;
     expect((await get('/ready', {}, at)).text).toContain('notice-lost: 1 for example');
@@ -456,7 +498,7 @@ test('only a client that says that it verifies chains gets what successors signe
   const replaced = { ...vault, clients: answering(chained), earlierClients: answering(statement), spares };
   const listener = await startPublicListener(
     { ...parts, vault: replaced },
-    { ...options, meter: createMetrics(token) },
+    { ...options, meter: createMetrics(token, new Admission(60_000)) },
   );
   open.push(listener);
   const ask = async (accept: string) =>
@@ -484,7 +526,7 @@ describe('the description of the API', () => {
   });
 
   test('names exactly the routes that exist', () => {
-    const app = publicApp(parts, { ...options, meter: createMetrics(token) });
+    const app = publicApp(parts, { ...options, meter: createMetrics(token, new Admission(60_000)) });
     const layers = app.router.stack.flatMap(({ route }) => (route === undefined ? [] : [route]));
     const real = layers.flatMap((route) => route.stack.map(({ method }) => `${method} ${route.path}`));
     const described = Object.entries(document.paths).flatMap(([path, methods]) =>

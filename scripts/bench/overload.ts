@@ -1,0 +1,51 @@
+/**
+ * Measures a fleet to which people come at five times the rate that it can serve: how many it serves, how
+ * soon it refuses the others, and how soon it is back at its full rate.
+ */
+import { Child } from './child.ts';
+import { DevelopmentFleet } from './development-fleet.ts';
+import { clientSetupOf, type FleetLoad } from './fleet-recoveries.ts';
+import { type LoadResult, type OpenLoadResult, requireAllDone } from './load.ts';
+import { logProgress, percentile, report, round } from './report.ts';
+import { moduleAt } from './slow-hsm.ts';
+
+const TIMES_CAPACITY = 5;
+const AFTERWARDS_MS = 5_000;
+
+const rateOf = ({ done, seconds }: LoadResult): number => done / seconds;
+
+export async function overload(options: FleetLoad): Promise<void> {
+  const { nodes, inFlight, durationMs, warmUpMs, deviceMs } = options;
+  const at = await DevelopmentFleet.make(nodes, moduleAt(deviceMs));
+  try {
+    await at.up();
+    const clients = Child.start(new URL('./clients-process.ts', import.meta.url));
+    const completed = async (call: string, argument: object): Promise<LoadResult> => {
+      const loaded = await clients.call<LoadResult>(call, argument);
+      requireAllDone(loaded);
+      return loaded;
+    };
+    await clients.call('prepare', { ...clientSetupOf(at, options), connections: 2 * inFlight });
+    await completed('register', { inFlight });
+    logProgress('finding the capacity');
+    await completed('recover', { inFlight, durationMs: warmUpMs });
+    const capacity = rateOf(await completed('recover', { inFlight, durationMs }));
+    logProgress(`people come at ${TIMES_CAPACITY} times that rate`);
+    const perSecond = TIMES_CAPACITY * capacity;
+    const crowd = (await completed('arrive', { perSecond, durationMs })) as OpenLoadResult;
+    const afterwards = await completed('recover', { inFlight, durationMs: AFTERWARDS_MS });
+    report('overload', {
+      nodes,
+      deviceMs,
+      capacity: round(capacity),
+      offeredOfCapacity: round((crowd.done + crowd.refusalsMs.length) / (durationMs / 1000) / capacity),
+      servedOfCapacity: round(rateOf(crowd) / capacity),
+      servedP99Ms: percentile(crowd.latenciesMs, 0.99),
+      refusalP99Ms: percentile(crowd.refusalsMs, 0.99),
+      afterwardsOfCapacity: round(rateOf(afterwards) / capacity),
+    });
+    await clients.end();
+  } finally {
+    await at.remove();
+  }
+}

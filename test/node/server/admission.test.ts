@@ -1,0 +1,160 @@
+/** Admission control in front of a fleet in virtual time, which does its requests one after the other. */
+import fc from 'fast-check';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { Admission, type Stage, type Work } from '../../../src/node/server/admission.ts';
+import type { Id } from '../../../src/protocol/base/bytes.ts';
+
+beforeEach(() => void vi.useFakeTimers({ loopLimit: 1e6 }));
+afterEach(() => void vi.useRealTimers());
+
+const TARGET_MS = 1000;
+const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+const newAdmission = () => new Admission(TARGET_MS, () => Date.now());
+const stays = () => undefined;
+
+/** The parts of a person's work in status, guess or vote, and confirmation or activation. */
+const STEPS = [0.1, 0.6, 0.3];
+
+interface Crowd {
+  readonly tenant: string;
+  readonly stage: Stage;
+  readonly timesCapacity: number;
+}
+
+/** Lets crowds come to three nodes for `seconds`. @param networkMs what each request takes besides its work */
+async function launch(capacity: number, networkMs: number, crowds: readonly Crowd[], seconds = 30) {
+  const nodes = [0, 1, 2].map(newAdmission);
+  const beganMs = Date.now();
+  let [freeMs, people] = [beganMs, 0];
+  const seen = { slowestMs: 0, slowestRefusalMs: 0, refusedAtLast: 0 };
+  const person = async ({ tenant, stage }: Crowd) => {
+    people += 1;
+    const [node, account] = [nodes[people % 3]!, `${people}` as Id];
+    for (const [i, step] of [stage, 'continuing', 'finishing'].entries()) {
+      const askedMs = Date.now();
+      const perform = () => {
+        freeMs = Math.max(freeMs, Date.now()) + (1000 * STEPS[i]!) / capacity;
+        return sleep(freeMs - Date.now() + networkMs);
+      };
+      try {
+        await node.run({ tenant, account, stage: step as Stage }, stays, perform, () => false);
+        seen.slowestMs = Math.max(seen.slowestMs, Date.now() - askedMs);
+      } catch {
+        seen.slowestRefusalMs = Math.max(seen.slowestRefusalMs, Date.now() - askedMs);
+        if (step === 'finishing') seen.refusedAtLast += 1;
+        return false;
+      }
+    }
+    return true;
+  };
+  const come = async (crowd: Crowd) => {
+    const count = Math.round(crowd.timesCapacity * capacity * seconds);
+    const ends = Array.from({ length: count }, (_, i) =>
+      sleep((i * 1000 * seconds) / count).then(() => person(crowd)),
+    );
+    return (await Promise.all(ends)).filter(Boolean).length / count;
+  };
+  const served = Promise.all(crowds.map(come));
+  await vi.runAllTimersAsync();
+  return { ...seen, served: await served, drainedMs: Date.now() - beganMs - 1000 * seconds };
+}
+
+const recovering = (timesCapacity: number, tenant = 'a'): Crowd => ({
+  tenant,
+  stage: 'recovering',
+  timesCapacity,
+});
+const capacities = fc.integer({ min: 5, max: 20 });
+const networks = fc.integer({ min: 0, max: 200 });
+const FEW = { numRuns: 4 };
+
+test('beyond its capacity a fleet stays busy, answers in time, and refuses the others soon', () =>
+  fc.assert(
+    fc.asyncProperty(
+      capacities,
+      networks,
+      fc.integer({ min: 2, max: 8 }),
+      async (capacity, networkMs, times) => {
+        const seen = await launch(capacity, networkMs, [recovering(times)]);
+        expect(seen.served[0]! * times).toBeGreaterThan(0.9);
+        expect(seen.slowestMs).toBeLessThan(4000);
+        expect(seen.slowestRefusalMs).toBeLessThanOrEqual(TARGET_MS / 2);
+        expect(seen.refusedAtLast).toBe(0);
+        expect(seen.drainedMs).toBeLessThan(6000);
+      },
+    ),
+    FEW,
+  ));
+
+test('within its capacity it refuses nobody, also if the sites are far apart', () =>
+  fc.assert(
+    fc.asyncProperty(capacities, networks, async (capacity, networkMs) => {
+      expect((await launch(capacity, networkMs, [recovering(0.8)])).served).toEqual([1]);
+    }),
+    FEW,
+  ));
+
+test('a flood of registrations keeps hardly anybody from recovering', async () => {
+  const { served } = await launch(20, 50, [{ ...recovering(5), stage: 'registering' }, recovering(0.3)]);
+  expect(served[1]).toBeGreaterThan(0.85);
+});
+
+test("one tenant's flood does not starve another, whatever the flood is made of", async () => {
+  for (const stage of ['recovering', 'continuing'] as const) {
+    const small: Crowd = { tenant: 'b', stage: 'registering', timesCapacity: 0.1 };
+    const { served } = await launch(20, 50, [{ ...recovering(5), stage }, small]);
+    expect(served[1]).toBeGreaterThan(0.85);
+  }
+});
+
+const work = (account: number): Work => ({ tenant: 'a', account: `${account}` as Id, stage: 'recovering' });
+
+function filled(): Admission {
+  const admission = newAdmission();
+  for (let i = 0; i < admission.limit; i += 1)
+    void admission.run(
+      work(i),
+      stays,
+      () => sleep(100),
+      () => false,
+    );
+  return admission;
+}
+
+test('work whose caller has left is never begun', async () => {
+  const [admission, perform] = [filled(), vi.fn()];
+  const left = admission.run(
+    work(-1),
+    (giveUp) => void setTimeout(giveUp, 50),
+    perform,
+    () => false,
+  );
+  await Promise.all([expect(left).rejects.toMatchObject({ code: 'overloaded' }), vi.runAllTimersAsync()]);
+  expect(perform).not.toHaveBeenCalled();
+  expect(admission.refused.get('recovering')).toBe(1);
+});
+
+test('further requests of an account that has a place need none', async () => {
+  expect(
+    await filled().run(
+      work(0),
+      stays,
+      async () => 'done',
+      () => false,
+    ),
+  ).toBe('done');
+});
+
+test('a request that fails gives its place back', async () => {
+  const admission = newAdmission();
+  for (let i = 0; i < 20; i += 1)
+    await expect(
+      admission.run(
+        work(i),
+        stays,
+        () => Promise.reject(new Error('failed')),
+        () => false,
+      ),
+    ).rejects.toThrow('failed');
+  expect(admission.isBusy).toBe(false);
+});
