@@ -26,6 +26,7 @@ export {
   type HashReader,
   inclusionProof,
   isSubtree,
+  LEAF_BYTES_MAX,
   leafHash,
   MemoryTree,
   nodeHash,
@@ -50,7 +51,6 @@ export {
 export { formatProof, parseProof } from '../tlog/proof.ts';
 export {
   encodeEntries,
-  LEAF_BYTES_MAX,
   narrowed,
   newTiles,
   parseEntries,

@@ -16,6 +16,9 @@ import { assert } from '../base/errors.ts';
 /** Returns the hash of the complete subtree over the 2^level leaves that begin at index * 2^level. */
 export type HashReader = (level: number, index: number) => Promise<Uint8Array>;
 
+/** The largest length that fits into the u16 before each leaf. */
+export const LEAF_BYTES_MAX = 65_535;
+
 const LEAF = Uint8Array.of(0);
 const NODE = Uint8Array.of(1);
 

@@ -12,15 +12,14 @@
  * The witness writes tiles. Auditors read hashes from them with `tileReader`, and compare what they compute
  * with a signed root.
  */
+
 import { concatBytes } from '../base/bytes.ts';
 import { fail } from '../base/errors.ts';
-import { type HashReader, nodeHash } from './merkle.ts';
+import { type HashReader, LEAF_BYTES_MAX, nodeHash } from './merkle.ts';
 
 export const TILE_WIDTH = 256;
 const TILE_HEIGHT = 8;
 const HASH_BYTES = 32;
-/** The largest length that fits into the u16 before each leaf. */
-export const LEAF_BYTES_MAX = 65_535;
 
 export interface Tile {
   /** 0 to 63 for hashes, `entries` for the leaves themselves. */

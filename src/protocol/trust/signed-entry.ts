@@ -19,6 +19,7 @@ import { destroyedStatement, isAbsent, replacementsOf, successionOf, tokensOf } 
 import { followChain } from '../statements/chain.ts';
 import { encodeMessage } from '../statements/message.ts';
 import type { Verify } from '../statements/signed.ts';
+import { LEAF_BYTES_MAX } from '../tlog/merkle.ts';
 import {
   formatNote,
   isSignedBy,
@@ -27,7 +28,6 @@ import {
   parseNote,
   signaturesOf,
 } from '../tlog/note.ts';
-import { LEAF_BYTES_MAX } from '../tlog/tile.ts';
 import { noteKeyId, type Vkey } from '../tlog/vkey.ts';
 
 export interface SignedEntry {

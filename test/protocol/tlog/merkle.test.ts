@@ -9,6 +9,7 @@ import { toHex } from '../../../src/protocol/base/bytes.ts';
 import {
   consistencyProof,
   inclusionProof,
+  LEAF_BYTES_MAX,
   leafHash,
   MemoryTree,
   nodeHash,
@@ -19,7 +20,6 @@ import {
 } from '../../../src/protocol/tlog/merkle.ts';
 import {
   encodeEntries,
-  LEAF_BYTES_MAX,
   newTiles,
   parseEntries,
   parseTilePath,

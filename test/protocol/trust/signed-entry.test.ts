@@ -8,7 +8,7 @@ import fc from 'fast-check';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { fastVerify } from '../../../src/platform/openssl/verify.ts';
 import { utf8 } from '../../../src/protocol/base/bytes.ts';
-import { LEAF_BYTES_MAX } from '../../../src/protocol/tlog/tile.ts';
+import { LEAF_BYTES_MAX } from '../../../src/protocol/tlog/merkle.ts';
 import { makeBundle } from '../../../src/protocol/trust/bundle.ts';
 import { checkNames } from '../../../src/protocol/trust/check.ts';
 import {
