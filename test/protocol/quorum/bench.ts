@@ -46,6 +46,7 @@ export class BenchMember {
   memory = new Map<Id, Signed>();
   merged = true;
   hasRoom = true;
+  opensShares = true;
   sequence = 1n << 32n;
   membership: Membership = 'full';
   /** Time since the last counted guess. The test sets it. */
@@ -62,6 +63,8 @@ export class BenchMember {
   spent: ResultOf<'spend'> = 'first';
   /** The events of the account's feed, in order. */
   events: EventKind[] = [];
+  /** Those of them that have no time. */
+  lateEvents: EventKind[] = [];
   /** The kinds of effects since the last request, in order. */
   did: Effect['kind'][] = [];
 
@@ -149,6 +152,7 @@ export class BenchMember {
       }
       case 'save':
         if (effect.event !== undefined) this.events.push(effect.event.kind);
+        if (effect.event?.isLate) this.lateEvents.push(effect.event.kind);
         return void this.records.set(effect.slot, effect.record);
       case 'accounts':
         return [...this.records.values()].filter(
@@ -167,6 +171,7 @@ export class BenchMember {
       case 'open': {
         const share = effect.registration.shares[this.position];
         return (
+          this.opensShares &&
           share !== undefined &&
           !('hash' in share) &&
           vault.shareOf(share.ephemeralKey, this.position) !== undefined

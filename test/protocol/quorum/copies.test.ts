@@ -1,0 +1,161 @@
+/** Which copies for spares a member keeps, and whose word it takes for them. */
+import { beforeEach, expect, it } from 'vitest';
+import { concatBytes, NO_ID } from '../../../src/protocol/base/bytes.ts';
+import { verifyNodeStatement } from '../../../src/protocol/quorum/certificate.ts';
+import { copiesIn, mergeCopies, selectCopies } from '../../../src/protocol/quorum/copies.ts';
+import { keepOwnCopy } from '../../../src/protocol/quorum/member/copy.ts';
+import { mergeSpares } from '../../../src/protocol/quorum/spares.ts';
+import { dropShares } from '../../../src/protocol/registration/registration.ts';
+import { linkStatement, withChain } from '../../../src/protocol/statements/chain.ts';
+import { decodeMessage, type Message, type MessageType } from '../../../src/protocol/statements/message.ts';
+import { type Signed, signMessage } from '../../../src/protocol/statements/signed.ts';
+import { refused } from '../../refusal.ts';
+import type { Deal } from '../../simulation/cryptography.ts';
+import { accepted, Bench, type BenchMember } from './bench.ts';
+
+let bench: Bench;
+let deal: Deal;
+let [a, b, c] = [] as unknown as [BenchMember, BenchMember, BenchMember];
+beforeEach(() => {
+  bench = new Bench();
+  deal = bench.deal(1);
+  [a, b, c] = bench.members;
+});
+
+const keyOf = (member: BenchMember, incarnation: number) =>
+  incarnation === 0 ? member.key : bench.keys.make(`successor ${incarnation} of ${member.position}`);
+
+/** A statement by an incarnation of a member, with its chain. */
+function says<T extends MessageType>(
+  member: BenchMember,
+  incarnation: number,
+  type: T,
+  fields: Omit<Message<T>, 'fleet' | 'signer'>,
+): Signed {
+  const links = Array.from({ length: incarnation }, (_, i) => {
+    const { publicKey } = keyOf(member, i + 1);
+    return concatBytes(
+      publicKey,
+      keyOf(member, i).sign(linkStatement(bench.fleet.id, member.key.id, i + 1, publicKey)),
+    );
+  });
+  const message = { ...fields, fleet: bench.fleet.id, signer: member.key.id } as unknown as Message<T>;
+  return withChain(signMessage(type, message, keyOf(member, incarnation).sign), concatBytes(...links));
+}
+
+const headOf = ({ registration: { slot, generation, digest } }: Deal) => ({ slot, generation, digest });
+const wrapping = () => ({ to: b.key.publicKey, from: a.key.publicKey, wrapped: new Uint8Array(40) });
+const copyBy = (member: BenchMember, incarnation = 0, changed: object = {}) =>
+  says(member, incarnation, 'node/copy', { ...headOf(deal), incarnation, ...wrapping(), ...changed });
+function depositors(key = deal.unlock): Signed {
+  const { from, ...copy } = wrapping();
+  const copies = [{ ...copy, node: b.key.id, recipient: 1 }];
+  return signMessage(
+    'unlock/copies',
+    { ...headOf(deal), fleet: bench.fleet.id, signer: key.id, from, copies },
+    key.sign,
+  );
+}
+const merged = (known: readonly Signed[] | undefined, ...received: Signed[]) =>
+  mergeCopies(a.member, deal.registration, known, received);
+
+it("a member's copy is for its next incarnation, and is tried before the depositor's", () => {
+  expect(copiesIn([depositors(), copyBy(c, 1)])).toMatchObject([
+    { node: c.key.id, recipient: 2, byMember: true },
+    { node: b.key.id, recipient: 1, byMember: false },
+  ]);
+});
+
+it("of each member the first copies of its two latest incarnations stay, and the depositor's", () => {
+  const [own, ofC, b0, b1, b2] = [depositors(), copyBy(c), copyBy(b, 0), copyBy(b, 1), copyBy(b, 2)];
+  const again = copyBy(b, 2, { wrapped: new Uint8Array(40).fill(1) });
+  expect(selectCopies([b0, own, b2, ofC, again, b1, depositors()])).toEqual([own, b2, ofC, b1]);
+});
+
+it('a member adds the copies that verify, and keeps its list if none is new', () => {
+  const known = [copyBy(b)];
+  expect(merged(known, depositors(), copyBy(c, 1), copyBy(a))).toEqual([
+    ...known,
+    depositors(),
+    copyBy(c, 1),
+    copyBy(a),
+  ]);
+  expect(merged(known, copyBy(b))).toBe(known);
+  expect(merged(undefined)).toBeUndefined();
+});
+
+it('a member refuses a copy that is forged or of another registration, wherever it stands in the list', () => {
+  const forged = [{ ...copyBy(c), signature: copyBy(b).signature }, depositors(deal.owner)];
+  for (const one of forged) expect(() => merged([], copyBy(b), one)).toThrow(refused('not-signed'));
+  for (const changed of [{ slot: NO_ID }, { generation: 2 }, { digest: NO_ID }])
+    expect(() => merged([], copyBy(b), copyBy(c, 0, changed))).toThrow(refused('malformed'));
+});
+
+it('a statement must name the incarnation that signed it', () => {
+  for (const lie of [copyBy(b, 0, { incarnation: 1 }), copyBy(b, 1, { incarnation: 0 })])
+    expect(() => verifyNodeStatement('node/copy', lie, bench.fleet, bench.keys.verify)).toThrow(
+      refused('not-signed', 'incarnation'),
+    );
+});
+
+it('copies by later tokens of the member itself displace nothing', () => {
+  const known = [copyBy(a)];
+  expect(merged(known, copyBy(a, 1), copyBy(a, 2))).toBe(known);
+});
+
+it('no copy is taken without the sealed shares', () => {
+  for (const registration of [dropShares(deal.registration, bench.fleet), bench.deal(1, true).registration])
+    expect(mergeCopies(a.member, registration, undefined, [copyBy(b)])).toBeUndefined();
+});
+
+it('an activation stores its copies, and a repeated one adds to them under the same acknowledgement', () => {
+  const standing = bench.certify(deal);
+  const activate = (...copies: Signed[]) => accepted(a.handle({ op: 'activate', standing, copies }));
+  const ack = activate(depositors());
+  expect(activate(copyBy(b))).toBe(ack);
+  expect(a.records.get(deal.registration.slot)?.copies).toEqual([depositors(), copyBy(b)]);
+  expect(activate(copyBy(b))).toBe(ack);
+  expect(a.changed).toBe(false);
+  const next = bench.deal(2);
+  bench.activateEverywhere(next, bench.replacing(next, deal));
+  expect(a.records.get(deal.registration.slot)).not.toHaveProperty('copies');
+});
+
+it('a member whose share did not open tries again with each new copy, and a successor never relies on its vote', () => {
+  const standing = bench.certify(deal);
+  const opened = (member: BenchMember, ...copies: Signed[]) =>
+    decodeMessage('node/activation-ack', accepted(member.handle({ op: 'activate', standing, copies })).bytes)
+      .opened;
+  c.opensShares = false;
+  expect([opened(c), opened(c, copyBy(b))]).toEqual([false, false]);
+  c.opensShares = true;
+  expect(opened(c, depositors())).toBe(true);
+  Object.defineProperty(a, 'member', { value: { ...a.member, chain: new Uint8Array() } });
+  a.opensShares = false;
+  expect(opened(a)).toBe(false);
+});
+
+it('a member signs its own copy only for the registration in force, and while it has the share', () => {
+  const keep = (of: Deal) => a.run(keepOwnCopy(a.member, { ...headOf(of), incarnation: 0, ...wrapping() }));
+  expect(keep(deal)).toBe(false);
+  const standing = bench.activateEverywhere(deal);
+  expect(keep(bench.deal(1))).toBe(false);
+  expect(keep(deal)).toBe(true);
+  const { slot, core } = deal.registration;
+  expect(a.records.get(slot)?.copies).toEqual([copyBy(a)]);
+  const registration = dropShares(deal.registration, bench.fleet).bytes;
+  a.records.set(slot, { place: core.place, standing: { ...standing, registration } });
+  expect(keep(deal)).toBe(false);
+});
+
+it("of a member's spares the latest that verifies counts", () => {
+  const spare = (incarnation: number) => {
+    const { publicKey } = keyOf(b, incarnation + 1);
+    const keys = { sealingKey: publicKey, spareIdentityKey: publicKey, spareSealingKey: publicKey };
+    return says(b, incarnation, 'node/spare', { incarnation, sealing: 'x963', ...keys });
+  };
+  const latest = (...statements: Signed[]) =>
+    mergeSpares(bench.fleet, bench.keys.verify, statements).get(b.key.id)?.incarnation;
+  expect([latest(spare(0)), latest(spare(1), spare(0)), latest(spare(0), spare(1))]).toEqual([0, 1, 1]);
+  expect(latest(spare(0), { ...spare(1), signature: spare(0).signature })).toBe(0);
+});

@@ -1,0 +1,311 @@
+/** Checks of a member that only odd or hostile requests reach. */
+import { beforeEach, describe, expect, it } from 'vitest';
+import { NO_ID } from '../../../src/protocol/base/bytes.ts';
+import { verifyAttemptCertificate, verifyCertificate } from '../../../src/protocol/quorum/certificate.ts';
+import {
+  type Account,
+  coolingOffSeconds,
+  needsOwnerKey,
+  objectorsId,
+  ownersOf,
+  successorKeys,
+} from '../../../src/protocol/quorum/member/authority.ts';
+import { cancel } from '../../../src/protocol/quorum/member/cancel.ts';
+import { learn } from '../../../src/protocol/quorum/member/catch-up.ts';
+import {
+  clockBoundsMs,
+  SAVE_PROGRESS_MS,
+  startWaiting,
+  withProgress,
+} from '../../../src/protocol/quorum/member/cooling-off.ts';
+import { learnLock } from '../../../src/protocol/quorum/member/lock.ts';
+import type { SlotRecord } from '../../../src/protocol/quorum/record.ts';
+import { isRefusal } from '../../../src/protocol/quorum/requests.ts';
+import { dropShares } from '../../../src/protocol/registration/registration.ts';
+import { accountId, PASSKEYS, RECOVERY_CODE } from '../../../src/protocol/registration/slot.ts';
+import { decodeMessage } from '../../../src/protocol/statements/message.ts';
+import { type Signed, signMessage } from '../../../src/protocol/statements/signed.ts';
+import { codeOf, refused } from '../../refusal.ts';
+import type { Deal } from '../../simulation/cryptography.ts';
+import { accepted, Bench, type BenchMember } from './bench.ts';
+
+const element = (byte: number) => new Uint8Array(33).fill(byte);
+let bench: Bench;
+let deal: Deal;
+let [a, b, c] = [] as unknown as [BenchMember, BenchMember, BenchMember];
+beforeEach(() => {
+  bench = new Bench();
+  deal = bench.deal(1);
+  bench.activateEverywhere(deal);
+  [a, b, c] = bench.members;
+});
+
+const place = () => deal.registration.core.place;
+const recordOf = (member: BenchMember) => member.records.get(deal.registration.slot) as SlotRecord;
+const lockOf = (of: Deal, cleared = 0, tried = 3): Signed[] =>
+  [a, b].map(({ key, sequence }) => {
+    const { slot, generation, digest } = of.registration;
+    const fields = {
+      fleet: bench.fleet.id,
+      signer: key.id,
+      slot,
+      generation,
+      digest,
+      cleared,
+      tried,
+      sequence,
+    };
+    return signMessage('node/lock-statement', fields, key.sign);
+  });
+
+describe('a certificate', () => {
+  it('is refused if its last vote is for another guess', () => {
+    const votes = [...bench.votes(deal, 1, element(1), [a, b]), ...bench.votes(deal, 1, element(2), [c])];
+    expect(() => verifyAttemptCertificate(votes, {}, bench.fleet, bench.keys.verify)).toThrow(
+      refused('not-certified', 'different attempts'),
+    );
+  });
+
+  it('with more votes than members is refused before any signature is checked', () => {
+    const [vote] = bench.votes(deal, 1, element(1), [a]);
+    const verify = () => expect.unreachable();
+    expect(() =>
+      verifyCertificate('node/attempt-vote', Array(4).fill(vote), {}, bench.fleet, verify),
+    ).toThrow(refused('not-certified'));
+  });
+});
+
+describe('an objection', () => {
+  const announce = () => {
+    const next = bench.deal(2, false, { by: 'thief' });
+    expect(codeOf(a.handle(bench.register(next)))).toBe('cooling-off');
+    return next;
+  };
+  const waiting = () => recordOf(a).announcements?.map(({ digest }) => digest);
+
+  it('removes its own announcement only, and is stored once', () => {
+    const [one, other] = [announce(), announce()];
+    const object = () => a.run(cancel(a.member, place(), bench.objecting(one, deal)));
+    expect([object(), waiting()]).toEqual([true, [other.registration.digest]]);
+    expect([object(), a.changed]).toEqual([true, false]);
+  });
+
+  it('needs a way in of the same account and tenant, which is in force and is the one that it names', () => {
+    const next = announce();
+    const objection = bench.objecting(next, deal);
+    const by = (changed: object) =>
+      a.run(cancel(a.member, place(), { ...objection, by: { ...place(), ...changed } }));
+    expect(() => by({ tenant: 'other' })).toThrow(refused('not-allowed'));
+    expect(by({ way: RECOVERY_CODE })).toMatchObject({ refused: 'not-found' });
+    const code = bench.deal(1, false, { way: RECOVERY_CODE });
+    bench.activateEverywhere(code, bench.replacing(code, deal));
+    expect(() => by({ way: RECOVERY_CODE })).toThrow(refused('malformed'));
+  });
+
+  it('is refused if the token voted in that generation, and the store hides for what', () => {
+    const next = announce();
+    a.counters.set(deal.registration.slot, { ...a.counters.get(deal.registration.slot)!, voted: 2 });
+    expect(a.run(cancel(a.member, place(), bench.objecting(next, deal)))).toMatchObject({
+      refused: 'stale-generation',
+    });
+  });
+
+  it('arrives by catch-up. One by an earlier owner is skipped, and a foreign one refused', () => {
+    const next = announce();
+    a.learn({ cancels: [bench.objecting(next, deal, next.owner)] });
+    expect(waiting()).toHaveLength(1);
+    const objection = bench.objecting(next, deal);
+    expect(() => a.learn({ cancels: [{ ...objection, by: { ...place(), tenant: 'other' } }] })).toThrow(
+      refused('not-allowed'),
+    );
+    a.learn({ cancels: [objection] });
+    expect(waiting()).toEqual([]);
+    c.records.clear();
+    c.learn({ cancels: [objection] });
+    expect(c.changed).toBe(false);
+  });
+});
+
+describe('catch-up', () => {
+  it('dates nothing that it learns', () => {
+    const votes = bench.guess(deal, 1, element(1), [a, b]);
+    accepted(a.handle(bench.confirm(deal, 1, votes)));
+    c.run(learn(c.member, { confirmation: recordOf(a).confirmation! }));
+    expect([a, c].map((one) => one.lateEvents)).toEqual([[], ['success']]);
+  });
+
+  it('keeps the latest certificate of a guess', () => {
+    const [first, second, third] = [1, 2, 3].map((attempt) => ({
+      votes: bench.guess(deal, attempt, element(attempt), [a, b]),
+    }));
+    for (const attempt of [first!, second!]) c.learn({ attempt });
+    expect(recordOf(c).attempt).toEqual(second);
+    c.counters.set(deal.registration.slot, { ...c.counters.get(deal.registration.slot)!, tried: 3 });
+    c.records.set(deal.registration.slot, { ...recordOf(c), attempt: first! });
+    c.learn({ attempt: second! });
+    expect(recordOf(c).attempt).toEqual(first);
+    c.learn({ attempt: third! });
+    expect(recordOf(c).attempt).toEqual(third);
+  });
+
+  it('takes a registration without shares only with the lock of that very registration', () => {
+    const next = bench.deal(2);
+    const standing = {
+      ...bench.certify(next, bench.replacing(next, deal)),
+      registration: dropShares(next.registration, bench.fleet).bytes,
+    };
+    const activeAfter = (lock?: Signed[]) => {
+      c.learn({ standing, ...(lock && { lock }) });
+      return c.counters.get(deal.registration.slot)?.active;
+    };
+    expect([activeAfter(), activeAfter(lockOf(deal)), activeAfter(lockOf(next))]).toEqual([1, 1, 2]);
+  });
+});
+
+describe('a lock', () => {
+  it('is learned once, for the registration in force, and raises a token that stated a lower one', () => {
+    expect(c.run(learnLock(c.member, lockOf(bench.deal(1))))).toBe(false);
+    const { slot } = deal.registration;
+    c.counters.set(slot, { ...c.counters.get(slot)!, tried: 3, locked: true });
+    expect([1, 2].map(() => c.run(learnLock(c.member, lockOf(deal, 0, 4))))).toEqual([true, false]);
+    expect(c.counters.get(slot)).toMatchObject({ tried: 4, locked: true });
+    a.counters.set(slot, { ...a.counters.get(slot)!, tried: 3 });
+    a.run(learnLock(a.member, lockOf(deal)));
+    expect(a.counters.get(slot)).toMatchObject({ locked: true });
+  });
+
+  it('is not stated, and no wait is signed, for an empty slot', () => {
+    expect(codeOf(a.handle({ op: 'lock', place: { ...place(), way: RECOVERY_CODE } }, 2))).toBe('not-found');
+    const empty = {
+      ...bench.deal(1, false, { way: RECOVERY_CODE }).registration,
+      generation: 0,
+      digest: NO_ID,
+    };
+    expect(codeOf(a.handle({ op: 'wait', ...bench.request('wait', empty, 0, NO_ID) }))).toBe('not-found');
+  });
+});
+
+it('a success is one event, however often it is confirmed', () => {
+  const votes = bench.guess(deal, 1, element(1), [a, b]);
+  const acks = [a, b].map((member) => accepted(member.handle(bench.confirm(deal, 1, votes))));
+  accepted(a.handle(bench.confirm(deal, 1, votes, acks)));
+  expect(a.events.filter((kind) => kind === 'success')).toHaveLength(1);
+});
+
+it('numbers that a readmission skipped cause no delay', () => {
+  bench.guessDelaysMs = [0, 5000];
+  const { slot } = deal.registration;
+  const waitMs = () => {
+    const query = { ...deal.registration, generation: 0, digest: NO_ID };
+    return decodeMessage(
+      'node/wait',
+      accepted(a.handle({ op: 'wait', ...bench.request('wait', query, 0, NO_ID) })).bytes,
+    ).waitMs;
+  };
+  for (const attempt of [1, 2]) bench.guess(deal, attempt, element(attempt), [a, b]);
+  expect(waitMs()).toBe(5000);
+  expect(a.handle(bench.attempt('attempt-vote', deal, 3, element(3)))).toMatchObject({
+    evidence: { secondsLeft: 5 },
+  });
+  a.records.set(slot, { ...recordOf(a), raised: { entry: 1, generation: 1, tried: 2, skipped: 1 } });
+  expect(waitMs()).toBe(0);
+});
+
+it('a tenant with all its accounts begins no further one, and may add a way in to those that it has', () => {
+  bench.accountsMax = 1;
+  const code = bench.deal(1, false, { way: RECOVERY_CODE });
+  const other = bench.deal(1, false, { place: { account: accountId('bench', 'issuer', 'bob') } });
+  expect(codeOf(a.handle(bench.register(other)))).toBe('tenant-full');
+  expect(isRefusal(a.handle(bench.register(code, bench.replacing(code, deal))))).toBe(false);
+  bench.accountsMax = 2;
+  expect(isRefusal(a.handle(bench.register(other)))).toBe(false);
+});
+
+it('the vote for a later registration, with its owner and its heirs, outlasts the activation of an earlier one', () => {
+  const [second, third] = [bench.deal(2), bench.deal(3, false, { by: 'heir' })];
+  const standing = bench.certify(second, bench.replacing(second, deal));
+  const later = bench.certify(third, bench.replacing(third, deal));
+  accepted(a.handle({ op: 'activate', standing }));
+  expect(recordOf(a)).toMatchObject({
+    votedOwner: third.owner.publicKey,
+    heirs: { owners: [third.owner.publicKey] },
+  });
+  accepted(a.handle({ op: 'activate', standing: later }));
+  expect(recordOf(a)).not.toHaveProperty('heirs');
+});
+
+describe('who decides about an account', () => {
+  const account = (changed: Partial<Account>): Account => ({
+    current: undefined,
+    others: [],
+    open: [],
+    isLost: false,
+    ...changed,
+  });
+
+  it('does not depend on the order of its slots, and the longest waiting time holds for a new way in', () => {
+    const others = [10, 30, 20].map(
+      (waits) => bench.deal(1, false, { by: `owner ${waits}`, waits }).registration,
+    );
+    expect(ownersOf(account({ others }))).toEqual(ownersOf(account({ others: others.toReversed() })));
+    expect(coolingOffSeconds(a.member, account({ others }))).toBe(30);
+  });
+
+  it('changes with the first depositor, so that announcements begin again', () => {
+    const voted = (owner: Uint8Array) => objectorsId(account({ open: [{ way: place().way, owner }] }));
+    expect(new Set([voted(a.key.publicKey), voted(b.key.publicKey), objectorsId(account({}))]).size).toBe(3);
+  });
+
+  it('is nobody after the deletion of the last way in', () => {
+    const tombstone = bench.deal(2, true);
+    const heirs = successorKeys(
+      a.member,
+      account({ current: deal.registration }),
+      tombstone.registration,
+      bench.replacing(tombstone, deal),
+    );
+    expect(heirs).toBeUndefined();
+  });
+
+  it('may delete a passkey without the owner key only if that very slot has votes', () => {
+    const { registration } = bench.deal(2, true, { way: PASSKEYS[0]! });
+    const needs = PASSKEYS.slice(0, 2).map((way) =>
+      needsOwnerKey(registration, account({ open: [{ way, owner: undefined }] })),
+    );
+    expect(needs).toEqual([false, true]);
+  });
+});
+
+describe('waiting times', () => {
+  const start = { wallMs: 5_000_000, run: 'one', steadyMs: 2_000_000 };
+  const after = (ms: number, run = 'one') => ({
+    wallMs: start.wallMs + ms,
+    run,
+    steadyMs: start.steadyMs + ms,
+  });
+
+  it('have bounds that a clock which is set cannot move', () => {
+    const now = { ...after(1000), wallMs: 9_000_000 };
+    expect(clockBoundsMs({ now, began: start })).toEqual({ earliest: 5_001_000, latest: 9_000_000 });
+  });
+
+  it('are each noted now and then, and at once after a restart', () => {
+    const partsOf = (
+      waited: ReturnType<typeof startWaiting>,
+      fresh: typeof waited,
+    ): Partial<SlotRecord>[] => [
+      { grace: waited },
+      { freeing: { digest: NO_ID, waited } },
+      { heirs: { owners: [], waited } },
+      { announcements: [fresh, waited].map((one) => ({ digest: NO_ID, generation: 2, waited: one })) },
+    ];
+    const late = after(SAVE_PROGRESS_MS);
+    const noted = partsOf({ passedMs: SAVE_PROGRESS_MS, noted: late }, startWaiting(late));
+    for (const [i, part] of partsOf(startWaiting(start), startWaiting(late)).entries()) {
+      const record = { place: place(), ...part };
+      expect(withProgress(record, after(SAVE_PROGRESS_MS - 1))).toBe(record);
+      expect(withProgress(record, late)).toStrictEqual({ place: place(), ...noted[i] });
+      expect(withProgress(record, after(1, 'two'))).not.toBe(record);
+    }
+  });
+});

@@ -1,0 +1,224 @@
+/** What a member does if its store shows another past than its token: it believes the token. */
+import { beforeEach, describe, expect, it } from 'vitest';
+import {
+  type Counters,
+  mayAnswer,
+  mustCount,
+  NEW_COUNTERS,
+  withVote,
+} from '../../../src/protocol/quorum/counters.ts';
+import { activeRegistrationFor } from '../../../src/protocol/quorum/member/active-registration.ts';
+import { countedHistory } from '../../../src/protocol/quorum/member/history.ts';
+import { isBehindToken } from '../../../src/protocol/quorum/member/lost-record.ts';
+import type { SlotRecord } from '../../../src/protocol/quorum/record.ts';
+import { isRefusal } from '../../../src/protocol/quorum/requests.ts';
+import { lacksProof } from '../../../src/protocol/quorum/resync/merge.ts';
+import { dropShares } from '../../../src/protocol/registration/registration.ts';
+import { RECOVERY_CODE } from '../../../src/protocol/registration/slot.ts';
+import { decodeMessage } from '../../../src/protocol/statements/message.ts';
+import { codeOf } from '../../refusal.ts';
+import type { Deal } from '../../simulation/cryptography.ts';
+import { accepted, Bench, type BenchMember } from './bench.ts';
+
+const UNLIMITED = 0x7fff_ffff;
+const element = (byte: number) => new Uint8Array(33).fill(byte);
+let bench: Bench;
+let deal: Deal;
+let [a, b, c] = [] as unknown as [BenchMember, BenchMember, BenchMember];
+beforeEach(() => {
+  bench = new Bench();
+  deal = bench.deal(1);
+  bench.activateEverywhere(deal);
+  [a, b, c] = bench.members;
+});
+
+const recordOf = (member: BenchMember, of = deal) => member.records.get(of.registration.slot) as SlotRecord;
+const counted = (changed: Partial<Counters>): Counters => ({
+  ...NEW_COUNTERS,
+  voted: 1,
+  active: 1,
+  ...changed,
+});
+const vote = (attempt: number, of = deal) =>
+  codeOf(a.handle(bench.attempt('attempt-vote', of, attempt, element(attempt))));
+function succeed(attempt: number, of = deal): void {
+  const votes = bench.guess(of, attempt, element(attempt), [a, b]);
+  for (const member of [a, b]) accepted(member.handle(bench.confirm(of, attempt, votes)));
+}
+
+describe('numbers that only a success makes valid', () => {
+  it('are refused unless the record shows a success that covers them', () => {
+    const { slot } = deal.registration;
+    const without = recordOf(a);
+    succeed(1);
+    const { confirmation: early } = recordOf(a);
+    for (const attempt of [2, 3]) succeed(attempt);
+    const show = (confirmation: SlotRecord['confirmation']) =>
+      a.records.set(slot, { ...recordOf(a), ...(confirmation && { confirmation }) });
+    const whole = recordOf(a);
+    a.records.set(slot, without);
+    expect([vote(4), vote(6), vote(7)]).toEqual([
+      'unknown-generation',
+      'unknown-generation',
+      'attempt-out-of-range',
+    ]);
+    a.records.set(slot, whole);
+    show(early);
+    expect([vote(4), vote(5)]).toEqual(['accepted', 'unknown-generation']);
+  });
+
+  it('are refused with the success of another registration', () => {
+    succeed(1);
+    for (const attempt of [2, 3]) bench.guess(deal, attempt, element(attempt), [a, b]);
+    const whole = recordOf(a);
+    const rival = bench.deal(1);
+    const others = [rival, { ...rival, unlock: deal.unlock }];
+    for (const other of others) {
+      const { confirmed } = bench.confirm(other, 1, []) as {
+        confirmed: NonNullable<SlotRecord['confirmation']>;
+      };
+      a.records.set(deal.registration.slot, { ...whole, confirmation: confirmed });
+      expect(vote(4)).toBe('unknown-generation');
+    }
+  });
+});
+
+it('a request names the registration in force, or is told whether it is early or late', () => {
+  const code = (
+    counters: Counters,
+    record: SlotRecord | undefined,
+    generation: number,
+    digest = deal.registration.digest,
+  ) => {
+    const state = {
+      counters,
+      record,
+      sequence: 0n,
+      membership: 'full',
+      sinceCountedMs: 0,
+      hasRoom: true,
+    } as const;
+    const found = activeRegistrationFor(a.member, state, { generation, digest });
+    return isRefusal(found) ? `${found.refused}: ${found.message}` : 'in force';
+  };
+  const record = recordOf(a);
+  expect(code(counted({}), record, 1)).toBe('in force');
+  expect(code(counted({}), record, 2)).toMatch(/^unknown-generation: .*not in force here yet/);
+  expect(code(NEW_COUNTERS, undefined, 1)).toMatch(/^unknown-generation: .*not in force here yet/);
+  expect(code(NEW_COUNTERS, undefined, 0)).toMatch(/^not-found/);
+  expect(code(counted({}), record, 0)).toMatch(/^stale-generation: a later/);
+  expect(code(counted({}), record, 1, bench.deal(1).registration.digest)).toMatch(
+    /^stale-generation: another/,
+  );
+  expect(code(counted({ active: 2 }), record, 3)).toMatch(/^unknown-generation: the store is behind/);
+  expect(code(counted({}), undefined, 1)).toMatch(/^unknown-generation: the store has no record/);
+});
+
+it('a record is lost if the token has a later registration, or a success without which no guess is left', () => {
+  succeed(1);
+  const { registration } = deal;
+  const lost = (counters: Partial<Counters>, proof = {}, of = registration) =>
+    isBehindToken(counted(counters), proof, of);
+  expect([lost({}), lost({ active: 2 }), lost({ active: 0 })]).toEqual([false, true, false]);
+  expect([isBehindToken(counted({}), {}, undefined), isBehindToken(NEW_COUNTERS, {}, undefined)]).toEqual([
+    true,
+    false,
+  ]);
+  expect([
+    lost({ tried: 2, cleared: 2 }),
+    lost({ tried: 3, cleared: 2 }),
+    lost({ tried: 5, cleared: 2 }),
+  ]).toEqual([false, true, false]);
+  expect([lost({ tried: 3, cleared: 2 }, recordOf(a)), lost({ tried: 4, cleared: 2 }, recordOf(a))]).toEqual([
+    false,
+    true,
+  ]);
+});
+
+it('the history adds what the token counts, for the registration in force only', () => {
+  const lines = (counters: Partial<Counters>) =>
+    countedHistory(recordOf(a), counted(counters), false).map(
+      ({ kind, attempt, count }) => `${kind} ${attempt} x${count}`,
+    );
+  expect(lines({ tried: 5, cleared: 2, locked: true })).toEqual(['locked 5 x1', 'guess 3 x3']);
+  expect(lines({ tried: 2, cleared: 2 })).toEqual([]);
+  expect(lines({ active: 2, tried: 2 })).toEqual([]);
+});
+
+it('a stored vote raises the token, and never lowers it', () => {
+  expect([0, 5].map((voted) => withVote(counted({ voted }), recordOf(a)).voted)).toEqual([1, 5]);
+});
+
+it('nothing is answered beyond the budget, and a number is counted once', () => {
+  expect([4, 5].map((attempt) => mayAnswer(counted({ tried: 4, cleared: 1 }), attempt, 3))).toEqual([
+    true,
+    false,
+  ]);
+  expect([4, 5].map((attempt) => mustCount(counted({ tried: 4, cleared: 4 }), attempt, 3))).toEqual([
+    false,
+    true,
+  ]);
+  const far = 0x3000_0000;
+  expect(mustCount(counted({ tried: far, cleared: far }), far + 1, UNLIMITED)).toBe(true);
+});
+
+it('a member without its share counts no guess for an answer, and says so if all are used up', () => {
+  const { slot } = deal.registration;
+  const votes = [1, 2, 3].map((attempt) => bench.guess(deal, attempt, element(attempt), [a, b])).at(-1)!;
+  for (const member of [a, c]) {
+    const { standing, ...rest } = recordOf(member);
+    member.records.set(slot, {
+      ...rest,
+      standing: { ...standing!, registration: dropShares(deal.registration, bench.fleet).bytes },
+    });
+  }
+  expect(
+    [a, c].map((one) => codeOf(one.handle(bench.attempt('answer', deal, 3, element(3), votes)))),
+  ).toEqual(['locked', 'share-refused']);
+  expect(c.changed).toBe(false);
+});
+
+it('at a recovery code, an older certificate is answered and does not replace the latest', () => {
+  const code = bench.deal(1, false, { way: RECOVERY_CODE, guesses: UNLIMITED });
+  bench.activateEverywhere(code, bench.replacing(code, deal));
+  const [first, second] = [1, 2].map((attempt) => bench.guess(code, attempt, element(attempt), [a, b]));
+  accepted(a.handle(bench.attempt('answer', code, 1, element(1), first!)));
+  expect(recordOf(a, code).attempt).toEqual({ votes: second });
+});
+
+it('a member that votes because of statuses stores them before it counts', () => {
+  bench.votes(deal, 1, element(1), [a, b]);
+  const shown = bench.statuses(deal, [a, b]);
+  accepted(c.handle(bench.attempt('attempt-vote', deal, 2, element(2), shown)));
+  expect(c.did.filter((kind) => kind === 'save' || kind === 'commit')).toEqual(['save', 'commit', 'save']);
+  expect(recordOf(c).shown).toEqual(shown);
+});
+
+it('an activation without shares is taken only for the generation in force, or in quarantine', () => {
+  const next = bench.deal(2);
+  const whole = bench.certify(next, bench.replacing(next, deal));
+  const standing = { ...whole, registration: dropShares(next.registration, bench.fleet).bytes };
+  const opened = (member: BenchMember) =>
+    decodeMessage('node/activation-ack', accepted(member.handle({ op: 'activate', standing })).bytes).opened;
+  expect(codeOf(a.handle({ op: 'activate', standing }))).toBe('share-refused');
+  a.membership = { newSince: new Map() };
+  expect(opened(a)).toBe(false);
+  accepted(b.handle({ op: 'activate', standing: whole }));
+  b.records.clear();
+  expect(opened(b)).toBe(false);
+});
+
+it('a member that resynchronises first asks for proofs that it may lack', () => {
+  const { slot } = deal.registration;
+  const lacks = (changed: object) => {
+    const entry = { slot, voted: 1, active: 1, tried: 0, skipped: 0, ...changed };
+    return a.run(lacksProof(a.member, { ...entry, supported: entry }));
+  };
+  expect([lacks({}), lacks({ tried: 1 }), lacks({ active: 2 })]).toEqual([false, true, true]);
+  a.counters.set(slot, counted({ tried: 3 }));
+  expect(lacks({})).toBe(true);
+  a.records.set(slot, { ...recordOf(a), lock: [] });
+  expect(lacks({})).toBe(false);
+  a.records.clear();
+  expect([lacks({}), lacks({ active: 0 })]).toEqual([true, false]);
+});
