@@ -6,6 +6,7 @@
 import { readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { Command, CommanderError } from 'commander';
+import { readArguments } from '#backup/commands';
 import { loadOldFleetCommand } from '#operator/commands';
 import { EXIT, EXIT_CODES, exitCodeOf, plain, printError, say, watchOutput } from '#platform/output';
 import { endWaiting, Stopped } from '#platform/prompts';
@@ -59,8 +60,9 @@ export async function runProgram(): Promise<void> {
   watchOutput();
   try {
     const program = newProgram();
-    await addCommands(program, process.argv.slice(2));
-    await program.parseAsync();
+    const words = await readArguments();
+    await addCommands(program, words);
+    await program.parseAsync(words, { from: 'user' });
   } catch (error) {
     endWaiting();
     if (error instanceof CommanderError) process.exitCode = error.exitCode === 0 ? EXIT.ok : EXIT.usage;

@@ -1,4 +1,5 @@
 /** A mistake that nobody can see is named where it is made. */
+
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,6 +9,7 @@ import { DeviceHome } from '../../src/backup/device/home.ts';
 import { readDeployment } from '../../src/operator/deployment/read.ts';
 import { parsePublishedProfile } from '../../src/platform/files/profile.ts';
 import { spreadViolation } from '../../src/protocol/trust/spread.ts';
+import { MAIN, ran } from './holdfast.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'holdfast-causes-'));
 afterAll(() => rmSync(root, { recursive: true }));
@@ -52,4 +54,25 @@ it('a backup warns if an earlier one is dated in the future', async () => {
   expect(log).not.toHaveBeenCalledWith(expect.stringContaining('clock'));
   await backUp();
   expect(log).toHaveBeenCalledWith(expect.stringContaining('the clock was wrong'));
+});
+
+it('a name in Latin-1 that the shell completed is understood, or refused as what it is', async () => {
+  const at = (name: string) => join(root, 'latin', name);
+  await enterKey64(new DeviceHome(at('home')), async () => 'a1'.repeat(32));
+  const shell = (line: string) =>
+    ran('bash', [
+      '-c',
+      `cd "$2" && h() { "$0" "${MAIN}" "$@" --home home --key64-fd 3 3<<<${'a1'.repeat(32)}; } && ${line}`,
+      process.execPath,
+      '',
+      at(''),
+    ]);
+  const made = await shell(
+    `mkdir in && touch in/$'caf\\xe9' in/$'th\\xe9' in/plain && "$0" "${MAIN}" backup in --to usb --home home --key64 --exclude $'th\\xe9'`,
+  );
+  expect(made).toMatchObject({ code: 0, out: expect.stringContaining('2 files') });
+  expect(await shell(`h restore usb --only $'caf\\xe9' --to out >&2 && LC_ALL=C ls -b out`)).toMatchObject({
+    out: 'caf\\351\n',
+  });
+  expect((await shell(`h restore usb --to $'s\\xfcd'`)).err).toContain('s\\xfcd is not UTF-8');
 });

@@ -4,6 +4,7 @@
  *
  *   walk -> pack -> writeTar -> (compress) -> encrypt -> Target.write, and then commitVersion
  */
+
 import { realpath, stat } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { fail, systemClock, systemRandom } from '#protocol/base';
@@ -11,6 +12,7 @@ import type { FileProblem } from '../files/walk.ts';
 import { encrypt } from '../format/age.ts';
 import { ArchiveDigest } from '../format/digest.ts';
 import { ARCHIVE_FILE, type BackupHeader } from '../format/header.ts';
+import { CHUNK_BYTES } from '../format/payload.ts';
 import { type BackupRecord, type RecordKey, summarizeProblems } from '../format/record.ts';
 import { tap } from '../format/streams.ts';
 import { Subfolders } from '../retention/subfolders.ts';
@@ -122,7 +124,7 @@ export async function archive(
   );
   const digest = new ArchiveDigest();
   let stored = 0;
-  const ciphertext = tap(encrypt(recipient, tar), (chunk) => {
+  const ciphertext = tap(freedAfterUse(encrypt(recipient, tar)), (chunk) => {
     digest.update(chunk);
     progress(stored, digest.bytes);
   });
@@ -131,6 +133,17 @@ export async function archive(
     progress(stored, digest.bytes);
   });
   return { bytes: digest.bytes, digest: digest.finish(), ...totals, subfolders, leftOut, changed, notKept };
+}
+
+/**
+ * The cipher returns new memory for each chunk. Left to the garbage collector, that causes full collections,
+ * which take a fifth of the CPU time of a large file.
+ */
+async function* freedAfterUse(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  for await (const chunk of chunks) {
+    yield chunk;
+    if (chunk.length === CHUNK_BYTES && chunk.buffer instanceof ArrayBuffer) chunk.buffer.transfer(0);
+  }
 }
 
 export interface BackupPaths {

@@ -1,6 +1,13 @@
 /** The commands for a person's device. */
 import type { Commands } from '#platform/output';
 
+/** Returns the arguments of this process, with names that are not UTF-8 made usable. */
+export async function readArguments(): Promise<string[]> {
+  const words = process.argv.slice(2);
+  const isDamaged = words.some((word) => word.includes('\ufffd'));
+  return isDamaged ? (await import('../cli/raw-arguments.ts')).withRawNames(words) : words;
+}
+
 export const backupCommands: Commands = {
   setup: {
     about: 'choose the fleet that keeps your backup key',

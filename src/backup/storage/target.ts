@@ -21,6 +21,7 @@ export interface Target {
   /**
    * Stores the object, or replaces it, when all of `bytes` is stored. If `bytes` or the store fails, nothing
    * changes.
+   * @param bytes each chunk is valid only until the next one is requested
    * @param stored called with the number of bytes stored so far; if it throws, the write fails
    */
   write(name: string, bytes: AsyncIterable<Uint8Array>, stored?: (bytes: number) => void): Promise<void>;
