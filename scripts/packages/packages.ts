@@ -89,6 +89,7 @@ docs/spec/transparency.md in the repository tells what each check proves, and wh
       'src/platform/tls/provider.c',
       'src/platform/openssl/proven.c',
       'src/hsm/pkcs11/attributes.c',
+      ...['tokens', 'elements', 'page', 'parts'].map((name) => `src/platform/look/${name}.css`),
     ],
     hasPages: true,
     engines: '^24.24.0 || >=26.15.0',

@@ -1,6 +1,7 @@
 /** Builds self-contained, single-file pages from the sources in a folder. The build is reproducible. */
 
 import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { type BuildOptions, buildSync } from 'esbuild';
@@ -39,7 +40,18 @@ function onePage(project: string, entry: string, styles: readonly string[], skel
     bundled(linked, entry, { format: 'iife', platform: 'browser', target: 'es2022' }),
   );
   const digest = createHash('sha256').update(script).digest('base64');
-  return skeleton(script, digest, styles.map((style) => bundled(project, style, {})).join('\n'));
+  return skeleton(
+    script,
+    digest,
+    [typeface(project), ...styles.map((style) => bundled(project, style, {}))].join('\n'),
+  );
+}
+
+/** The typeface of the web client, inside the page, with the notice that its licence asks for. */
+function typeface(project: string): string {
+  const read = (file: string) => readFileSync(join(project, 'node_modules/@fontsource-variable/inter', file));
+  const font = read('files/inter-latin-wght-normal.woff2').toString('base64');
+  return `/* Inter. ${read('LICENSE')} */\n@font-face{font-family:Inter;font-weight:100 900;src:url(data:font/woff2;base64,${font})}`;
 }
 
 function bundled(project: string, entry: string, options: BuildOptions): string {

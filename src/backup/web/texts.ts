@@ -269,6 +269,7 @@ export const texts = {
 
   keys: {
     line: (operators: number) => `Your key is guarded by ${counted(operators, 'organisation')}`,
+    oneOrganisation: 'One organisation seems to run enough servers to open your key',
     needed: (operators: readonly string[], threshold: number, nodes: number) =>
       `They are ${list.format(operators)}. Of their ${nodes} servers, ${threshold} together could guess your passcode without limit. Fewer learn nothing.`,
     pinned: 'Whoever runs this page chose them.',

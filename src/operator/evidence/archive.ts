@@ -3,6 +3,7 @@
  * place, and then adds it to the index. Never changes a publication afterwards. Checks all older publications
  * before it adds another one, so that a change to one of them is not covered up.
  */
+
 import {
   existsSync,
   mkdirSync,
@@ -28,6 +29,7 @@ import {
   parseIndex,
   parseList,
 } from '#transparency/evidence';
+import { readLook } from './look.ts';
 
 /** Prefix of the temporary folders. */
 const STAGING_PREFIX = '.making-';
@@ -82,7 +84,7 @@ export class EvidenceArchive {
     if (existsSync(target)) rmSync(target, { recursive: true });
     renameSync(staging, target);
     this.#listed.push(listed);
-    for (const [name, text] of indexFiles(this.#withChanges())) this.#write(name, text);
+    for (const [name, text] of indexFiles(this.#withChanges(), readLook())) this.#write(name, text);
   }
 
   #withChanges() {

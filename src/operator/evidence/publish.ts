@@ -2,6 +2,7 @@
  * Adds one signed publication to the evidence folder (docs/spec/transparency.md, "Evidence"). An entry is
  * published at most once a day.
  */
+
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { withFolderLock } from '#platform/deployment';
@@ -20,6 +21,7 @@ import { openCosigningKey } from '../keys.ts';
 import { rootsIn } from '../publish/open-context.ts';
 import { EvidenceArchive } from './archive.ts';
 import { type CollectOptions, collectEvidence } from './collect.ts';
+import { readLook } from './look.ts';
 
 type SigningOptions = Parameters<typeof openCosigningKey>[2];
 
@@ -39,7 +41,7 @@ export function publishEvidence(
   mkdirSync(folder, { recursive: true });
   return withFolderLock(folder, async () => {
     const archive = new EvidenceArchive(folder);
-    const material = await collectEvidence(options);
+    const material = { ...(await collectEvidence(options)), look: readLook() };
     const { entry } = parseSignedEntry(parseBundle(material.bundle).entry);
     const existing = archive.listed(folderName(material.published, entry.sequence));
     if (existing !== undefined) {

@@ -5,6 +5,7 @@
 import type { Sample } from '#protocol/publishing';
 
 const SPAN_MS = 10 * 60_000;
+const HOUR_MS = 3_600_000;
 /** One day. Use Prometheus to keep more. */
 const SAMPLES_MAX = 24 * 6;
 
@@ -38,6 +39,8 @@ interface EventCounts {
   readonly refused: number;
 }
 
+const NOTHING: EventCounts = { guesses: 0, successes: 0, locked: 0, refused: 0 };
+
 function eventCountsIn(numbers: Metrics): EventCounts {
   const events = (kind: string) => numbers.get(`holdfast_events_total{kind="${kind}"}`) ?? 0;
   return {
@@ -49,6 +52,8 @@ function eventCountsIn(numbers: Metrics): EventCounts {
 }
 
 export class History {
+  /** The samples hold nothing from before this time. */
+  sinceMs = Number.POSITIVE_INFINITY;
   readonly #before = new Map<string, EventCounts>();
   #samples: readonly Sample[] = [];
 
@@ -60,7 +65,11 @@ export class History {
   add(atMs: number, nodes: ReadonlyMap<string, Metrics>): void {
     const increases = [...nodes].map(([name, numbers]) => {
       const now = eventCountsIn(numbers);
-      const previous = this.#before.get(name);
+      // What a node counted before the first look has no time, unless the node started lately.
+      const startMs = 1000 * (numbers.get('process_start_time_seconds') ?? 0);
+      const isYoung = this.#samples.length === 0 && atMs - startMs < HOUR_MS;
+      this.sinceMs = Math.min(this.sinceMs, isYoung ? startMs : atMs);
+      const previous = this.#before.get(name) ?? (isYoung ? NOTHING : undefined);
       this.#before.set(name, now);
       return previous === undefined ? undefined : increaseBetween(previous, now);
     });

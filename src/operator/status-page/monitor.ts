@@ -84,6 +84,7 @@ export class FleetMonitor {
       ...keys,
       endings: [...keys.endings, ...tls.flat()],
       samples: this.#history.samples,
+      countedSinceMs: Math.min(this.#history.sinceMs, takenMs),
     };
   }
 

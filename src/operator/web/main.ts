@@ -18,7 +18,7 @@ function show(): void {
   byId('now').replaceChildren(...statusParts(overview, Date.now()));
   byId('endings').replaceChildren(expiryCard(overview, Date.now()));
   byId('plots').hidden = false;
-  draw(overview.samples);
+  draw(overview);
 }
 
 async function refresh(): Promise<void> {

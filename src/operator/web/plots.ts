@@ -4,7 +4,7 @@
  */
 import uPlot from 'uplot';
 import { element } from '#platform/look';
-import type { Sample } from '#protocol/publishing';
+import type { Overview, Sample } from '#protocol/publishing';
 
 type Key = Exclude<keyof Sample, 'atMs'>;
 
@@ -45,7 +45,7 @@ const STEP_SECONDS = 600;
  */
 export function makePlots(): {
   readonly cards: readonly HTMLElement[];
-  readonly draw: (samples: readonly Sample[]) => void;
+  readonly draw: (overview: Overview) => void;
 } {
   const containers = PLOTS.map(({ title }) => ({
     title,
@@ -56,11 +56,13 @@ export function makePlots(): {
     element('section', { class: 'card' }, element('h2', {}, title), container, words),
   );
   let plots: readonly uPlot[] = [];
-  const draw = (samples: readonly Sample[]): void => {
+  const draw = ({ samples, takenMs, countedSinceMs = 0 }: Overview): void => {
+    const isPart = takenMs - countedSinceMs < 1000 * HOUR_SECONDS;
+    const span = isPart ? `Since ${timesOf([countedSinceMs / 1000], 0)}` : 'Last hour';
     for (const plot of plots) plot.destroy();
     plots = containers.map(({ place: container, words }, i) => {
       const lines = PLOTS[i]?.lines ?? [];
-      words.textContent = `Last hour: ${lines.map((line) => lastHour(line, samples)).join(', ')}.`;
+      words.textContent = `${span}: ${lines.map((line) => lastHour(line, samples)).join(', ')}.`;
       return plotOf(lines, samples, container);
     });
   };
@@ -96,7 +98,7 @@ function plotOf(lines: readonly Line[], samples: readonly Sample[], container: H
     stroke: colour('--muted'),
     grid: { stroke: colour('--line'), width: 1 },
     ticks: { show: false },
-    font: '12px system-ui',
+    font: '12px Inter, system-ui',
   };
   const data = [
     samples.map(({ atMs }) => atMs / 1000),

@@ -1,10 +1,11 @@
 /** The operator's page before its script runs. Built by scripts/pages, served by `holdfast operator page`. */
-import { htmlPage, Markup, markup } from '#transparency/evidence';
+import { BRAND, htmlPage, Markup, markup } from '#transparency/evidence';
 
 const BODY = markup`<main class="page wide">
 <header class="stack tight">
+${BRAND}
 <h1>Fleet status</h1>
-<p class="lead" id="subtitle">Asking the nodes ...</p>
+<p class="muted" id="subtitle">Asking the nodes ...</p>
 </header>
 <noscript><p class="notice" data-tone="warn">This page needs scripts. The nodes' metrics have the same numbers.</p></noscript>
 <div id="now" class="stack"></div>
@@ -14,6 +15,7 @@ const BODY = markup`<main class="page wide">
 </main>`;
 
 const OWN_STYLE = `
+.page { gap: var(--space-5); padding-block-start: var(--space-4); }
 #now { gap: var(--space-5); }
 #plots .card { align-content: start; }
 #plots h2 { font-size: var(--title-3); }
@@ -32,7 +34,7 @@ const OWN_STYLE = `
 
 /** @param digest SHA-256 of the script in base64 */
 export function fleetPage(script: string, digest: string, style: string): string {
-  const policy = `default-src 'none'; style-src 'unsafe-inline'; script-src 'sha256-${digest}'; connect-src 'self'; form-action 'none'; base-uri 'none'`;
+  const policy = `default-src 'none'; style-src 'unsafe-inline'; font-src data:; script-src 'sha256-${digest}'; connect-src 'self'; form-action 'none'; base-uri 'none'`;
   const body = markup`${BODY}\n<script>${new Markup(script)}</script>`;
   return htmlPage({ title: 'Fleet status', body, policy, style: `${style}${OWN_STYLE}` });
 }

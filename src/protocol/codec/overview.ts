@@ -16,6 +16,8 @@ export interface Overview {
   readonly keysFault?: string;
   /** One for every ten minutes, oldest first. */
   readonly samples: readonly Sample[];
+  /** The samples hold nothing from before this time. */
+  readonly countedSinceMs?: number;
 }
 
 export interface NodeOverview {

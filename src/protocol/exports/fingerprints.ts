@@ -1,4 +1,5 @@
-/** Digests as words and digits, for people to compare. */
+/** What pages show of a fleet: digests as words and digits for people to compare, and who runs it. */
 
 export { fingerprintWords } from '../base/text/fingerprint.ts';
 export { safetyNumber } from '../base/text/safety-number.ts';
+export { sharedOrganisation } from '../trust/spread.ts';

@@ -33,6 +33,8 @@ export interface PublicationInput {
   readonly firstRoot: string;
   /** UTC, with seconds. */
   readonly published: string;
+  /** The CSS that all pages share. */
+  readonly look?: string;
   /** The address of the log. */
   readonly log: string;
   /** The files that the entry names, and transcripts, by their path below `files/`. */
@@ -97,7 +99,7 @@ export function compose(input: PublicationInput): Composed {
   const publication = { about, entry, bundle, root, derived, files, changes };
   const sections = claimsOf(publication);
   files.set('VERIFY.txt', utf8(verifyText(publication, sections)));
-  files.set('index.html', utf8(publicationPage(publication, sections)));
+  files.set('index.html', utf8(publicationPage(publication, sections, input.look ?? '')));
   const list = utf8(formatList(files));
   files.set(LIST_FILE, list);
   const { namespace, sequence, development } = about;

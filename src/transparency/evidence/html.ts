@@ -40,35 +40,22 @@ export function lines<T>(items: readonly T[], one: (item: T) => Markup): Markup 
   return new Markup(items.map((item) => one(item).text).join('\n'));
 }
 
-/** Follows the reader's choice of light or dark colours. Wide tables scroll on their own. */
-const STYLE = `
-:root { color-scheme: light dark; --line: light-dark(#767676, #8f8f8f); --ground: light-dark(#f4f4f4, #222); --bad: light-dark(#a40000, #ff9b9b); --good: light-dark(#0b5f1d, #8fdc9f); }
-body { font: 1rem/1.5 system-ui, sans-serif; max-width: 60rem; margin: 0 auto; padding: 1rem; }
-h1 { line-height: 1.2; }
-code, pre { font: 0.875rem/1.5 ui-monospace, monospace; }
-pre { background: var(--ground); padding: 0.5rem 0.75rem; overflow-x: auto; }
-td code, dd code { overflow-wrap: anywhere; }
-table { border-collapse: collapse; display: block; overflow-x: auto; }
-th, td { text-align: left; vertical-align: top; padding: 0.25rem 0.75rem 0.25rem 0; border-bottom: 1px solid var(--line); }
-dt { font-weight: bold; }
-.warning { border: 3px solid var(--bad); padding: 0 1rem; }
-.bad { color: var(--bad); font-weight: bold; }
-.good { color: var(--good); font-weight: bold; }
-`;
+/** As the web client's, whose icon.svg it repeats: these pages load nothing. */
+export const BRAND: Markup = markup`<p class="brand"><svg viewBox="0 0 32 32" aria-hidden="true"><rect width="32" height="32" rx="8" fill="#0a5a69"/><path fill="#fff" fill-rule="evenodd" d="M16 5.5l8.5 3.2v6.3c0 5.3-3.4 9.4-8.5 11.5-5.1-2.1-8.5-6.2-8.5-11.5V8.7zM16 11a2.75 2.75 0 0 0-1.2 5.2l-.5 4h3.4l-.5-4A2.75 2.75 0 0 0 16 11z"/></svg>Holdfast</p>`;
 
 export interface Page {
   readonly title: string;
   readonly body: Markup;
   /** The content security policy, if the page needs more than styles. */
   readonly policy?: string;
-  /** Replaces the style of published evidence. */
-  readonly style?: string;
+  /** The look of all pages, and the page's own rules. */
+  readonly style: string;
   /** Additional elements for the head of the page. */
   readonly head?: Markup;
 }
 
 /** Makes a page that loads nothing and works without scripts. */
-export function htmlPage({ title, body, policy, style = STYLE, head = new Markup('') }: Page): string {
+export function htmlPage({ title, body, policy, style, head = new Markup('') }: Page): string {
   return markup`<!doctype html>
 <html lang="en">
 <head>

@@ -4,16 +4,51 @@
  */
 import { toHex } from '#protocol/base';
 import { type EntryFleet, type EntryNode, isAbsent, replacementsOf } from '#protocol/formats';
-import { isoTime, lastSignedBy } from '#protocol/trust';
+import { describeSpread, isoTime, lastSignedBy } from '#protocol/trust';
 import { BUNDLE_PROVES_NOT } from '../audit/bundle.ts';
 import { LIVE_PROVES_NOT } from '../audit/live.ts';
 import type { Claim, Section } from './claims/claim.ts';
 import { nodeFolder } from './derived.ts';
-import { htmlPage, lines, type Markup, markup } from './html.ts';
+import { BRAND, htmlPage, lines, type Markup, markup } from './html.ts';
 import { LIST_FILE, LIST_NOTE_FILE, PAGE_FILE, type Publication } from './publication.ts';
 import { ABOUT_PAGE, DEVELOPMENT, UNSIGNED } from './texts.ts';
 
-export function publicationPage(publication: Publication, sections: readonly Section[]): string {
+/** What the evidence adds to the look of all pages. */
+export const EVIDENCE_STYLE = `
+.page { gap: var(--space-4); width: min(100%, 56rem); padding-block-start: var(--space-4); }
+.page > h2 { margin-block-start: var(--space-5); }
+table { display: block; overflow-x: auto; }
+tbody th { color: var(--muted); font-weight: 400; white-space: normal; }
+.notice { display: block; }
+.bad { color: var(--bad); font-weight: 600; }
+`;
+
+/** Answers first what most people come for: who holds the keys, and who vouches for that. */
+function summaryOf({ entry, derived, changes }: Publication): Markup {
+  const inUse = entry.fleets.filter(({ state }) => state !== 'retired');
+  const outside = derived.signers.filter(({ file }) => /^(witness|third-party)/.test(file));
+  const changed =
+    changes.length === 0
+      ? 'No fleet and no key.'
+      : markup`<a href="#changes">Fleets or keys, as listed below.</a>`;
+  return markup`<section class="card">
+<h2>Summary</h2>
+<dl class="facts">
+${lines(inUse, ({ fleet, nodes, state }) => markup`<dt>Fleet ${fleet.id.slice(0, 8)}, ${state}</dt><dd>${describeSpread(nodes, fleet.threshold)}</dd>`)}
+<dt>Witnessed by</dt><dd>${outside.map(({ vkey }) => vkey.name).join(', ')}</dd>
+<dt>Valid until</dt><dd>${isoTime(entry.validUntil)}</dd>
+<dt>What changed</dt><dd>${changed}</dd>
+</dl>
+<p>The vault's operator wrote this page. <a href="${PAGE_FILE}">Check it in your browser</a>, or check each claim yourself with one
+command, below and in <a href="VERIFY.txt">VERIFY.txt</a>.</p>
+</section>`;
+}
+
+export function publicationPage(
+  publication: Publication,
+  sections: readonly Section[],
+  look: string,
+): string {
   const { about, entry, bundle, derived, changes, files } = publication;
   const title = `Entry ${entry.sequence} of ${about.namespace}${about.development ? ' (DEVELOPMENT)' : ''}`;
   const signers = derived.signers.map(({ file, vkey, time }) => ({
@@ -21,13 +56,14 @@ export function publicationPage(publication: Publication, sections: readonly Sec
     name: vkey.name,
     at: time === undefined ? '' : isoTime(time * 1000),
   }));
-  const body = markup`<main>
+  const body = markup`<main class="page">
+${BRAND}
 <h1>${title}</h1>
 ${about.development ? warning(DEVELOPMENT) : ''}
-<p>Published <time datetime="${about.published}">${about.published}</time>. <a href="../index.html">All publications</a>, <a href="../feed.xml">feed</a>.</p>
-<p>This page lists the keys of a backup vault, and who vouches for them. <a href="${PAGE_FILE}">Check them in your browser</a>, or check each
-claim yourself with one command, below and in <a href="VERIFY.txt">VERIFY.txt</a>.</p>
-<dl>
+<p class="muted">The keys of a backup vault, published <time datetime="${about.published}">${about.published}</time>. <a href="../index.html">All publications</a>, <a href="../feed.xml">feed</a>.</p>
+${summaryOf(publication)}
+<h2>This entry</h2>
+<dl class="facts card">
 <dt>Namespace</dt><dd>${about.namespace}</dd>
 <dt>Digest of the entry</dt><dd><code>${entry.digest}</code></dd>
 <dt>Digest of the bundle</dt><dd><code>${bundle.digest}</code></dd>
@@ -35,7 +71,7 @@ claim yourself with one command, below and in <a href="VERIFY.txt">VERIFY.txt</a
 <dt>Log</dt><dd>${about.log}</dd>
 ${about.previous === undefined ? '' : markup`<dt>Follows</dt><dd><a href="../${about.previous.folder}/index.html">${about.previous.folder}</a>, whose list has the digest <code>${about.previous.list}</code></dd>`}
 </dl>
-<h2>What changed since the publication before</h2>
+<h2 id="changes">What changed since the publication before</h2>
 ${changes.length === 0 ? markup`<p>No fleet and no key changed.</p>` : markup`<pre>${changes.join('\n')}</pre>`}
 <h2>Who signed the entry and the log</h2>
 <table>
@@ -48,9 +84,12 @@ ${lines(entry.fleets, fleetOf)}
 <h2>Files</h2>
 <p><a href="${LIST_FILE}">${LIST_FILE}</a> has the SHA-256 of every file here; the feed has the SHA-256 of that list${about.signer === undefined ? '.' : markup`, and the operator signed it (<a href="${LIST_NOTE_FILE}">${LIST_NOTE_FILE}</a>).`}</p>
 ${about.signer === undefined ? warning(UNSIGNED) : ''}
+<details>
+<summary>All ${files.size} files</summary>
 <ul>
 ${lines([...files.keys()].sort(), (path) => markup`<li><a href="${path}">${path}</a></li>`)}
 </ul>
+</details>
 <h2>Check it</h2>
 <p>In a terminal, in a copy of this folder. <code>ROOT</code> is the <code>root.json</code> that you trust: from the app, from somebody you know, from
 paper. Do not take it from here. Read a command before you run it: this page comes from the party that you audit.</p>
@@ -61,17 +100,17 @@ ${sectionsOf(sections)}
 ${lines([...BUNDLE_PROVES_NOT, LIVE_PROVES_NOT], (one) => markup`<li>${one}</li>`)}
 </ul>
 </main>`;
-  return htmlPage({ title, body });
+  return htmlPage({ title, body, style: look + EVIDENCE_STYLE });
 }
 
 export function warning(text: string): Markup {
-  return markup`<div class="warning" role="note"><p><strong>${text}</strong></p></div>`;
+  return markup`<div class="notice" data-tone="bad" role="note"><p><strong>${text}</strong></p></div>`;
 }
 
 function fleetOf(listed: EntryFleet): Markup {
   const { fleet, state, since, nodes, measurements, evidence } = listed;
   return markup`<h2>Fleet ${fleet.id.slice(0, 8)}: ${state}</h2>
-<dl>
+<dl class="facts card">
 <dt>Fleet id</dt><dd><code>${fleet.id}</code></dd>
 <dt>State</dt><dd>${state} since ${isoTime(since)}</dd>
 <dt>Nodes</dt><dd>${nodes.length}; ${fleet.quorum} must count a guess, ${fleet.threshold} shares open a key</dd>
@@ -124,12 +163,14 @@ function nodeOf(
         : markup`${attestation.format}, SHA-256 <code>${attestation.digest}</code>`,
     ],
   ];
-  return markup`<h3>${name}</h3>
+  return markup`<section class="card">
+<h3>${name}</h3>
 <table>
 <tbody>
 ${lines(facts, ([what, value]) => markup`<tr><th scope="row">${what}</th><td>${value}</td></tr>`)}
 </tbody>
-</table>`;
+</table>
+</section>`;
 }
 
 function sectionsOf(sections: readonly Section[]): Markup {

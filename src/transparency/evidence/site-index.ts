@@ -7,8 +7,8 @@
 import { fail, type Id, utf8 } from '#protocol/base';
 import { hash, id } from '#protocol/formats';
 import * as v from '#protocol/schema';
-import { htmlPage, lines, markup } from './html.ts';
-import { warning } from './page.ts';
+import { BRAND, htmlPage, lines, markup } from './html.ts';
+import { EVIDENCE_STYLE, warning } from './page.ts';
 import { PAGE_FILE } from './publication.ts';
 import { DEVELOPMENT } from './texts.ts';
 
@@ -45,9 +45,12 @@ export interface ListedWithChanges extends Listed {
  * Generates all files above the publications, by name. The index comes last, because it has the digests of
  * the others.
  */
-export function indexFiles(listedWithChanges: readonly ListedWithChanges[]): ReadonlyMap<string, string> {
+export function indexFiles(
+  listedWithChanges: readonly ListedWithChanges[],
+  look = '',
+): ReadonlyMap<string, string> {
   const publications = listedWithChanges.map(({ changes: _, ...listed }) => listed);
-  const [page, atom] = [indexPage(publications), feed(listedWithChanges)];
+  const [page, atom] = [indexPage(publications, look), feed(listedWithChanges)];
   const files: Index['files'] = { 'index.html': hash(utf8(page)), 'feed.xml': hash(utf8(atom)) };
   const json = `${JSON.stringify({ type: 'holdfast/evidence-index/v1', publications, files }, undefined, 2)}\n`;
   return new Map([
@@ -73,14 +76,19 @@ export function parseIndex(text: string): Index {
 const newest = (publications: readonly Listed[]): Listed =>
   publications.at(-1) ?? fail('alarm', 'nothing was published');
 
-function indexPage(publications: readonly Listed[]): string {
+function indexPage(publications: readonly Listed[], look: string): string {
   const { namespace, development } = newest(publications);
   const title = `Evidence of the fleets of ${namespace}${development ? ' (DEVELOPMENT)' : ''}`;
   const rows = [...publications].reverse();
-  const body = markup`<main>
+  const body = markup`<main class="page">
+${BRAND}
 <h1>${title}</h1>
 ${development ? warning(DEVELOPMENT) : ''}
-<p>Here is who vouches for the keys of a backup vault. <a href="${newest(publications).folder}/${PAGE_FILE}">Check them in your browser</a>.</p>
+<section class="card">
+<p>Here is who vouches for the keys of a backup vault. The newest publication is
+<a href="${newest(publications).folder}/index.html">entry ${newest(publications).sequence}</a>, of ${newest(publications).published}.</p>
+<p><a href="${newest(publications).folder}/${PAGE_FILE}">Check it in your browser</a>.</p>
+</section>
 <p>Each change, and each new cosignature, is published here, so that anybody can check it.
 What was published is never changed; each publication names the digest of the one before. <a href="feed.xml">Follow the feed</a>, and keep the
 digests in it: they reveal a history that was rewritten.</p>
@@ -95,6 +103,7 @@ ${lines(rows, ({ folder, published, sequence, list }) => markup`<tr><th scope="r
   return htmlPage({
     title,
     body,
+    style: look + EVIDENCE_STYLE,
     head: markup`<link rel="alternate" type="application/atom+xml" href="feed.xml" title="${title}">`,
   });
 }

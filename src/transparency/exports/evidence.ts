@@ -6,7 +6,7 @@ export { reportOf } from '../audit/report.ts';
 export { parseList } from '../evidence/checksums.ts';
 export { signList } from '../evidence/checksums-signature.ts';
 export { type Composed, compose, type PublicationInput } from '../evidence/compose.ts';
-export { htmlPage, Markup, markup } from '../evidence/html.ts';
+export { BRAND, htmlPage, Markup, markup } from '../evidence/html.ts';
 export { filesNamedBy, nameOf } from '../evidence/named-files.ts';
 export { type About, BUNDLE_FILE, folderName, LIST_FILE, LIST_NOTE_FILE } from '../evidence/publication.ts';
 export { INDEX_FILE, indexFiles, type Listed, parseIndex } from '../evidence/site-index.ts';

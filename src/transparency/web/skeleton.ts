@@ -2,12 +2,13 @@
  * The page that verifies, before its script runs: one question, and where the answer goes. Built by
  * scripts/pages.
  */
-import { htmlPage, Markup, markup } from '../evidence/html.ts';
+import { BRAND, htmlPage, Markup, markup } from '../evidence/html.ts';
 
 const TITLE = 'Check the keys of a backup vault';
 
 const BODY: Markup = markup`<main class="page">
 <header class="stack tight">
+${BRAND}
 <h1>${TITLE}</h1>
 <p class="lead">A vault keeps the key of your backup. This page checks whose vault it is, and who vouches for it.</p>
 </header>
@@ -54,7 +55,9 @@ const OWN_STYLE = `
 /* The verdict and its limits must fit one phone screen. */
 .page:has(#outcome) { padding-block-start: var(--space-3); }
 .page:has(#outcome) header .lead { display: none; }
-.page:has(#outcome) h1 { color: var(--muted); font-size: 1rem; }
+.page:has(#outcome) header { display: flex; align-items: center; justify-content: space-between; gap: var(--space-4); }
+.page:has(#outcome) .brand { min-height: 0; }
+.page:has(#outcome) h1 { color: var(--muted); font-size: var(--text-small); font-weight: 400; text-align: end; }
 .results .verdict { font-size: 1rem; }
 .results .verdict:focus-visible { outline: none; }
 .results .card { gap: var(--space-2); }
@@ -82,6 +85,7 @@ export function verifyPage(script: string, digest: string, style: string): strin
   const policy = [
     "default-src 'none'",
     "style-src 'unsafe-inline'",
+    'font-src data:',
     `script-src 'sha256-${digest}'`,
     // Whatever address is typed; and the fleet on this machine.
     "connect-src https: http://127.0.0.1:* 'self'",

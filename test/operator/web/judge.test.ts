@@ -151,3 +151,13 @@ holdfast_request_seconds_count{path="/v1/attempt",status="200"} 900`);
     { atMs: NOW_MS + 600_000, guesses: 1, refused: 0 },
   ]);
 });
+
+test.each([
+  ['ten minutes ago are shown at once', 600_000, 48, NOW_MS - 600_000],
+  ['yesterday are left out, and the page knows from when it counts', 86_400_000, 0, NOW_MS],
+])('the guesses of a node that started %s', (_, ageMs, guesses, sinceMs) => {
+  const history = new History();
+  const text = `process_start_time_seconds ${(NOW_MS - ageMs) / 1000}\nholdfast_events_total{kind="guess"} 48`;
+  history.add(NOW_MS, new Map([['node-1', parseMetrics(text)]]));
+  expect(history).toMatchObject({ samples: [{ guesses }], sinceMs });
+});

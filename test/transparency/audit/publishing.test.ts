@@ -1,8 +1,10 @@
 /** How an operator adds a publication, and the pages in it. */
+
 import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { EvidenceArchive } from '../../../src/operator/evidence/archive.ts';
+import { readLook } from '../../../src/operator/evidence/look.ts';
 import { compose } from '../../../src/transparency/evidence/compose.ts';
 import { indexFiles } from '../../../src/transparency/evidence/site-index.ts';
 import { expectGoldenText } from '../../operator/ceremony/golden.ts';
@@ -77,7 +79,7 @@ describe('the published pages', () => {
         },
       ],
     });
-    const { files } = compose(await inputOf(world, '2026-06-15T12:00:00Z'));
+    const { files } = compose({ ...(await inputOf(world, '2026-06-15T12:00:00Z')), look: readLook() });
     const page = Buffer.from(files.get('index.html')!).toString();
     expect(page).not.toMatch(/<script|<img|<iframe|<link [^>]*stylesheet|javascript:|onload=| src=/i);
     expect(page).toContain(`content="default-src &#39;none&#39;; style-src &#39;unsafe-inline&#39;"`);

@@ -2,7 +2,7 @@
 
 import type { Check } from '#client';
 import type { Tone } from '#platform/look';
-import { safetyNumber } from '#protocol/fingerprints';
+import { safetyNumber, sharedOrganisation } from '#protocol/fingerprints';
 import type { Vault } from '../session.ts';
 import { texts } from '../texts.ts';
 import { Icon } from './icon.tsx';
@@ -23,7 +23,11 @@ export function FleetKeys({ vault: { fleet, learned } }: { readonly vault: Vault
     <details class="keys">
       <summary data-tone={tone}>
         <span class="mark" aria-hidden="true" />
-        <span>{texts.keys.line(operators.length)}</span>
+        <span>
+          {sharedOrganisation(fleet.nodes, threshold).length > 0
+            ? texts.keys.oneOrganisation
+            : texts.keys.line(operators.length)}
+        </span>
         <Icon name="more" />
       </summary>
       <div class="card">

@@ -6,11 +6,11 @@
 <author><name>example.org/vault</name></author>
 <link rel="alternate" type="text/html" href="index.html"/>
 <entry>
-<id>urn:uuid:7b51650c-ad45-8c9d-887d-91a5750a582f</id>
+<id>urn:uuid:66ce0128-99f5-875e-8435-d1590c1584c6</id>
 <title>Entry 1 of example.org/vault</title>
 <updated>2026-06-15T12:00:00Z</updated>
 <link rel="alternate" type="text/html" href="2026-06-15-entry-1/index.html"/>
-<content type="text">SHA-256 of the list of files: 7b51650cad45dc9da87d91a5750a582fd2f73fd57675c1d1f7b6fe2b2fbfc3bb
+<content type="text">SHA-256 of the list of files: 66ce012899f5675ea435d1590c1584c6b9fe904e33564f3167eed029843d0074
 Digest of the entry: 57451a782ab8f86fe54395c8a5b39e4cbe8c4d5cd09a29e866e05b6773c7e828
 + fleet</content>
 </entry>
