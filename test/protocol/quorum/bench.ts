@@ -61,6 +61,7 @@ export class BenchMember {
   challenge: Uint8Array = new Uint8Array();
   /** What becomes of the nonce in them. */
   spent: ResultOf<'spend'> = 'first';
+  spentNonce: Uint8Array | undefined;
   /** The events of the account's feed, in order. */
   events: EventKind[] = [];
   /** Those of them that have no time. */
@@ -164,6 +165,7 @@ export class BenchMember {
       case 'nonce':
         return idToBytes(this.key.id);
       case 'spend':
+        this.spentNonce = effect.nonce;
         return this.spent;
       case 'verify':
         this.challenge = effect.challenge;

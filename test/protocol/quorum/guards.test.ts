@@ -1,7 +1,9 @@
 /** Checks of a member that only odd or hostile requests reach. */
+
 import { beforeEach, describe, expect, it } from 'vitest';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { verifyAttemptCertificate, verifyCertificate } from '../../../src/protocol/quorum/certificate.ts';
+import { NEW_COUNTERS } from '../../../src/protocol/quorum/counters.ts';
 import {
   type Account,
   coolingOffSeconds,
@@ -19,6 +21,8 @@ import {
   withProgress,
 } from '../../../src/protocol/quorum/member/cooling-off.ts';
 import { learnLock } from '../../../src/protocol/quorum/member/lock.ts';
+import { verifiedStatuses } from '../../../src/protocol/quorum/member/next-number.ts';
+import { raiseForReadmission, skippedIn } from '../../../src/protocol/quorum/member/readmission.ts';
 import type { SlotRecord } from '../../../src/protocol/quorum/record.ts';
 import { isRefusal } from '../../../src/protocol/quorum/requests.ts';
 import { dropShares } from '../../../src/protocol/registration/registration.ts';
@@ -73,6 +77,66 @@ describe('a certificate', () => {
       verifyCertificate('node/attempt-vote', Array(4).fill(vote), {}, bench.fleet, verify),
     ).toThrow(refused('not-certified'));
   });
+});
+
+it('no more statuses are verified than there are members', () => {
+  const [status] = bench.statuses(deal, [a]);
+  expect(verifiedStatuses(a.member, Array(50).fill(status))).toHaveLength(3);
+});
+
+describe('a vote for a registration', () => {
+  it('needs a request that was signed for its slot, generation and digest', () => {
+    const next = bench.deal(2);
+    const { registration } = next;
+    for (const changed of [{ generation: 3 }, { digest: NO_ID }]) {
+      const signed = bench.request('register', { ...registration, ...changed }, 0, registration.digest);
+      expect(() => a.handle({ op: 'register-vote', ...signed, registration })).toThrow(refused('malformed'));
+    }
+  });
+
+  it("allows the tenant's longest waiting time, and no second more", () => {
+    const codes = [86_401, 86_400].map((waits) => {
+      const next = bench.deal(2, false, { waits });
+      return codeOf(a.handle(bench.register(next, bench.replacing(next, deal))));
+    });
+    expect(codes).toEqual(['not-allowed', 'accepted']);
+  });
+
+  it('ends its own announcement, and leaves the others', () => {
+    const [one, other] = [bench.deal(2), bench.deal(2)];
+    for (const next of [one, other]) a.handle(bench.register(next));
+    accepted(a.handle(bench.register(one, bench.replacing(one, deal))));
+    expect(recordOf(a).announcements?.map(({ digest }) => digest)).toEqual([other.registration.digest]);
+  });
+
+  it('is announced once, and drops announcements that can no longer come into force', () => {
+    const next = bench.deal(2);
+    const waiting = { waited: startWaiting(bench.now), objectors: NO_ID };
+    const announcements = [
+      { ...waiting, digest: NO_ID, generation: 1 },
+      { ...waiting, digest: next.registration.digest, generation: 2 },
+    ];
+    a.records.set(deal.registration.slot, { ...recordOf(a), announcements });
+    a.handle(bench.register(next));
+    expect(recordOf(a).announcements).toMatchObject([{ digest: next.registration.digest }]);
+  });
+});
+
+it('a readmission raises each generation, whatever was raised in the one before', () => {
+  const { registration } = bench.deal(2, false, { guesses: 10 });
+  const record = { place: place(), raised: { entry: 1, generation: 1, tried: 7, skipped: 7 } };
+  const counters = { ...NEW_COUNTERS, voted: 2, active: 2, tried: 7, cleared: 5 };
+  expect(raiseForReadmission(1, counters, record, registration)?.record.raised).toEqual({
+    entry: 1,
+    generation: 2,
+    tried: 12,
+    skipped: 5,
+  });
+  expect(
+    raiseForReadmission(1, { ...counters, tried: 0, cleared: 0 }, record, registration)?.record.raised
+      ?.skipped,
+  ).toBe(7);
+  expect(skippedIn(record, { ...counters, active: 1, cleared: 7 })).toBe(0);
 });
 
 describe('an objection', () => {

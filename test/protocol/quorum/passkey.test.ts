@@ -206,6 +206,16 @@ describe('for a passkey, a member', () => {
     },
   );
 
+  it('spends its own nonce in the challenge, and counts uses and copies', () => {
+    const nonces = bench.members
+      .toReversed()
+      .map(({ key, position }) => ({ node: key.id, nonce: new Uint8Array(32).fill(position) }));
+    a.verdict = { signCount: 5 };
+    for (const _ of [1, 2, 3]) accepted(show({ nonces }));
+    expect(a.spentNonce).toEqual(new Uint8Array(32).fill(a.position));
+    expect(a.records.get(passkey.registration.slot)?.passkey).toMatchObject({ used: 3, copied: 2 });
+  });
+
   it('refuses guesses', () => {
     const guess = (op: 'attempt-vote' | 'answer') =>
       codeOf(a.handle(bench.attempt(op as 'attempt-vote', passkey, 1, ELEMENT)));

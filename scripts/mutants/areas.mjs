@@ -1,0 +1,24 @@
+/** What each run of `npm run mutants` changes, and the tests that may notice. They start no fleet. */
+const AREAS = {
+  quorum: { mutate: ['src/protocol/quorum/**/*.ts'], tests: ['test/protocol/{quorum,statements}/*.test.ts'] },
+  trust: { mutate: ['src/protocol/trust/*.ts'], tests: ['test/protocol/trust/**/*.test.ts'] },
+  counters: {
+    mutate: ['src/hsm/counters/**/*.ts'],
+    tests: [
+      'test/hsm/counters/{cache,counter-store,damage,digest,laws,objects,proof,rules,slot-keys}.test.ts',
+      'test/hsm/counters/tree/{attacks,full,owner,tree}.test.ts',
+    ],
+  },
+  'client-state': {
+    mutate: ['src/client/{memo-store,versioned-json,kept-registration}.ts', 'src/client/fleet-keys/{known-store,learn,compare-bundles}.ts'],
+    tests: ['test/client/{memo-store,versioned-json,kept-registration,learn}.test.ts'],
+  },
+  restore: {
+    mutate: ['src/backup/{restore,salvage}/*.ts'],
+    tests: ['test/backup/{restore,resume,salvage,round-trip}.test.ts'],
+  },
+};
+
+const name = process.env['HOLDFAST_MUTANTS'] ?? 'quorum';
+export const area = AREAS[name];
+if (area === undefined) throw new Error(`HOLDFAST_MUTANTS: expected one of ${Object.keys(AREAS).join(', ')}`);
