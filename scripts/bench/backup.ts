@@ -77,6 +77,29 @@ async function loadProgram(folder: string) {
   };
 }
 
+/** @returns by how much the peak memory of a process that makes a backup grows with each empty file */
+async function kibPerFile(
+  program: string,
+  source: string,
+  recipient: string,
+  files: number,
+): Promise<number> {
+  const code = `const { archive } = await import(${JSON.stringify(join(program, 'src/backup/create/archive.js'))});
+    await archive(process.argv[1], process.argv[2], process.argv[1] + '.store', () => undefined);
+    console.log(/VmHWM:\\s+(\\d+)/.exec(fs.readFileSync('/proc/self/status', 'utf8'))[1]);`;
+  const peakWith = async (from: number, to: number): Promise<number> => {
+    for (let i = from; i < to; i += 1) {
+      const folder = join(source, `album ${Math.floor(i / 100)}`);
+      if (i % 100 === 0) mkdirSync(folder, { recursive: true });
+      writeFileSync(join(folder, `IMG_${i}.jpg`), '');
+    }
+    return Number((await run(process.execPath, ['-e', code, source, recipient])).stdout);
+  };
+  // The first files let the heap grow to its working size.
+  const before = await peakWith(0, files);
+  return ((await peakWith(files, 3 * files)) - before) / (2 * files);
+}
+
 export async function backup(sizeMiB: number): Promise<void> {
   const { folder, remove } = temporaryFolder();
   const at = (...path: string[]) => join(folder, ...path);
@@ -131,6 +154,7 @@ export async function backup(sizeMiB: number): Promise<void> {
       ofBareCipher: round(ms.bareCipher / ms.holdfast),
       restoreOfAge: round(ms.ageRestore / ms.holdfastRestore),
       recordedRestoreOfAge: round(ms.ageRestore / ms.recordedRestore),
+      kibPerFile: round(await kibPerFile(at('program'), at('files'), recipient, 200 * sizeMiB)),
     });
   } finally {
     await remove();

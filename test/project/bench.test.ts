@@ -193,6 +193,7 @@ const line = v.variant('bench', [
     ofBareCipher: rate,
     restoreOfAge: rate,
     recordedRestoreOfAge: rate,
+    kibPerFile: v.number(),
     ...every,
   }),
 ]);
