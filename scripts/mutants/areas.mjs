@@ -11,11 +11,11 @@ const AREAS = {
   },
   'client-state': {
     mutate: ['src/client/{memo-store,versioned-json,kept-registration}.ts', 'src/client/fleet-keys/{known-store,learn,compare-bundles}.ts'],
-    tests: ['test/client/{memo-store,versioned-json,kept-registration,learn}.test.ts'],
+    tests: ['test/client/{versioned-json,kept-registration,learn}.test.ts'],
   },
   restore: {
     mutate: ['src/backup/{restore,salvage}/*.ts'],
-    tests: ['test/backup/{restore,resume,salvage,round-trip}.test.ts'],
+    tests: ['test/backup/{restore,restore-rules,resume,salvage}.test.ts'],
   },
 };
 
