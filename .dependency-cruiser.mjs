@@ -106,7 +106,10 @@ export default {
     rule(
       'no-member-rules',
       'what members share with clients and coordinators belongs in src/protocol/quorum',
-      { path: folders(['client', 'protocol/quorum/client', 'protocol/quorum/coordinator']) },
+      {
+        path: folders(['client', 'protocol/quorum/client', 'protocol/quorum/coordinator']),
+        pathNot: folders(['client/testing']),
+      },
       { path: [folders(['protocol/quorum/member']), '^src/protocol/exports/member[.]ts$'] },
     ),
     rule('browser-no-node', 'this code runs in browsers', browser, { dependencyTypes: ['core'] }),

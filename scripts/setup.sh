@@ -16,6 +16,7 @@
 #   scripts/setup.sh --containers also docker-compose and Kubernetes where micromamba is installed; no server is started or left
 #   scripts/setup.sh --scanner    also osv-scanner where micromamba can install it, for scripts/vulnerabilities
 #   scripts/setup.sh --packages   also what documents and tests the npm packages: TypeDoc, Node 22, Deno, Hermes
+#   scripts/setup.sh --engines    also JavaScriptCore, and QuickJS where micromamba can install it, for the SDK in native apps
 #   scripts/setup.sh --mutants    also StrykerJS, for `npm run mutants`
 #   scripts/setup.sh --releases   also a checkout of each release with its own packages, for tests of compatibility
 #
@@ -33,6 +34,7 @@ package_tools=no
 mutants=no
 prometheus=no
 scanner=no
+quickjs=no
 releases=no
 debian_14=no
 opencryptoki=no
@@ -54,9 +56,10 @@ for flag in "$@"; do
     --prometheus) prometheus=yes ;;
     --scanner) scanner=yes ;;
     --packages) package_tools=yes ;;
+    --engines) tools+=(libjavascriptcoregtk-4.0-bin); quickjs=yes ;;
     --mutants) mutants=yes ;;
     --releases) releases=yes ;;
-    *) echo "setup: unknown flag $flag (known: --chromium, --browsers, --go, --python, --postgres, --modules, --store, --model, --tools, --clock, --prometheus, --containers, --scanner, --packages, --releases)" >&2; exit 2 ;;
+    *) echo "setup: unknown flag $flag (known: --chromium, --browsers, --go, --python, --postgres, --modules, --store, --model, --tools, --clock, --prometheus, --containers, --scanner, --packages, --engines, --releases)" >&2; exit 2 ;;
   esac
 done
 
@@ -318,6 +321,7 @@ from_registries() {
   [ $package_tools = no ] || install_apart 'TypeDoc, Node 22, Deno and Hermes' scripts/packages/tools .package-tools
   [ $mutants = no ] || install_apart StrykerJS scripts/mutants .mutants
   [ $scanner = no ] || try_conda_forge .scanner osv-scanner osv-scanner=2.2.2
+  [ $quickjs = no ] || try_conda_forge .quickjs qjs quickjs=2025.09.13
   [ $ml_dsa = no ] || try_conda_forge .cryptography python3 cryptography=50
   [ ${#conda[@]} = 0 ] || install_from_conda_forge "${conda[@]}"
 }

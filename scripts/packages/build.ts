@@ -6,6 +6,7 @@
 
 import { execFileSync } from 'node:child_process';
 import {
+  appendFileSync,
   chmodSync,
   cpSync,
   mkdirSync,
@@ -16,10 +17,11 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { isBuiltin } from 'node:module';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { buildFleetPage, buildVerifyPage } from '../pages/build.ts';
 import { buildVaultPage } from '../pages/vault.ts';
 import { bundleCommands } from './bundle.ts';
+import { bundleEmbedded, EMBEDDED } from './embedded.ts';
 import { withLinked } from './link.ts';
 import { CONDITIONAL, type PackagePlan } from './packages.ts';
 
@@ -53,6 +55,7 @@ export function buildPackage(
   withLinked(sources, (linked) => compile(plan, folder, linked, join(sources, 'tsconfig.json')));
   const files = emitted(folder).map(finish);
   for (const { path, text } of files) writeFileSync(join(folder, 'src', path), text);
+  for (const file of Object.values(plan.entries)) widenTypes(join(folder, file.replace(/\.ts$/, '')));
   if (plan.program !== undefined) makeCommand(join(folder, plan.program.main.replace(/\.ts$/, '.js')));
   writeFileSync(
     join(folder, 'package.json'),
@@ -65,6 +68,7 @@ export function buildPackage(
   // `holdfast deploy` copies it to the hosts.
   if (plan.program !== undefined)
     execFileSync(join(sources, 'scripts/install-launcher'), [join(folder, 'share/launcher')]);
+  if (plan.hasEmbedded) writeFileSync(join(folder, EMBEDDED), withLinked(pageSources, bundleEmbedded));
   if (plan.hasPages) buildPages(pageSources, join(folder, 'share'));
   setModes(folder);
   return folder;
@@ -98,6 +102,26 @@ function setModes(folder: string): void {
     const path = join(entry.parentPath, entry.name);
     if (entry.isFile()) chmodSync(path, (statSync(path).mode & 0o100) === 0 ? 0o644 : 0o755);
   }
+}
+
+/** Empty interfaces merge with those of the DOM library, and stand in for them in a project without it. */
+const DOM_TYPES = [
+  'Credential',
+  'CryptoKeyPair',
+  'PublicKeyCredentialCreationOptions',
+  'PublicKeyCredentialRequestOptions',
+]
+  .map((name) => `  interface ${name} {}\n`)
+  .join('');
+
+/**
+ * Lets projects without the DOM library, and those in CommonJS, compile with an entry.
+ * @param entry its path without an ending
+ */
+function widenTypes(entry: string): void {
+  appendFileSync(`${entry}.d.ts`, `declare global {\n${DOM_TYPES}}\n`);
+  const why = 'Node loads an ES module with `require`, which `module: node16` does not know';
+  writeFileSync(`${entry}.d.cts`, `// @ts-ignore ${why}\nexport * from './${basename(entry)}.js';\n`);
 }
 
 function makeCommand(file: string): void {
@@ -187,10 +211,17 @@ function describe(plan: PackagePlan, manifest: Manifest, files: readonly Emitted
     Object.entries({ ...CONDITIONAL[file], default: file }).map(([when, one]) => [when, path(one, '.js')]);
   const exported = Object.entries(plan.entries).map(([name, file]) => [
     name,
-    { types: path(file, '.d.ts'), ...Object.fromEntries(conditionsOf(file)) },
+    {
+      types: { require: path(file, '.d.cts'), default: path(file, '.d.ts') },
+      ...Object.fromEntries(conditionsOf(file)),
+    },
   ]);
   // The program's package had no `exports` at first, so that any of its files could be imported.
   if (plan.program !== undefined) exported.push(['./*', './*']);
+  if (plan.hasEmbedded) exported.push([`./${EMBEDDED}`, `./${EMBEDDED}`]);
+  // With `module: commonjs`, TypeScript does not read `exports`.
+  const { '.': main, ...others } = plan.entries;
+  const typesOf = Object.entries(others).map(([name, file]) => [name.slice(2), [path(file, '.d.ts')]]);
   const needed = Object.entries(needs(plan, manifest, files));
   // npm goes on without an optional package that it cannot compile.
   const optional = needed.filter(([name]) => name in manifest.optionalDependencies);
@@ -203,6 +234,8 @@ function describe(plan: PackagePlan, manifest: Manifest, files: readonly Emitted
     sideEffects: plan.sideEffects,
     engines: { node: plan.engines },
     exports: Object.fromEntries(exported),
+    ...(main && { types: path(main, '.d.ts') }),
+    typesVersions: { '*': Object.fromEntries(typesOf) },
     ...(plan.program !== undefined && { bin: plan.program.bin }),
     dependencies: Object.fromEntries(needed.filter((one) => !optional.includes(one))),
     ...(optional.length > 0 && { optionalDependencies: Object.fromEntries(optional) }),

@@ -11,6 +11,8 @@ export interface PackagePlan {
   readonly files: readonly string[];
   /** Whether the package has the pages for browsers, in `share`. */
   readonly hasPages?: true;
+  /** Whether the package has the SDK as one script, for native apps. */
+  readonly hasEmbedded?: true;
   readonly engines: string;
   /**
    * How to name dependencies. A library accepts compatible versions, so that the application can choose. A
@@ -44,8 +46,10 @@ export const packages: readonly PackagePlan[] = [
       '.': 'src/client/index.ts',
       './node': 'src/client/node/index.ts',
       './browser': 'src/client/browser/index.ts',
+      './testing': 'src/client/testing/index.ts',
     },
     files: [],
+    hasEmbedded: true,
     engines: '>=22',
     versions: 'compatible',
     sideEffects: false,
@@ -54,6 +58,7 @@ export const packages: readonly PackagePlan[] = [
     import { connect } from '@holdfast/client';              browsers, Node and React Native
     import { memoFiles } from '@holdfast/client/node';       what Node adds: files, native Argon2id, certification authorities
     import { openBrowserStores } from '@holdfast/client/browser';   what browsers add: stores in IndexedDB
+    import { MemoryFleet } from '@holdfast/client/testing';         a fleet in memory, for your tests
 
 docs/integrate/sdk.md in the repository tells how to use it, task by task.`,
   },

@@ -1,4 +1,4 @@
-import { pendingAnnouncements } from '../../src/backup/device/account/account.ts';
+import { pendingAnnouncements } from '../../src/client/announced.ts';
 import {
   type Deposited,
   generateRecoveryCode,

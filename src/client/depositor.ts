@@ -10,6 +10,7 @@ import {
 } from '#protocol/client';
 import { ALL_WAYS, DEFAULT_KDF, type Registration, type SlotAddress, type WayIn } from '#protocol/formats';
 import { dealAgain, dealRegistration, dealTombstone } from './make-registration.ts';
+import { memoryMemos } from './memo-store.ts';
 import { type Input, ownerOf } from './open-secret.ts';
 import { DEFAULT_POLICY, type DepositOptions, type RemoveOptions } from './options.ts';
 import type { Inputs, Session } from './run-machine.ts';
@@ -47,7 +48,7 @@ export class Depositor {
       const dealt = await dealRegistration(fleet, this.#place, generation, what, tools, spares);
       return { ...dealt, ...(note !== undefined && { note }) };
     };
-    const by = { owner: options.authority?.opened.owner ?? ownerOf(secret), ...options };
+    const { basedOn: _, ...by } = { owner: options.authority?.opened.owner ?? ownerOf(secret), ...options };
     const outcome = await this.#send(deal, options);
     return outcome.kind === 'refused' && (await this.#closeOpenVotes(by))
       ? this.#send(deal, options)
@@ -82,7 +83,9 @@ export class Depositor {
   }
 
   #send(deal: Deal, permission: Permission = {}, mayDeal = true): Promise<Deposited> {
-    return this.#run((client) => deposit(client, permission, mayDeal), { deal });
+    // Whoever finished it later would not know what it was based on.
+    const forgetful = permission.basedOn !== undefined && { memos: memoryMemos() };
+    return this.#run((client) => deposit(client, permission, mayDeal), { deal, ...forgetful });
   }
 
   /**

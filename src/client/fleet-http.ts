@@ -116,12 +116,16 @@ export class FleetHttp {
     fields: object,
     limitMs: number,
     schema: v.Schema = requests[operation],
+    signal?: AbortSignal,
   ): Promise<Envelope> {
     const body = JSON.stringify(encodeJson(schema, { ...caller, ...fields }));
     const { urls } = this.#transport;
     const requestId = newRequestId();
     const abort = new AbortController();
     const timer = setTimeout(() => abort.abort(new Error('it did not answer in time')), limitMs);
+    const stop = () => abort.abort();
+    if (signal?.aborted) stop();
+    signal?.addEventListener('abort', stop);
     const causes: string[] = [];
     const refusals: HoldfastError[] = [];
     const callNode = async (coordinator: number) => {
@@ -144,7 +148,8 @@ export class FleetHttp {
       }
     } finally {
       clearTimeout(timer);
-      abort.abort();
+      signal?.removeEventListener('abort', stop);
+      stop();
     }
     this.switchCoordinator();
     const common = commonCause(refusals, causes.length, urls.length);
@@ -182,7 +187,11 @@ export class FleetHttp {
       return read;
     }
     const { code, message, evidence } = v.parse(errorBody, answer).error;
-    return fail(code, message, evidence);
+    const secondsLeft = Number([...response.headers].find(([name]) => name === 'retry-after')?.[1]);
+    return fail(code, message, {
+      ...(code === 'overloaded' && secondsLeft > 0 && { secondsLeft }),
+      ...evidence,
+    });
   }
 }
 

@@ -15,6 +15,7 @@ export {
   generateRecoveryCode,
   guessesNeeded,
   type Memo,
+  medianTimeMs,
   normalisePasscode,
   type Objected,
   type Owner,
@@ -29,6 +30,7 @@ export {
 } from '#protocol/client';
 export {
   ALL_WAYS,
+  CONTACTS,
   claimOf,
   clientKeyJwk,
   DEFAULT_KDF,
@@ -42,6 +44,7 @@ export {
   RECOVERY_CODE,
   type Registration,
   type ResetOrder,
+  SECRETS,
   UNLIMITED_GUESSES,
   type WayIn,
 } from '#protocol/formats';
@@ -53,6 +56,7 @@ export {
   type Trusted,
   type Verdict,
 } from '#protocol/trust';
+export { type PendingChange, pendingChanges } from './announced.ts';
 export { checkPlatform } from './check-platform.ts';
 export { type ClientKey, clientKeyOf, generateClientKey } from './client-key.ts';
 export { countGuesses, type GuessCounts } from './count-guesses.ts';
@@ -66,17 +70,22 @@ export {
   spellKnown,
 } from './fleet-keys/known-store.ts';
 export { LearnedFleet, type LearnOptions, learnFleet, type RefusedBundle } from './fleet-keys/learn.ts';
+export type { Key, VaultPolicy } from './front/account.ts';
 export { type ConnectOptions, connect, type LoginRequest } from './front/connect.ts';
+export type { ContactRules, Contacts, RecoveredByContacts } from './front/contacts.ts';
+export type { Interrupted } from './front/interrupted.ts';
 export { type FleetKeys, type FleetKeysOptions, loadFleetKeys, type Profile } from './front/profile.ts';
+export { nextReminder, type Reminder } from './front/reminders.ts';
+export type {
+  CallOptions,
+  CodeOptions,
+  ContactOptions,
+  StoreOptions,
+  VaultStatus,
+  WithKey,
+} from './front/results.ts';
 export type { Stores } from './front/stores.ts';
-export {
-  generateKey,
-  type Key,
-  type StoreOptions,
-  Vault,
-  type VaultStatus,
-  type WithKey,
-} from './front/vault.ts';
+export { generateKey, Vault } from './front/vault.ts';
 export { type JsonAuthenticators, jsonAuthenticators } from './json-authenticators.ts';
 export { type MemoStore, memoryMemos, parseMemo, spellMemo } from './memo-store.ts';
 export { ownerFrom, ownerOf } from './open-secret.ts';

@@ -11,20 +11,20 @@ import {
   type SlotStatus,
   sendActivation,
 } from '#protocol/client';
-import { decodeMessage, hash, slotId } from '#protocol/formats';
+import { decodeMessage, type Fleet, hash, slotId } from '#protocol/formats';
 import type { MemoStore } from './memo-store.ts';
 
 const memoOf = (slot: Id): Id => hash(utf8(`registration ${slot}`));
 
-const generationOf = (kept: PendingDeposit | undefined): number =>
+export const generationOf = (kept: PendingDeposit | undefined): number =>
   kept ? decodeMessage('unlock/activate', kept.activation.bytes).generation : 0;
 
 /** The copy is a precaution, so a store that fails here must not fail the operation. */
-async function loadKept(memos: MemoStore, slot: Id): Promise<PendingDeposit | undefined> {
+export async function loadKept(memos: MemoStore, slot: Id): Promise<PendingDeposit | undefined> {
   return (await memos.load(memoOf(slot)).catch(() => undefined))?.deposit;
 }
 
-async function saveKept(memos: MemoStore, slot: Id, deposit?: PendingDeposit): Promise<void> {
+export async function saveKept(memos: MemoStore, slot: Id, deposit?: PendingDeposit): Promise<void> {
   await memos.save(memoOf(slot), deposit ? { deposit } : {}).catch(() => undefined);
 }
 
@@ -46,21 +46,27 @@ export async function statusWithRepair(
 ): Promise<SlotStatus> {
   const slot = slotId(place);
   const status = await run(fetchStatus);
-  const { registration, proof, reports, locked, lost } = status;
-  if (!lost && proof === undefined) return status;
+  await keepSeen(memos, fleet, status);
+  if (!status.lost) return status;
+  const kept = await loadKept(memos, slot);
+  if (kept === undefined || !status.reports.some((one) => one.generation === generationOf(kept)))
+    return status;
+  await run(() => sendActivation(kept));
+  return run(fetchStatus);
+}
+
+/** Keeps the registration of a status, if it is newer. */
+export async function keepSeen(memos: MemoStore, fleet: Fleet, status: SlotStatus): Promise<void> {
+  const { registration, proof, locked, lost } = status;
+  if (lost || proof === undefined || registration === undefined) return;
+  const { slot } = registration;
   const kept = await loadKept(memos, slot);
   const generation = generationOf(kept);
-  if (lost) {
-    if (kept === undefined || !reports.some((one) => one.generation === generation)) return status;
-    await run(() => sendActivation(kept));
-    return run(fetchStatus);
-  }
-  if (registration === undefined || registration.generation < generation) return status;
+  if (registration.generation < generation) return;
   // Shares must not outlive their lock or their registration here. A record without them would only hide a loss.
   const shares = registration.shares.filter((share) => !('hash' in share)).length;
   const isUseful = registration.core.tombstone || (!locked && shares >= fleet.threshold);
   const isNewer = registration.generation > generation;
   if (isUseful ? isNewer : kept !== undefined && (isNewer || locked))
     await saveKept(memos, slot, isUseful ? proof : undefined);
-  return status;
 }

@@ -4,7 +4,7 @@
  */
 
 import type { Id } from '#protocol/base';
-import type { Memo } from '#protocol/client';
+import type { Memo, UnreportedOwner } from '#protocol/client';
 import {
   binary,
   CHECKED_BYTES,
@@ -59,6 +59,10 @@ const element = v.pipe(
   v.check(({ length }) => length === CHECKED_BYTES || length === POINT, 'expected a blinded element'),
 );
 
+const owners: v.Schema<readonly UnreportedOwner[]> = v.array(
+  v.strictObject({ scalar: binary(32), generation: v.int() }),
+);
+
 const memo = v.strictObject({
   deposit: v.exactOptional(deposit),
   attempt: v.exactOptional(
@@ -66,6 +70,13 @@ const memo = v.strictObject({
   ),
   confirmation: v.exactOptional(confirmed),
   spares: v.exactOptional(votes),
+  begun: v.exactOptional(
+    v.strictObject({
+      before: v.exactOptional(v.int()),
+      owners: v.exactOptional(owners),
+      blind: v.exactOptional(binary(32)),
+    }),
+  ),
 });
 
 /**

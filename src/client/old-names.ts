@@ -1,5 +1,7 @@
-/** Arguments and results of `@holdfast/client` as earlier releases had them. Runs in browsers too. */
+/** Arguments and results of `@holdfast/client` as earlier releases had them, and the answers of their nodes. */
+import { HoldfastError } from '#protocol/base';
 import type { Authority, Objector, SlotStatus, Status } from '#protocol/client';
+import type { WayIn } from '#protocol/formats';
 
 /** `VaultClient.cancel` took the result of `recover` itself. */
 export function objectorOf(by: Objector | Authority): Objector {
@@ -17,3 +19,13 @@ export type WithOldNames<T extends SlotStatus> = Omit<T, 'reports'> & {
 export function withOldNames(status: SlotStatus): WithOldNames<SlotStatus> {
   return { ...status, reports: status.reports.map((report) => ({ ...report, standing: report.voting })) };
 }
+
+/** Nodes of earlier releases call the slots of contacts and secrets malformed. They have nothing there. */
+export const emptyIfUnknown =
+  ({ kind }: WayIn) =>
+  (error: unknown): SlotStatus => {
+    const isLater = kind === 'contacts' || kind === 'secrets';
+    if (isLater && error instanceof HoldfastError && error.code === 'malformed')
+      return { reports: [], locked: false };
+    throw error;
+  };

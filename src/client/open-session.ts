@@ -62,6 +62,7 @@ export function openSession(options: ClientOptions): OpenedSession {
     clientKey: options.clientKey,
     memos: options.memos,
     clock: options.clock ?? systemClock,
+    nodeClock: { aheadMs: 0 },
     tools: {
       random: options.random ?? systemRandom,
       ...(options.argon2id && { argon2id: options.argon2id }),

@@ -105,6 +105,11 @@ export interface DepositOptions {
   readonly note?: string;
   /** The passkey whose way in this is, encoded: `PasskeyClient.addPasskey` gives it. */
   readonly credential?: Uint8Array;
+  /**
+   * For a change of what this generation holds. The result is `superseded` if another device wrote meanwhile,
+   * and the device saves nothing to finish later.
+   */
+  readonly basedOn?: number;
 }
 
 /** Options of `recover`. */
@@ -115,10 +120,13 @@ export interface RecoverOptions {
    * effect on the last guess.
    */
   readonly confirmLater?: boolean;
+  /** @internal For a recovery by contacts, which sends the same bytes again after the waiting time. */
+  readonly blind?: Uint8Array;
 }
 
 /** Options of `remove`. */
-export interface RemoveOptions extends Pick<DepositOptions, 'policy' | 'authority' | 'owner' | 'freed'> {
+export interface RemoveOptions
+  extends Pick<DepositOptions, 'policy' | 'authority' | 'owner' | 'freed' | 'basedOn'> {
   /** The fleet to which the key moved. It tells the operator of this fleet how many people have left. */
   readonly movedTo?: Id;
 }

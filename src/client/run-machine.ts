@@ -3,7 +3,7 @@
  * the fleet.
  */
 
-import { type Clock, fail, HoldfastError } from '#protocol/base';
+import { fail, HoldfastError } from '#protocol/base';
 import {
   type Call,
   type CallResult,
@@ -13,20 +13,18 @@ import {
   type Feed,
   fetchOwners,
   type NewRegistration,
-  REQUEST_LIFETIME_SECONDS,
 } from '#protocol/client';
 import {
   clientKeyId,
   type Envelope,
   elementIn,
   encodeMessage,
-  type Fleet,
   parseEvents,
   type Signed,
   type Spares,
   slotId,
 } from '#protocol/formats';
-import type { ClientKey } from './client-key.ts';
+import { expiryAt, type Sender, sendPatiently } from './call-fleet.ts';
 import type { FleetHttp } from './fleet-http.ts';
 import { keepDeposited } from './kept-registration.ts';
 import type { MemoStore } from './memo-store.ts';
@@ -36,16 +34,10 @@ import { keepSpares } from './seen-spares.ts';
 import type { Version1Fleet } from './v1/client.ts';
 import { isVersion1 } from './v1/format.ts';
 
-/** Limit for one call to the fleet. A coordinator needs less for its calls to the other nodes. */
-const CALL_LIMIT_MS = 30_000;
-
-export interface Session {
-  readonly fleet: Fleet;
+export interface Session extends Sender {
   readonly http: FleetHttp;
   readonly pass: RenewedPass;
-  readonly clientKey: ClientKey;
   readonly memos: MemoStore;
-  readonly clock: Clock;
   /** How long one operation waits for nodes in total. */
   readonly patienceMs: number;
   readonly tools: ClientCrypto;
@@ -62,6 +54,10 @@ export const version1Of = (session: Session): Version1Fleet | undefined => versi
 /** The secrets that one operation needs: the passcode for a guess, or the maker of a registration. */
 export interface Inputs {
   readonly input?: Input;
+  readonly blind?: Uint8Array | undefined;
+  /** In place of the session's. */
+  readonly memos?: MemoStore;
+  readonly signal?: AbortSignal | undefined;
   readonly deal?: (generation: number, spares: Spares) => Promise<NewRegistration> | NewRegistration;
 }
 
@@ -83,7 +79,7 @@ export async function runMachine<T>(
     try {
       if (step.value.kind === 'call') {
         const startMs = session.clock();
-        result = await callFleet(session, client, step.value.call, leftMs).finally(() => {
+        result = await callFleet(session, client, step.value.call, leftMs, inputs.signal).finally(() => {
           leftMs -= session.clock() - startMs;
         });
       } else result = await performEffect(session, client, step.value, inputs);
@@ -100,9 +96,9 @@ async function performEffect(
   session: Session,
   client: Client,
   effect: Exclude<ClientEffect, { kind: 'call' }>,
-  { input, deal }: Inputs,
+  { input, deal, blind: fixedBlind, memos = session.memos, signal }: Inputs,
 ): Promise<unknown> {
-  const { tools, memos, http } = session;
+  const { tools, http } = session;
   const slot = slotId(client.place);
   const version1Fleet = version1Of(session);
   switch (effect.kind) {
@@ -114,14 +110,14 @@ async function performEffect(
     case 'request':
       return signRequest(session, effect);
     case 'owners':
-      return fetchOwnersElsewhere(session, client);
+      return fetchOwnersElsewhere(session, client, signal);
     case 'turn':
       return http.switchCoordinator();
     case 'deal':
       version1Fleet?.refuseDeposit();
       return required(deal)(effect.generation, effect.spares);
     case 'blind': {
-      const blinded = blindInput(required(input), tools.random, effect.blind);
+      const blinded = blindInput(required(input), tools.random, fixedBlind ?? effect.blind);
       return version1Fleet ? { ...blinded, element: elementIn(blinded.element) } : blinded;
     }
     case 'open': {
@@ -135,10 +131,14 @@ async function performEffect(
   }
 }
 
-async function fetchOwnersElsewhere({ elsewhere }: Session, client: Client): Promise<readonly Signed[]> {
+async function fetchOwnersElsewhere(
+  { elsewhere }: Session,
+  client: Client,
+  signal?: AbortSignal,
+): Promise<readonly Signed[]> {
   const statements = elsewhere.map((session) => {
     const there = { ...client, fleet: session.fleet };
-    return runMachine(session, there, fetchOwners(there), {});
+    return runMachine(session, there, fetchOwners(there), { signal });
   });
   return (await Promise.all(statements)).flat();
 }
@@ -148,13 +148,11 @@ function required<T>(value: T | undefined): T {
   return value;
 }
 
-async function signRequest(
-  { fleet, clientKey, clock, tools }: Session,
-  effect: ClientEffect & { kind: 'request' },
-) {
+async function signRequest(session: Session, effect: ClientEffect & { kind: 'request' }) {
+  const { fleet, clientKey, tools } = session;
   const { kind: _, ...fields } = effect;
   const nonce = tools.random(32);
-  const expiry = BigInt(Math.floor(clock() / 1000) + REQUEST_LIFETIME_SECONDS);
+  const expiry = expiryAt(session);
   const signer = clientKeyId(clientKey.publicKey);
   const bytes = encodeMessage('client/request', { ...fields, fleet: fleet.id, signer, nonce, expiry });
   return { request: { bytes, signature: await clientKey.sign(bytes) }, nonce };
@@ -165,16 +163,19 @@ async function callFleet(
   client: Client,
   request: Call,
   leftMs: number,
+  signal: AbortSignal | undefined,
 ): Promise<CallResult> {
   if (leftMs <= 0) fail('no-quorum', 'too few nodes answered in time');
   const { http, clientKey } = session;
-  const { op, ...fields } = request;
   const caller = { clientKey: clientKey.publicKey, way: client.place.way };
-  const [body = fields, schema] = version1Of(session)?.body(request) ?? [];
-  const limitMs = Math.min(leftMs, CALL_LIMIT_MS);
-  const calling = session.pass.use((pass) => http.call(op, { pass, ...caller }, body, limitMs, schema));
+  const calling = sendPatiently(session, request, { leftMs, signal }, (call, limitMs) => {
+    const { op, ...fields } = call;
+    const [body = fields, schema] = version1Of(session)?.body(call) ?? [];
+    return session.pass.use((pass) => http.call(op, { pass, ...caller }, body, limitMs, schema, signal));
+  });
   const envelope = await calling.catch(async (error) => {
-    if (op === 'register' && error?.code === 'malformed') (await loadVersion1()).explainRefusal(error);
+    if (request.op === 'register' && error?.code === 'malformed')
+      (await loadVersion1()).explainRefusal(error);
     throw error;
   });
   const { said, refused, votes, standing, lock, events } = envelope;

@@ -34,10 +34,11 @@ import {
   verifyP256,
   type WayIn,
 } from '#protocol/formats';
+import { abortable } from './abort.ts';
 import type { Depositor } from './depositor.ts';
 import type { LearnedFleet } from './fleet-keys/learn.ts';
-import { statusWithRepair } from './kept-registration.ts';
-import { objectorOf, type WithOldNames, withOldNames } from './old-names.ts';
+import { keepSeen, statusWithRepair } from './kept-registration.ts';
+import { emptyIfUnknown, objectorOf, type WithOldNames, withOldNames } from './old-names.ts';
 import type { Input } from './open-secret.ts';
 import { openSession } from './open-session.ts';
 import type { ClientOptions, DepositOptions, RecoverOptions, RemoveOptions } from './options.ts';
@@ -56,14 +57,15 @@ import { type Inputs, runMachine, type Session, version1Of } from './run-machine
  * const recovered = await client.recover(PASSCODE, normalisePasscode('271828'));
  */
 export class VaultClient {
-  readonly #session: Session;
+  readonly #options: ClientOptions;
+  #session: Session;
   readonly #account: Omit<SlotAddress, 'way'>;
   readonly #verify: Verify;
   readonly #learned: LearnedFleet | undefined;
   readonly #state: EntryFleet['state'];
-  readonly #prepared = new Map<Id, Promise<SlotStatus>>();
-  /** The confirmation that `confirmLater` left. Other operations wait for it, because they share its memo. */
-  #confirming = Promise.resolve(true);
+  /** `confirming` is what `confirmLater` left. Other operations wait for it, because they share its memo. */
+  #shared = { prepared: new Map<Id, Promise<SlotStatus>>(), confirming: Promise.resolve(true) };
+  #signal: AbortSignal | undefined;
 
   /**
    * Makes a client. It does not contact the nodes yet.
@@ -75,11 +77,27 @@ export class VaultClient {
    */
   constructor(options: ClientOptions) {
     const { session, account, state, learned } = openSession(options);
+    this.#options = options;
     this.#session = session;
     this.#account = account;
     this.#state = state;
     this.#learned = learned;
     this.#verify = options.verify ?? verifyP256;
+  }
+
+  /**
+   * Makes calls abortable. What an aborted call began is saved, as after any other interruption.
+   * @param signal ends the calls of the result with the error `aborted`
+   * @returns a client in the same session
+   * @throws nothing
+   * @example
+   * await client.withSignal(AbortSignal.timeout(5000)).status(PASSCODE);
+   */
+  withSignal(signal: AbortSignal | undefined): this {
+    if (signal === undefined) return this;
+    const bound = new (this.constructor as new (options: ClientOptions) => this)(this.#options);
+    [bound.#session, bound.#shared, bound.#signal] = [this.#session, this.#shared, signal];
+    return bound;
   }
 
   /** The id of the fleet, 64 hex digits. Store it with the backup. */
@@ -184,8 +202,8 @@ export class VaultClient {
    */
   async prepare(way: WayIn): Promise<void> {
     const status = this.push(way).then(() => this.#status(way));
-    this.#prepared.set(this.slot(way), status);
-    await status.catch(() => this.#prepared.delete(this.slot(way)));
+    this.#shared.prepared.set(this.slot(way), status);
+    await status.catch(() => this.#shared.prepared.delete(this.slot(way)));
   }
 
   /**
@@ -201,13 +219,19 @@ export class VaultClient {
    * if (got.kind === 'opened') decrypt(backup, got.opened.secret);
    */
   async recover(way: WayIn, input: Input, options: RecoverOptions = {}): Promise<Recovered> {
-    const preparing = this.#prepared.get(this.slot(way));
-    this.#prepared.delete(this.slot(way));
+    const preparing = this.#shared.prepared.get(this.slot(way));
+    this.#shared.prepared.delete(this.slot(way));
     if (preparing === undefined) await this.push(way);
-    const shortcuts = { prepared: await preparing, confirmLater: options.confirmLater };
-    const recovered = await this.run(way, (client) => recover(client, shortcuts), { input });
+    const seen: SlotStatus[] = [];
+    const onStatus = (status: SlotStatus) => void seen.push(status);
+    const shortcuts = { prepared: await preparing, confirmLater: options.confirmLater, onStatus };
+    const recovered = await this.run(way, (client) => recover(client, shortcuts), {
+      input,
+      blind: options.blind,
+    });
+    for (const status of seen) await keepSeen(this.#session.memos, this.#session.fleet, status);
     if (options.confirmLater && recovered.kind === 'opened' && !recovered.confirmed)
-      this.#confirming = this.run(way, pushConfirmation).catch(() => false);
+      this.#shared.confirming = this.run(way, pushConfirmation, { signal: undefined }).catch(() => false);
     return recovered;
   }
 
@@ -219,7 +243,7 @@ export class VaultClient {
    * if (!(await client.flush())) tryAgainLater();
    */
   flush(): Promise<boolean> {
-    return this.#confirming;
+    return this.#shared.confirming;
   }
 
   /**
@@ -291,7 +315,7 @@ export class VaultClient {
    * const mayDelete = (await client.holds(RECOVERY_CODE)) !== 'nothing';
    */
   async holds(way: WayIn): Promise<'registration' | 'lost' | 'votes' | 'nothing'> {
-    const status = await this.run(way, fetchStatus);
+    const status = await this.run(way, fetchStatus).catch(emptyIfUnknown(way));
     if (status.registration?.core.tombstone === false) return 'registration';
     if (isHidden(this.#session, status)) return 'lost';
     return status.reports.some(({ voted, generation }) => voted > generation) ? 'votes' : 'nothing';
@@ -362,9 +386,9 @@ export class VaultClient {
     start: (client: Client) => ClientMachine<T>,
     inputs: Inputs = {},
   ): Promise<T> {
-    await this.#confirming;
+    await abortable(() => this.#shared.confirming, this.#signal);
     const client = { fleet: this.#session.fleet, place: this.#place(way), verify: this.#verify };
-    return runMachine(this.#session, client, start(client), inputs);
+    return runMachine(this.#session, client, start(client), { signal: this.#signal, ...inputs });
   }
 
   /** Pages that only recover never load the code for deposits, so it is imported here. */
@@ -378,7 +402,8 @@ export class VaultClient {
   async #status(way: WayIn): Promise<SlotStatus> {
     const { fleet, memos } = this.#session;
     const at = { fleet, place: this.#place(way) };
-    return requireShown(at, await statusWithRepair(memos, at, (start) => this.run(way, start)));
+    const asked = statusWithRepair(memos, at, (start) => this.run(way, start));
+    return requireShown(at, await asked.catch(emptyIfUnknown(way)));
   }
 
   #place(way: WayIn): SlotAddress {

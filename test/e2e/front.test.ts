@@ -1,4 +1,4 @@
-/** `connect` and its vault with a real fleet whose keys come over the air: on Node, and on Hermes. */
+/** `connect` and its vault with a real fleet whose keys come over the air: on Node, and on other engines. */
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -20,6 +20,7 @@ import { connect, fileStorage, nativeArgon2id } from '../../src/client/node/inde
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import type { Argon2idParameters } from '../../src/protocol/registration/kdf.ts';
 import { SoftwareAuthenticator } from '../client/authenticator.ts';
+import { ENGINES, startEngine } from '../client/embedded.ts';
 import { HAS_HERMES, runOnHermes } from '../client/react-native/hermes.ts';
 import { reactNativePasskeys } from '../client/react-native/passkeys.ts';
 import { refused } from '../refusal.ts';
@@ -213,6 +214,59 @@ describe('a passkey', () => {
     expect(authenticators.asked).toBe(0);
   });
 });
+
+describe('secrets and contacts on real nodes, from a device whose clock is ten minutes slow', () => {
+  it('work, and the nodes enforce the waiting time', async () => {
+    const clock = () => Date.now() - 600_000;
+    const [vault, other] = [await deviceOf('kim', { clock }), await deviceOf('kim')];
+    const key = await storeQuickly(vault);
+    const seed = crypto.getRandomValues(new Uint8Array(4093));
+    await Promise.all([
+      vault.setSecret(key, 'seed', seed),
+      other.setSecret(key, 'more', Uint8Array.of(1, 2, 3)),
+    ]);
+    expect(Object.fromEntries(await other.secrets(key))).toEqual({ seed, more: Uint8Array.of(1, 2, 3) });
+    const codes: string[] = [];
+    await vault.addContact(key, 'Bob', { show: (code) => codes.push(code), waitSeconds: 3600 });
+    expect(await other.recoverWithContacts(codes)).toMatchObject({ kind: 'waiting' });
+    await expect.poll(() => vault.cancel(key)).toBe(1);
+    expect(await other.recoverWithContacts(codes)).toEqual({ kind: 'cancelled' });
+    await vault.addContact(key, 'Eve', { show: () => undefined, waitSeconds: 1 });
+    await expect
+      .poll(() => other.recoverWithContacts(codes), { timeout: 60_000, interval: 1000 })
+      .toMatchObject({ key });
+    await vault.delete(key);
+    await expect.poll(() => other.client.activeWays()).toEqual([]);
+  });
+});
+
+for (const [name, { isThere }] of Object.entries(ENGINES))
+  it.runIf(isThere)(`the script for native apps runs on ${name}`, { timeout: 600_000 }, async () => {
+    const shown: string[] = [];
+    const call = startEngine(name as keyof typeof ENGINES, fleet.folder, fleet.fetch, {
+      login: ({ clientKey }: { clientKey: object }) => passOf(name, clientKey),
+      show: (code: string) => void shown.push(code),
+    });
+    await expect(call('status')).rejects.toMatchObject({ data: { code: 'configuration' } });
+    const root = readFileSync(join(fleet.folder, 'root.json'), 'utf8');
+    // A busy machine must not look like a silent fleet.
+    await call('connect', { profile: { ...fleet.profile, root }, patienceMs: 300_000 });
+    const [key, passcode] = [await call('generateKey'), 'Tea for 7 gnus, süß'];
+    await expect(call('store', '123456', key)).rejects.toMatchObject({ data: { code: 'weak-passcode' } });
+    await call('store', passcode, key);
+    expect(await call('recover', passcode)).toEqual({
+      kind: 'opened',
+      key,
+      stale: false,
+      liars: [],
+      confirmed: true,
+    });
+    await call('setSecret', key, 'seed', 'AQID');
+    expect(await call('secrets', key)).toEqual({ seed: 'AQID' });
+    if (IS_LONG) expect([await call('addRecoveryCode', key)]).toEqual(shown);
+    // What the app stored is the same on other platforms.
+    expect(await (await deviceOf(name)).recover(passcode)).toMatchObject({ key });
+  });
 
 it.runIf(HAS_HERMES)(
   "the calls run on Hermes, with React Native's globals",

@@ -112,13 +112,19 @@ test('the command names the cause when the nodes refuse in the middle of a depos
   expect(code).toBe(1);
 });
 
-test('the command tells a person whose clock is wrong by how much', async () => {
+test('the command works with a clock that is minutes off, and says by how much if it is days', async () => {
   const home = join(fleet.folder, 'hasty');
   await new Device(home).json(['setup', '--profile', join(fleet.folder, 'profile.json'), '--user', 'ada']);
-  const env = { ...process.env, ...ownClock(join(fleet.folder, 'hasty-clock'), 600).environment };
-  const status = promisify(execFile)(process.execPath, [MAIN, 'status', '--home', home], { env });
-  await expect(status).rejects.toThrow(
-    /^error: request-expired: the clock of this device is (5\d\d|60\d) s fast.*\n {2}next: Check the clock/m,
+  const status = (aheadSeconds: number) => {
+    const env = {
+      ...process.env,
+      ...ownClock(join(fleet.folder, `clock-${aheadSeconds}`), aheadSeconds).environment,
+    };
+    return promisify(execFile)(process.execPath, [MAIN, 'status', '--home', home], { env });
+  };
+  expect((await status(600)).stdout).toContain('guesses used');
+  await expect(status(200_500)).rejects.toThrow(
+    /^error: request-expired: the clock of this device is 200\d{3} s fast.*\n {2}next: Check the clock/m,
   );
 });
 

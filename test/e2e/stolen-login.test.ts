@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { pendingAnnouncements } from '../../src/backup/device/account/account.ts';
+import { pendingAnnouncements } from '../../src/client/announced.ts';
 import {
   normalisePasscode,
   PASSCODE,

@@ -2,6 +2,7 @@
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { buildVaultPage } from '../../scripts/pages/vault.ts';
 import { choosePasscode, signIn, writeDown } from '../../scripts/pages/vault-steps.ts';
@@ -11,6 +12,7 @@ import { Device } from '../cli/person.ts';
 import { cutActivation, Devices, heading, press, type } from './devices.ts';
 import { TestFleet } from './fleet.ts';
 import { countPrompts, SecurityKey } from './security-key.ts';
+import { faultsOf } from './web/axe.ts';
 
 const PROJECT = join(import.meta.dirname, '../..');
 const BUSY_MS = 300_000;
@@ -149,6 +151,70 @@ it(
     await terminal.json(['setup', '--profile', join(fleet.folder, 'profile.json'), '--user', 'carol']);
     await terminal.json(['restore', join(root, 'backup.tar'), '--to', join(root, 'back')], { passcode: PIN });
     expect(readdirSync(join(root, 'back/notes')).sort()).toEqual(['empty', 'note.txt']);
+  },
+  BUSY_MS,
+);
+
+it(
+  'contacts that the page or the command named help in the other, unless the owner objects',
+  async () => {
+    const words = texts.contacts;
+    const root = mkdtempSync(join(tmpdir(), 'holdfast-contacts-'));
+    onTestFinished(() => rmSync(root, { recursive: true }));
+    const terminal = new Device(root);
+    await terminal.json(['setup', '--profile', join(fleet.folder, 'profile.json'), '--user', 'erin']);
+    await terminal.json(['passcode', 'set'], { passcode: PIN });
+    const add = ['contact', 'add', 'Bob', '--wait', '1'];
+    const { link } = await terminal.json<{ link: string }>(add, { passcode: PIN });
+
+    const page = await devices.new();
+    await page.goto(`${url}/${new URL(link).hash}`);
+    await heading(page, words.keep);
+    const faults = await faultsOf(page);
+    await page.goto('about:blank');
+    await signIn(page, url, 'erin');
+    expect(await page.locator('.pair button').first().textContent()).toBe(texts.overview.restore);
+    await page.goto(`${url}/#change/contacts`);
+    await type(page, PIN);
+    await page.getByLabel(words.name).fill('Eve');
+    await page.getByLabel(words.together(2)).check();
+    faults.push(...(await faultsOf(page)));
+    await press(page, words.add);
+    const code = String(await page.locator('.contact-code').textContent());
+    await press(page, words.given);
+    await page.getByText(words.rule(2, 2, 1)).waitFor();
+
+    const recover = async (codes: string) =>
+      (await terminal.run(['contact', 'recover'], { codes, 'new-passcode': '551902' })).err;
+    expect(await recover(link)).toContain('from 1 of your contacts, and at least 2 must help');
+    expect(await recover(`${link}, ${code}`)).toContain('cooling-off');
+    expect((await terminal.run(['status'])).out).toContain(
+      'ANNOUNCED: a recovery with the help of your contacts',
+    );
+    await page.goto(`${url}/#overview`);
+    await page.getByText(words.announced).waitFor();
+    await press(page, texts.change.object.action);
+    await type(page, PIN, texts.change.object.action);
+    await heading(page, texts.saved);
+    expect(await recover(`${link},${code}`)).toContain('cancelled');
+    await expect.poll(() => recover(`${link},${code}`), { timeout: BUSY_MS, interval: 1000 }).toBe('');
+
+    const left = await terminal.json(['contact', 'remove', 'Eve', '--needed', '1'], { passcode: '551902' });
+    expect(left).toEqual({ names: ['Bob'], needed: 1, waitSeconds: 1 });
+    await page.goto(`${url}/#change/passcode`);
+    await press(page, words.ask);
+    await heading(page, words.ask);
+    await type(page, code);
+    await page.getByText(words.unknown).waitFor();
+    await type(page, link);
+    await page.getByText(/^Asked/).waitFor();
+    // Two seconds are more than the waiting time, however slow the machine is.
+    await setTimeout(2000);
+    await press(page, texts.next);
+    await choosePasscode(page, PIN);
+    await heading(page, texts.overview.title);
+    await terminal.json(['contact', 'list'], { passcode: PIN });
+    expect(faults).toEqual([]);
   },
   BUSY_MS,
 );

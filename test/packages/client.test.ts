@@ -16,11 +16,13 @@ import { buildPackage, packPackage } from '../../scripts/packages/build.ts';
 import { planOf } from '../../scripts/packages/packages.ts';
 import { TestFleet } from '../e2e/fleet.ts';
 import { BIN, DENO, install, NODE_22, PROJECT, tarball } from './installed.ts';
-import { clientDocument, firstSample, vaultDocument } from './readme.ts';
+import { clientDocument, extrasDocument, firstSample, vaultDocument } from './readme.ts';
 
 const run = promisify(execFile);
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-packages-'));
 const project = join(folder, 'project');
+/** Today's TypeScript no longer resolves modules as `module: commonjs` did. */
+const EARLIER_TSC = join(PROJECT, 'node_modules/.package-tools/node_modules/typescript/bin/tsc');
 let fleet: TestFleet;
 
 beforeAll(async () => {
@@ -32,6 +34,9 @@ beforeAll(async () => {
   writeFileSync(join(project, 'sample.ts'), firstSample());
   writeFileSync(join(project, 'vault.ts'), vaultDocument());
   cpSync(join(PROJECT, 'examples/message-history.ts'), join(project, 'example.ts'));
+  for (const name of ['wallet.ts', 'messenger.ts'])
+    cpSync(join(PROJECT, 'examples', name), join(project, name));
+  writeFileSync(join(project, 'extras.ts'), extrasDocument());
   writeFileSync(join(project, 'sdk.ts'), clientDocument());
   writeFileSync(join(project, 'verify.ts'), VERIFYING);
   fleet = await TestFleet.up(3);
@@ -93,7 +98,9 @@ function compile(
 }
 
 describe('a program that uses the client package', () => {
-  beforeAll(() => compile('nodenext', ['node'], ['sample.ts', 'verify.ts', 'vault.ts', 'example.ts']));
+  beforeAll(() =>
+    compile('nodenext', ['node'], ['sample.ts', 'verify.ts', 'vault.ts', 'example.ts', 'extras.ts']),
+  );
 
   it('compiles with its declarations and module resolution bundler too', () => {
     compile('bundler', ['node'], ['sample.ts', 'verify.ts']);
@@ -106,6 +113,36 @@ describe('a program that uses the client package', () => {
       `export * from '@holdfast/client';\nexport * as node from '@holdfast/client/node';\nexport * as verify from '@holdfast/verify';\n`,
     );
     compile('nodenext', [], ['pure/all.ts']);
+  });
+
+  it.each(['commonjs', 'node16'])(
+    'compiles as module %s without the DOM library, and runs',
+    async (module) => {
+      const from = join(project, module);
+      mkdirSync(from);
+      writeFileSync(join(from, 'package.json'), '{}');
+      writeFileSync(
+        join(from, 'app.ts'),
+        `import { generateKey, type Vault } from '@holdfast/client';
+      import { MemoryFleet } from '@holdfast/client/testing';
+      // @ts-expect-error The types are not lost on the way.
+      const length: number = generateKey();
+      void new MemoryFleet().connect('alice').then(async (vault: Vault) => console.log((await vault.status()).kind));`,
+      );
+      const compilerOptions = { module, strict: true, target: 'es2022', lib: ['es2022'], types: ['node'] };
+      writeFileSync(join(from, 'tsconfig.json'), JSON.stringify({ compilerOptions }));
+      expect(spawnSync(process.execPath, [EARLIER_TSC, '-p', from], { encoding: 'utf8' }).stdout).toBe('');
+      expect((await run(NODE_22, [join(from, 'app.js')])).stdout).toBe('nothing\n');
+    },
+  );
+
+  it('runs the wallet, the messenger and the samples of docs/integrate/sdk-extras.md, with no fleet', async () => {
+    const { stdout } = await run(NODE_22, ['nodenext/extras.js'], { cwd: project });
+    const [wallet, messenger] = [
+      [64, true, null],
+      ['not due', 'waiting', 'cancelled', 'waiting', 'right', 'back'],
+    ];
+    expect(JSON.parse(stdout)).toEqual([...wallet, ...messenger, 7, 7, ['Carol', 'Dave'], 'waiting']);
   });
 
   it.each([

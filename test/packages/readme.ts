@@ -15,8 +15,38 @@ ${FIRST.slice(0, FIRST.indexOf('if (')).replace('generateKey, ', '').replace("'a
 const told: unknown[] = [await describe(vault), await setUp(vault, 'carol1234', 'carol')];
 const key = (await setUp(vault, '83120465', 'carol')) ?? '';
 told.push(await unlock(vault, async () => '00000001'), await describe(vault));
-told.push(await forgotPasscode(vault, await showCode(vault, key), '55190273'));
+told.push(await forgotPasscode(vault, await newCode(vault, key, () => undefined), '55190273'));
 told.push((await unlock(vault, async () => '55190273')).key === key);
+console.log(JSON.stringify(told));
+`;
+
+/** The samples of sdk-extras.md and the two short examples, with the fleet in memory. */
+export const extrasDocument = (): string => `${codeBlocks('docs/integrate/sdk-extras.md', 'ts').join('\n')}
+import { MemoryFleet } from '@holdfast/client/testing';
+import * as messenger from './messenger.js';
+import { openWallet } from './wallet.js';
+
+const fleet = new MemoryFleet();
+const told: unknown[] = [];
+const seed = await openWallet(fleet.optionsFor('alice'), '8394');
+const elsewhere = await openWallet(fleet.optionsFor('alice'), '8394');
+const [here, there] = await Promise.all([seed?.('main'), elsewhere?.('main')]);
+told.push(here?.length, String(here) === String(there), await openWallet(fleet.optionsFor('alice'), '8395'));
+
+const [phone, newPhone] = [await fleet.connect('bob'), await fleet.connect('bob')];
+const keychain = await messenger.signUp(phone, '83120465', fleet.nowMs);
+const links: string[] = [];
+await messenger.askFriend(phone, keychain, 'Carol', (link) => links.push(link));
+const comeBack = async () => (await messenger.comeBack(newPhone, String(links[0]), '55190273', fleet.nowMs)).kind;
+told.push(await messenger.remind(phone, keychain, fleet.nowMs, () => ''), await comeBack());
+await messenger.objectIfNotMe(phone, keychain, () => false);
+told.push(await comeBack(), await comeBack());
+fleet.advance(7 * 86_400_000);
+told.push(await messenger.remind(phone, keychain, fleet.nowMs, () => '83120465'), await comeBack());
+
+const { key, reminder } = keychain;
+told.push((await keepSeed(newPhone, key, Uint8Array.of(7)))?.[0], (await remind(newPhone, key, '55190273', reminder)).next.days);
+told.push(await invite(newPhone, key, 'Dave', (link) => links.push(link)), await askForHelp(phone, links.slice(1), ''));
 console.log(JSON.stringify(told));
 `;
 

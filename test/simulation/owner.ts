@@ -31,7 +31,7 @@ export class Owner {
     this.#simulation = simulation;
     this.name = name;
     this.place = place;
-    const what = { passcode: 'device', 'recovery-code': 'code', passkey: 'passkey' }[place.way.kind];
+    const what = place.way.kind === 'passcode' ? 'device' : place.way.kind.replace('recovery-', '');
     this.devices = Array.from(
       { length: devices },
       (_, i) => new Device(simulation, name, `${name}'s ${what} ${i + 1}`, place),

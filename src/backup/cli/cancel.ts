@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { print, printJson, say } from '#platform/output';
 import { cancelAnnounced } from '../device/account/cancel.ts';
-import { wayName } from '../device/format.ts';
+import { describeAnnounced, wayName } from '../device/format.ts';
 import { type CommonOptions, command, homeOf, type UnlockOptions, withUnlockOptions } from './options.ts';
 import { unlockOf } from './unlock.ts';
 
@@ -23,14 +23,15 @@ export function cancel(): Command {
       homeOf(options),
       unlockOf(options),
       (waiting) => {
-        for (const { way } of waiting)
-          say(`announced: a replacement of your ${wayName(way)}, or its deletion`);
+        for (const { way } of waiting) say(`announced: ${describeAnnounced(way)}`);
       },
       say,
     );
     if (options.json) return printJson(done.map((one) => ({ ...one, way: one.way.kind })));
     if (done.length === 0) print('Nothing is announced for your account.');
     for (const { way, outcome } of done)
-      print(`The replacement of your ${wayName(way)} ${OUTCOMES[outcome]}.`);
+      print(
+        `The ${way.kind === 'contacts' ? 'recovery by' : 'replacement of'} your ${wayName(way)} ${OUTCOMES[outcome]}.`,
+      );
   });
 }

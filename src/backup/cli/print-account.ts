@@ -10,7 +10,13 @@ import {
   TIME_UNKNOWN,
 } from '../device/account/events.ts';
 import type { AccountStatus } from '../device/account/status.ts';
-import { describeSkipped, describeUnsettled, describeWait, formatDate, wayName } from '../device/format.ts';
+import {
+  describeAnnounced,
+  describeSkipped,
+  describeUnsettled,
+  describeWait,
+  formatDate,
+} from '../device/format.ts';
 import type { Profile } from '../device/state.ts';
 
 const EVENTS_SHOWN = 12;
@@ -18,11 +24,12 @@ const EVENTS_SHOWN = 12;
  * Suggests the next step after a lock. It prefers a way in that still works, because a new key opens no old
  * backup.
  */
-function nextAfterLock({ recoveryCode, passkeys }: AccountStatus, { key }: Profile): string {
+function nextAfterLock({ recoveryCode, passkeys, contacts }: AccountStatus, { key }: Profile): string {
   if (key)
     return 'This device keeps your key, so restore asks for nothing here. Next: holdfast passcode change.';
   if (recoveryCode) return 'Next: holdfast restore FROM --to FOLDER --recovery-code.';
   if (passkeys.length > 0) return 'Next: holdfast passcode change --passkey.';
+  if (contacts) return 'Next: ask your recovery contacts for their codes, and run holdfast contact recover.';
   return 'There is no recovery code and no passkey. Perhaps another device of yours keeps the key: run holdfast status there. If none does, begin with a new key, which opens no backup made so far: holdfast passcode set --new-key.';
 }
 
@@ -64,10 +71,9 @@ export function printAccount(account: AccountStatus, profile: Profile): void {
       : 'There is no recovery code (holdfast recovery-code generate).',
   );
   if (passkeys.length > 0) print(`Passkeys: ${plainLine(passkeys.join(', '))}.`);
+  if (account.contacts) print('There are recovery contacts (holdfast contact list).');
   for (const { way } of waiting)
-    print(
-      `ANNOUNCED: a replacement of your ${wayName(way)}, or its deletion. If it is not yours: holdfast cancel`,
-    );
+    print(`ANNOUNCED: ${describeAnnounced(way)}. If it is not yours: holdfast cancel`);
   const freeing = pendingReset(history);
   if (freeing !== undefined) {
     const day = new Date(freeing.timeMs).toISOString().slice(0, 10);

@@ -5,6 +5,8 @@ const NAMES: Readonly<Record<WayIn['kind'], string>> = {
   passcode: 'passcode',
   'recovery-code': 'recovery code',
   passkey: 'passkey',
+  contacts: 'recovery contacts',
+  secrets: 'app secrets',
 };
 
 export function wayName({ kind }: Pick<WayIn, 'kind'>): string {
@@ -76,4 +78,11 @@ export function describeUnsettled(nodes: GuessCounts['lockAwaits']): string {
   if (nodes === undefined) return 'the nodes have not settled yet whether the last one was right';
   const are = nodes.missing === 1 ? 'is' : 'are';
   return `${nodes.missing} of ${nodes.of} nodes ${are} missing, so the others cannot settle whether the last one was right`;
+}
+
+/** Says what may be announced for a way in. At the contacts, the events do not tell which of two it is. */
+export function describeAnnounced(way: Pick<WayIn, 'kind'>): string {
+  return way.kind === 'contacts'
+    ? 'a recovery with the help of your contacts, or their deletion'
+    : `a replacement of your ${wayName(way)}, or its deletion`;
 }

@@ -47,6 +47,10 @@ export const keyCommands: Commands = {
     about: 'add, list or remove passkeys',
     load: async () => (await import('../cli/passkey.ts')).passkey(),
   },
+  contact: {
+    about: 'name people who can help you back in',
+    load: async () => (await import('../cli/contact.ts')).contact(),
+  },
   cancel: {
     about: 'cancel an announced replacement or deletion',
     load: async () => (await import('../cli/cancel.ts')).cancel(),

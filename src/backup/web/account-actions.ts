@@ -1,6 +1,6 @@
-/** What a person decides about their account: to object, move, delete, or start over. */
+/** What a person decides about their account: to object, move, or start over. */
 
-import { ALL_WAYS, ownerOf, PASSCODE, type Passkey, type Registration, type WayIn } from '#client';
+import { ALL_WAYS, PASSCODE, type Passkey } from '#client';
 import { HoldfastError } from '#protocol/base';
 import { moveAll } from '../device/move/with-key.ts';
 import { type BackupKey, generateBackupKey } from '../format/key.ts';
@@ -10,42 +10,18 @@ import { rememberBackup } from './remembered.ts';
 import type { Session } from './session.ts';
 import { texts } from './texts.ts';
 
-/** What opened the account: the backup key, and the registration that keeps it. */
+/** What opened the account. */
 export interface Ownership {
   readonly key: BackupKey;
-  readonly registration: Registration;
 }
 
-/**
- * Objects to everything that is announced.
- * @throws UserError when something is active already, or too few nodes took the objection
- */
-export async function objectToAll(
-  { vault: { client }, status }: Account,
-  { key, registration }: Ownership,
-): Promise<void> {
-  for (const { way, ...announced } of status.waiting) {
-    const objected = await client.cancel(way, announced, { registration, owner: ownerOf(key) });
-    if (objected.kind === 'late') throw new UserError(texts.failed.late);
-    if (objected.kind === 'unfinished') throw new UserError(texts.failed.noQuorum, objected);
-  }
-}
-
-/** The passcode last: while it is active, the account is shown, and what was interrupted can go on. */
-const REMOVED: readonly WayIn[] = ALL_WAYS.toReversed();
-
-/**
- * Deletes every way in, in every fleet. If one is left in an older fleet, the account cannot start over.
- * @throws UserError unless all are gone
- */
-export async function deleteAccount(session: Session, { vault }: Account, { key }: Ownership): Promise<void> {
-  for (const { fleet } of [...vault.otherFleets, vault.fleet]) {
-    const { client } = await session.vault(fleet.id);
-    for (const way of REMOVED) {
-      if (['registration', 'lost'].includes(await client.holds(way)))
-        expectDeposited(await client.remove(way, { owner: ownerOf(key) }));
-    }
-  }
+/** @throws UserError when something is active already */
+export async function objectToAll({ vault }: Account, { key }: Ownership): Promise<void> {
+  await vault.cancel(key.reveal()).catch((error: unknown) => {
+    throw error instanceof HoldfastError && error.code === 'stale-generation'
+      ? new UserError(texts.failed.late)
+      : error;
+  });
 }
 
 /**

@@ -57,7 +57,10 @@ export async function readAccount(session: Session): Promise<Account> {
 async function inFleet(session: Session, where: Id | 'active'): Promise<Omit<Account, 'unmoved'>> {
   const vault = await session.vault(where);
   const { client } = vault;
+  const wasUnfinished = await client.hasUnfinished(PASSCODE);
   const waitSeconds = await resumePending(client);
+  // This page has said that the change goes on, so the vault need not warn of it at the next guess.
+  if (wasUnfinished) await vault.status();
   const asked = client.passkeys();
   const [status, passkeys, { registration }] = await Promise.all([
     readAccountStatus(vault, asked),

@@ -13,8 +13,10 @@ import { Busy, Button } from './components/page.tsx';
 import { Failure, UserError } from './components/task.tsx';
 import { clearDownloads } from './files/downloads.ts';
 import { Account } from './pages/account.tsx';
+import { AskContacts } from './pages/ask-contacts.tsx';
 import { BackUp } from './pages/back-up.tsx';
 import { LinkedChange } from './pages/change.tsx';
+import { contactCodeIn, ForContact } from './pages/contacts.tsx';
 import { Overview } from './pages/overview.tsx';
 import { Restore } from './pages/restore.tsx';
 import { Setup } from './pages/setup.tsx';
@@ -29,6 +31,7 @@ import { texts } from './texts.ts';
 const PAGES = {
   overview: Overview,
   anew: StartOver,
+  'ask-contacts': AskContacts,
   'back-up': BackUp,
   restore: Restore,
   account: Account,
@@ -171,4 +174,6 @@ const root = document.getElementById('app');
 // A policy in the page cannot forbid frames, and not every web server sends one. (Attack: another site shows
 // this page below its own.)
 const framed = window.top !== window ? new UserError(texts.failed.framed) : undefined;
-if (root !== null) render(framed ? <Loading failed={framed} /> : <App />, root);
+const contactCode = contactCodeIn(location.hash);
+const app = contactCode === undefined ? <App /> : <ForContact code={contactCode} />;
+if (root !== null) render(framed ? <Loading failed={framed} /> : app, root);

@@ -1,6 +1,6 @@
 /**
  * Every text of the web client, in English. Another language is another object of this type. A person meets
- * three things: the passcode, the recovery code and passkeys. Each has one name.
+ * four things: the passcode, the recovery code, passkeys and recovery contacts. Each has one name.
  */
 
 import { CHECK_SUMMARIES, type Check } from '#client';
@@ -234,6 +234,7 @@ export const texts = {
     change: 'Change',
     code: 'Recovery code',
     codeSet: 'On paper',
+    contactsSet: 'They can help you back in',
     codeMissing: 'None',
     replace: 'Replace',
     history: 'History',
@@ -260,6 +261,7 @@ export const texts = {
       `This account has a key already. Yours replaces it in ${describeSeconds(seconds)}: come back then.`,
     superseded: 'A passcode was just set elsewhere. Use that one.',
     earlier: 'An earlier change was finished first. Make yours again.',
+    changed: 'Your last change was saved after all. Type the new one.',
     refused: 'The vault refused this.',
     late: 'Too late to stop it. Contact support.',
     /** What is wrong with something that the person typed. Another language tells it from code and evidence. */
@@ -284,6 +286,7 @@ export const texts = {
     passcode: { title: 'Change your passcode', lead: 'First, unlock.', action: 'Continue' },
     code: { title: 'Make a recovery code', lead: 'First, unlock.', action: 'Continue' },
     passkey: { title: 'Add a passkey', lead: 'First, unlock.', action: 'Continue' },
+    contacts: { title: 'Recovery contacts', lead: 'First, unlock.', action: 'Continue' },
     object: {
       title: 'Was this not you?',
       lead: 'Somebody else can sign in as you. Stop the change, then secure your sign-in.',
@@ -296,6 +299,34 @@ export const texts = {
       lead: 'Nobody will ever open your backups again, not even you.',
       action: 'Delete my key',
     },
+  },
+  contacts: {
+    title: 'Recovery contacts',
+    lead: 'Name up to five people who can help if you forget your passcode. They cannot open your backups.',
+    rule: (needed: number, of: number, seconds: number) =>
+      `${needed} of ${of} must help. Then a recovery waits ${describeSeconds(seconds)}, so that you can stop it.`,
+    earlier: 'Your earlier contacts open only an earlier key. A new contact replaces them.',
+    name: 'Name of a new contact',
+    together: (needed: number) => `From now on, ${needed} must help together`,
+    add: 'Add contact',
+    give: (name: string) => `Give this to ${name}`,
+    giveLead: 'Let them scan it, or send the link, or print it. You see it only now.',
+    given: 'They have it',
+    qr: 'The link as a QR code',
+    copy: 'Copy link',
+    keep: 'You are a recovery contact',
+    keepLead:
+      'Keep this. Give it back only when the person who gave it to you asks, and you are sure that it is them.',
+    ask: 'Ask my contacts',
+    askLead: 'Ask them for the code or link that you gave them.',
+    code: 'A contact’s code or link',
+    more: (count: number) => `That one is right. ${counted(count, 'more contact')} must help.`,
+    unknown: 'This is not from one of your contacts, or you gave it already.',
+    waiting: (seconds: number) =>
+      `Asked. Come back in this browser in ${describeSeconds(seconds)}, with the same codes.`,
+    cancelled: 'The owner of this account stopped the recovery.',
+    nothing: 'This account has no recovery contacts.',
+    announced: 'Somebody asked to get in with the help of your contacts. If it was not you, stop it.',
   },
   terminal: {
     title: 'A command asks for your key',

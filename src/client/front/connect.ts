@@ -1,19 +1,31 @@
 /** Connects an app to its vault. client/node and client/browser add the defaults of their platforms. */
 
-import { fail, HoldfastError, type Id, Secret } from '#protocol/base';
-import type { Argon2id } from '#protocol/client';
-import { clientKeyJwk, fleetById, PASSCODE, type PublicJwk, RECOVERY_CODE } from '#protocol/formats';
+import { asConfiguration, fail, HoldfastError, type Id, Secret, systemRandom, toHex } from '#protocol/base';
+import type { Argon2id, Memo } from '#protocol/client';
+import {
+  checkPolicy,
+  clientKeyJwk,
+  fleetById,
+  fleetsBeside,
+  PASSCODE,
+  type PublicJwk,
+  RECOVERY_CODE,
+} from '#protocol/formats';
+import { abortable } from '../abort.ts';
 import { checkPlatform } from '../check-platform.ts';
 import type { ClientKey } from '../client-key.ts';
 import { findFleet } from '../find-fleet.ts';
 import type { LearnOptions } from '../fleet-keys/learn.ts';
 import { nonceFor, passFor } from '../id-token.ts';
 import { memoryMemos } from '../memo-store.ts';
-import type { SessionOptions } from '../options.ts';
+import { DEFAULT_POLICY, type SessionOptions } from '../options.ts';
 import { payloadOf } from '../pass.ts';
 import { PasskeyClient } from '../passkeys.ts';
 import type { TextStorage } from '../versioned-json.ts';
-import { loadFleetKeys, type Profile, parseProfile } from './profile.ts';
+import type { Account, VaultPolicy } from './account.ts';
+import { checkedStores } from './checked-stores.ts';
+import { settle } from './interrupted.ts';
+import { loadFleetKeys, membersOf, type Profile, parseProfile } from './profile.ts';
 import { type Stores, storesIn } from './stores.ts';
 import { Vault } from './vault.ts';
 
@@ -37,10 +49,16 @@ export interface ConnectOptions
   readonly login: (request: LoginRequest) => Promise<string> | string;
   /** Where the device keeps its state. React Native needs it; Node and browsers have a default. */
   readonly storage?: TextStorage;
-  /** Stores of your own, instead of `storage`. */
+  /** Stores of your own, instead of `storage`. Their errors pass through. */
   readonly stores?: Stores;
   /** The id of a fleet, or `active` for one that takes keys. Default: the fleet that keeps the account. */
   readonly fleet?: Id | 'active';
+  /** The guesses, waiting times and shortest PIN of the passcodes that this app stores. */
+  readonly policy?: VaultPolicy;
+  /** Replaces what is damaged in the storage. An unfinished guess may then count twice. */
+  readonly resetStorage?: boolean;
+  /** Ends `connect` with the error `aborted`. Later calls take a signal of their own. */
+  readonly signal?: AbortSignal;
 }
 
 /** What a platform has by itself. */
@@ -55,7 +73,7 @@ interface Platform {
  * @param options the profile and the login; on React Native also `storage` and `argon2id`
  * @returns the vault; keep it while this person is logged in
  * @throws `configuration` for a wrong profile or an unfit platform; `untrusted-bundle`; `pass-refused`;
- *   `account-service-away`; `no-quorum`; what `login` and the storage throw
+ *   `account-service-away`; `no-quorum`; `device-storage`, `device-storage-damaged`; what `login` throws
  * @example
  * const vault = await connect({ profile, login: () => login() });
  */
@@ -63,13 +81,25 @@ export function connect(options: ConnectOptions): Promise<Vault> {
   return connectOn({}, options);
 }
 
-export async function connectOn(platform: Platform, options: ConnectOptions): Promise<Vault> {
-  const { profile: given, login: _, storage, stores: own, fleet: wanted, ...replaced } = options;
+export function connectOn(platform: Platform, { signal, ...options }: ConnectOptions): Promise<Vault> {
+  return abortable(() => open(platform, options), signal);
+}
+
+async function open(platform: Platform, options: ConnectOptions): Promise<Vault> {
+  const { profile: given, login: _, storage, stores: own, fleet: wanted, ...rest } = options;
+  const { policy: asked = {}, resetStorage = false, ...replaced } = rest;
+  const policy = checkedPolicy(asked);
   const profile = parseProfile(given);
   const stores =
     own ??
-    (storage ? storesIn(storage) : platform.stores) ??
-    fail('configuration', 'this platform has no storage of its own: pass `storage`, such as AsyncStorage');
+    checkedStores(
+      (storage ? storesIn(storage, resetStorage) : platform.stores) ??
+        fail(
+          'configuration',
+          'this platform has no storage of its own: pass `storage`, such as AsyncStorage',
+        ),
+      resetStorage,
+    );
   const argon2id = options.argon2id ?? platform.argon2id;
   if (argon2id === undefined && 'HermesInternal' in globalThis)
     fail('configuration', 'Argon2id in JavaScript takes minutes on Hermes: pass a native one as `argon2id`');
@@ -93,17 +123,59 @@ export async function connectOn(platform: Platform, options: ConnectOptions): Pr
   const fleet = isNamed
     ? wanted
     : await findFleet({ ...session, memos: memoryMemos() }, wanted && ['active']);
-  const memos = stores.memos(fleet);
-  const client = new PasskeyClient({ ...session, fleet, memos });
-  // A crash may have come between a recovery and its confirmation. Until that arrives, the guess counts.
+  const opened = new Map<Id, Pick<Account, 'client' | 'memos'>>();
+  const accountAt = (id: Id, signal?: AbortSignal): Account => {
+    const memos = opened.get(id)?.memos ?? stores.memos(id);
+    const client = opened.get(id)?.client ?? new PasskeyClient({ ...session, fleet: id, memos });
+    opened.set(id, { client, memos });
+    const at = fleetById(entry, id, { allowSimulated });
+    return {
+      client: client.withSignal(signal),
+      fleet: at.fleet,
+      isActive: at.state === 'active',
+      memos,
+      policy,
+      tools: { random: systemRandom, ...(argon2id && { argon2id }) },
+      signal,
+      elsewhere: (...states) =>
+        fleetsBeside(entry, id)
+          .filter(({ state }) => states.some((one) => one === state))
+          .map((other) => accountAt(other.fleet.id, signal)),
+    };
+  };
+  await sendConfirmations(accountAt(fleet));
+  const device = {
+    name: toHex(clientKey.publicKey),
+    account: (signal?: AbortSignal) => accountAt(fleet, signal),
+  };
+  return new Vault(device, entry, fleetById(entry, fleet, { allowSimulated }), learned);
+}
+
+/** A crash may have come between a recovery and its confirmation. Until that arrives, the guess counts. */
+async function sendConfirmations(account: Account): Promise<void> {
+  const { client, memos } = account;
   for (const way of [PASSCODE, RECOVERY_CODE]) {
+    const { confirmation } = await memos.load(client.slot(way)).catch((error: unknown): Memo => {
+      if (error instanceof HoldfastError && !error.code.startsWith('device-storage')) return {};
+      throw error;
+    });
+    if (confirmation === undefined) continue;
     try {
-      if ((await memos.load(client.slot(way))).confirmation) await client.push(way);
+      await settle(account, way);
+      await client.push(way);
     } catch (error) {
       if (!(error instanceof HoldfastError) || error.code === 'alarm') throw error;
     }
   }
-  return new Vault(client, entry, fleetById(entry, fleet, { allowSimulated }), learned);
+}
+
+/** @throws `configuration` */
+function checkedPolicy(given: VaultPolicy): VaultPolicy {
+  const policy: VaultPolicy = membersOf(given);
+  if (!Object.values(policy).every(Number.isInteger)) fail('configuration', 'policy: expected whole numbers');
+  if (![4, 5, 6].includes(policy.pinDigits ?? 6)) fail('configuration', 'policy: pinDigits: expected 4 to 6');
+  asConfiguration(() => checkPolicy('passcode', { ...DEFAULT_POLICY, ...policy }));
+  return policy;
 }
 
 function loginOf(options: ConnectOptions, { exchange }: Profile, clientKey: ClientKey) {

@@ -6,6 +6,7 @@ import { type ClientKey, clientKeyFrom, generateClientScalar } from '../client-k
 import { type KnownStore, knownIn } from '../fleet-keys/known-store.ts';
 import { type MemoStore, memosIn } from '../memo-store.ts';
 import type { TextStorage } from '../versioned-json.ts';
+import { inTurn } from './calls.ts';
 
 /** Everything that a device keeps. None of it opens a backup. */
 export interface Stores {
@@ -17,14 +18,22 @@ export interface Stores {
   readonly memos: (fleet: Id) => MemoStore;
 }
 
-export function storesIn(storage: TextStorage): Stores {
+/** @param reset whether to replace a damaged client key */
+export function storesIn(storage: TextStorage, reset = false): Stores {
   return {
-    clientKey: async () => {
-      const kept = (await storage.getItem('holdfast.key')) ?? undefined;
-      const scalar = kept === undefined ? generateClientScalar() : new Secret(fromBase64url(kept));
-      if (kept === undefined) await storage.setItem('holdfast.key', toBase64url(scalar.reveal()));
-      return clientKeyFrom(scalar);
-    },
+    // An app that connects twice at once must get one key.
+    clientKey: () =>
+      inTurn('client key', async () => {
+        const kept = (await storage.getItem('holdfast.key')) ?? undefined;
+        try {
+          if (kept !== undefined) return clientKeyFrom(new Secret(fromBase64url(kept)));
+        } catch (error) {
+          if (!reset) throw error;
+        }
+        const scalar = generateClientScalar();
+        await storage.setItem('holdfast.key', toBase64url(scalar.reveal()));
+        return clientKeyFrom(scalar);
+      }),
     known: (root) => knownIn(storage, `holdfast.known.${hash(utf8(root.trim()))}`),
     memos: (fleet) => memosIn(storage, `holdfast.memo.${fleet}.`),
   };

@@ -1,69 +1,30 @@
 /** The vault of one person, for apps: keys and passcodes are strings, and the defaults are the safe ones. */
+import { fail, systemRandom, toHex, withoutInvisible } from '#protocol/base';
 import {
-  equalBytes,
-  fail,
-  idToBytes,
-  isId,
-  requireRecord,
-  Secret,
-  systemRandom,
-  toHex,
-  unlessLost,
-  utf8,
-  withoutInvisible,
-} from '#protocol/base';
-import {
-  choosePasscode,
-  type Deposited,
-  failWithCause,
   generateRecoveryCode,
-  guessesLeft,
-  passcodeInputs,
   type Recovered,
   type RecoveredByPasskey,
   readRecoveryCode,
 } from '#protocol/client';
-import {
-  type EntryFleet,
-  type FleetEntry,
-  fleetsBeside,
-  PASSCODE,
-  RECOVERY_CODE,
-  UNLIMITED_GUESSES,
-} from '#protocol/formats';
+import { safetyNumber } from '#protocol/fingerprints';
+import { type EntryFleet, type FleetEntry, fleetsBeside, PASSCODE, RECOVERY_CODE } from '#protocol/formats';
+import { abortable } from '../abort.ts';
+import { type PendingChange, pendingChanges } from '../announced.ts';
 import type { LearnedFleet } from '../fleet-keys/learn.ts';
-import { ownerOf } from '../open-secret.ts';
-import { DEFAULT_POLICY, type RecoverOptions } from '../options.ts';
+import type { RecoverOptions } from '../options.ts';
 import type { NewPasskey, PasskeyClient, PasskeyOptions } from '../passkeys.ts';
-
-/** A backup key: 64 hex digits, or 32 bytes. */
-export type Key = string | Uint8Array;
-
-/** Whether a passcode opens the vault. */
-export type VaultStatus =
-  | { readonly kind: 'nothing' }
-  /** `waitMs`: time until the next guess is counted. */
-  | { readonly kind: 'stored'; readonly guessesLeft: number; readonly waitMs: number }
-  | { readonly kind: 'locked' };
-
-/**
- * The result of a recovery. If it is `opened`, `key` has 64 hex digits. `stale` says that the fleet's keys
- * may be outdated: the key then opens your backups, but must not encrypt new ones.
- */
-export type WithKey<T> = T extends { readonly kind: 'opened' }
-  ? T & { readonly key: string; readonly stale: boolean }
-  : T;
-
-/** Options of `Vault.store`. */
-export interface StoreOptions {
-  /** What an attacker knows of the person, such as the name. It makes no good passcode. */
-  readonly about?: readonly string[];
-  /**
-   * Replaces another key in the vault, whose backups the passcode then no longer opens. With that key this
-   * happens at once. With `true` it is announced, and the owner has a week to object.
-   */
-  readonly replace?: Key | boolean;
-}
+import { type Account, type Key, requireKey, secretOf, textOf } from './account.ts';
+import { inTurn, once } from './calls.ts';
+import type { ContactRules, Contacts, RecoveredByContacts } from './contacts.ts';
+import { checkPasscode, guessCode, guessPasscode, prepare, readStatus } from './guesses.ts';
+import type {
+  CallOptions,
+  CodeOptions,
+  ContactOptions,
+  StoreOptions,
+  VaultStatus,
+  WithKey,
+} from './results.ts';
 
 /**
  * Makes a backup key.
@@ -76,8 +37,17 @@ export function generateKey(): string {
   return toHex(systemRandom(32));
 }
 
+interface Device {
+  /** The same for all vaults with one client key. */
+  readonly name: string;
+  account(signal?: AbortSignal): Account;
+}
+
+const changes = () => import('./changes.ts');
+
 /**
- * The vault of the person who is logged in.
+ * The vault of the person who is logged in. Its calls take turns, and two equal ones at the same time are one.
+ * Besides the errors that it names, each can throw `no-quorum`, `overloaded`, `aborted` and `device-storage`.
  * @example
  * const vault = await connect({ profile, login: () => login() });
  */
@@ -92,67 +62,63 @@ export class Vault {
   readonly otherFleets: readonly EntryFleet[];
   /** Only if the keys came over the air: what was checked. */
   readonly learned?: LearnedFleet;
+  /** Twelve groups of five digits. People who see the same ones use the same fleet keys. */
+  readonly safetyNumber: readonly string[];
+  readonly #device: Device;
+  readonly #name: string;
 
   /** @internal Applications call `connect`. */
-  constructor(client: PasskeyClient, entry: FleetEntry, fleet: EntryFleet, learned?: LearnedFleet) {
-    this.client = client;
+  constructor(device: Device, entry: FleetEntry, fleet: EntryFleet, learned?: LearnedFleet) {
+    this.client = device.account().client;
     this.entry = entry;
     this.fleet = fleet;
     this.otherFleets = fleetsBeside(entry, fleet.fleet.id);
     if (learned !== undefined) this.learned = learned;
+    this.safetyNumber = safetyNumber(fleet.fleet.id);
+    this.#device = device;
+    this.#name = `${device.name} ${fleet.fleet.id} ${this.client.slot(PASSCODE)}`;
   }
 
   /**
-   * Asks whether a key is stored under a passcode. It uses no guess.
+   * Asks whether a key is stored under a passcode, and what became of an interrupted change. It uses no guess.
+   * @param options a signal
    * @returns `nothing`, `locked`, or `stored` with the guesses that are left
-   * @throws `no-quorum`; `record-lost` if the nodes have lost the key's record, and this device lacks it too
+   * @throws `record-lost` if the nodes have lost the key's record, and this device lacks it too
    * @example
    * const isNew = (await vault.status()).kind === 'nothing';
    */
-  async status(): Promise<VaultStatus> {
-    const { registration, reports, locked } = requireRecord(await this.client.status(PASSCODE));
-    if (registration === undefined || registration.core.tombstone) return { kind: 'nothing' };
-    if (locked) return { kind: 'locked' };
-    const left = guessesLeft(this.fleet.fleet, registration, reports, 0);
-    const waitMs = left < registration.core.policy.guesses ? await this.client.wait(PASSCODE) : 0;
-    return { kind: 'stored', guessesLeft: left, waitMs };
+  status(options: CallOptions = {}): Promise<VaultStatus> {
+    return this.#inTurn(options, readStatus);
   }
 
   /**
    * Stores a key under a passcode. With the key that the vault has, it changes the passcode. If it returns,
-   * this passcode recovers this key. If it throws, you may call it again with the same key.
+   * this passcode recovers this key. If it throws, call it again.
    * @param passcode as the person typed it: at least 6 digits, or 8 characters
    * @param key the backup key
    * @param options what is known of the person, and whether another key may be replaced
    * @throws `weak-passcode`, `malformed`; `not-allowed` if the vault has another key; `cooling-off` if a
-   *   replacement waits; `no-quorum`, or the reason that the nodes give
+   *   replacement waits. With the evidence `mayBeInForce`, the old passcode may no longer work.
    * @example
    * await vault.store(typed, key, { about: [name] });
    */
   async store(passcode: string, key: Key, options: StoreOptions = {}): Promise<void> {
-    const { about, replace = false } = options;
-    const secret = secretOf(key);
-    const owner = typeof replace === 'boolean' ? ownerOf(secret) : ownerOf(secretOf(replace));
-    const input = await choosePasscode(withoutInvisible(textOf(passcode)), about);
-    await depositNoted(async (note) => {
-      const asked = this.client.registration(PASSCODE);
-      const { core } = (await (replace ? asked.catch(unlessLost) : asked)) ?? {};
-      const hasKey = core !== undefined && equalBytes(core.ownerKey, ownerOf(secret).publicKey);
-      if (core !== undefined && !hasKey && replace !== true && !equalBytes(core.ownerKey, owner.publicKey))
-        fail('not-allowed', 'the vault has another key, which opens the backups so far: recover that one');
-      const by = { owner: hasKey ? ownerOf(secret) : owner, policy: core?.policy ?? DEFAULT_POLICY };
-      return this.client.deposit(PASSCODE, secret, input, { ...by, note });
-    });
+    const { about, replace: given = false } = options;
+    const [secret, replace] = [secretOf(key), typeof given === 'boolean' ? given : secretOf(given)];
+    await this.#call(['store', textOf(passcode), key, given], options, async (account) =>
+      (await changes()).store(account, passcode, secret, { about, replace }),
+    );
   }
 
   /**
    * Prepares `recover` while the person types, so that it needs one request less.
+   * @param options a signal
    * @throws nothing
    * @example
    * void vault.prepare();
    */
-  prepare(): Promise<void> {
-    return this.client.prepare(PASSCODE);
+  prepare(options: CallOptions = {}): Promise<void> {
+    return this.#call(['prepare'], options, prepare).catch(() => undefined);
   }
 
   /**
@@ -160,47 +126,64 @@ export class Vault {
    * @param passcode as the person typed it
    * @param options whether to return the key before the nodes know of the success
    * @returns `opened` with the key, `wrong` with the guesses that are left, or why no guess was made
-   * @throws `malformed` for what cannot be a passcode, which uses no guess; `no-quorum`
+   * @throws without a guess: `malformed` for what cannot be a passcode; `superseded`, once, if a `store` that
+   *   threw has changed the passcode
    * @example
    * const got = await vault.recover(typed);
    * if (got.kind === 'opened') await database.put('key', got.key);
    */
-  async recover(passcode: string, options?: RecoverOptions): Promise<WithKey<Recovered>> {
-    const [input] = await passcodeInputs(utf8(textOf(passcode)), () => this.client.registration(PASSCODE));
-    return this.#withKey(await this.client.recover(PASSCODE, input, options));
+  async recover(passcode: string, options: RecoverOptions & CallOptions = {}): Promise<WithKey<Recovered>> {
+    const guess = (account: Account) => guessPasscode(account, passcode, options);
+    return this.#withKey(await this.#call(['recover', textOf(passcode)], options, guess));
+  }
+
+  /**
+   * Checks a passcode for a reminder. It uses no guess, and no network once this device has stored, recovered
+   * or asked for the status. It knows the passcode of that time.
+   * @param passcode as the person typed it
+   * @param key the key that the vault has
+   * @param options a signal
+   * @returns whether it is the passcode
+   * @throws `not-allowed` unless this key is stored under a passcode
+   * @example
+   * const remembers = await vault.checkPasscode(typed, key);
+   */
+  checkPasscode(passcode: string, key: Key, options: CallOptions = {}): Promise<boolean> {
+    return this.#inTurn(options, (account) => checkPasscode(account, textOf(passcode), secretOf(key)));
   }
 
   /**
    * Stores the key under a new recovery code, which takes the place of an earlier one.
    * @param key the key that the vault has
-   * @returns the code, for the person to write down
+   * @param options how to show the code first. Always do so if it replaces another.
+   * @returns the code, once it is in force
    * @throws `not-allowed` unless this key is stored under a passcode; otherwise as `store`
    * @example
-   * const code = await vault.addRecoveryCode(key);
+   * await vault.addRecoveryCode(key, { show: (code) => console.log(code) });
    */
-  async addRecoveryCode(key: Key): Promise<string> {
-    const secret = secretOf(key);
-    const { core } = (await this.client.registration(PASSCODE)) ?? {};
-    if (core === undefined || !equalBytes(core.ownerKey, ownerOf(secret).publicKey))
-      return fail('not-allowed', 'the vault does not have this key: store it under a passcode first');
-    const code = generateRecoveryCode(systemRandom).reveal();
-    const how = { policy: { ...core.policy, guesses: UNLIMITED_GUESSES }, kdf: { kind: 'none' } } as const;
-    const input = readRecoveryCode(code);
-    await depositNoted((note) => this.client.deposit(RECOVERY_CODE, secret, input, { ...how, note }));
-    return code;
+  addRecoveryCode(key: Key, options: CodeOptions = {}): Promise<string> {
+    return this.#once(['code', key], options, async () => {
+      const secret = secretOf(key);
+      const code = generateRecoveryCode(systemRandom).reveal();
+      if (options.show !== undefined) await this.#inTurn(options, (account) => requireKey(account, secret));
+      await abortable(async () => options.show?.(code), options.signal);
+      await this.#inTurn(options, async (account) => (await changes()).storeCode(account, secret, code));
+      return code;
+    });
   }
 
   /**
    * Recovers the key with the recovery code. It works also when the passcode is locked.
    * @param code as the person typed it
+   * @param options a signal
    * @returns as `recover`
-   * @throws `malformed` if the code is mistyped; `no-quorum`
+   * @throws `malformed` if the code is mistyped; `superseded` as `recover`
    * @example
    * const got = await vault.recoverWithCode(typed);
    */
-  async recoverWithCode(code: string): Promise<WithKey<Recovered>> {
+  async recoverWithCode(code: string, options: CallOptions = {}): Promise<WithKey<Recovered>> {
     const input = readRecoveryCode(withoutInvisible(textOf(code)));
-    return this.#withKey(await this.client.recover(RECOVERY_CODE, input));
+    return this.#withKey(await this.#call([RECOVERY_CODE.kind, code], options, (at) => guessCode(at, input)));
   }
 
   /**
@@ -212,8 +195,10 @@ export class Vault {
    * const relyingParty = { id: 'example.org', name: 'Example' };
    * await vault.addPasskey(key, { name: 'phone', relyingParty, user: { name, displayName: name } });
    */
-  async addPasskey(key: Key, options: NewPasskey): Promise<void> {
-    requireDeposited(await this.client.addPasskey(secretOf(key), options));
+  addPasskey(key: Key, options: NewPasskey & CallOptions): Promise<void> {
+    return this.#call(['add passkey', key, options.name], options, async (account) =>
+      (await changes()).addPasskey(account, secretOf(key), options),
+    );
   }
 
   /**
@@ -224,8 +209,153 @@ export class Vault {
    * @example
    * const got = await vault.recoverWithPasskey();
    */
-  async recoverWithPasskey(options?: PasskeyOptions): Promise<WithKey<RecoveredByPasskey>> {
-    return this.#withKey(await this.client.recoverByPasskey(options));
+  async recoverWithPasskey(options: PasskeyOptions & CallOptions = {}): Promise<WithKey<RecoveredByPasskey>> {
+    const ask = ({ client }: Account) => client.recoverByPasskey(options);
+    return this.#withKey(await this.#call(['passkey', options.relyingParty], options, ask));
+  }
+
+  /**
+   * Reads the app's own secrets.
+   * @param key the key that the vault has
+   * @param options a signal
+   * @returns the secrets by their names
+   * @throws `not-allowed` if they are under another key
+   * @example
+   * const seed = (await vault.secrets(key)).get('seed');
+   */
+  secrets(key: Key, options: CallOptions = {}): Promise<ReadonlyMap<string, Uint8Array>> {
+    return this.#inTurn(options, async (account) => (await changes()).readSecrets(account, secretOf(key)));
+  }
+
+  /**
+   * Keeps a secret of the app under the key, or removes one. If it throws, the change may have been made.
+   * @param key the key that the vault has
+   * @param name at most 32 bytes. A vault has at most 16 secrets, with 4,096 bytes in all.
+   * @param value the secret; `null` removes it
+   * @param options `replace` allows to overwrite another value
+   * @throws `not-allowed` for another key, or if the name has another value; `too-large`; `malformed`
+   * @example
+   * await vault.setSecret(key, 'seed', crypto.getRandomValues(new Uint8Array(64)));
+   */
+  async setSecret(
+    key: Key,
+    name: string,
+    value: Uint8Array | null,
+    options: CallOptions & { readonly replace?: boolean } = {},
+  ): Promise<void> {
+    if (value !== null && !(value instanceof Uint8Array))
+      fail('malformed', 'a secret must be a Uint8Array, or null');
+    const [bytes, mayReplace] = [value ? Uint8Array.from(value) : undefined, options.replace ?? false];
+    await this.#inTurn(options, async (account) =>
+      (await changes()).setSecret(account, secretOf(key), textOf(name), bytes, mayReplace),
+    );
+  }
+
+  /**
+   * Lists the recovery contacts.
+   * @param key the key that the vault has
+   * @param options a signal
+   * @returns their names, how many must help, and the waiting time
+   * @throws `not-allowed` if the nodes run a release without contacts
+   * @example
+   * const { names, needed } = await vault.contacts(key);
+   */
+  contacts(key: Key, options: CallOptions = {}): Promise<Contacts> {
+    return this.#inTurn(options, async (account) => (await changes()).listContacts(account, secretOf(key)));
+  }
+
+  /**
+   * Names a recovery contact, who keeps a code. A contact of the same name loses the earlier code.
+   * @param key the key that the vault has
+   * @param name what the owner calls the contact, at most 64 bytes
+   * @param options how to hand the code over, how many contacts must help, and the waiting time
+   * @throws `not-allowed` for another key, a sixth contact, or more needed than there are; `malformed`
+   * @example
+   * await vault.addContact(key, 'Bob', { show: (code) => console.log(`https://example.org/contact/${code}`) });
+   */
+  addContact(key: Key, name: string, options: ContactOptions): Promise<void> {
+    const { show, needed, waitSeconds, signal } = options ?? {};
+    return this.#once(['add contact', key, name, needed, waitSeconds], { signal }, async () => {
+      if (typeof show !== 'function') fail('malformed', 'pass `show`, which gives the code to the contact');
+      const [{ newContactCode, editContacts }, secret] = [await changes(), secretOf(key)];
+      const edit = { name: textOf(name), needed, waitSeconds };
+      const code = await this.#inTurn(options, (account) => newContactCode(account, secret, edit));
+      await abortable(async () => show(code), signal);
+      await this.#inTurn(options, (account) => editContacts(account, secret, { ...edit, code }));
+    });
+  }
+
+  /**
+   * Removes a contact, if there is one of this name. The others keep their codes.
+   * @param key the key that the vault has
+   * @param name as `contacts` lists it
+   * @param options how many of the others must help
+   * @throws `not-allowed` for another key, or if fewer would be left than must help
+   * @example
+   * await vault.removeContact(key, 'Bob');
+   */
+  removeContact(key: Key, name: string, options: ContactRules & CallOptions = {}): Promise<void> {
+    const edit = { name, needed: options.needed, waitSeconds: options.waitSeconds };
+    return this.#inTurn(options, async (at) => (await changes()).editContacts(at, secretOf(key), edit));
+  }
+
+  /**
+   * Asks for the key with the codes of contacts, and gets it when it is called again after the waiting time.
+   * Then store a new passcode.
+   * @param codes each a code, or a link that ends in `/` and the code
+   * @param options a signal
+   * @returns `waiting`, `opened` with the key, or why not
+   * @throws `malformed` if a code is mistyped
+   * @example
+   * const got = await vault.recoverWithContacts([typed]);
+   */
+  async recoverWithContacts(
+    codes: readonly string[],
+    options: CallOptions = {},
+  ): Promise<WithKey<RecoveredByContacts>> {
+    if (!Array.isArray(codes)) fail('malformed', 'expected a list of codes');
+    const clean = codes.map((code) => withoutInvisible(textOf(code)));
+    const ask = async (account: Account) => (await changes()).recoverWithContacts(account, clean);
+    return this.#withKey(await this.#call(['contacts', clean], options, ask));
+  }
+
+  /**
+   * Lists what waits for the owner's objection: recoveries by contacts, and changes without the key.
+   * @param options a signal
+   * @returns an empty list if nothing is announced
+   * @throws only as every call
+   * @example
+   * const isAsked = (await vault.announced()).some(({ way }) => way.kind === 'contacts');
+   */
+  announced(options: CallOptions = {}): Promise<readonly PendingChange[]> {
+    return this.#inTurn(options, async ({ client }) =>
+      pendingChanges(client, (await client.events(PASSCODE)).events),
+    );
+  }
+
+  /**
+   * Objects to all that is announced.
+   * @param key the key that the vault has
+   * @param options a signal
+   * @returns how many announcements it cancelled
+   * @throws `not-allowed` for another key; `stale-generation` if one came into force first
+   * @example
+   * await vault.cancel(key);
+   */
+  cancel(key: Key, options: CallOptions = {}): Promise<number> {
+    return this.#call(['cancel', key], options, async (at) => (await changes()).cancelAll(at, secretOf(key)));
+  }
+
+  /**
+   * Deletes the key with all its ways in and secrets, in all fleets. If it throws, call it again.
+   * @param key the key that the vault has
+   * @param options a signal
+   * @throws `not-allowed` for another key; `cooling-off` if an older fleet has only an earlier key
+   * @example
+   * await vault.delete(key);
+   */
+  delete(key: Key, options: CallOptions = {}): Promise<void> {
+    return this.#call(['delete', key], options, async (at) => (await changes()).deleteAll(at, secretOf(key)));
   }
 
   /**
@@ -239,34 +369,24 @@ export class Vault {
     return this.client.flush();
   }
 
-  #withKey<T extends Recovered | RecoveredByPasskey>(got: T): WithKey<T> {
+  #call<T>(
+    call: readonly unknown[],
+    options: CallOptions,
+    work: (account: Account) => Promise<T>,
+  ): Promise<T> {
+    return this.#once(call, options, () => this.#inTurn(options, work));
+  }
+
+  #once<T>(call: readonly unknown[], { signal }: CallOptions, work: () => Promise<T>): Promise<T> {
+    return once(`${this.#name} ${JSON.stringify(call)}`, work, signal);
+  }
+
+  #inTurn<T>({ signal }: CallOptions, work: (account: Account) => Promise<T>): Promise<T> {
+    return inTurn(this.#name, async () => work(this.#device.account(signal)), signal);
+  }
+
+  #withKey<T extends Recovered | RecoveredByPasskey | RecoveredByContacts>(got: T): WithKey<T> {
     const stale = Boolean(this.learned?.stale.length);
     return (got.kind === 'opened' ? { ...got, key: toHex(got.opened.secret), stale } : got) as WithKey<T>;
   }
-}
-
-/** A number would have lost its leading zeros. */
-const textOf = (typed: string): string =>
-  typeof typed === 'string' ? typed : fail('malformed', 'a passcode or a recovery code must be a string');
-
-function secretOf(key: Key): Secret<Uint8Array> {
-  const digits = typeof key === 'string' ? key.toLowerCase() : ArrayBuffer.isView(key) ? toHex(key) : '';
-  if (isId(digits)) return new Secret(idToBytes(digits));
-  return fail('malformed', 'a key has 64 hex digits or 32 bytes: make one with generateKey()');
-}
-
-/** The client first finishes a deposit that was interrupted. The note tells that one from this one. */
-async function depositNoted(deposit: (note: string) => Promise<Deposited>): Promise<void> {
-  const note = generateKey();
-  const isOurs = async () => requireDeposited(await deposit(note)).note === note;
-  if (!(await isOurs()) && !(await isOurs()))
-    fail('stale-generation', 'another call stores a key at the same time');
-}
-
-function requireDeposited(done: Deposited): Extract<Deposited, { kind: 'deposited' }> {
-  if (done.kind === 'deposited') return done;
-  if (done.kind === 'superseded') return fail('stale-generation', 'another device stored a key meanwhile');
-  if (done.kind !== 'waiting') return failWithCause(done, 'the key is not stored yet: try again');
-  const { secondsLeft } = done;
-  return fail('cooling-off', `the change is announced: call again in ${secondsLeft} s`, { secondsLeft });
 }

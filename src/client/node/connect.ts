@@ -31,7 +31,7 @@ export async function connect(options: ConnectOptions): Promise<Vault> {
       typeof name === 'string' ? readText(resolve(dirname(path ?? '.'), name)) : undefined,
     ),
   );
-  const stores = storesIn(fileStorage(join(stateFolder(), 'holdfast-client')));
+  const stores = storesIn(fileStorage(join(stateFolder(), 'holdfast-client')), options.resetStorage);
   // The exchange may have a certificate of a public authority although the nodes do not.
   const web = own.some(Boolean) && { fetch: fetchWith([...own, ...rootCertificates].join('\n')).fetch };
   const profile = { entry, root, ...members };

@@ -199,6 +199,9 @@ export const codes = {
     'The operating system refused: correct what the message names, then run the command again.',
     '',
   ),
+  aborted: entry(499, 'The app ended this call with its AbortSignal. Call again to continue.'),
+  'device-storage': entry(500, 'Free space on this device, or repair its storage, and call again.'),
+  'device-storage-damaged': entry(500, 'Connect once with "resetStorage": the fleet still has the key.'),
   alarm: entry(500, 'This must never happen. Stop, keep the evidence, and find the cause.'),
 } as const satisfies Record<string, CodeEntry>;
 

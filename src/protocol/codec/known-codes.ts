@@ -58,6 +58,9 @@ const KNOWN: Readonly<Record<Code, true>> = {
   'other-than-before': true,
   'storage-unfaithful': true,
   system: true,
+  aborted: true,
+  'device-storage': true,
+  'device-storage-damaged': true,
   alarm: true,
 };
 

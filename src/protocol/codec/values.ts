@@ -95,7 +95,7 @@ export const helloReply: v.Schema<HelloReply> = v.codec(
 );
 
 export const wayIn = v.strictObject({
-  kind: v.picklist(['passcode', 'recovery-code', 'passkey']),
+  kind: v.picklist(['passcode', 'recovery-code', 'passkey', 'contacts', 'secrets']),
   name: binary(32),
 });
 

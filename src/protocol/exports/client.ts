@@ -21,8 +21,9 @@ export {
   type Owner,
   type PendingDeposit,
   perform,
+  type UnreportedOwner,
 } from '../quorum/client/effects.ts';
-export { type AccountEvents, fetchEvents, type SeenEvent } from '../quorum/client/events.ts';
+export { type AccountEvents, fetchEvents, medianTimeMs, type SeenEvent } from '../quorum/client/events.ts';
 export { fetchGuessDelay } from '../quorum/client/guess-delay.ts';
 export { type MissingNodes, missingForLock } from '../quorum/client/missing-nodes.ts';
 export { fetchOwners } from '../quorum/client/owners.ts';
@@ -39,12 +40,22 @@ export { pushActivation, pushConfirmation, sendActivation } from '../quorum/clie
 export {
   credibleMax,
   fetchStatus,
+  isAtMost,
   isHidden,
   nextNumber,
   requireShown,
   type SlotStatus,
   type Status,
 } from '../quorum/client/status.ts';
+export { type AppSecrets, openAppSecrets, sealAppSecrets } from '../registration/app-secrets.ts';
+export {
+  type ContactList,
+  checkContacts,
+  combineContacts,
+  contactKeyOf,
+  dealToContacts,
+  openContactList,
+} from '../registration/contacts.ts';
 export { type DealtKey, deal, sealAll } from '../registration/deal.ts';
 export { copyForSpares } from '../registration/depositor-copies.ts';
 export {
@@ -56,9 +67,10 @@ export {
 } from '../registration/hardening.ts';
 export { openKept, sealKept } from '../registration/kept-keys.ts';
 export { ownerScalar } from '../registration/owner-key.ts';
-export { choosePasscode, normalisePasscode } from '../registration/passcode.ts';
+export { choosePasscode, normalisePasscode, refuseShort } from '../registration/passcode.ts';
 export { passcodeInputs, passcodeSalt } from '../registration/passcode-encoding.ts';
 export { guessesNeeded } from '../registration/passcode-strength.ts';
 export { isSignedByPasskey, readPasskeyKey } from '../registration/passkey-signature.ts';
 export { canonicalCode, generateRecoveryCode, readRecoveryCode } from '../registration/recovery-code.ts';
 export { openSecret, sealSecret } from '../registration/secretbox.ts';
+export { answerWithShare, unsealShare } from '../registration/software-token.ts';

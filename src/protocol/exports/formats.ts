@@ -113,7 +113,7 @@ export {
 export { encodeScalar, randomScalar, SCALAR_SEED_BYTES, scalarFromSeed } from '../oprf/scalar.ts';
 export { type Assertion, challengeOf } from '../quorum/assertion.ts';
 export { COUNTER_AT, FLAGS_AT, faultOfAssertion, USER_VERIFIED } from '../quorum/assertion-checks.ts';
-export { verifyNodeStatement, weakQuorum } from '../quorum/certificate.ts';
+export { maxFaulty, verifyNodeStatement, weakQuorum } from '../quorum/certificate.ts';
 export { copiesIn, selectCopies } from '../quorum/copies.ts';
 export {
   afterActivation,
@@ -141,7 +141,7 @@ export {
   NAME_BYTES_MAX,
   type PasskeyCredential,
 } from '../registration/passkey-credential.ts';
-export { PASSCODE_GUESSES_MAX, type Policy, UNLIMITED_GUESSES } from '../registration/policy.ts';
+export { checkPolicy, PASSCODE_GUESSES_MAX, type Policy, UNLIMITED_GUESSES } from '../registration/policy.ts';
 export {
   type Core,
   coreOf,
@@ -157,11 +157,13 @@ export { SALT_BYTES } from '../registration/sizes.ts';
 export {
   ALL_WAYS,
   accountId,
+  CONTACTS,
   canonicalIssuer,
   PASSCODE,
   PASSKEYS,
   PASSKEYS_MAX,
   RECOVERY_CODE,
+  SECRETS,
   SINGLE_WAYS,
   type SlotAddress,
   slotAddress,

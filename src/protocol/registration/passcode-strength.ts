@@ -9,7 +9,7 @@ import { fail } from '../base/errors.ts';
 
 /**
  * Refuses a PIN among the first 10,000 guesses. That is one PIN in a hundred, and an attacker's ten guesses
- * are mostly among them.
+ * are mostly among them. For a PIN of four digits it is the first 1,000.
  */
 const PIN_GUESSES_MIN = 1e4;
 /** A password must be as hard to guess as a random six-digit PIN. */
@@ -20,9 +20,12 @@ const MONTH = '(0[1-9]|1[0-2])';
 const YEAR = '(19|20)?\\d\\d';
 /**
  * Dates of six or eight digits in any common order. They are a tenth of all PINs, and attackers try them
- * first.
+ * first. With four digits they are days and years.
  */
-const DATE = new RegExp(`^(${DAY}${MONTH}${YEAR}|${MONTH}${DAY}${YEAR}|${YEAR}${MONTH}${DAY})$`);
+const DATE = new RegExp(`^((${DAY}${MONTH}|${MONTH}${DAY})(${YEAR})?|${YEAR}${MONTH}${DAY}|(19|20)\\d\\d)$`);
+
+/** The middle column and the corners of a keypad. The estimator takes them for random. */
+const KEYPAD = /^(2580|0852|1379|1397|7931|9731)$/;
 
 type Pattern =
   | 'bruteforce'
@@ -52,9 +55,10 @@ const REASONS: Partial<Readonly<Record<Pattern, string>>> = {
 export async function refuseWeak(text: string, about: readonly string[]): Promise<void> {
   const pin = /^\d+$/.test(text);
   const { guesses, sequence } = (await estimator())(text, about);
-  const weak = guesses < (pin ? PIN_GUESSES_MIN : PASSWORD_GUESSES_MIN);
-  if (!weak && !(pin && DATE.test(text))) return;
-  const pattern = weak ? sequence.length === 1 && (sequence[0]?.pattern as Pattern | undefined) : 'date';
+  const weak = guesses < (pin ? Math.min(PIN_GUESSES_MIN, 10 ** (text.length - 1)) : PASSWORD_GUESSES_MIN);
+  const known = DATE.test(text) ? 'date' : KEYPAD.test(text) && 'spatial';
+  if (!weak && !known) return;
+  const pattern = weak ? sequence.length === 1 && (sequence[0]?.pattern as Pattern | undefined) : known;
   const reason = (pattern && REASONS[pattern]) ?? 'it is made of parts that attackers try first';
   fail('weak-passcode', `this passcode is too easy to guess: ${reason}`, { pin });
 }

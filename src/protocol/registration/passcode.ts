@@ -42,6 +42,7 @@ export function normalisePasscode(typed: string): Secret<Uint8Array> {
  * SP 800-63B, section 5.1.1.2, advises against them.
  * @param typed the text as the person typed it
  * @param about what an attacker may know of the person, such as name and email address
+ * @param pinDigits the fewest digits of a PIN, if not 6
  * @returns UTF-8, up to 1024 bytes, for `VaultClient.deposit`
  * @throws `malformed` if it is too short or `normalisePasscode` refuses it; `weak-passcode` if it is easy to
  *   guess; `too-large`. Invisible marks and U+FFFD are `malformed` too.
@@ -51,18 +52,23 @@ export function normalisePasscode(typed: string): Secret<Uint8Array> {
 export async function choosePasscode(
   typed: string,
   about: readonly string[] = [],
+  pinDigits = PIN_DIGITS_MIN,
 ): Promise<Secret<Uint8Array>> {
   const text = normalise(typed);
-  const length = [...text].length;
-  const pin = /^\d+$/.test(text);
   if (!isPlain(text))
     return fail('malformed', 'the passcode has invisible or wrongly encoded characters: type it by hand');
-  if (length < (pin ? PIN_DIGITS_MIN : PASSWORD_LENGTH_MIN))
-    return fail('malformed', 'this passcode is too short: it needs at least 6 digits, or 8 characters', {
-      pin,
-    });
+  refuseShort(text, pinDigits);
   await refuseWeak(text, about);
   return new Secret(utf8(text));
+}
+
+/** @param text normalised @throws `malformed` */
+export function refuseShort(text: string, pinDigits = PIN_DIGITS_MIN): void {
+  const pin = /^\d+$/.test(text);
+  if ([...text].length >= (pin ? pinDigits : PASSWORD_LENGTH_MIN)) return;
+  fail('malformed', `this passcode is too short: it needs at least ${pinDigits} digits, or 8 characters`, {
+    pin,
+  });
 }
 
 /**

@@ -23,9 +23,9 @@
  * tombstone, which members vote for and certify like any other generation, so a deletion cannot race with a
  * registration.
  *
- * `credential` is the passkey, if the registration is of one (passkey-credential.ts). In a tombstone it is empty, or
- * the 32-byte id of the fleet to which the key moved. This tells the operator of the old fleet how many
- * people are left.
+ * `credential` is the passkey, if the registration is of one (passkey-credential.ts), or what contacts.ts or
+ * app-secrets.ts encrypt. In a tombstone it is empty, or the 32-byte id of the fleet to which the key moved.
+ * This tells the operator of the old fleet how many people are left.
  */
 import { concatBytes, type Id, idToBytes } from '../base/bytes.ts';
 import { fail } from '../base/errors.ts';
@@ -54,6 +54,9 @@ import { type SealedShare, WRAPPED_BYTES } from './sealed-share.ts';
 import { BOX_BYTES, KEPT_BYTES, SALT_BYTES } from './sizes.ts';
 import { checkWayIn, slotAddress, slotId } from './slot.ts';
 
+/** The length of `credential` in the slot `secrets`, and in all others. */
+const [SECRETS_BYTES_MAX, CREDENTIAL_BYTES_MAX] = [5120, 1024];
+
 const core = struct({
   suite: u16,
   fleet: id,
@@ -73,7 +76,7 @@ const core = struct({
   publicShares: list(point),
   secret: bytes(128),
   kept: bytes(128),
-  credential: bytes(1024),
+  credential: bytes(SECRETS_BYTES_MAX),
 });
 
 export type Core = ReturnType<(typeof core)['read']>;
@@ -132,7 +135,13 @@ const context = struct({
   core: id,
 });
 
+function checkCredentialLength({ place, credential: { length } }: Omit<Core, 'suite'>): void {
+  if (place.way.kind !== 'secrets' && length > CREDENTIAL_BYTES_MAX)
+    fail('too-large', `expected at most ${CREDENTIAL_BYTES_MAX} bytes`, { got: length });
+}
+
 export function encodeCore(value: Omit<Core, 'suite'>): Uint8Array {
+  checkCredentialLength(value);
   return concatBytes(CORE, core.write({ ...value, suite: SUITE }));
 }
 
@@ -162,6 +171,7 @@ function decodeCore(coreBytes: Uint8Array): Core {
   const head = from.take(CORE.length);
   if (!CORE.every((byte, i) => byte === head[i])) fail('malformed', 'expected a registration');
   const value = core.read(from);
+  checkCredentialLength(value);
   from.end();
   return value;
 }

@@ -75,7 +75,7 @@ export function sealShare({ share, sealingKey, suite, context, random, onKey }: 
   }
 }
 
-function wrappingKey(suite: SealingSuite, shared: Uint8Array, context: Uint8Array): Uint8Array {
+export function wrappingKey(suite: SealingSuite, shared: Uint8Array, context: Uint8Array): Uint8Array {
   switch (suite) {
     case 'aes-cbc':
       return cbc(shared, ZERO_IV, { disablePadding: true }).encrypt(context);
@@ -99,6 +99,7 @@ function wrappingKey(suite: SealingSuite, shared: Uint8Array, context: Uint8Arra
 export const PKCS8_BYTES = 138;
 
 const BEFORE_SCALAR = hexToBytes('308187020100301306072a8648ce3d020106082a8648ce3d030107046d306b0201010420');
+export const PKCS8_SCALAR_AT = BEFORE_SCALAR.length;
 const BEFORE_PUBLIC_KEY = hexToBytes('a144034200');
 
 /**

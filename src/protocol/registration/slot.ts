@@ -12,7 +12,7 @@ import { bytes, choice, domainTag, id, struct, text } from '../statements/field.
 import { hash } from '../statements/signed.ts';
 
 /** Never reorder. */
-const kind = choice('passcode', 'recovery-code', 'passkey');
+const kind = choice('passcode', 'recovery-code', 'passkey', 'contacts', 'secrets');
 export type WayKind = ReturnType<(typeof kind)['read']>;
 
 /**
@@ -30,7 +30,7 @@ export type WayIn = ReturnType<(typeof wayIn)['read']>;
 export const PASSKEYS_MAX = 8;
 
 /**
- * Checks the name of a way in. An account has one passcode, one recovery code and a few passkeys. (Attack: if
+ * Checks the name of a way in. An account has a few passkeys, and one slot of each other kind. (Attack: if
  * they had other names, one login could make any number of slots, and each takes room in every token for
  * good.)
  * @throws `malformed`
@@ -49,7 +49,12 @@ export const PASSCODE: WayIn = { kind: 'passcode', name: new Uint8Array() };
 /** The way in with a recovery code. Nobody can guess the code, so it is never locked. */
 export const RECOVERY_CODE: WayIn = { kind: 'recovery-code', name: new Uint8Array() };
 
-/** The ways in that an account has at most once. */
+/** The way in with the help of recovery contacts. Nodes answer there only after a waiting time. */
+export const CONTACTS: WayIn = { kind: 'contacts', name: new Uint8Array() };
+/** The slot with the app's own secrets. It opens nothing, but is moved and deleted like a way in. */
+export const SECRETS: WayIn = { kind: 'secrets', name: new Uint8Array() };
+
+/** The ways in that a person types. Only these can be registered without the owner key. */
 export const SINGLE_WAYS: readonly WayIn[] = [PASSCODE, RECOVERY_CODE];
 
 /** The ways in for passkeys. */
@@ -58,8 +63,8 @@ export const PASSKEYS: readonly WayIn[] = Array.from({ length: PASSKEYS_MAX }, (
   name: Uint8Array.of(i),
 }));
 
-/** All ways in that an account can have. The account alone determines their slots. */
-export const ALL_WAYS: readonly WayIn[] = [...SINGLE_WAYS, ...PASSKEYS];
+/** All ways in that an account can have, and `SECRETS`. The account alone determines their slots. */
+export const ALL_WAYS: readonly WayIn[] = [...SINGLE_WAYS, ...PASSKEYS, CONTACTS, SECRETS];
 
 /**
  * The address of a slot: tenant, account and way in. A tenant is the organisation whose account service

@@ -3,13 +3,20 @@
  * time or faults. Use it for rules that a single request shows. Rules that need schedules belong in
  * test/simulation.
  */
+import { MemoryMember, type TokenEffect } from '../../../src/client/testing/member.ts';
 import { decrease } from '../../../src/hsm/counters/entry.ts';
 import { type Id, idToBytes, NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import { type Fleet, makeFleet } from '../../../src/protocol/fleet/fleet.ts';
 import type { ProvenElement } from '../../../src/protocol/oprf/checked.ts';
-import { type Counters, NEW_COUNTERS, withVote } from '../../../src/protocol/quorum/counters.ts';
-import type { Effect, Machine, Membership, ResultOf } from '../../../src/protocol/quorum/effects.ts';
+import { NEW_COUNTERS } from '../../../src/protocol/quorum/counters.ts';
+import type {
+  Effect,
+  EffectKind,
+  Machine,
+  Membership,
+  ResultOf,
+} from '../../../src/protocol/quorum/effects.ts';
 import { learn } from '../../../src/protocol/quorum/member/catch-up.ts';
 import { handleRequest, type StatementRequest } from '../../../src/protocol/quorum/member/handler.ts';
 import type {
@@ -18,7 +25,6 @@ import type {
   Moment,
   Proof,
   ProvenRegistration,
-  SlotRecord,
 } from '../../../src/protocol/quorum/record.ts';
 import { isRefusal, type Member, type Reply } from '../../../src/protocol/quorum/requests.ts';
 import {
@@ -36,18 +42,13 @@ const NOW_MS = 1_800_000_000_000;
 /** An element with this byte is not proven. */
 export const BAD = 0xbd;
 
-export class BenchMember {
+export class BenchMember extends MemoryMember {
   readonly bench: Bench;
   readonly key: SigningKey;
   readonly position: number;
-  counters = new Map<Id, Counters>();
-  records = new Map<Id, SlotRecord>();
-  seen = new Map<Id, bigint>();
-  memory = new Map<Id, Signed>();
   merged = true;
   hasRoom = true;
   opensShares = true;
-  sequence = 1n << 32n;
   membership: Membership = 'full';
   /** Time since the last counted guess. The test sets it. */
   sinceCountedMs = 0;
@@ -70,6 +71,7 @@ export class BenchMember {
   did: Effect['kind'][] = [];
 
   constructor(bench: Bench, key: SigningKey, position: number) {
+    super();
     this.bench = bench;
     this.key = key;
     this.position = position;
@@ -125,40 +127,29 @@ export class BenchMember {
     return this.did.some((kind) => kind === 'commit' || kind === 'save' || kind === 'saveEvidence');
   }
 
-  run<T>(machine: Machine<T>): T {
+  override run<T>(machine: Machine<T>): T {
     this.did = [];
-    let step = machine.next();
-    while (!step.done) {
-      this.did.push(step.value.kind);
-      step = machine.next(this.#perform(step.value));
-    }
-    return step.value;
+    return super.run(machine);
   }
 
-  #perform(effect: Effect): unknown {
+  protected override perform(effect: Effect): ResultOf<EffectKind> {
+    this.did.push(effect.kind);
+    if (effect.kind === 'save' && effect.event !== undefined) this.events.push(effect.event.kind);
+    if (effect.kind === 'save' && effect.event?.isLate) this.lateEvents.push(effect.event.kind);
+    const lowered =
+      effect.kind === 'commit' && decrease(this.counters.get(effect.slot) ?? NEW_COUNTERS, effect.counters);
+    if (lowered) throw new Error(`a real token refuses this change of ${lowered}`);
+    return super.perform(effect);
+  }
+
+  protected conditions() {
+    const { membership, sinceCountedMs, hasRoom } = this;
+    return { membership, sinceCountedMs, hasRoom };
+  }
+
+  protected useToken(effect: TokenEffect): ResultOf<EffectKind> {
     const { vault } = this.bench;
     switch (effect.kind) {
-      case 'load': {
-        const { sequence, membership, sinceCountedMs, hasRoom } = this;
-        const record = this.records.get(effect.slot);
-        const counters = withVote(this.counters.get(effect.slot) ?? NEW_COUNTERS, record ?? {});
-        return { counters, record, sequence, membership, sinceCountedMs, hasRoom };
-      }
-      case 'commit': {
-        const lowered = decrease(this.counters.get(effect.slot) ?? NEW_COUNTERS, effect.counters);
-        if (lowered !== undefined) throw new Error(`a real token refuses this change of ${lowered}`);
-        this.counters.set(effect.slot, effect.counters);
-        this.sequence += 1n;
-        return this.sequence;
-      }
-      case 'save':
-        if (effect.event !== undefined) this.events.push(effect.event.kind);
-        if (effect.event?.isLate) this.lateEvents.push(effect.event.kind);
-        return void this.records.set(effect.slot, effect.record);
-      case 'accounts':
-        return [...this.records.values()].filter(
-          ({ place }) => place.tenant === effect.tenant && place.way.kind === 'passcode',
-        ).length;
       case 'rateLimit':
         this.paced = effect.device;
         return this.paceMs;
@@ -181,23 +172,8 @@ export class BenchMember {
       }
       case 'evaluate':
         return vault.evaluate(effect.registration.digest, this.position, effect.element);
-      case 'mark':
-        return BigInt.asUintN(64, BigInt(`0x${effect.element}`));
       case 'sign':
         return this.key.sign(effect.bytes);
-      case 'history':
-        return [];
-      case 'lastSequence':
-        return this.seen.get(effect.node) ?? 0n;
-      case 'saveEvidence':
-        for (const { node, sequence, by } of effect.evidence) {
-          if (sequence <= (this.seen.get(node) ?? 0n)) continue;
-          this.seen.set(node, sequence);
-          this.memory.set(node, by);
-        }
-        return undefined;
-      case 'memory':
-        return [...this.memory.values()];
     }
   }
 }

@@ -16,6 +16,8 @@ import { Bench } from './bench.ts';
 
 const { fleet } = new Bench();
 const NEED_PROOF = ['not-found', 'locked', 'wrong-passcode', 'cooling-off', 'pin-refused', 'alarm'];
+/** No node has a say in these. */
+const OF_THE_DEVICE = ['aborted', 'device-storage', 'device-storage-damaged'];
 const ABOUT_NUMBERS = ['already-voted', 'attempt-out-of-range', 'unknown-generation', 'not-certified'];
 
 /** @param said the number of a node, and its code */
@@ -35,7 +37,9 @@ const twice = (code: Code, [one, other]: readonly [number, number] = [0, 2]) => 
 test('the error has whatever code the nodes agree on, unless it needs proof or is meant for the client', () => {
   for (const code of Object.keys(codes) as Code[])
     expect(toldAfter(twice(code))).toMatch(
-      new RegExp(`^${[...NEED_PROOF, ...ABOUT_NUMBERS].includes(code) ? 'no-quorum' : code}: .*it is saved$`),
+      new RegExp(
+        `^${[...NEED_PROOF, ...OF_THE_DEVICE, ...ABOUT_NUMBERS].includes(code) ? 'no-quorum' : code}: .*it is saved$`,
+      ),
     );
 });
 

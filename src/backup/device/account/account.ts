@@ -6,15 +6,18 @@
 import {
   type ActiveWay,
   ALL_WAYS,
+  CONTACTS,
   countGuesses,
   type GuessCounts,
+  medianTimeMs,
   PASSCODE,
   type Passkey,
+  type PendingChange,
+  pendingChanges,
   RECOVERY_CODE,
   type Registration,
   type SeenEvent,
   type Vault,
-  type VaultClient,
   type WayIn,
 } from '#client';
 import { equalBytes, requireRecord, systemClock, unlessLost } from '#protocol/base';
@@ -26,13 +29,6 @@ import type { HistoryEvent } from './events.ts';
 /** The account's client, and what the entry says of its fleet. */
 type AccountSession = Pick<Vault, 'client' | 'fleet'>;
 
-type Announced = Pick<SeenEvent, 'generation' | 'digest'>;
-
-export interface PendingChange extends Announced {
-  /** The way in that it would replace or add. */
-  readonly way: WayIn;
-}
-
 export interface AccountStatus extends GuessCounts {
   readonly registered: boolean;
   readonly generation: number;
@@ -41,6 +37,8 @@ export interface AccountStatus extends GuessCounts {
   readonly locked: boolean;
   /** Whether a recovery code opens the key too. */
   readonly recoveryCode: boolean;
+  /** Set if recovery contacts can open it. */
+  readonly contacts?: true;
   /** The names of the passkeys that open it. */
   readonly passkeys: readonly string[];
   readonly nodes: readonly {
@@ -71,8 +69,12 @@ export async function readAccountStatus(
     client.status(RECOVERY_CODE).catch(unlessLost),
     asked,
   ]);
+  // Most accounts have none, and nodes of earlier releases do not know that slot.
+  const mayHaveContacts = events.some(({ slot }) => slot === client.slot(CONTACTS));
+  const contacts = mayHaveContacts && (await client.registration(CONTACTS).catch(unlessLost));
   return {
     ...passcode,
+    ...(contacts && { contacts: true }),
     recoveryCode: recoveryCode?.registration?.core.tombstone === false && !recoveryCode.lost,
     passkeys: passkeys.map(({ name }) => name),
     waiting: await pendingChanges(client, events),
@@ -90,14 +92,9 @@ function toAccountEvents(
   return events.map(({ seen, ...event }) => {
     const known = ALL_WAYS.find((one) => client.slot(one) === event.slot);
     const way = known === undefined ? event.slot : wayName(known);
-    const middle = (times: readonly number[]) => {
-      // Nodes that do not know the time give 0, and have no say.
-      const sorted = times.filter((ms) => ms !== 0).sort((a, b) => a - b);
-      return sorted[Math.floor(sorted.length / 2)] ?? 0;
-    };
     const [firstTimeMs, timeMs] = [
-      middle(seen.map((one) => one.firstTimeMs)),
-      middle(seen.map((one) => one.timeMs)),
+      medianTimeMs(seen.map((one) => one.firstTimeMs)),
+      medianTimeMs(seen.map((one) => one.timeMs)),
     ];
     // Another passkey may have had this slot before.
     const passkey = passkeys.find(
@@ -155,48 +152,6 @@ async function readPasscodeStatus(
 }
 
 /**
- * Returns what is announced for this account, in all ways in.
- * @param events of the account
- * @throws `no-quorum`
- */
-export async function pendingChanges(
-  client: VaultClient,
-  events: readonly SeenEvent[],
-): Promise<readonly PendingChange[]> {
-  const all: PendingChange[] = [];
-  for (const way of ALL_WAYS) {
-    const slot = client.slot(way);
-    const own = events.filter((event) => event.slot === slot);
-    if (!own.some(({ kind }) => kind === 'announced')) continue;
-    const { registration } = await client.status(way);
-    all.push(
-      ...pendingAnnouncements(own, registration?.generation ?? 0).map((announced) => ({ way, ...announced })),
-    );
-  }
-  return all;
-}
-
-/**
- * Returns the announcements above the active generation. It omits one only if so many nodes report it
- * cancelled that at least one of them is honest. One node's report is enough to object, because an objection
- * to something that nobody announced changes nothing.
- */
-export function pendingAnnouncements(
-  events: readonly SeenEvent[],
-  generationInForce: number,
-): readonly Announced[] {
-  const cancelled = new Set(
-    events.filter(({ kind, certain }) => kind === 'cancelled' && certain).map(({ digest }) => digest),
-  );
-  return events
-    .filter(
-      ({ kind, generation, digest }) =>
-        kind === 'announced' && generation > generationInForce && !cancelled.has(digest),
-    )
-    .map(({ generation, digest }) => ({ generation, digest }));
-}
-
-/**
  * Warns of a recovery code and of passkeys from before a new backup key. They open the earlier backups, and
  * whoever has one still controls the account (docs/spec/protocol.md, "Accounts that change hands").
  */
@@ -213,6 +168,10 @@ export function warnOfEarlierKey([passcode, ...others]: readonly ActiveWay[], lo
   if (has('recovery-code')) warn('there is a recovery code', 'Replace it: holdfast recovery-code generate');
   if (has('passkey'))
     warn('there is a passkey', 'Remove it: holdfast passkey list, then holdfast passkey remove NAME');
+  if (has('contacts'))
+    warn('there is a recovery contact', 'Name your contacts again: holdfast contact add NAME');
+  if (has('secrets'))
+    log('warning: the secrets that an app keeps in this account open only with the earlier key');
 }
 
 /** Returns the part of a backup's header that says where its key is. */

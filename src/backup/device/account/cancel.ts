@@ -2,11 +2,10 @@
  * The owner objects to everything that is announced for the account. With the owner key of this device it
  * needs no input. Otherwise the person opens any way in, which costs one guess, and the success restores it.
  */
-import { failWithCause, PASSCODE, type Refusals } from '#client';
+import { failWithCause, PASSCODE, type PendingChange, pendingChanges, type Refusals } from '#client';
 import { withSession } from '../fleet/connect.ts';
 import type { DeviceHome } from '../home.ts';
 import type { Log } from '../ui.ts';
-import { type PendingChange, pendingChanges } from './account.ts';
 import { authorityIn } from './local-keys.ts';
 import { recoverKey, type Unlock } from './recovery.ts';
 

@@ -1,7 +1,8 @@
 /**
  * The history of the account, as the nodes recorded it. It also shows guesses and announcements of others.
  */
-import type { SeenEvent } from '#client';
+import { CONTACTS, SECRETS, type SeenEvent } from '#client';
+import { wayName } from '../format.ts';
 
 export interface HistoryEvent extends Omit<SeenEvent, 'seen'> {
   /** The median of the nodes' clocks, in milliseconds since 1970; 0 if no node knows it. */
@@ -38,6 +39,23 @@ export function readableHistory(events: readonly HistoryEvent[]): readonly Histo
   });
 }
 
+/** For the slots about which the general sentences would be wrong. */
+const OWN_WORDS: Readonly<Record<string, Partial<Record<HistoryEvent['kind'], string>>>> = {
+  [wayName(CONTACTS)]: {
+    registered: 'A recovery contact was added.',
+    replaced: 'The recovery contacts were changed or renewed.',
+    deleted: 'The recovery contacts were removed.',
+    announced: 'Somebody asked to recover with the help of contacts, or to remove them.',
+    cancelled: 'The owner stopped a request about the recovery contacts.',
+    guess: 'A recovery by contacts was answered after its waiting time.',
+  },
+  [wayName(SECRETS)]: {
+    registered: 'An app stored secrets.',
+    replaced: 'An app changed its secrets.',
+    deleted: "An app's secrets were deleted.",
+  },
+};
+
 /** Says an event of `readableHistory` in a sentence. */
 export function describeEvent({
   kind,
@@ -46,6 +64,8 @@ export function describeEvent({
   count,
 }: Pick<HistoryEvent, 'kind' | 'way' | 'passkey' | 'count'>): string {
   const way = passkey === undefined ? kindOfWay : `${kindOfWay} “${passkey}”`;
+  const own = OWN_WORDS[kindOfWay]?.[kind];
+  if (own !== undefined) return own;
   switch (kind) {
     case 'registered':
       return `A ${way} was added.`;

@@ -49,7 +49,11 @@ export function askEachOnce({ passcode, recoveryCode }: Prompts): Prompts {
 
 /** @returns undefined if the person does not have this way in, or cannot type it */
 export const promptFor = (way: WayIn, prompts: Prompts): Prompt | undefined =>
-  ({ passcode: prompts.passcode, 'recovery-code': prompts.recoveryCode, passkey: undefined })[way.kind];
+  way.kind === 'passcode'
+    ? prompts.passcode
+    : way.kind === 'recovery-code'
+      ? prompts.recoveryCode
+      : undefined;
 
 /** The way in to use, and how to ask for it. For a passkey, a page gives the backup key that it opened. */
 export interface Unlock {

@@ -1,12 +1,12 @@
 /** Asks one fleet whether it keeps the backup key of this device, and what endangers that key. */
 
-import { countGuesses, PASSCODE, type Registration, type SeenEvent } from '#client';
+import { countGuesses, PASSCODE, pendingChanges, type Registration, type SeenEvent } from '#client';
 import { HoldfastError, RECORD_LOST, unlessLost } from '#protocol/base';
-import { opensKeyOf, pendingChanges } from '../account/account.ts';
+import { opensKeyOf } from '../account/account.ts';
 import { pendingReset } from '../account/events.ts';
 import { ownerIn } from '../account/local-keys.ts';
 import type { DeviceSession } from '../fleet/connect.ts';
-import { describeSkipped, wayName } from '../format.ts';
+import { describeAnnounced, describeSkipped, wayName } from '../format.ts';
 
 export interface KeyHealth {
   /** What the fleet keeps of the account: the key of this device, another one, or nothing. */
@@ -84,10 +84,10 @@ async function pendingChangeRisks(
   { client }: DeviceSession,
   events: readonly SeenEvent[],
 ): Promise<readonly string[]> {
-  const ways = new Set((await pendingChanges(client, events)).map(({ way }) => wayName(way)));
-  const risks = [...ways].map(
+  const ways = new Map((await pendingChanges(client, events)).map(({ way }) => [way.kind, way]));
+  const risks = [...ways.values()].map(
     (way) =>
-      `somebody announced a replacement or deletion of your ${way}. If it was not you: holdfast cancel`,
+      `somebody announced ${way.kind === 'contacts' ? describeAnnounced(way) : `a replacement or deletion of your ${wayName(way)}`}. If it was not you: holdfast cancel`,
   );
   return pendingReset(events)
     ? [...risks, 'your organisation announced that it erases the key of this account: see holdfast status']

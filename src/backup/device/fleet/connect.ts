@@ -17,7 +17,9 @@ import type { Log } from '../ui.ts';
 import { withWeb } from './http.ts';
 import { knownIn, profileFor, readFleetKeys, trustOf, warnOf } from './keys.ts';
 
-type FleetSession = Pick<Vault, 'client' | 'entry' | 'fleet' | 'otherFleets' | 'learned'>;
+type FleetSession = Pick<Vault, 'client' | 'entry' | 'fleet' | 'otherFleets' | 'learned'> & {
+  readonly vault: Vault;
+};
 
 export interface DeviceSession extends FleetSession {
   readonly profile: Profile;
@@ -116,5 +118,5 @@ async function openSession(
     login,
     stores: { clientKey, known: (root) => knownIn(home, root), memos: (id) => memoFiles(home.memosOf(id)) },
   });
-  return warnOf(vault, log);
+  return { ...warnOf(vault, log), vault };
 }

@@ -29,7 +29,7 @@ export interface Move {
   readonly from: Id;
   readonly to: Id;
   /**
-   * False if the person did not provide this way in (for a passkey: any other one). It stays in the old
+   * False if the person did not provide this way in (for one that is not typed: any other one). It stays in the old
    * fleet.
    */
   readonly done: boolean;
@@ -92,7 +92,7 @@ async function moveFrom(
   const moves: Move[] = [];
   const moved: CopiedWay[] = [];
   const copied = async (one: ActiveWay, first: RecoveredKey | undefined) => {
-    if (one.way.kind !== 'passkey') {
+    if (one.way.kind === 'passcode' || one.way.kind === 'recovery-code') {
       const ask = promptFor(one.way, prompts);
       return (
         ask &&
@@ -231,6 +231,8 @@ export function describeUnmoved({ way, from, otherKey, older }: Move): string {
     passcode: '',
     'recovery-code': ' For your new key, make a new code: holdfast recovery-code generate',
     passkey: ' For your new key, add it again: holdfast passkey add',
+    contacts: ' For your new key, name them again: holdfast contact add',
+    secrets: ' The app that keeps them needs the earlier key to take them over.',
   }[way];
   return `Your earlier ${name} was not moved: it opens only backups from before your new key. Restore those that you need before ${fleet} is retired.${next}`;
 }

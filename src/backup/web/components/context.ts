@@ -5,7 +5,14 @@ import type { Account } from '../account.ts';
 import type { Session } from '../session.ts';
 
 /** What follows # in the page's address. */
-export type Place = 'overview' | 'anew' | 'back-up' | 'restore' | 'account' | `change/${string}`;
+export type Place =
+  | 'overview'
+  | 'anew'
+  | 'ask-contacts'
+  | 'back-up'
+  | 'restore'
+  | 'account'
+  | `change/${string}`;
 
 export interface AppState {
   readonly session: Session;

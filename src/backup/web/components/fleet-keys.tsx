@@ -2,7 +2,7 @@
 
 import type { Check } from '#client';
 import type { Tone } from '#platform/look';
-import { safetyNumber, sharedOrganisation } from '#protocol/fingerprints';
+import { sharedOrganisation } from '#protocol/fingerprints';
 import type { Vault } from '../session.ts';
 import { texts } from '../texts.ts';
 import { Icon } from './icon.tsx';
@@ -14,7 +14,7 @@ const TONES: Readonly<Record<Check['result'], Tone>> = {
   skipped: 'info',
 };
 
-export function FleetKeys({ vault: { fleet, learned } }: { readonly vault: Vault }) {
+export function FleetKeys({ vault: { fleet, learned, safetyNumber } }: { readonly vault: Vault }) {
   const { nodes, threshold } = fleet.fleet;
   const operators = [...new Set(fleet.nodes.map(({ operator }) => operator))];
   const warned = learned?.verdict.checks.some(({ result }) => result === 'warning');
@@ -34,7 +34,7 @@ export function FleetKeys({ vault: { fleet, learned } }: { readonly vault: Vault
         <p>{texts.keys.needed(operators, threshold, nodes.length)}</p>
         <h2>{texts.keys.number}</h2>
         <p class="safety-number">
-          {safetyNumber(fleet.fleet.id).map((group, i) => (
+          {safetyNumber.map((group, i) => (
             <span key={`${i} ${group}`}>{group} </span>
           ))}
         </p>

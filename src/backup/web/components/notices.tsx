@@ -21,13 +21,19 @@ export function Notices() {
   if (waitSeconds !== undefined) return advice('info', words.begun(waitSeconds));
   const isUsedUp = guessesLeft === 0;
   const canOpen = !isUsedUp || recoveryCode || relyingParty !== undefined;
+  const isRecovery = status.waiting.every(({ way }) => way.kind === 'contacts');
   const makeCode = !retiring && link(words.makeCode, 'change/code');
   return (
     <>
       {status.waiting.length > 0 &&
-        advice('bad', words.announced, link(texts.change.object.action, 'change/object'))}
+        advice(
+          'bad',
+          isRecovery ? texts.contacts.announced : words.announced,
+          link(texts.change.object.action, 'change/object'),
+        )}
       {isUsedUp && !status.locked && advice('warn', words.unsettled(status.lockAwaits?.missing))}
       {isUsedUp && canOpen && !retiring && link(words.choose, 'change/passcode')}
+      {!canOpen && status.contacts && link(texts.contacts.ask, 'ask-contacts')}
       {!canOpen && (status.locked || status.lockAwaits) && link(texts.anew.title, 'anew')}
       {!isUsedUp && guessesUsed > 0 && advice('warn', words.guessesUsed(guessesUsed, guessesLeft))}
       {!isUsedUp && status.guessesSkipped && advice('info', words.fewer(guessesLeft))}

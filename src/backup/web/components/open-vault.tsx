@@ -10,7 +10,7 @@ import { SecretField, useKeypad } from './field.tsx';
 import { Actions, Busy, Button, Form, Notice } from './page.tsx';
 import { Failure, UserError, useTask } from './task.tsx';
 
-type Opened = Pick<Extract<Recovered, { kind: 'opened' }>, 'opened' | 'registration'>;
+type Opened = Pick<Extract<Recovered, { kind: 'opened' }>, 'opened'>;
 
 interface OpenVaultProps {
   readonly action: string;
@@ -36,8 +36,7 @@ export function OpenVault({ action, destroys = false, onOpened }: OpenVaultProps
   // While the person types, so that the guess needs one round trip less.
   useEffect(() => void vault.prepare(), [vault, left]);
 
-  const opened = ({ opened: { secret }, registration }: Opened) =>
-    onOpened({ key: new Secret(secret), registration });
+  const opened = ({ opened: { secret } }: Opened) => onOpened({ key: new Secret(secret) });
   const submit = () =>
     task.run(async () => {
       setMessage(undefined);
@@ -114,6 +113,7 @@ export function OpenVault({ action, destroys = false, onOpened }: OpenVaultProps
           {status.recoveryCode && left > 0 && (
             <Button onClick={other}>{byCode ? texts.open.usePasscode : texts.open.useCode}</Button>
           )}
+          {status.contacts && <Button onClick={() => go('ask-contacts')}>{texts.contacts.ask}</Button>}
           <Button kind="quiet" onClick={() => go('anew')}>
             {texts.open.none}
           </Button>

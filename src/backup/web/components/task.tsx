@@ -59,6 +59,7 @@ function messageOf(error: unknown): string {
   if (error instanceof DOMException && error.name === 'QuotaExceededError') return texts.failed.full;
   if (error instanceof DOMException && error.name === 'AbortError') return texts.failed.cancelled;
   if (!(error instanceof HoldfastError)) return texts.failed.title;
+  if (error.evidence['mayBeInForce']) return texts.failed.unfinished;
   switch (error.code) {
     case 'no-quorum':
     case 'unreachable':
@@ -67,6 +68,10 @@ function messageOf(error: unknown): string {
     case 'quarantined':
     case 'token-unavailable':
       return texts.failed.noQuorum;
+    case 'device-storage':
+      return messageOf(error.cause);
+    case 'superseded':
+      return texts.failed.changed;
     case 'record-lost':
       return texts.failed.recordLost;
     case 'untrusted-bundle':

@@ -40,6 +40,14 @@ export function Account() {
           <Item icon="key" name={words.passkey} state={words.passkeyNone}>
             {changes && button(words.passkey, words.add, 'change/passkey')}
           </Item>
+          <Item
+            icon="person"
+            name={texts.contacts.title}
+            state={status.contacts ? words.contactsSet : words.codeMissing}
+          >
+            {changes &&
+              button(texts.contacts.title, status.contacts ? words.change : words.add, 'change/contacts')}
+          </Item>
         </div>
       </section>
       <section class="stack tight">

@@ -6,13 +6,7 @@
 import { useState } from 'preact/hooks';
 import type { Passkey } from '#client';
 import { setPasscode } from '../account.ts';
-import {
-  deleteAccount,
-  moveAccount,
-  type Ownership,
-  objectToAll,
-  removePasskey,
-} from '../account-actions.ts';
+import { moveAccount, type Ownership, objectToAll, removePasskey } from '../account-actions.ts';
 import { useApp } from '../components/context.ts';
 import { OpenVault } from '../components/open-vault.tsx';
 import { Actions, Busy, Button, Page } from '../components/page.tsx';
@@ -20,6 +14,7 @@ import { Failure, useTask } from '../components/task.tsx';
 import { texts } from '../texts.ts';
 import { AddPasskey } from './add-passkey.tsx';
 import { ChoosePasscode } from './choose-passcode.tsx';
+import { Contacts } from './contacts.tsx';
 import { Overview } from './overview.tsx';
 import { NewCode } from './recovery-code.tsx';
 
@@ -53,7 +48,7 @@ export function Change({ action, passkey, endsAtOnce = false, onDone }: ChangePr
   /** What needs nothing more than the person's word. */
   const atOnce: Partial<Record<Action, (owner: Ownership) => Promise<void>>> = {
     object: (found) => objectToAll(account, found),
-    delete: (found) => deleteAccount(session, account, found).then(() => go('overview')),
+    delete: (found) => account.vault.delete(found.key.reveal()).then(() => go('overview')),
     move: (found) => moveAccount(session, account, found),
     ...(passkey && { unkey: (found: Ownership) => removePasskey(account, found, passkey) }),
   };
@@ -89,6 +84,7 @@ export function Change({ action, passkey, endsAtOnce = false, onDone }: ChangePr
     );
   }
   if (action === 'code') return <NewCode backupKey={owner.key} onDone={finish} />;
+  if (action === 'contacts') return <Contacts backupKey={owner.key} onDone={onDone} />;
   if (action === 'passkey')
     return <AddPasskey backupKey={owner.key} onDone={finish} onSkip={onDone} asksName />;
   return (

@@ -5,7 +5,7 @@ import { useApp } from '../components/context.ts';
 import { Icon } from '../components/icon.tsx';
 import { Notices } from '../components/notices.tsx';
 import { Button, Item, Page } from '../components/page.tsx';
-import { lastBackup } from '../remembered.ts';
+import { lastBackup, rememberedBackup } from '../remembered.ts';
 import { texts } from '../texts.ts';
 
 /** Between two looks at an account whose last guess the nodes still settle. */
@@ -21,8 +21,23 @@ export function Overview() {
     guessesLeft > 0 && texts.account.passcode,
     recoveryCode && texts.account.code,
     account.relyingParty !== undefined && texts.account.passkey,
+    account.status.contacts === true && texts.contacts.title,
   ].filter((name) => name !== false);
   const last = lastBackup(account);
+  // The key was stored elsewhere, so the person has most likely come for their files.
+  const isNewDevice = rememberedBackup(account) === undefined;
+  const backUp = (
+    <Button key="back-up" kind={isNewDevice ? undefined : 'primary'} onClick={() => go('back-up')}>
+      <Icon name="up" />
+      {words.backUp}
+    </Button>
+  );
+  const restore = (
+    <Button key="restore" kind={isNewDevice ? 'primary' : undefined} onClick={() => go('restore')}>
+      <Icon name="down" />
+      {words.restore}
+    </Button>
+  );
   return (
     <Page title={locked ? words.locked : isUnsettled ? words.usedUp : words.title}>
       <section class="card list">
@@ -39,16 +54,7 @@ export function Overview() {
         )}
       </section>
       <Notices />
-      <div class="actions pair">
-        <Button kind="primary" onClick={() => go('back-up')}>
-          <Icon name="up" />
-          {words.backUp}
-        </Button>
-        <Button onClick={() => go('restore')}>
-          <Icon name="down" />
-          {words.restore}
-        </Button>
-      </div>
+      <div class="actions pair">{isNewDevice ? [restore, backUp] : [backUp, restore]}</div>
       <a class="card list" href="#account">
         <Item icon="key" name={texts.account.title} state={words.settings}>
           <Icon name="more" />

@@ -30,7 +30,7 @@ import {
   updateMemo,
 } from './effects.ts';
 import { explainRefusals, type Refusals } from './refusals.ts';
-import { fetchStatus, nextWithin, type SlotStatus, type Status } from './status.ts';
+import { fetchStatus, isAtMost, nextWithin, type SlotStatus, type Status } from './status.ts';
 
 /** What a way in gave when it was opened. Its owner key decides about the whole account. */
 export interface Authority {
@@ -81,6 +81,11 @@ export interface Permission {
    * (member/tenant-reset.ts).
    */
   readonly freed?: readonly Signed[] | undefined;
+  /**
+   * The generation from which the new registration was made. Then the deposit is done only if it overwrites no
+   * other that was reported as done, and none that is under way can overwrite it unseen.
+   */
+  readonly basedOn?: number | undefined;
 }
 
 /** @param mayDeal false if the call only finishes what this device began, and deals nothing in its place */
@@ -89,7 +94,7 @@ export function* deposit(
   permission: Permission = {},
   mayDeal = true,
 ): ClientMachine<Deposited> {
-  const { authority, freed, owner } = permission;
+  const { authority, freed, owner, basedOn } = permission;
   let { deposit: pending } = yield* loadMemo();
   // An earlier call has reported this one as active, so this call is a new deposit. (The old one may
   // wait for ever for a node that is lost for good.)
@@ -136,7 +141,10 @@ export function* deposit(
     }
     pending ??= yield* deal(client, next, yield* fetchSpares(client, status), permission);
     const { votes, refused } = yield* requestVotes(client, pending, owners);
-    if (votes.length >= client.fleet.quorum) return yield* activate(client, { ...pending, votes }, reports);
+    if (votes.length >= client.fleet.quorum) {
+      const voted = { ...pending, votes };
+      return yield* basedOn === undefined ? activate(client, voted, reports) : swap(client, voted, basedOn);
+    }
     const verdict = classifyRefusals(client, refused);
     if (verdict === 'renumber') {
       overtaken = refused;
@@ -283,6 +291,25 @@ function* activate(
     strangeGuesses: foreignGuesses,
     ...(note !== undefined && { note }),
   };
+}
+
+/**
+ * Activates a registration as a compare-and-swap (docs/spec/protocol.md, "The app's secrets"). A later writer
+ * gets its votes after the second check, so its first check finds this registration.
+ */
+function* swap(client: Client, pending: PendingDeposit, basedOn: number): ClientMachine<Deposited> {
+  const before = yield* fetchStatus(client);
+  if (!isAtMost(client, before, 'generation', basedOn))
+    return { kind: 'superseded', generation: basedOn + 1 };
+  const done = yield* activate(client, pending, before.reports);
+  if (
+    done.kind === 'unfinished' &&
+    done.refusals.some(({ refusal }) => refusal.refused === 'stale-generation')
+  )
+    return { kind: 'superseded', generation: basedOn + 1 };
+  if (done.kind !== 'deposited' || isAtMost(client, yield* fetchStatus(client), 'voted', done.generation))
+    return done;
+  return { kind: 'superseded', generation: done.generation + 1 };
 }
 
 function guessesByOthers(acks: readonly Message<'node/activation-ack'>[], before: readonly Status[]): number {

@@ -100,6 +100,22 @@ export interface Memo {
   readonly confirmation?: Confirmed;
   /** Only in a memo of its own for each fleet: the `node/spare` statements that this device has seen. */
   readonly spares?: readonly Signed[];
+  /** Only in a memo of its own for each slot: what a `Vault` began there, and has not reported as done. */
+  readonly begun?: Begun;
+}
+
+/** The private owner key of a backup key that a `store` dealt under this generation before it threw. */
+export interface UnreportedOwner {
+  readonly scalar: Uint8Array;
+  readonly generation: number;
+}
+
+export interface Begun {
+  /** The generation that was in force before. Missing if nothing is begun. */
+  readonly before?: number;
+  readonly owners?: readonly UnreportedOwner[];
+  /** The blind of a recovery by contacts that waits. */
+  readonly blind?: Uint8Array;
 }
 
 export type Call =

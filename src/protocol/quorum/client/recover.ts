@@ -91,6 +91,8 @@ export interface Shortcuts {
   readonly prepared?: SlotStatus | undefined;
   /** Leaves it to the caller to send the saved confirmation, unless this is the last guess. */
   readonly confirmLater?: boolean | undefined;
+  /** Gets each status that is read, so that the caller need not ask for it again. */
+  readonly onStatus?: (status: SlotStatus) => void;
 }
 
 /**
@@ -98,7 +100,7 @@ export interface Shortcuts {
  */
 export function* recover(
   client: Client,
-  { prepared, confirmLater }: Shortcuts = {},
+  { prepared, confirmLater, onStatus }: Shortcuts = {},
 ): ClientMachine<Recovered> {
   const guessed = prepared && !prepared.lost ? yield* guessAtOnce(client, prepared, confirmLater) : undefined;
   if (guessed !== undefined) return guessed;
@@ -106,7 +108,9 @@ export function* recover(
   let unanswered = 0;
   let allRefusals: CallResult['refused'] = [];
   for (let round = 0; round < ROUNDS_MAX; round += 1) {
-    const { reports, registration, locked } = requireRecord(yield* fetchProvenStatus(client));
+    const status = requireRecord(yield* fetchProvenStatus(client));
+    onStatus?.(status);
+    const { reports, registration, locked } = status;
     if (registration === undefined || registration.core.tombstone) return { kind: 'nothing' };
     if (locked) {
       yield* updateMemo({ attempt: undefined });

@@ -30,6 +30,9 @@ const NEED_PROOF: ReadonlySet<Code> = new Set([
   'cooling-off',
   'pin-refused',
   'alarm',
+  'aborted',
+  'device-storage',
+  'device-storage-damaged',
 ]);
 
 /**

@@ -65,6 +65,16 @@ export function nextWithin(step: number, reports: readonly number[], fleet: Flee
   return Math.max(Math.min(highest + 1, followed), 1);
 }
 
+/** Tells whether a quorum reports no later generation than this one as in force, or as voted for. */
+export function isAtMost(
+  { fleet }: Pick<Client, 'fleet'>,
+  { reports }: Pick<SlotStatus, 'reports'>,
+  counter: 'generation' | 'voted',
+  generation: number,
+): boolean {
+  return reports.filter((report) => report[counter] <= generation).length >= fleet.quorum;
+}
+
 function descending(reports: readonly number[]): readonly number[] {
   return [...reports].sort((a, b) => b - a);
 }

@@ -7,7 +7,7 @@
 import type { Id } from '../../base/bytes.ts';
 import type { Registration } from '../../registration/registration.ts';
 import { decodeMessage, type Message } from '../../statements/message.ts';
-import { type Signed, tryVerify } from '../../statements/signed.ts';
+import { hash, type Signed, tryVerify } from '../../statements/signed.ts';
 import { verifyCertificate } from '../certificate.ts';
 import {
   afterCount,
@@ -27,6 +27,7 @@ import { guessDelayMs, refuseTooSoon } from './guess-delay.ts';
 import { guessEvent } from './history.ts';
 import { followsOwnNumber, statusesProveCounted, verifiedStatuses } from './next-number.ts';
 import { refuseVote } from './not-voting.ts';
+import { checkCoolingOff } from './register.ts';
 import { areFromLatestEpochs, mayVoteOn, recordVotes } from './rollback.ts';
 import { signStatement, storedStatement } from './sign.ts';
 import { requireProven, signedElementHash, verifyRequest } from './verify-request.ts';
@@ -44,6 +45,8 @@ export function* voteForAttempt(
   const state = yield* perform('load', { slot });
   const registration = guessableRegistration(member, state, guess);
   if (isRefusal(registration)) return registration;
+  const waiting = yield* awaitObjection(member, state, registration, request.element);
+  if (waiting !== undefined) return waiting;
   const { counters, record } = state;
 
   const stored = storedStatement(member, 'node/attempt-vote', record?.attemptVote, guess);
@@ -123,6 +126,9 @@ export function* answerAttempt(member: Member, request: MemberRequest & { op: 'a
   const state = yield* perform('load', { slot });
   const registration = guessableRegistration(member, state, guess);
   if (isRefusal(registration)) return registration;
+  // Votes cannot be withdrawn, so only this lets the owner object until the very answer.
+  const waiting = yield* awaitObjection(member, state, registration, request.element);
+  if (waiting !== undefined) return waiting;
   const { counters, record } = state;
   const { guesses } = registration.core.policy;
   if (!mayAnswer(counters, attempt, guesses))
@@ -168,9 +174,32 @@ function guessableRegistration(
   if (lacksConfirmation(member, state, registration, requested.attempt))
     return refuse('unknown-generation', 'the store lacks the last success that the token counts');
   // (Attack: somebody who obtained the value that a passkey returns asks for an answer without the passkey.)
-  return registration.core.place.way.kind === 'passkey'
-    ? refuse('not-allowed', 'a passkey needs an assertion, not a guess')
-    : registration;
+  const { kind } = registration.core.place.way;
+  if (kind === 'passkey') return refuse('not-allowed', 'a passkey needs an assertion, not a guess');
+  return kind === 'secrets' ? refuse('not-allowed', 'this slot is no way in') : registration;
+}
+
+/**
+ * Makes a guess at the contacts wait as a replacement does (docs/spec/protocol.md, "Recovery contacts"). The
+ * announcement names the blinded element. (Attack: a thief lets the time pass first, and asks the contacts
+ * when the owner has stopped looking.) Its generation is the next, so it ends with this registration.
+ */
+function* awaitObjection(
+  member: Member,
+  state: SlotState,
+  current: Registration,
+  element: Uint8Array,
+): Machine<Refusal | undefined> {
+  const { slot, generation, core } = current;
+  if (core.place.way.kind !== 'contacts') return undefined;
+  requireProven(member, element);
+  const account = { current, others: [], open: [], isLost: false };
+  const request = { slot, generation: generation + 1, digest: hash(element) };
+  const record = { place: core.place, ...state.record };
+  // The caller would save the record as it was before the announcement, so even a wait of 0 takes two requests.
+  const isKnown = record.announcements?.some(({ digest }) => digest === request.digest);
+  const refusal = yield* checkCoolingOff(member, state, record, account, request);
+  return refusal ?? (isKnown ? undefined : refuse('cooling-off', 'it is announced', { secondsLeft: 0 }));
 }
 
 /**

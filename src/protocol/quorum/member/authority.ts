@@ -10,7 +10,7 @@
 
 import { concatBytes, equalBytes, type Id } from '../../base/bytes.ts';
 import type { Registration } from '../../registration/registration.ts';
-import { ALL_WAYS, type SlotAddress, slotId, type WayIn } from '../../registration/slot.ts';
+import { ALL_WAYS, SINGLE_WAYS, type SlotAddress, slotId, type WayIn } from '../../registration/slot.ts';
 import { hash, keyId, matches, type Signed, tryVerify, verifySigned } from '../../statements/signed.ts';
 import { weakQuorum } from '../certificate.ts';
 import { type Machine, perform } from '../effects.ts';
@@ -188,10 +188,9 @@ export function hasKey(keys: readonly Uint8Array[], wanted: Uint8Array): boolean
 }
 
 /**
- * Tells whether only the owner key may put this registration in force: that of a passkey. (Attack: one login
- * fills the tokens, whose entries are never freed.) A person who lost every key can still announce the
- * deletion of a passkey, as of any other way in, even if it only has votes and is not in force, or its record
- * may be lost.
+ * Tells whether only the owner key may put this registration in force: that of a passkey, of contacts or of
+ * secrets. (Attack: one login fills the tokens, whose entries are never freed.) A person who lost every key
+ * can still announce its deletion, even if it only has votes and is not in force, or its record may be lost.
  */
 export function needsOwnerKey(
   { core: { place, tombstone }, slot }: Registration,
@@ -199,7 +198,7 @@ export function needsOwnerKey(
 ): boolean {
   const isKnown =
     registration !== undefined || isLost || open.some(({ way }) => slotId({ ...place, way }) === slot);
-  return place.way.kind === 'passkey' && !(tombstone && isKnown);
+  return !SINGLE_WAYS.some(({ kind }) => kind === place.way.kind) && !(tombstone && isKnown);
 }
 
 /**

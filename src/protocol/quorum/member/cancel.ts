@@ -44,7 +44,14 @@ export function* cancel(
     });
   // A vote cannot be withdrawn. (Attack: a quorum confirms the owner's objection, but votes from before the
   // objection and votes of members that it did not reach form a quorum for the registration.)
-  if (counters.voted >= generation && !votedForAnother(member, record, { slot, generation, digest })) {
+  // A recovery by contacts needs no such vote, so one for another registration must not protect it.
+  const isRecovery =
+    address.way.kind === 'contacts' && record?.announcements?.some((one) => one.digest === digest);
+  if (
+    counters.voted >= generation &&
+    !isRecovery &&
+    !votedForAnother(member, record, { slot, generation, digest })
+  ) {
     return refuse('stale-generation', 'this member may have voted for that registration before', {
       voted: counters.voted,
     });

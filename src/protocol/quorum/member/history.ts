@@ -17,8 +17,8 @@ import { skippedIn } from './readmission.ts';
  * (codec/client-api.ts limits it).
  */
 const LINES_KEPT = 12;
-/** The same for a passkey's slot. An account has many of these. */
-const PASSKEY_LINES_KEPT = 2;
+/** The same for the slots of passkeys, contacts and secrets. An account has many of these. */
+const OTHER_LINES_KEPT = 2;
 
 /** An event as a machine reports it. The driver adds the time. */
 export type NewEvent = Pick<SlotEvent, 'kind' | 'generation' | 'digest' | 'attempt'> &
@@ -60,7 +60,7 @@ export function appendEvent(
   waiting: readonly Announcement[],
   way: WayKind,
 ): readonly SlotEvent[] {
-  const linesMax = way === 'passkey' ? PASSKEY_LINES_KEPT : LINES_KEPT;
+  const linesMax = way === 'passcode' || way === 'recovery-code' ? LINES_KEPT : OTHER_LINES_KEPT;
   const isSame = (one: SlotEvent) =>
     one.attempt === event.attempt &&
     one.kind === event.kind &&

@@ -156,7 +156,7 @@ function* checkAuthority(
   if (!approved && needsOwnerKey(registration, account) && !(freed && registration.core.tombstone))
     return refuse(
       'not-allowed',
-      'only the owner key of the account adds a passkey: open another way in first',
+      'only the owner key of the account adds a passkey, contacts or secrets: open another way in first',
     );
   const refusal = hasOwner ? undefined : checkAdmission(member, account, request);
   if (refusal !== undefined || freed) return refusal;
@@ -202,13 +202,13 @@ function isWithinTenantLimits(
   return tombstone || (policy.coolingOffSeconds >= minSeconds && policy.coolingOffSeconds <= maxSeconds);
 }
 
-/** Does the same as `checkAuthority` for a registration that nobody approved. */
-function* checkCoolingOff(
+/** Announces what no owner key approved. @returns undefined once it has waited without an objection */
+export function* checkCoolingOff(
   member: Member,
   state: SlotState,
   record: SlotRecord,
   account: Account,
-  { slot, generation, digest }: Registration,
+  { slot, generation, digest }: Pick<Registration, 'slot' | 'generation' | 'digest'>,
 ): Machine<Refusal | undefined> {
   if (isCancelled(record, digest)) return refuse('cancelled', 'the owner cancelled this registration');
   const announcements = record.announcements ?? [];
@@ -227,7 +227,9 @@ function* checkCoolingOff(
   const isOverdue = (one: Announcement) => passedMs(one.waited, member.now) >= waitMs + OVERDUE_MS;
   const waiting = later.length < ANNOUNCEMENTS_MAX ? later : later.filter((one) => !isOverdue(one));
   if (waiting.length >= ANNOUNCEMENTS_MAX)
-    return refuse('overloaded', 'too many replacements wait in this slot: cancel some');
+    return refuse('overloaded', 'too many replacements wait in this slot: cancel some', {
+      announcements: waiting.length,
+    });
   const added: Announcement = { digest, generation, waited: startWaiting(member.now), objectors };
   const event = { kind: 'announced', generation, digest, attempt: 0 } as const;
   yield* perform('save', { slot, record: { ...record, announcements: [...waiting, added] }, event });

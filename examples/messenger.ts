@@ -1,0 +1,40 @@
+/** A messenger that reminds people of their PIN, and lets a friend help if they forget it all the same. */
+import { generateKey, nextReminder, type Reminder, type Vault } from '@holdfast/client';
+
+/** What the app keeps in the device's keychain. */
+export interface Keychain {
+  key: string;
+  reminder: Reminder;
+}
+
+export async function signUp(vault: Vault, pin: string, nowMs: number): Promise<Keychain> {
+  const key = generateKey();
+  await vault.store(pin, key);
+  return { key, reminder: nextReminder(nowMs) };
+}
+
+/** Call it when the app comes to the front. It uses neither the network nor a guess. */
+export async function remind(vault: Vault, keychain: Keychain, nowMs: number, askPin: () => string) {
+  if (nowMs < keychain.reminder.dueMs) return 'not due';
+  const wasRight = await vault.checkPasscode(askPin(), keychain.key);
+  keychain.reminder = nextReminder(nowMs, keychain.reminder, wasRight);
+  return wasRight ? 'right' : 'wrong: choose a new PIN?';
+}
+
+/** The friend needs no account: their app only keeps the message. */
+export function askFriend(vault: Vault, { key }: Keychain, friend: string, send: (text: string) => unknown) {
+  return vault.addContact(key, friend, { show: (code) => send(`https://chat.example/help#/${code}`) });
+}
+
+/** On a new phone, with the link that the friend sent back. Call it again when the time is over. */
+export async function comeBack(vault: Vault, link: string, newPin: string, nowMs: number) {
+  const got = await vault.recoverWithContacts([link]);
+  if (got.kind !== 'opened') return got;
+  await vault.store(newPin, got.key);
+  return { kind: 'back', keychain: { key: got.key, reminder: nextReminder(nowMs) } } as const;
+}
+
+/** On the old phone, after the notice that somebody asks. */
+export async function objectIfNotMe(vault: Vault, { key }: Keychain, wasItMe: () => boolean) {
+  if ((await vault.announced()).length > 0 && !wasItMe()) await vault.cancel(key);
+}

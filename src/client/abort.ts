@@ -1,0 +1,25 @@
+/** Ends a wait when the app's `AbortSignal` fires. */
+import { HoldfastError } from '#protocol/base';
+
+/** @throws `aborted`, without starting the work if the signal has fired already */
+export function abortable<T>(work: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  if (signal === undefined) return work();
+  return new Promise((resolve, reject) => {
+    const abort = () => reject(new HoldfastError('aborted', 'the call was aborted', {}, signal.reason));
+    if (signal.aborted) return abort();
+    signal.addEventListener('abort', abort);
+    work()
+      .then(resolve, reject)
+      .finally(() => signal.removeEventListener('abort', abort));
+  });
+}
+
+/** @throws `aborted` */
+export function sleep(ms: number, signal: AbortSignal | undefined): Promise<void> {
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const passed = () =>
+    new Promise<void>((resolve) => {
+      timer = setTimeout(resolve, ms);
+    });
+  return abortable(passed, signal).finally(() => clearTimeout(timer));
+}

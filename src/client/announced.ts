@@ -1,0 +1,56 @@
+/** Finds in an account's events what waits for the owner's objection. */
+import type { Announced, SeenEvent } from '#protocol/client';
+import { ALL_WAYS, type WayIn } from '#protocol/formats';
+import type { VaultClient } from './vault-client.ts';
+
+/** A change that somebody asked for without the key. At `CONTACTS` it may also be a recovery. */
+export interface PendingChange extends Announced {
+  /** The way in that it is about. */
+  readonly way: WayIn;
+}
+
+/**
+ * Lists what is announced for an account, in all ways in.
+ * @param client of the account
+ * @param events from `VaultClient.events`
+ * @returns what is neither in force nor cancelled, for `VaultClient.cancel`
+ * @throws `no-quorum`
+ * @example
+ * const waiting = await pendingChanges(client, (await client.events(PASSCODE)).events);
+ */
+export async function pendingChanges(
+  client: VaultClient,
+  events: readonly SeenEvent[],
+): Promise<readonly PendingChange[]> {
+  const all: PendingChange[] = [];
+  for (const way of ALL_WAYS) {
+    const slot = client.slot(way);
+    const own = events.filter((event) => event.slot === slot);
+    if (!own.some(({ kind }) => kind === 'announced')) continue;
+    const { registration } = await client.status(way);
+    all.push(
+      ...pendingAnnouncements(own, registration?.generation ?? 0).map((announced) => ({ way, ...announced })),
+    );
+  }
+  return all;
+}
+
+/**
+ * Returns the announcements above the active generation. It omits one only if so many nodes report it
+ * cancelled that at least one of them is honest. One node's report is enough to object, because an objection
+ * to something that nobody announced changes nothing.
+ */
+export function pendingAnnouncements(
+  events: readonly SeenEvent[],
+  generationInForce: number,
+): readonly Announced[] {
+  const cancelled = new Set(
+    events.filter(({ kind, certain }) => kind === 'cancelled' && certain).map(({ digest }) => digest),
+  );
+  return events
+    .filter(
+      ({ kind, generation, digest }) =>
+        kind === 'announced' && generation > generationInForce && !cancelled.has(digest),
+    )
+    .map(({ generation, digest }) => ({ generation, digest }));
+}

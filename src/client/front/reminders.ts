@@ -1,0 +1,29 @@
+/** Keeps people from forgetting their passcode: when to ask for it. */
+
+/** When to ask for the passcode next. Keep it as JSON. */
+export interface Reminder {
+  /** Milliseconds since 1970. */
+  readonly dueMs: number;
+  /** The days from the last reminder to this one. */
+  readonly days: number;
+}
+
+const DAYS = [1, 3, 7, 14, 28];
+
+/**
+ * Plans the next reminder. The pause grows with each right answer, from 1 day over 3, 7 and 14 to 28, and
+ * shrinks by a step with a wrong one.
+ * @param nowMs milliseconds since 1970
+ * @param last the reminder that was just answered; leave it out after a new passcode
+ * @param wasRight whether the first answer was right
+ * @returns the next reminder
+ * @throws nothing
+ * @example
+ * const reminder = nextReminder(Date.now(), { dueMs: 0, days: 3 }, await vault.checkPasscode(typed, key));
+ */
+export function nextReminder(nowMs: number, last?: Reminder, wasRight = true): Reminder {
+  const before = last?.days ?? 0;
+  const next = wasRight ? DAYS.find((one) => one > before) : DAYS.filter((one) => one < before).pop();
+  const days = next ?? (wasRight ? Math.max(...DAYS) : Math.min(...DAYS));
+  return { dueMs: nowMs + days * 86_400_000, days };
+}

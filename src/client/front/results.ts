@@ -1,0 +1,52 @@
+/** The options and results of the calls of a `Vault`. */
+import type { Key } from './account.ts';
+import type { ContactRules } from './contacts.ts';
+import type { Interrupted } from './interrupted.ts';
+
+/** Whether a passcode opens the vault. */
+export type VaultStatus = (
+  | { readonly kind: 'nothing' }
+  /** `waitMs`: time until the next guess is counted. */
+  | { readonly kind: 'stored'; readonly guessesLeft: number; readonly waitMs: number }
+  | { readonly kind: 'locked' }
+) & {
+  /** Set if this device's last change of the passcode did not return. `took-effect` is told once. */
+  readonly interrupted?: Interrupted;
+  /** The same for the recovery code. */
+  readonly interruptedCode?: Interrupted;
+};
+
+/**
+ * The result of a recovery. If it is `opened`, `key` has 64 hex digits. `stale` says that the fleet's keys
+ * may be outdated: the key then opens your backups, but must not encrypt new ones.
+ */
+export type WithKey<T> = T extends { readonly kind: 'opened' }
+  ? T & { readonly key: string; readonly stale: boolean }
+  : T;
+
+/** Options of every call. */
+export interface CallOptions {
+  /** Ends the call with the error `aborted`, as a lost connection would. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Options of `Vault.store`. */
+export interface StoreOptions extends CallOptions {
+  /** What an attacker knows of the person, such as the name. It makes no good passcode. */
+  readonly about?: readonly string[];
+  /**
+   * Replaces another key in the vault, whose backups the passcode then no longer opens. With that key this
+   * happens at once, and secrets and contacts go over to the new one. With `true` it is announced, and the
+   * owner has a week to object.
+   */
+  readonly replace?: Key | boolean;
+}
+
+/** Options of `Vault.addRecoveryCode`. */
+export interface CodeOptions extends CallOptions {
+  /** Shows the code. It takes effect only after this has resolved, so none is in force that nobody has seen. */
+  readonly show?: (code: string) => unknown;
+}
+
+/** Options of `Vault.addContact`. */
+export interface ContactOptions extends Required<Pick<CodeOptions, 'show'>>, ContactRules, CallOptions {}

@@ -1,0 +1,171 @@
+/** The changes of a `Vault` that concern the key itself. `Vault` documents them. */
+import { equalBytes, fail, HoldfastError, Secret, toHex, unlessLost, withoutInvisible } from '#protocol/base';
+import {
+  choosePasscode,
+  credibleMax,
+  failWithCause,
+  type Owner,
+  ownerScalar,
+  readRecoveryCode,
+  type SlotStatus,
+  type UnreportedOwner,
+} from '#protocol/client';
+import {
+  ALL_WAYS,
+  PASSCODE,
+  PASSKEYS,
+  RECOVERY_CODE,
+  SINGLE_WAYS,
+  UNLIMITED_GUESSES,
+  type WayIn,
+} from '#protocol/formats';
+import { pendingChanges } from '../announced.ts';
+import { ownerFrom, ownerOf } from '../open-secret.ts';
+import { DEFAULT_POLICY } from '../options.ts';
+import type { NewPasskey } from '../passkeys.ts';
+import { type Account, type BackupKey, keeps, refuseKey, requireDeposited, requireKey } from './account.ts';
+import { endRecovery, handOverContacts } from './contacts.ts';
+import { change, loadNote, settle } from './interrupted.ts';
+import { handOverSecrets } from './secrets.ts';
+
+interface Storing {
+  readonly about: readonly string[] | undefined;
+  readonly replace: BackupKey | boolean;
+}
+
+export async function store(account: Account, passcode: string, key: BackupKey, how: Storing): Promise<void> {
+  const { client } = account;
+  const { pinDigits, ...asked } = account.policy;
+  const input = await choosePasscode(withoutInvisible(passcode), how.about, pinDigits);
+  client.requireRegistering();
+  const old = typeof how.replace === 'boolean' ? undefined : how.replace;
+  const tolerate = (error: unknown) => (how.replace ? unlessLost(error) : Promise.reject(error));
+  await settle(account, PASSCODE).catch(tolerate);
+  const unreported = (await loadNote(account, PASSCODE)).begun?.owners ?? [];
+  const note = toHex(account.tools.random(16));
+  const isStored = async (): Promise<boolean> => {
+    const status = (await client.status(PASSCODE).catch(tolerate)) ?? { reports: [], locked: false };
+    const { registration, reports } = status;
+    const core = registration?.core.tombstone === false ? registration.core : undefined;
+    const owner = approver(account, status, old ? [key, old] : [key], unreported);
+    if (core !== undefined && owner === undefined && how.replace !== true)
+      fail('not-allowed', 'the vault has another key, which opens the backups so far: recover that one');
+    const isNew = !keeps(registration, key);
+    if (old && isNew) await handOverSecrets(account, old, [old, key]);
+    const options = {
+      owner: owner ?? ownerOf(key),
+      policy: { ...DEFAULT_POLICY, ...core?.policy, ...asked },
+      note,
+    };
+    const generation = Math.max(0, ...reports.map(({ voted }) => voted)) + 1;
+    const what = {
+      before: registration?.generation ?? 0,
+      owner: isNew ? { scalar: ownerScalar(key).reveal(), generation } : undefined,
+      continues: how.replace === true || core === undefined,
+    };
+    const done = await change(account, PASSCODE, what, () => client.deposit(PASSCODE, key, input, options));
+    return done.note === note;
+  };
+  // The client first finishes an announced deposit, or one that was not made by a `Vault`.
+  if (!(await isStored()) && !(await isStored()))
+    fail('stale-generation', 'another call stores a key at the same time');
+  await (old ? handOver(account, old, key) : endRecovery(account, key));
+}
+
+/**
+ * Finds the owner key that the nodes ask for. That may be the key of an earlier `store` that threw: an app may
+ * make a new key for each try, and no backup has one that no call reported and nobody has tried to recover.
+ */
+function approver(
+  { fleet }: Account,
+  { registration, reports }: SlotStatus,
+  keys: readonly BackupKey[],
+  unreported: readonly UnreportedOwner[],
+): Owner | undefined {
+  const ownersOf = (some: readonly UnreportedOwner[]) =>
+    some.map(({ scalar }) => ownerFrom(new Secret(scalar)));
+  if (registration === undefined || registration.core.tombstone) {
+    // The first deposit that members voted for decides, although it is not in force.
+    const voted = credibleMax(
+      reports.map((one) => one.voted),
+      fleet,
+    );
+    return ownersOf(unreported.filter(({ generation }) => generation <= voted)).pop();
+  }
+  const isUnused = reports.every(({ tried }) => tried === 0);
+  const known = [...keys.map(ownerOf), ...(isUnused ? ownersOf(unreported) : [])];
+  return known.find(({ publicKey }) => equalBytes(publicKey, registration.core.ownerKey));
+}
+
+async function handOver(account: Account, old: BackupKey, key: BackupKey): Promise<void> {
+  try {
+    await handOverSecrets(account, old, [key]);
+    await handOverContacts(account, old, key);
+  } catch (error) {
+    if (!(error instanceof HoldfastError)) throw error;
+    const message = `${error.message}. The new key is in force: call again with the same keys, to retire the old one`;
+    fail(error.code, message, { ...error.evidence, mayBeInForce: true }, error);
+  }
+}
+
+export async function storeCode(account: Account, key: BackupKey, code: string): Promise<void> {
+  const { client } = account;
+  const policy = { ...(await requireKey(account, key)), guesses: UNLIMITED_GUESSES };
+  const options = { policy, kdf: { kind: 'none' } } as const;
+  const deposit = () => client.deposit(RECOVERY_CODE, key, readRecoveryCode(code), options);
+  await changeWay(account, RECOVERY_CODE, async () => {
+    // The client would finish a deposit of its own in place of this one.
+    await client.finish(RECOVERY_CODE);
+    return deposit();
+  });
+}
+
+async function changeWay(account: Account, way: WayIn, deposit: Parameters<typeof change>[3]): Promise<void> {
+  await settle(account, way).catch(unlessLost);
+  const status = await account.client.status(way).catch(unlessLost);
+  await change(account, way, { before: status?.registration?.generation ?? 0, continues: true }, deposit);
+}
+
+export async function addPasskey({ client }: Account, key: BackupKey, options: NewPasskey): Promise<void> {
+  for (const way of PASSKEYS) {
+    if ((await client.finish(way))?.kind !== 'deposited') continue;
+    // An earlier call for this passkey was cut short.
+    if ((await client.passkeys()).some((one) => one.way === way && one.name === options.name)) return;
+  }
+  requireDeposited(await client.addPasskey(key, options));
+}
+
+export async function deleteAll(account: Account, key: BackupKey): Promise<void> {
+  const held = [];
+  for (const there of [...account.elsewhere('active', 'retiring'), account]) {
+    for (const way of SINGLE_WAYS) await settle(there, way).catch(unlessLost);
+    // The passcode last: while it is in force, the status shows that the deletion is not done.
+    for (const way of [...ALL_WAYS].reverse()) {
+      const holds = await there.client.holds(way);
+      const registration = holds === 'registration' ? await there.client.registration(way) : undefined;
+      if (holds === 'lost' || registration) held.push({ there, way, isOwn: keeps(registration, key), holds });
+    }
+  }
+  if (!held.some(({ isOwn }) => isOwn) && held.some(({ holds }) => holds !== 'lost')) refuseKey();
+  // This key approves only while a registration names it.
+  for (const { there, way } of [...held.filter((one) => !one.isOwn), ...held.filter((one) => one.isOwn)]) {
+    const remove = () => there.client.remove(way, { owner: ownerOf(key) });
+    if (SINGLE_WAYS.includes(way)) await changeWay(there, way, remove);
+    else requireDeposited(await remove());
+  }
+}
+
+export async function cancelAll({ client }: Account, key: BackupKey): Promise<number> {
+  const waiting = await pendingChanges(client, (await client.events(PASSCODE)).events);
+  if (waiting.length === 0) return 0;
+  const { registration } =
+    (await client.activeWays()).find((one) => keeps(one.registration, key)) ?? refuseKey();
+  const outcomes = [];
+  for (const { way, ...announced } of waiting)
+    outcomes.push(await client.cancel(way, announced, { registration, owner: ownerOf(key) }));
+  for (const outcome of outcomes) {
+    if (outcome.kind === 'late') fail('stale-generation', 'a change came into force before the objection');
+    if (outcome.kind === 'unfinished') failWithCause(outcome, 'too few nodes have the objection: try again');
+  }
+  return waiting.length;
+}

@@ -1,0 +1,51 @@
+/**
+ * An app's named secrets, as the attachment of the account's slot `secrets`.
+ *
+ *   data = u8 count | count x (text name | bytes value) | zeros up to a multiple of 256 bytes
+ */
+import { type Id, utf8 } from '../base/bytes.ts';
+import { fail } from '../base/errors.ts';
+import type { Random } from '../base/ports.ts';
+import type { Secret } from '../base/secret.ts';
+import { bytes, Reader, struct, text, u8 } from '../statements/field.ts';
+import { openAttachment, sealAttachment } from './attachment.ts';
+import type { Registration } from './registration.ts';
+
+const [SECRETS_MAX, NAME_BYTES_MAX, VALUE_BYTES_MAX] = [16, 32, 4096];
+const BLOCK_BYTES = 256;
+
+const entry = struct({ name: text(NAME_BYTES_MAX), value: bytes(VALUE_BYTES_MAX) });
+
+export type AppSecrets = ReadonlyMap<string, Uint8Array>;
+
+/** @throws `too-large`; `malformed` for a name that is empty or too long */
+export function sealAppSecrets(
+  backupKeys: readonly Secret<Uint8Array>[],
+  slot: Id,
+  secrets: AppSecrets,
+  random: Random,
+): Uint8Array {
+  const entries = [...secrets].map(([name, value]) => ({ name, value }));
+  if (entries.some(({ name }) => name === '' || utf8(name).length > NAME_BYTES_MAX))
+    fail('malformed', `the name of a secret has 1 to ${NAME_BYTES_MAX} bytes`);
+  const total = entries.reduce((sum, { value }) => sum + value.length, 0);
+  if (entries.length > SECRETS_MAX || total > VALUE_BYTES_MAX)
+    fail('too-large', `a vault keeps at most ${SECRETS_MAX} secrets, with ${VALUE_BYTES_MAX} bytes in all`, {
+      secrets: entries.length,
+      bytes: total,
+    });
+  const data = Uint8Array.from([entries.length, ...entries.flatMap((one) => [...entry.write(one)])]);
+  return sealAttachment(backupKeys, slot, data, BLOCK_BYTES, random);
+}
+
+/** @returns undefined if none of these backup keys opens them */
+export function openAppSecrets(
+  backupKeys: readonly Secret<Uint8Array>[],
+  { slot, core }: Registration,
+): AppSecrets | undefined {
+  const data = openAttachment(backupKeys, slot, core.credential);
+  if (data === undefined) return undefined;
+  const from = new Reader(data);
+  const entries = Array.from({ length: u8.read(from) }, () => entry.read(from));
+  return new Map(entries.map(({ name, value }) => [name, Uint8Array.from(value)]));
+}

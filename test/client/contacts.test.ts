@@ -1,0 +1,84 @@
+/** Recovery contacts, with the fleet in memory. test/protocol/quorum/contacts.test.ts has the members' rules. */
+import { expect, it } from 'vitest';
+import { CONTACTS, type ContactRules, generateKey } from '../../src/client/index.ts';
+import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { refused } from '../refusal.ts';
+import { DAY_MS, NEW_PIN, PIN } from './device.ts';
+
+const WEEK_MS = 7 * DAY_MS;
+
+async function withContacts(names: readonly string[], rules: ContactRules = {}) {
+  const [fleet, key, codes] = [new MemoryFleet(), generateKey(), [] as string[]];
+  const [owner, asker] = [await fleet.connect('alice'), await fleet.connect('alice')];
+  await owner.store(PIN, key);
+  const show = (code: string) => codes.push(code);
+  for (const name of names) await owner.addContact(key, name, { show, ...(name === names.at(-1) && rules) });
+  const [bob = '', eve = '', max = ''] = codes;
+  return { fleet, key, owner, asker, show, bob, eve, max };
+}
+
+it('two of three contacts bring the key back after the waiting time, on the device that asked', async () => {
+  const { fleet, key, owner, asker, bob, eve, max } = await withContacts(['Bob', 'Eve', 'Max'], {
+    needed: 2,
+  });
+  expect(await owner.contacts(key)).toEqual({
+    names: ['Bob', 'Eve', 'Max'],
+    needed: 2,
+    waitSeconds: WEEK_MS / 1000,
+  });
+  expect(await asker.recoverWithContacts([bob, bob])).toEqual({ kind: 'too-few', accepted: 1, needed: 2 });
+  await expect(asker.recoverWithContacts([bob.slice(1)])).rejects.toEqual(refused('malformed'));
+  expect(await owner.announced()).toEqual([]);
+  expect(await asker.recoverWithContacts([bob, `https://example.org/#contact/${max}`])).toEqual({
+    kind: 'waiting',
+    waitMs: WEEK_MS,
+  });
+  expect(await owner.announced()).toMatchObject([{ way: CONTACTS }]);
+  fleet.advance(WEEK_MS - 1000);
+  expect(await asker.recoverWithContacts([bob, eve])).toEqual({ kind: 'waiting', waitMs: 1000 });
+  fleet.advance(1000);
+  expect(await (await fleet.connect('alice')).recoverWithContacts([bob, eve])).toEqual({
+    kind: 'waiting',
+    waitMs: WEEK_MS,
+  });
+  expect(await (await fleet.connect('mallory')).recoverWithContacts([bob, eve])).toEqual({ kind: 'nothing' });
+  for (const _ of ['once', 'again'])
+    expect(await asker.recoverWithContacts([eve, max])).toMatchObject({ key });
+  await asker.store(NEW_PIN, key);
+  expect(await owner.announced()).toEqual([]);
+  expect(await asker.recoverWithContacts([eve, max])).toEqual({ kind: 'waiting', waitMs: WEEK_MS });
+});
+
+it('an objection holds also after the waiting time, and at a node that was down', async () => {
+  const { fleet, key, owner, asker, bob } = await withContacts(['Bob']);
+  await asker.recoverWithContacts([bob]);
+  fleet.advance(WEEK_MS);
+  fleet.stop(1);
+  await expect(owner.cancel(generateKey())).rejects.toEqual(refused('not-allowed'));
+  expect(await owner.cancel(key)).toBe(1);
+  fleet.start(1);
+  fleet.stop(2);
+  expect(await asker.recoverWithContacts([bob])).toEqual({ kind: 'cancelled' });
+  expect(await asker.recoverWithContacts([bob])).toEqual({ kind: 'waiting', waitMs: WEEK_MS });
+});
+
+it('a removed contact helps no more, the others keep their codes, and nodes see no difference', async () => {
+  const { fleet, key, owner, asker, show, bob, eve } = await withContacts(['Bob', 'Eve'], { needed: 2 });
+  const seen = async () => Buffer.from((await owner.client.registration(CONTACTS))?.bytes ?? []);
+  const before = await seen();
+  await expect(owner.removeContact(key, 'Bob')).rejects.toEqual(refused('not-allowed', '2 of 1'));
+  await expect(owner.addContact(key, ' ', { show })).rejects.toEqual(refused('malformed'));
+  await owner.removeContact(key, 'Bob', { needed: 1 });
+  expect([(await seen()).length, before.includes('Bob')]).toEqual([before.length, false]);
+  expect(await asker.recoverWithContacts([bob])).toMatchObject({ kind: 'too-few', accepted: 0 });
+  const next = generateKey();
+  await owner.store(PIN, next, { replace: key });
+  await asker.recoverWithContacts([eve]);
+  fleet.advance(WEEK_MS);
+  expect(await asker.recoverWithContacts([eve])).toMatchObject({ key: next });
+});
+
+it('five contacts may have long names, and there is no sixth', async () => {
+  const { key, owner, show } = await withContacts([...'abcde'].map((letter) => letter.repeat(64)));
+  await expect(owner.addContact(key, 'f', { show })).rejects.toEqual(refused('not-allowed', 'at most 5'));
+});

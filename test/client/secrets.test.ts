@@ -1,0 +1,95 @@
+/** The app's own secrets, with the fleet in memory. */
+import { expect, it } from 'vitest';
+import { moveAll } from '../../src/backup/device/move/with-key.ts';
+import { type Fetch, generateKey, PASSCODE, SECRETS, Secret } from '../../src/client/index.ts';
+import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { refused } from '../refusal.ts';
+import { sample } from '../sweep.ts';
+import { PIN } from './device.ts';
+
+const bytes = (length: number, fill = 1) => new Uint8Array(length).fill(fill);
+
+async function stored(fleet = new MemoryFleet()) {
+  const [vault, key] = [await fleet.connect('alice'), generateKey()];
+  await vault.store(PIN, key);
+  return { fleet, vault, key };
+}
+
+it('a vault of seven nodes keeps 4 KiB, and no more', async () => {
+  const { vault, key } = await stored(new MemoryFleet({ nodes: 7 }));
+  const name = 'n'.repeat(32);
+  await vault.setSecret(key, name, bytes(4096));
+  await expect(vault.setSecret(key, 'more', bytes(1))).rejects.toEqual(refused('too-large'));
+  await expect(vault.setSecret(key, `${name}n`, bytes(0))).rejects.toEqual(refused('malformed'));
+  await expect(vault.setSecret(key, 'text', 'seed' as never)).rejects.toEqual(refused('malformed'));
+  expect(await vault.secrets(key)).toEqual(new Map([[name, bytes(4096)]]));
+});
+
+it('a value changes only if that is meant, and only the key reads or writes', async () => {
+  const { vault, key } = await stored();
+  await vault.setSecret(key, 'seed', bytes(64));
+  await expect(vault.setSecret(key, 'seed', bytes(64, 2))).rejects.toEqual(refused('not-allowed', 'replace'));
+  await vault.setSecret(key, 'seed', bytes(64, 2), { replace: true });
+  expect((await vault.secrets(key)).get('seed')).toEqual(bytes(64, 2));
+  await expect(vault.secrets(generateKey())).rejects.toEqual(refused('not-allowed'));
+  const how = { kdf: { kind: 'none' }, credential: bytes(8) } as const;
+  const byLogin = await vault.client.deposit(SECRETS, new Secret(bytes(32)), new Secret(bytes(32)), how);
+  expect(byLogin).toMatchObject({ kind: 'refused', agreed: { code: 'not-allowed' } });
+  expect(await vault.client.recover(SECRETS, new Secret(bytes(32)))).toMatchObject({ kind: 'unfinished' });
+  await vault.setSecret(key, 'seed', null);
+  expect(await vault.secrets(key)).toEqual(new Map());
+});
+
+// A write has seven requests. One device pauses before its i-th until the other is before its j-th, or done.
+const ORDERS = [2, 3, 4, 5, 6].flatMap((i) => [4, 5, 6, 7].map((j) => [i, j] as const));
+
+it.each(
+  sample(
+    ORDERS.filter(([i, j]) => j === 7 || (i === 5 && j === 5)),
+    ORDERS,
+  ),
+)('two devices that write at once lose nothing (%i, %i)', async (i, j) => {
+  const { fleet, vault, key } = await stored();
+  const { fetch } = fleet.optionsFor('alice');
+  const [paused, resumed, ended] = [0, 1, 2].map(() => Promise.withResolvers<void>());
+  const pausing = (at: number, reached = paused, until = resumed): Fetch => {
+    let count = 0;
+    return async (url, init) => {
+      count += 1;
+      if (count === at + 1) await Promise.all([reached?.resolve(), until?.promise]);
+      return fetch(url, init);
+    };
+  };
+  const one = await fleet.connect('alice', { fetch: pausing(i) });
+  const other = await fleet.connect('alice', { fetch: pausing(j, resumed, ended) });
+  const first = one.setSecret(key, 'a', bytes(1)).finally(ended?.resolve);
+  await paused?.promise;
+  await Promise.all([first, other.setSecret(key, 'b', bytes(2)).finally(resumed?.resolve)]);
+  expect(Object.fromEntries(await vault.secrets(key))).toEqual({ a: bytes(1), b: bytes(2) });
+});
+
+it('secrets and contacts move with the key, can be read halfway, and are deleted in all fleets', async () => {
+  const { fleet, vault, key } = await stored();
+  const [backupKey, codes] = [new Secret(Uint8Array.from(Buffer.from(key, 'hex'))), [] as string[]];
+  await vault.setSecret(key, 'seed', bytes(64));
+  await vault.addContact(key, 'Bob', { show: (code) => codes.push(code) });
+  fleet.replace();
+  const [old, next] = [await fleet.connect('alice'), await fleet.connect('alice', { fleet: 'active' })];
+  await next.client.depositAgain(PASSCODE, (await old.client.registration(PASSCODE))!, backupKey);
+  expect(await next.secrets(key)).toEqual(new Map([['seed', bytes(64)]]));
+  await expect(next.setSecret(key, 'more', bytes(1))).rejects.toEqual(
+    refused('held-elsewhere', 'finish the move'),
+  );
+  await moveAll(
+    old.client,
+    next.client,
+    backupKey,
+    async () => undefined,
+    () => undefined,
+  );
+  expect([await old.client.activeWays(), (await next.secrets(key)).size]).toEqual([[], 1]);
+  expect(await next.recoverWithContacts(codes)).toMatchObject({ kind: 'waiting' });
+  await expect(next.delete(generateKey())).rejects.toEqual(refused('not-allowed'));
+  await old.delete(key);
+  expect(await next.client.activeWays()).toEqual([]);
+});

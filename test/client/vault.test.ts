@@ -1,0 +1,212 @@
+/** What an app asks of its vault, with the fleet in memory. vault-faults.test.ts interrupts each call. */
+import { afterEach, describe, expect, it, vi } from 'vitest';
+import { type Fetch, generateKey, nextReminder, PASSCODE } from '../../src/client/index.ts';
+import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { refused } from '../refusal.ts';
+import { DAY_MS, Device, NEW_PIN, PIN, WRONG } from './device.ts';
+
+async function stored(changed = {}, fleet = new MemoryFleet()) {
+  const [device, key] = [new Device(fleet, 'alice', changed), generateKey()];
+  const vault = await device.connect();
+  await vault.store(PIN, key);
+  return { fleet, device, vault, key };
+}
+
+afterEach(() => {
+  vi.useRealTimers();
+});
+
+describe('the fleet in memory', () => {
+  it('serves while most nodes are up, and a node that comes back has caught up', async () => {
+    const fleet = new MemoryFleet();
+    fleet.stop(3);
+    const { vault, key } = await stored({}, fleet);
+    fleet.start(3);
+    fleet.stop(1);
+    expect(await vault.recover(PIN)).toMatchObject({ key });
+    fleet.stop(2);
+    await expect(vault.status()).rejects.toEqual(refused('no-quorum'));
+  });
+
+  it("delays guesses and locks by its clock, after as many as the app's policy allows", async () => {
+    const { fleet, vault } = await stored(
+      { policy: { guesses: 2 } },
+      new MemoryFleet({ guessDelaysMs: [60_000] }),
+    );
+    expect(await vault.recover(WRONG)).toMatchObject({ guessesLeft: 1, waitMs: 60_000 });
+    expect(await vault.recover(WRONG)).toMatchObject({ kind: 'waiting' });
+    fleet.advance(60_000);
+    expect(await vault.recover(WRONG)).toMatchObject({ guessesLeft: 0 });
+    fleet.advance(DAY_MS);
+    expect(await vault.status()).toEqual({ kind: 'locked' });
+  });
+});
+
+describe('a passcode', () => {
+  it('that is too short for the policy costs no guess', async () => {
+    const { fleet, vault, key } = await stored();
+    for (const typed of ['83', '83094', 'secret'])
+      await expect(vault.recover(typed)).rejects.toEqual(refused('malformed'));
+    expect(await vault.status()).toMatchObject({ guessesLeft: 10 });
+    const short = await fleet.connect('alice', { policy: { pinDigits: 4 } });
+    for (const pin of ['1234', '0000', '2580', '1987', '2412'])
+      await expect(short.store(pin, key)).rejects.toEqual(refused('weak-passcode'));
+    await short.store('8394', key);
+    expect(await short.recover('8394')).toMatchObject({ key });
+    for (const policy of [{ pinDigits: 3 }, { guesses: 11 }, { guesses: 1.5 }])
+      await expect(fleet.connect('alice', { policy })).rejects.toEqual(refused('configuration'));
+  });
+
+  it.each([
+    ['request', 'no-effect'],
+    ['reply', 'took-effect'],
+  ] as const)(
+    'whose change lost the %s of its activation costs no guess, and the status says %s',
+    async (fault, interrupted) => {
+      const { device, vault, key } = await stored();
+      for (const isAsked of [true, false]) {
+        await vault.store(PIN, key);
+        device.fail(fault, 3);
+        await expect(vault.store(NEW_PIN, key)).rejects.toMatchObject({ evidence: { mayBeInForce: true } });
+        device.mend();
+        if (isAsked) expect(await vault.status()).toMatchObject({ interrupted });
+        else if (fault === 'reply') await expect(vault.recover(PIN)).rejects.toEqual(refused('superseded'));
+        const inForce = fault === 'reply' ? NEW_PIN : PIN;
+        expect(await vault.checkPasscode(inForce, key)).toBe(true);
+        expect(await vault.recover(inForce)).toMatchObject({ key });
+      }
+    },
+  );
+
+  it('of a store that threw keeps its key once the app was told, or another device has it', async () => {
+    for (const isTold of [true, false]) {
+      const fleet = new MemoryFleet();
+      const [device, other] = [new Device(fleet, 'alice'), await fleet.connect('alice')];
+      const vault = await device.connect();
+      device.fail('reply', 3);
+      await expect(vault.store(PIN, generateKey())).rejects.toEqual(refused('no-quorum'));
+      device.mend();
+      expect(await (isTold ? vault.status() : other.recover(PIN))).toMatchObject({
+        kind: isTold ? 'stored' : 'opened',
+      });
+      await expect(vault.store(PIN, generateKey())).rejects.toEqual(refused('not-allowed', 'another key'));
+    }
+  });
+
+  it('replaces a lost key after the waiting time', async () => {
+    const { fleet } = await stored();
+    const [vault, next] = [await fleet.connect('alice'), generateKey()];
+    await expect(vault.store(NEW_PIN, next, { replace: true })).rejects.toEqual(refused('cooling-off'));
+    expect(await vault.status()).toMatchObject({ interrupted: 'waiting' });
+    fleet.advance(7 * DAY_MS);
+    await vault.store(NEW_PIN, next, { replace: true });
+    expect(await vault.recover(NEW_PIN)).toMatchObject({ key: next });
+  });
+
+  it('is checked without the network, on any device that had the key', async () => {
+    const { fleet, key } = await stored();
+    const device = new Device(fleet, 'alice');
+    await (await device.connect()).recover(PIN);
+    device.fail('request');
+    const vault = await device.connect();
+    const checks = await Promise.all(
+      [PIN, WRONG, '', ` ${PIN}`].map((typed) => vault.checkPasscode(typed, key)),
+    );
+    expect([checks, device.isHit]).toEqual([[true, false, false, true], false]);
+    device.mend();
+    await expect(vault.checkPasscode(PIN, generateKey())).rejects.toEqual(refused('not-allowed'));
+  });
+});
+
+it('reminders get rarer with right answers, and more frequent with wrong ones', () => {
+  let last = nextReminder(0);
+  const days = [true, true, true, true, true, false, false, false, false, false].map((wasRight) => {
+    last = nextReminder(5, last, wasRight);
+    return (last.dueMs - 5) / DAY_MS;
+  });
+  expect([nextReminder(0).dueMs, days]).toEqual([DAY_MS, [3, 7, 14, 28, 28, 14, 7, 3, 1, 1]]);
+});
+
+it('each damaged item of the storage is named, and `resetStorage` is the way out', async () => {
+  const texts = new Map<string, string>();
+  const storage = { getItem: (name: string) => texts.get(name), setItem: texts.set.bind(texts) };
+  const { fleet, key } = await stored({ storage });
+  const whole = [...texts];
+  const recover = async (resetStorage: boolean) =>
+    (await fleet.connect('alice', { storage, resetStorage })).recover(PIN);
+  for (const [name] of whole) {
+    for (const [other, text] of whole) texts.set(other, other === name ? text.slice(0, 10) : text);
+    const got = await recover(false).catch((error: unknown) => error);
+    if (got instanceof Error) expect(got).toEqual(refused('device-storage-damaged', 'resetStorage'));
+    expect(got instanceof Error ? await recover(true) : got).toMatchObject({ key });
+  }
+});
+
+it.each([600_000, -600_000, DAY_MS])('a clock that is %i ms off costs one request more', async (offMs) => {
+  const fleet = new MemoryFleet();
+  const { device, vault, key } = await stored({ clock: () => fleet.nowMs + offMs }, fleet);
+  device.sent.length = 0;
+  expect([await vault.recover(PIN), device.sent]).toMatchObject([{ key }, ['status', 'attempt', 'confirm']]);
+});
+
+describe('overloaded nodes', () => {
+  /** The next requests of this operation are refused at the door, or by the members behind the coordinator. */
+  async function overloaded(times: number, by: 'door' | 'members') {
+    const { fleet, key } = await stored();
+    const { fetch: served } = fleet.optionsFor('alice');
+    const refusedMs: number[] = [];
+    const fetch: Fetch = async (url, init) => {
+      if (!url.endsWith('/attempt') || refusedMs.length >= times) return served(url, init);
+      refusedMs.push(Date.now());
+      const error = { code: 'overloaded', message: 'busy', evidence: {}, next: '' };
+      if (by === 'door') return Response.json({ error }, { status: 503, headers: { 'retry-after': '2' } });
+      const refusal = { refused: 'overloaded', message: 'busy', evidence: { secondsLeft: 2 } };
+      return Response.json({
+        said: [],
+        refused: vault.fleet.nodes.map(({ id }) => ({ node: id, ...refusal })),
+      });
+    };
+    const vault = await fleet.connect('alice', { fetch });
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date'] });
+    return { vault, key, refusedMs };
+  }
+
+  async function whileTimePasses(call: Promise<unknown>): Promise<unknown> {
+    let result: unknown;
+    void call.then(
+      (got) => (result = got),
+      (error: unknown) => (result = error),
+    );
+    while (result === undefined) await vi.advanceTimersByTimeAsync(100);
+    return result;
+  }
+
+  it.each([
+    ['door', 6],
+    ['members', 2],
+  ] as const)('at the %s are asked again after the time that they name, for one guess', async (by, times) => {
+    const { vault, refusedMs } = await overloaded(times, by);
+    expect(await whileTimePasses(vault.recover(WRONG))).toMatchObject({ kind: 'wrong', guessesLeft: 9 });
+    const pauseMs = Number(refusedMs.at(-1)) - Number(refusedMs[0]);
+    expect([pauseMs >= 2000, pauseMs <= 4000]).toEqual([true, true]);
+  });
+
+  it.each(['door', 'members'] as const)(
+    'at the %s end the call with `overloaded` if they stay so',
+    async (by) => {
+      const { vault } = await overloaded(Infinity, by);
+      expect(await whileTimePasses(vault.recover(PIN))).toEqual(refused('overloaded'));
+      expect(await vault.status()).toMatchObject({ guessesLeft: 10 });
+    },
+  );
+
+  it('are not waited for once the app aborts', async () => {
+    const { vault, refusedMs } = await overloaded(Infinity, 'door');
+    const abort = new AbortController();
+    const [call, queued] = [vault.recover(PIN, abort), vault.status(abort)];
+    setTimeout(() => abort.abort(), 1000);
+    const ended = await Promise.all([call, queued].map(whileTimePasses));
+    expect([ended, refusedMs.length]).toEqual([[refused('aborted'), refused('aborted')], 3]);
+    await expect(vault.client.withSignal(abort.signal).status(PASSCODE)).rejects.toEqual(refused('aborted'));
+  });
+});
