@@ -57,6 +57,7 @@ it.each<[string, Forged]>([
   ['for another relying party', { relyingParty: 'evil.example' }],
   ['over another challenge', { challenge: randomBytes(32) }],
   ['that makes a passkey', { type: 'webauthn.create' }],
+  ['that is backed up and may not be', { flags: 0x15 }],
   ['without user presence', { flags: 4 }],
   ['without user verification', { flags: 1 }],
   ['by another key', { key: generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey }],

@@ -16,6 +16,7 @@ import { cancel } from '../../../src/protocol/quorum/member/cancel.ts';
 import { learn } from '../../../src/protocol/quorum/member/catch-up.ts';
 import {
   clockBoundsMs,
+  passedMs,
   SAVE_PROGRESS_MS,
   startWaiting,
   withProgress,
@@ -238,6 +239,18 @@ describe('a lock', () => {
     expect(a.counters.get(slot)).toMatchObject({ locked: true });
   });
 
+  it('has a time only at a member that saw the guesses', () => {
+    const votes = [1, 2, 3].map((attempt) => bench.guess(deal, attempt, element(attempt), [a, b])).at(-1)!;
+    c.learn({ attempt: { votes } });
+    const { slot, generation, digest } = deal.registration;
+    const history = [
+      { kind: 'guess', generation, digest, attempt: 1, count: 3, firstTime: 1, time: 1 },
+    ] as const;
+    a.records.set(slot, { ...recordOf(a), history });
+    for (const member of [a, c]) accepted(member.handle({ op: 'lock', place: place() }, 2));
+    expect([a.lateEvents, c.lateEvents]).toEqual([[], ['locked']]);
+  });
+
   it('is not stated, and no wait is signed, for an empty slot', () => {
     expect(codeOf(a.handle({ op: 'lock', place: { ...place(), way: RECOVERY_CODE } }, 2))).toBe('not-found');
     const empty = {
@@ -247,6 +260,26 @@ describe('a lock', () => {
     };
     expect(codeOf(a.handle({ op: 'wait', ...bench.request('wait', empty, 0, NO_ID) }))).toBe('not-found');
   });
+});
+
+it('a member in quarantine votes only on a registration whose voters all answered its hello before', () => {
+  const votes = (...voters: BenchMember[]) => {
+    c.membership = { newSince: new Map(voters.map(({ key }) => [key.id, 0n])) };
+    return decodeMessage('node/status', bench.statuses(deal, [c])[0]!.bytes).voting;
+  };
+  expect([votes(a, b), votes(a), votes(b)]).toEqual([true, false, false]);
+  c.records.clear();
+  expect(votes(a, b)).toBe(false);
+});
+
+it('a deletion needs votes in its own slot', () => {
+  const fresh = new Bench();
+  const first = fresh.deal(1);
+  fresh.certify(first);
+  const tombstone = fresh.deal(1, true, { way: RECOVERY_CODE });
+  expect(codeOf(fresh.members[0].handle(fresh.register(tombstone, fresh.replacing(tombstone, first))))).toBe(
+    'not-found',
+  );
 });
 
 it('a success is one event, however often it is confirmed', () => {
@@ -351,6 +384,13 @@ describe('waiting times', () => {
   it('have bounds that a clock which is set cannot move', () => {
     const now = { ...after(1000), wallMs: 9_000_000 };
     expect(clockBoundsMs({ now, began: start })).toEqual({ earliest: 5_001_000, latest: 9_000_000 });
+  });
+
+  it('pass by the slower of both clocks', () => {
+    const passed = (changed: object) => passedMs(startWaiting(start), { ...after(1000), ...changed });
+    expect([passed({ wallMs: 9e9 }), passed({ steadyMs: 9e9 }), passed({ wallMs: 0 })]).toEqual([
+      1000, 1000, 0,
+    ]);
   });
 
   it('are each noted now and then, and at once after a restart', () => {

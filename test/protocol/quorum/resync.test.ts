@@ -150,6 +150,10 @@ describe('pages', () => {
     ['another number', page(2, [3])],
     ['a slot left out', { ...page(1, [3, 4]), entries: page(1, [3]).entries }],
     ['a slot twice', page(1, [2, 3])],
+    ['slots out of order', page(1, [4, 3])],
+    ['no slot', page(1, [])],
+    ['another floor', page(1, [3], { floor: 1 })],
+    ['another length', page(1, [3], { pages: 3 })],
   ] as const)('are refused with %s', ([, next]) => {
     expect(verifyPage(c.member, asked, next, first)).toBeUndefined();
   });

@@ -57,6 +57,17 @@ const outcome = (...requested: Parameters<typeof ask>): string => {
 };
 
 describe('an act of two people of the tenant', () => {
+  it('needs both to sign for this account and the same key, and ends with the earlier of their times', () => {
+    const [ann, bob] = people;
+    const next = bench.deal(2);
+    const ofAnother = sign([bob], 3600, bench.deal(1, false, { way: RECOVERY_CODE }).registration);
+    expect(() => outcome(next, [...sign([ann]), ...ofAnother])).toThrow(refused('not-allowed'));
+    expect(outcome(next, [...sign([ann]), ...sign([bob], -1)])).toBe('request-expired');
+    const forOwner = sign([ann]);
+    device = bench.keys.make('another device');
+    expect(() => outcome(next, [...sign([bob]), ...forOwner])).toThrow(refused('not-allowed'));
+  });
+
   it('waits as long as the tenant allows, whatever the thief chose, and then lets the owner register', () => {
     expect(a.handle(ask(bench.deal(2), act))).toMatchObject({
       refused: 'cooling-off',

@@ -1,0 +1,320 @@
+/** What a client believes of statuses, histories and its own memo, when coordinators or members lie. */
+import { beforeEach, describe, expect, it } from 'vitest';
+import { type Id, NO_ID, utf8 } from '../../../src/protocol/base/bytes.ts';
+import { alarm, fail } from '../../../src/protocol/base/errors.ts';
+import { ifAnswered } from '../../../src/protocol/quorum/client/calls.ts';
+import { deposit } from '../../../src/protocol/quorum/client/deposit.ts';
+import type { Call, CallResult } from '../../../src/protocol/quorum/client/effects.ts';
+import { fetchEvents, medianTimeMs } from '../../../src/protocol/quorum/client/events.ts';
+import { missingForLock } from '../../../src/protocol/quorum/client/missing-nodes.ts';
+import { fetchOwners } from '../../../src/protocol/quorum/client/owners.ts';
+import { recoverWithAssertion } from '../../../src/protocol/quorum/client/passkey.ts';
+import { guessesLeft, recover } from '../../../src/protocol/quorum/client/recover.ts';
+import { pushActivation, pushConfirmation } from '../../../src/protocol/quorum/client/resend.ts';
+import { credibleMax, fetchProvenStatus, fetchStatus } from '../../../src/protocol/quorum/client/status.ts';
+import { PASSKEYS } from '../../../src/protocol/registration/slot.ts';
+import { decodeMessage } from '../../../src/protocol/statements/message.ts';
+import { hash, signMessage } from '../../../src/protocol/statements/signed.ts';
+import { refused } from '../../refusal.ts';
+import type { Deal } from '../../simulation/cryptography.ts';
+import { CREDENTIAL } from '../statements/fixtures.ts';
+import { accepted, Bench, type BenchMember } from './bench.ts';
+import { Phone, phoneOn } from './phone.ts';
+
+const SILENCE: CallResult = { said: [], refused: [] };
+const element = (byte: number) => new Uint8Array(33).fill(byte);
+let bench: Bench;
+let deal: Deal;
+let phone: Phone;
+let [a, b, c] = [] as unknown as [BenchMember, BenchMember, BenchMember];
+beforeEach(() => {
+  bench = new Bench();
+  [a, b, c] = bench.members;
+  phone = phoneOn(bench);
+  deal = phone.dealt(1);
+  bench.activateEverywhere(deal);
+});
+
+const silence = (op: Call['op']) => {
+  phone.instead = (call) => (call.op === op ? SILENCE : undefined);
+};
+const status = () => phone.run(fetchStatus(phone.client));
+const replace = (next = bench.deal(2)) => bench.activateEverywhere(next, bench.replacing(next, deal));
+const useUp = (guesses = [1, 2, 3]) =>
+  guesses.map((attempt) => bench.guess(deal, attempt, element(attempt), [a, b, c]));
+function lock(): void {
+  useUp();
+  const votes = [a, b].map((member) => accepted(member.handle({ op: 'lock', place: phone.client.place }, 2)));
+  for (const member of bench.members) member.learn({ lock: votes });
+}
+
+it('one member cannot raise a number, wherever its report stands', () => {
+  expect(
+    [
+      [1, 9, 2],
+      [9, 1, 2],
+      [1, 2, 9],
+    ].map((reports) => credibleMax(reports, bench.fleet)),
+  ).toEqual([2, 2, 2]);
+});
+
+it('only an error of the fleet is taken for silence', () => {
+  const failing = (thrown: () => never) =>
+    phone.run(
+      ifAnswered(
+        (function* (): Generator<never, unknown> {
+          return yield thrown();
+        })() as never,
+      ),
+    );
+  expect(failing(() => fail('timeout', 'late'))).toBeUndefined();
+  expect(() => failing(() => alarm('a bug'))).toThrow('a bug');
+  expect(() => failing(() => expect.unreachable('a bug'))).toThrow('a bug');
+});
+
+describe('a record counts as lost', () => {
+  const rollBack = (...members: BenchMember[]) => {
+    const old = members.map(({ records }) => new Map(records));
+    replace();
+    for (const [i, member] of members.entries()) member.records = old[i]!;
+  };
+
+  it('if all stores show an older registration than the tokens count', () => {
+    rollBack(a, b, c);
+    expect(status().lost).toBe(true);
+    expect(() => phone.run(recover(phone.client))).toThrow(refused('record-lost'));
+    expect(phone.sent('attempt')).toEqual([]);
+  });
+
+  it('if all stores are empty, and then the slot is never taken for free', () => {
+    for (const member of bench.members) member.records.clear();
+    expect(() => phone.run(fetchProvenStatus(phone.client))).toThrow(refused('record-lost'));
+  });
+
+  it('not if one member has it, nor if a coordinator merely hides it', () => {
+    rollBack(b, c);
+    expect(status().lost).toBeUndefined();
+    b.records = a.records;
+    phone.instead = (call) => ({ said: phone.relay(call).said, refused: [] });
+    expect(status().lost).toBeUndefined();
+    expect(() => phone.run(fetchProvenStatus(phone.client))).toThrow(refused('no-quorum'));
+  });
+});
+
+it('a status keeps the latest registration that any coordinator proves', () => {
+  const old = a.records.get(deal.registration.slot)!.standing!;
+  const second = bench.deal(2);
+  const proven = replace(second);
+  const third = bench.deal(3);
+  bench.activateEverywhere(third, bench.replacing(third, second));
+  phone.instead = (call) => ({ ...phone.relay(call), standing: phone.calls.length === 2 ? proven : old });
+  expect(status()).toMatchObject({ registration: { generation: 2 }, proof: proven });
+});
+
+describe('a recovery', () => {
+  it('sends no guess to an empty or locked slot', () => {
+    lock();
+    expect(phone.run(recover(phone.client))).toEqual({ kind: 'locked' });
+    const empty = phoneOn(new Bench());
+    expect(empty.run(recover(empty.client))).toEqual({ kind: 'nothing' });
+    expect([...phone.sent('attempt'), ...empty.sent('attempt')]).toEqual([]);
+  });
+
+  it('with a prepared status needs one request, and concludes nothing from it if it is outdated', () => {
+    const prepared = status();
+    expect(phone.run(recover(phone.client, { prepared, confirmLater: true }))).toMatchObject({
+      kind: 'opened',
+      confirmed: false,
+    });
+    expect(phone.calls.map(({ op }) => op)).toEqual(['attempt']);
+    expect(phone.run(pushConfirmation(phone.client))).toBe(true);
+    for (const outdated of [prepared, { ...prepared, locked: true }, { reports: [], locked: false }])
+      expect(phone.run(recover(phone.client, { prepared: outdated }))).toMatchObject({
+        kind: 'opened',
+        confirmed: true,
+      });
+  });
+
+  it('confirms its last guess at once, because the nodes would lock', () => {
+    useUp([1, 2]);
+    expect(phone.run(recover(phone.client, { confirmLater: true }))).toMatchObject({
+      kind: 'opened',
+      confirmed: true,
+    });
+  });
+
+  it('continues no guess at a registration that was replaced', () => {
+    silence('attempt');
+    phone.run(recover(phone.client));
+    const { blind } = phone.memo.attempt!;
+    replace();
+    phone.run(recover(phone.client));
+    expect(phone.memo.attempt).toMatchObject({ generation: 2 });
+    expect(phone.memo.attempt?.blind).not.toEqual(blind);
+  });
+
+  it('takes neither its number nor the guesses left from another generation', () => {
+    useUp([1, 2]);
+    const next = bench.deal(2);
+    const before = status().reports;
+    expect(guessesLeft(bench.fleet, next.registration, before, 0)).toBe(3);
+    const standing = bench.certify(next, bench.replacing(next, deal));
+    accepted(a.handle({ op: 'activate', standing }));
+    silence('attempt');
+    phone.run(recover(phone.client));
+    expect(phone.memo.attempt).toMatchObject({ generation: 2, attempt: 1 });
+  });
+
+  it('says how long to wait after a wrong guess, and which nodes a lock waits for', () => {
+    bench.guessDelaysMs = [7000];
+    phone.passcode = '000000';
+    expect(phone.run(recover(phone.client))).toMatchObject({ kind: 'wrong', waitMs: 7000 });
+    const missing = () => missingForLock(bench.fleet, status().reports);
+    expect(missing()).toBeUndefined();
+    phone.up = [a, b];
+    expect(missing()).toEqual({ missing: 1, of: 3 });
+    phone.up = bench.members;
+    for (const member of [b, c]) member.membership = 'none';
+    expect(missing()).toEqual({ missing: 2, of: 3 });
+  });
+});
+
+describe('a saved confirmation', () => {
+  const push = () => [phone.run(pushConfirmation(phone.client)), phone.memo.confirmation !== undefined];
+  beforeEach(() => {
+    silence('confirm');
+    phone.run(recover(phone.client));
+  });
+
+  it('stays until a quorum has it, also if one member claims a later generation', () => {
+    c.counters.set(deal.registration.slot, { ...c.counters.get(deal.registration.slot)!, active: 9 });
+    expect(push()).toEqual([false, true]);
+    phone.instead = () => undefined;
+    c.counters = new Map(b.counters);
+    expect([push(), push(), phone.calls]).toEqual([[true, false], [true, false], []]);
+  });
+
+  it('goes when its registration is replaced', () => {
+    replace();
+    expect(push()).toEqual([false, false]);
+  });
+});
+
+describe('a deposit', () => {
+  const run = () => phone.run(deposit(phone.client, { owner: deal.owner }));
+
+  it('needs no more than a quorum, and sends the activation again for the others', () => {
+    expect([phone.run(pushActivation(phone.client)), phone.calls]).toEqual([true, []]);
+    phone.up = [a, b];
+    expect(run()).toMatchObject({ kind: 'deposited', generation: 2 });
+    phone.up = bench.members;
+    expect(phone.run(pushActivation(phone.client))).toBe(true);
+  });
+
+  it('that has its votes is finished, and not begun again', () => {
+    silence('activate');
+    expect(run().kind).toBe('unfinished');
+    phone.instead = () => undefined;
+    expect(run()).toMatchObject({ kind: 'deposited', generation: 2, strangeGuesses: 0 });
+    expect(phone.sent('register')).toEqual([]);
+  });
+
+  it('takes a new number if others have used its own', () => {
+    silence('register');
+    phone.run(deposit(phone.client));
+    const rival = bench.deal(2);
+    bench.certify(rival, bench.replacing(rival, deal));
+    phone.instead = () => undefined;
+    expect(phone.run(deposit(phone.client))).toMatchObject({ generation: 3 });
+  });
+});
+
+it('owners are shown to another fleet only as enough members agree on them', () => {
+  a.counters.clear();
+  a.records.clear();
+  const signers = phone
+    .run(fetchOwners(phone.client))
+    .map(({ bytes }) => decodeMessage('node/owners', bytes).signer);
+  expect(signers).toEqual([b.key.id, c.key.id]);
+});
+
+describe('the history', () => {
+  const event = (changed: object = {}) =>
+    ({
+      slot: deal.registration.slot,
+      kind: 'guess',
+      generation: 1,
+      digest: NO_ID,
+      attempt: 1,
+      count: 1,
+      firstTime: 5,
+      time: 5,
+      ...changed,
+    }) as const;
+
+  /** @param forged members whose history the coordinator replaces with an empty one */
+  function read(histories: readonly ReturnType<typeof event>[][], forged: readonly BenchMember[] = []) {
+    phone.instead = (call) => {
+      const { nonce } = decodeMessage('client/request', (call as Call & { op: 'events' }).request.bytes);
+      const said = histories.map((events, i) => {
+        const { key } = bench.members[i]!;
+        const fields = {
+          fleet: bench.fleet.id,
+          signer: key.id,
+          account: phone.client.place.account,
+          nonce,
+          events: hash(utf8(JSON.stringify(events))),
+        };
+        return { node: key.id, signed: signMessage('node/events', fields, key.sign) };
+      });
+      const feeds = said.map(({ node }, i) => {
+        const events = forged.includes(bench.members[i]!) ? [] : histories[i]!;
+        return { node, events, text: JSON.stringify(events) };
+      });
+      return { said, refused: [], feeds };
+    };
+    return phone.run(fetchEvents(phone.client));
+  }
+
+  it('needs the signed histories of a quorum', () => {
+    const all = [[event()], [event()], [event()]];
+    expect(read(all, [a]).nodes).toEqual([b.key.id, c.key.id]);
+    expect(() => read(all, [a, b])).toThrow(refused('no-quorum'));
+  });
+
+  it('takes no count and no time from one member, marks what only one reports, and has the newest first', () => {
+    const invented = event({ kind: 'locked', time: 7 });
+    const { events } = read([
+      [event({ count: 3 })],
+      [event({ count: 99, time: 99 }), invented],
+      [event({ count: 2 })],
+    ]);
+    expect(events).toMatchObject([
+      { kind: 'locked', certain: false, count: 1 },
+      { kind: 'guess', certain: true, count: 3 },
+    ]);
+    expect([medianTimeMs([0, 0, 8]), medianTimeMs([9, 1, 5]), medianTimeMs([0])]).toEqual([8, 5, 0]);
+  });
+});
+
+it('a passkey opens with the answers of a threshold, and is called refused only if the nodes agree', () => {
+  const passkey = bench.deal(1, false, { way: PASSKEYS[0]!, credential: CREDENTIAL });
+  bench.activateEverywhere(passkey, bench.replacing(passkey, deal));
+  const device = new Phone(bench, () => passkey);
+  const none = new Uint8Array();
+  const assertion = {
+    authenticatorData: none,
+    clientData: none,
+    signature: none,
+    offered: [passkey.registration.digest as Id],
+    nonces: [],
+  };
+  const open = () => device.run(recoverWithAssertion(device.client, passkey.registration, assertion));
+  expect(open()).toMatchObject({ kind: 'opened', liars: [] });
+  device.passcode = 'another value';
+  expect(open()).toEqual({ kind: 'another-value' });
+  device.receiveOnlyFrom('assert', [a]);
+  expect(open().kind).toBe('unfinished');
+  for (const member of bench.members) member.verdict = { why: 'so' };
+  expect(open).toThrow(refused('passkey-refused'));
+});
