@@ -24,6 +24,8 @@ export async function passkeys(): Promise<Vectors> {
     ['a passkey in a registration', CREDENTIAL],
     ['a passkey without an origin', { ...CREDENTIAL, origins: [] }],
     ['a passkey without an id', { ...CREDENTIAL, id: new Uint8Array() }],
+    ['a passkey with the longest id', { ...CREDENTIAL, id: new Uint8Array(1023).fill(7) }],
+    ['a passkey with a longer id', { ...CREDENTIAL, id: new Uint8Array(1024).fill(7) }],
   ];
   const nonces = IDENTITIES.slice(0, 3).map(({ id }, i) => ({ node: id, nonce: bytesOf(`nonce ${i}`) }));
   const offered = [hash(bytesOf('one registration')), hash(bytesOf('another registration'))];

@@ -49,6 +49,7 @@ export class SoftwareAuthenticator implements Authenticators {
   prf: 'works' | 'none' | 'silent' | 'lies' | 'windows-hello' | 'text' = 'works';
   /** How often the person was asked. */
   asked = 0;
+  idBytes = 32;
 
   constructor(origin = 'https://vault.example', algorithm: PasskeyCredential['algorithm'] = 'ES256') {
     this.#origin = origin;
@@ -66,7 +67,11 @@ export class SoftwareAuthenticator implements Authenticators {
     this.asked += 1;
     if (publicKey.excludeCredentials?.some(({ id }) => this.#find(id)))
       throw new DOMException('it is here', 'InvalidStateError');
-    const held = { id: randomBytes(32), pair: KEYS[this.algorithm].make(), secret: randomBytes(32) };
+    const held = {
+      id: randomBytes(this.idBytes),
+      pair: KEYS[this.algorithm].make(),
+      secret: randomBytes(32),
+    };
     this.#held.set(toHex(held.id), held);
     const { prf } = this.prf === 'windows-hello' ? this.#value(held, publicKey) : {};
     const enabled = this.prf === 'windows-hello' ? prf !== undefined : this.prf !== 'none';

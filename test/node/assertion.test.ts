@@ -19,6 +19,8 @@ const challenge = new Uint8Array(randomBytes(32));
 
 async function registered(algorithm: PasskeyCredential['algorithm'] = 'ES256') {
   const authenticator = new SoftwareAuthenticator('https://vault.example', algorithm);
+  // The longest id that WebAuthn allows, with the longest key.
+  if (algorithm === 'RS256') authenticator.idBytes = 1023;
   const wanted = { rp, user, name: 'a key', origins: (own: string) => [own], known: [] };
   return {
     authenticator,

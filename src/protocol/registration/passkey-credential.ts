@@ -13,7 +13,7 @@ const ORIGINS_MAX = 8;
 export const NAME_BYTES_MAX = 64;
 
 const credential = struct({
-  id: bytes(512),
+  id: bytes(1023), // WebAuthn's limit
   algorithm: choice('ES256', 'EdDSA', 'RS256'),
   publicKey: bytes(800),
   relyingParty: text(253),

@@ -55,7 +55,7 @@ import { BOX_BYTES, KEPT_BYTES, SALT_BYTES } from './sizes.ts';
 import { checkWayIn, slotAddress, slotId } from './slot.ts';
 
 /** The length of `credential` in the slot `secrets`, and in all others. */
-const [SECRETS_BYTES_MAX, CREDENTIAL_BYTES_MAX] = [5120, 1024];
+const [SECRETS_BYTES_MAX, CREDENTIAL_BYTES_MAX] = [5120, 2048];
 
 const core = struct({
   suite: u16,

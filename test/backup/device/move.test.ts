@@ -166,6 +166,7 @@ describe(
       const before = await fleets.home('iris', 'laptop', fleets.profiles.before);
       await backUpAt(before, 'iris');
       const authenticators = new SoftwareAuthenticator('https://vault.example');
+      authenticators.idBytes = 1023;
       const secret = await addPasskey(before, 'blue key', authenticators);
       const home = await fleets.home('iris', 'laptop', fleets.profiles.both);
       const at = { from: idOf(fleets.old), to: idOf(fleets.new), done: true };

@@ -7,6 +7,7 @@ ALGORITHMS = ['ES256', 'EdDSA', 'RS256']
 
 def write_credential(own, algorithm, public_key, relying_party, origins, name):
     check(own and relying_party and 0 < len(origins) <= 8, 'a passkey has an id, a relying party and 1 to 8 origins')
+    check(len(own) <= 1023, 'an id has at most 1023 bytes', 'too-large')
     texts = [counted(origin.encode()) for origin in origins]
     return b''.join([
         counted(own), uint(ALGORITHMS.index(algorithm), 1), counted(public_key), counted(relying_party.encode()),

@@ -125,7 +125,7 @@ def read(data, fleet):
     kdf |= {'memoryKiB': reader.uint(4), 'passes': reader.uint(4), 'parallelism': reader.uint(1)}
     salt = reader.counted(32)
     public_shares = [reader.take(33) for _ in range(reader.uint(1))]
-    secret, _, _ = reader.counted(128), reader.counted(128), reader.counted(1024)
+    secret, _, _ = reader.counted(128), reader.counted(128), reader.counted(2048)
     reader.end()
     check(generation > 0, 'generations begin at 1')
     check(len(public_shares) == (0 if tombstone else len(fleet.nodes)), 'not a share for each node')
