@@ -1,5 +1,5 @@
 /** Copies for spares in a fleet of three real tokens, of which two are replaced. The tests build on each other. */
-import { mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { globSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
@@ -132,18 +132,16 @@ test('a drill with the records of another node passes at the spare only', async 
   const config = { dataDir: folder, metrics: listener.address };
   const file = join(folder, 'copies.jsonl');
   try {
-    // The command may run as root, in a folder that the server's user can write to.
-    writeFileSync(`${file}.other`, 'kept');
-    symlinkSync(`${file}.other`, join(folder, 'export-secret'));
-    expect(await exportCopies(config, 'node-0', file)).toBe(1);
-    expect(readFileSync(`${file}.other`, 'utf8')).toBe('kept');
+    const atOnce = [file, `${file}.a`, `${file}.b`].map((out) => exportCopies(config, 'node-0', out));
+    expect(await Promise.all(atOnce)).toEqual([1, 1, 1]);
+    expect(globSync('export-*', { cwd: folder })).toEqual([]);
     await expect(exportCopies(config, 'nobody', `${file}.2`)).rejects.toMatchObject({ code: 'not-found' });
     // Somebody who reaches the listener and cannot write to the server's folder, also during an export.
     const stranger = { ...config, dataDir: mkdtempSync(join(folder, 'stranger-')) };
     await expect(exportCopies(stranger, 'node-0', `${file}.2`)).rejects.toMatchObject({
       code: 'not-allowed',
     });
-    writeFileSync(join(folder, 'export-secret'), new Uint8Array(32));
+    writeFileSync(join(folder, `export-${'0'.repeat(64)}`), '');
     await expect(exportCopies(stranger, 'node-0', `${file}.2`)).rejects.toMatchObject({
       code: 'not-allowed',
     });

@@ -3,19 +3,11 @@
  * running node has them.
  *
  * Sealed shares must not outlive their erasure in the hands of whoever can read metrics. So the command proves
- * that it can write to the server's folder: it puts a secret there, and sends it with each request.
+ * that it can write to the server's folder: it names a file there by the hash of a secret, and sends the
+ * secret with each request.
  */
-import { randomBytes, timingSafeEqual } from 'node:crypto';
-import {
-  closeSync,
-  fchownSync,
-  fsyncSync,
-  openSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
+import { randomBytes } from 'node:crypto';
+import { closeSync, existsSync, fsyncSync, openSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { HttpClient } from '#platform/http';
 import type { Answer } from '#platform/server';
@@ -29,6 +21,7 @@ import {
   drillShare,
   encodeText,
   type Fleet,
+  hash,
   parseRegistration,
   shareIndex,
 } from '#protocol/formats';
@@ -40,29 +33,8 @@ import type { ServicePort } from './http/ports.ts';
 const PAGE = 200;
 const PAGE_MS = 60_000;
 
-const secretFile = (dataDir: string): string => join(dataDir, 'export-secret');
-
-function isInFolder(secret: Id, dataDir: string): boolean {
-  try {
-    return timingSafeEqual(idToBytes(secret), readFileSync(secretFile(dataDir)));
-  } catch {
-    // No export runs, or another user began it.
-    return false;
-  }
-}
-
-function writeSecret(secret: Uint8Array, dataDir: string): void {
-  // Attack: the server's user leaves a link there, through which root would write.
-  rmSync(secretFile(dataDir), { force: true });
-  const fd = openSync(secretFile(dataDir), 'wx', 0o600);
-  try {
-    const { uid, gid } = statSync(dataDir);
-    if (process.getuid?.() === 0) fchownSync(fd, uid, gid);
-    writeFileSync(fd, secret);
-  } finally {
-    closeSync(fd);
-  }
-}
+/** Each export has its own. Whoever can only list the folder learns no secret. */
+const proofFile = (secret: Id, dataDir: string): string => join(dataDir, `export-${hash(idToBytes(secret))}`);
 
 /** Answers POST /copies. */
 export function serveCopies(
@@ -72,7 +44,7 @@ export function serveCopies(
 ) {
   return async ({ body }: { readonly body: string }): Promise<Answer> => {
     const { secret, site, after } = decodeText(drillPage.request, body, 'the body');
-    if (!isInFolder(secret, dataDir)) return { status: 403, text: '{}' };
+    if (!existsSync(proofFile(secret, dataDir))) return { status: 403, text: '{}' };
     const node = fleet.nodes.find(({ id }) => names.get(id) === site)?.id;
     if (node === undefined) return { status: 404, text: '{}' };
     const { changes, next, head } = await member.changes(after, PAGE);
@@ -108,13 +80,14 @@ export async function exportCopies(
   file: string,
 ): Promise<number> {
   if (metrics === undefined) return fail('configuration', 'metrics: the export needs this listener');
-  const secret = randomBytes(32);
+  const secret = idFromBytes(randomBytes(32));
   const out = openSync(file, 'wx', 0o600);
   try {
-    writeSecret(secret, dataDir);
+    // Attack: the server's user leaves a link there, through which root would write.
+    writeFileSync(proofFile(secret, dataDir), '', { flag: 'wx' });
     let shares = 0;
     for (let after: number | undefined = 0; after !== undefined; ) {
-      const page = await fetchPage(metrics, { secret: idFromBytes(secret), site, after });
+      const page = await fetchPage(metrics, { secret, site, after });
       if (after === 0)
         writeFileSync(out, `${JSON.stringify({ format: DRILL_FORMAT, node: page.node, site })}\n`);
       writeFileSync(out, page.shares.map((share) => `${encodeText(drillShare, share)}\n`).join(''));
@@ -129,7 +102,7 @@ export async function exportCopies(
     throw error;
   } finally {
     closeSync(out);
-    rmSync(secretFile(dataDir), { force: true });
+    rmSync(proofFile(secret, dataDir), { force: true });
   }
 }
 
@@ -140,7 +113,7 @@ async function fetchPage({ host, port }: NonNullable<Config['metrics']>, request
     .catch((cause: unknown) =>
       fail('no-quorum', `the node does not answer at ${url}: does it run?`, {}, cause),
     );
-  if (status === 403) fail('not-allowed', 'the node cannot read the secret: run this as root');
+  if (status === 403) fail('not-allowed', 'the node at this address has another dataDir');
   if (status === 404) fail('not-found', 'the fleet has no node with this name');
   if (status !== 200) fail('store-unavailable', 'the node cannot list its records now', { status });
   return decodeText(drillPage.reply, body.toString(), "the node's answer");
