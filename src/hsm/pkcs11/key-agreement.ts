@@ -38,6 +38,7 @@ export type KeyObserver = (key: Handle, what: string) => void;
 
 export interface Agreement {
   readonly points: PointForm;
+  readonly kdf?: number | undefined;
   readonly sealing: SealingSuite;
   /** The other party's public key, 65 bytes. */
   readonly point: Uint8Array;
@@ -116,15 +117,13 @@ export function agreeOnHost(
  * @param sharedData for the key derivation function of X9.63; without it the result is the plain x coordinate
  */
 export function agreement(
-  { points }: { readonly points: PointForm },
+  { points, kdf: x963 = P11.CKD_SHA256_KDF }: Pick<Agreement, 'points' | 'kdf'>,
   point: Uint8Array,
   sharedData?: Uint8Array,
 ): Mechanism {
   const publicData = Buffer.from(points === 'raw' ? point : Uint8Array.of(0x04, point.length, ...point));
   const kdf =
-    sharedData === undefined
-      ? { kdf: P11.CKD_NULL }
-      : { kdf: P11.CKD_SHA256_KDF, sharedData: Buffer.from(sharedData) };
+    sharedData === undefined ? { kdf: P11.CKD_NULL } : { kdf: x963, sharedData: Buffer.from(sharedData) };
   return {
     mechanism: P11.CKM_ECDH1_DERIVE,
     parameter: { type: P11.CK_PARAMS_EC_DH, ...kdf, publicData } as never,

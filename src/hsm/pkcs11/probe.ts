@@ -114,7 +114,8 @@ export function describeToken(info: TokenInfo, name?: string): Omit<Findings, 's
 }
 
 /** @throws `configuration` for an unknown profile, or if a software token would get the profile of an HSM */
-export function chooseProfile(info: Pick<TokenInfo, 'manufacturerID' | 'model'>, name?: string): Profile {
+export function chooseProfile(info: Pick<TokenInfo, 'manufacturerID' | 'model'>, text?: string): Profile {
+  const [, name = text, kdf] = /^(.+),kdf=(0x[0-9a-fA-F]{1,8})$/.exec(text ?? '') ?? [];
   const recognised = recognise(info);
   const chosen = name === undefined ? recognised : profiles.find((profile) => profile.name === name);
   if (chosen === undefined) {
@@ -127,7 +128,7 @@ export function chooseProfile(info: Pick<TokenInfo, 'manufacturerID' | 'model'>,
       recognised: recognised.name,
     });
   }
-  return chosen;
+  return kdf === undefined ? chosen : { ...chosen, kdf: Number(kdf) };
 }
 
 /** Signs with a new key, and verifies on the host. @throws `token-unsuitable` */
@@ -160,7 +161,7 @@ function probeOpening(session: Session, has: ReadonlySet<number>, profile: Profi
   for (const unwrap of UNWRAPS) {
     for (const wrapping of wrappingOf(has, profile)) {
       for (const points of profile.points) {
-        const common = { ...unwrap, wrapping, points, readout: PLAIN_READ };
+        const common = { ...unwrap, wrapping, points, kdf: profile.kdf, readout: PLAIN_READ };
         const refusals = SEALING_SUITES.map((name) =>
           refusalOf(() => tryOpening(session, { ...common, sealings: [name] })),
         );

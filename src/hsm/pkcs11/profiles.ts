@@ -23,6 +23,8 @@ export interface Profile {
   readonly objectsOnHost?: true;
   /** Its number for AES-KWP, which is tried first. */
   readonly wrapping?: number;
+  /** Its number for the key derivation function of X9.63 with SHA-256, in place of CKD_SHA256_KDF. */
+  readonly kdf?: number;
   /** The forms of ECDH public data, in the order to try. */
   readonly points: readonly PointForm[];
   /** Maximum CKA_VALUE of a data object in bytes. It limits the size of a page of counters. */

@@ -16,12 +16,12 @@ import { uncompress } from '#platform/openssl';
 import { fail } from '#protocol/base';
 import type { SealingSuite } from '#protocol/formats';
 import {
+  type Agreement,
   agreement,
   agreeOnHost,
   CONTEXT_BYTES,
   deriveAesKey,
   HIDDEN_AES,
-  type PointForm,
   using,
   withKeyPair,
 } from './key-agreement.ts';
@@ -40,8 +40,7 @@ export interface Readout {
 }
 
 /** What `sharedX` needs to know of the HSM. */
-export interface ReadoutSuite {
-  readonly points: PointForm;
+export interface ReadoutSuite extends Pick<Agreement, 'points' | 'kdf'> {
   readonly sealings: readonly [SealingSuite, ...SealingSuite[]];
   readonly readout: Readout;
 }
@@ -136,7 +135,7 @@ function makeTransportKey(session: Session, suite: ReadoutSuite): TransportKey {
     : rsaKey(session, by === 'rsa-sha1' ? 'sha1' : 'sha256');
 }
 
-function agreedKey(session: Session, { points, sealings: [sealing], readout }: ReadoutSuite): TransportKey {
+function agreedKey(session: Session, { sealings: [sealing], readout, ...how }: ReadoutSuite): TransportKey {
   return withKeyPair(session, 'derive', (own, ownPoint) => {
     const context = new Uint8Array(CONTEXT_BYTES).fill(2);
     const { key, publicKey } = agreeOnHost(ownPoint, sealing, context);
@@ -144,7 +143,7 @@ function agreedKey(session: Session, { points, sealings: [sealing], readout }: R
       handle: deriveAesKey(
         session,
         own,
-        { points, sealing, point: uncompress(publicKey), context },
+        { ...how, sealing, point: uncompress(publicKey), context },
         P11.CKA_WRAP,
       ),
       mechanism: { mechanism: readout.mechanism },

@@ -204,6 +204,7 @@ export function keyEncryptionKey(
     });
   const how = {
     points: suite.points,
+    kdf: suite.kdf,
     sealing: sealed.sealing,
     point: uncompress(sealed.ephemeralKey),
     context,

@@ -10,7 +10,7 @@ import { inspectToken } from '../../../src/hsm/provisioning/inspect.ts';
 import { type Id, toHex } from '../../../src/protocol/base/bytes.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import { NEW_COUNTERS } from '../../../src/protocol/quorum/counters.ts';
-import { makeHsm } from './faults/hsm.ts';
+import { CLOUD_PROFILE, makeHsm } from './faults/hsm.ts';
 import { Shim } from './faults/shim.ts';
 import { makeSoftHsm, setPin } from './softhsm.ts';
 
@@ -99,8 +99,10 @@ it.each([
   expect(adviseSessions(withOne, withFour)).toBe(sessions);
 });
 
-it('a node could run on AWS CloudHSM if it knew its constant for X9.63', async () => {
-  const cloud = { ...withUserInPin, module: makeHsm(hsm.folder, 'cloudHsm') };
+it('a node could run on AWS CloudHSM once it is told its constant for X9.63', async () => {
+  const untold = { ...withUserInPin, module: makeHsm(hsm.folder, 'cloudHsm') };
+  expect((await checkHsm(untold)).verdict.suitable).toBe(false);
+  const cloud = { ...untold, profile: CLOUD_PROFILE };
   const report = await checkHsm(cloud);
   expect(failed(report)).toEqual(['readable derived value', 'sealing suite aes-cbc', 'confined keys']);
   expect(report).toMatchObject({ verdict: { suitable: true }, class: 'host', simulated: true });

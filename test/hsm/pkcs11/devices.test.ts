@@ -3,14 +3,13 @@ import { afterAll, expect, it } from 'vitest';
 import { claimsWithin } from '../../../src/hsm/pkcs11/claims.ts';
 import { findToken } from '../../../src/hsm/pkcs11/find.ts';
 import { type CallHook, HsmError, Module, P11 } from '../../../src/hsm/pkcs11/pkcs11.ts';
-import { describeToken, probeShares, probeToken } from '../../../src/hsm/pkcs11/probe.ts';
-import { recognise } from '../../../src/hsm/pkcs11/profiles.ts';
+import { chooseProfile, describeToken, probeShares, probeToken } from '../../../src/hsm/pkcs11/probe.ts';
 import { TEST_ELEMENT, testCall, VECTOR } from '../../../src/hsm/pkcs11/test-share.ts';
 import { openToken } from '../../../src/hsm/pkcs11/token.ts';
 import { createNodeKeys, openCreation } from '../../../src/hsm/provisioning/creation.ts';
 import { uncompress } from '../../../src/platform/openssl/curve.ts';
 import { failure } from '../../refusal.ts';
-import { type HSMS, makeHsm } from './faults/hsm.ts';
+import { CLOUD_PROFILE, type HSMS, makeHsm } from './faults/hsm.ts';
 import { makeSoftHsm, setPin } from './softhsm.ts';
 
 type Name = keyof typeof HSMS;
@@ -24,7 +23,8 @@ function shares(name: Name) {
   const token = findToken(module, config);
   const session = module.openSession(token, config.pin);
   try {
-    return probeShares(session, module.mechanisms(token.slot), recognise(token.info));
+    const profile = chooseProfile(token.info, name.startsWith('cloud') ? CLOUD_PROFILE : undefined);
+    return probeShares(session, module.mechanisms(token.slot), profile);
   } finally {
     expect(session.find({})).toEqual([]);
     session.close();
@@ -103,7 +103,7 @@ it('one random error, in any call, changes nothing that the probe finds', () => 
   for (let at = 1, struck = true; struck; at += process.env['HOLDFAST_LONG'] ? 1 : 5) {
     const session = module.openSession(token, config.pin);
     left = at;
-    const { sealings, points } = probeShares(session, has, recognise(token.info));
+    const { sealings, points } = probeShares(session, has, chooseProfile(token.info));
     struck = left <= 0;
     left = Number.POSITIVE_INFINITY;
     session.close();

@@ -15,7 +15,7 @@ import {
   verifyTranscript,
 } from '../../../src/operator/ceremony/transcript/verify.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
-import { type HSMS, makeHsm } from '../../hsm/pkcs11/faults/hsm.ts';
+import { CLOUD_PROFILE, type HSMS, makeHsm } from '../../hsm/pkcs11/faults/hsm.ts';
 import { makeSoftHsm, PIN, SOFTHSM, setPin } from '../../hsm/pkcs11/softhsm.ts';
 import { exampleParameters, ScriptedPrompter } from './prompter.ts';
 
@@ -32,6 +32,7 @@ function adopted(name: keyof typeof HSMS, pin: string, more: object = {}) {
   writeFileSync(pinFile, `${pin}\n`);
   return {
     module: makeHsm(hsm.folder, name),
+    ...(name === 'cloudHsm' && { profile: CLOUD_PROFILE }),
     adopt: { pinFile },
     environment: { SOFTHSM2_CONF: hsm.conf },
     ...more,

@@ -133,7 +133,7 @@ static CK_RV derive(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism, CK_OB
     CK_ECDH1_DERIVE_PARAMS *agreed = real.pParameter;
     if (ECDH_WITHOUT_KDF && agreed->kdf == CKD_NULL) return ECDH_WITHOUT_KDF;
     if (RAW_POINT && agreed->ulPublicDataLen == 65) return RAW_POINT;
-    if (X963 && agreed->kdf == CKD_SHA256_KDF) return derive_x963(session, *agreed, base, template, count, derived);
+    if (X963 && agreed->kdf == X963) return derive_x963(session, *agreed, base, template, count, derived);
   }
   if (READABLE_DERIVE && is_flag(template, count, CKA_SENSITIVE, CK_FALSE)) return READABLE_DERIVE;
   if (DERIVES_READABLE) {

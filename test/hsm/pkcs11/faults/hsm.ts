@@ -22,8 +22,8 @@ const RULES = {
   /** Largest value of a data object; 0 if it has none. */
   OBJECT_BYTES: '0x7fffffff',
   /**
-   * Whether ECDH has the key derivation function of X9.63 with SHA-256. SoftHSM lacks it, so hsm.c computes
-   * it.
+   * Its number for the key derivation function of X9.63 with SHA-256; 0 if it has none. SoftHSM lacks it, so
+   * hsm.c computes it.
    */
   X963: '0',
   /** The only mechanism whose keys compute HMAC; 0 for generic secrets. */
@@ -56,18 +56,21 @@ const luna: Rules = {
   AES_KWP: '0x80000171', // [Besu on Luna Cloud], section 6
   READABLE_DERIVE: 'CKR_TEMPLATE_INCONSISTENT', // [Besu design], section 2: the default policy
   RAW_POINT: '0x8000002f', // [Besu on Luna Cloud], section 9: points must be DER, as on a K7
-  X963: '1', // the same table
+  X963: 'CKD_SHA256_KDF', // the same table
   UNWRAP_WITHOUT_LENGTH: 'CKR_TEMPLATE_INCOMPLETE', // [Luna AES-KW], before 7.9.3; not confirmed for AES-KWP
 };
 const lunaFips: Rules = {
   ...luna,
   WRAPS_NOT: 'CKM_AES_CBC,CKM_AES_CBC_PAD,CKM_AES_CTR,CKM_AES_ECB,', // [Besu design], "Wrap mechanism selection"
 };
+/** Made up, because the real number is only in the header of AWS's client. */
+const CLOUD_KDF = '0x80001234';
+export const CLOUD_PROFILE = `generic,kdf=${CLOUD_KDF}`;
 const cloudHsm: Rules = {
   MANUFACTURER: '"Marvell Semiconductors, Inc."',
   AES_KWP: '0x8000216f', // [CloudHSM wrapping]: only "zero padding" is RFC 5649
   LACKS: 'CKM_AES_CBC_ENCRYPT_DATA,CKM_AES_KEY_WRAP,', // [CloudHSM mechanisms]
-  X963: '1', // Unlike the real one, under the standard's constant: [CloudHSM mechanisms] gives no number for its own.
+  X963: CLOUD_KDF, // [CloudHSM mechanisms]: only under its own number
   WRAPS_NOT: 'CKM_AES_CBC,CKM_AES_CBC_PAD,CKM_AES_ECB,', // [Besu design], section 9
   READABLE_DERIVE: 'CKR_ATTRIBUTE_VALUE_INVALID', // [Besu design], section 9
   READ_ONLY_SESSION: 'CKR_FUNCTION_FAILED', // [Besu design], section 9
@@ -97,7 +100,7 @@ export const HSMS = {
   yubiHsm: {
     MANUFACTURER: '"Yubico (www.yubico.com)"',
     LACKS: 'CKM_AES_CBC_ENCRYPT_DATA,', // C_DeriveKey takes only ECDH
-    X963: '1', // C_DeriveKey
+    X963: 'CKD_SHA256_KDF', // C_DeriveKey
     UNWRAP: 'CKR_FUNCTION_NOT_SUPPORTED', // C_UnwrapKey with a result of ECDH
     PRIVATE_DATA: 'CKR_ATTRIBUTE_VALUE_INVALID', // C_CreateObject
     IGNORES_APPLICATION: '1', // C_FindObjectsInit
@@ -105,7 +108,7 @@ export const HSMS = {
   /** [ProtectServer FIPS] */
   protectServerFips: { MANUFACTURER: '"SafeNet Inc."', READABLE_DERIVE: 'CKR_ATTRIBUTE_VALUE_INVALID' },
   /** The rest are nobody's. This one is what the sealing suite x963 is for. */
-  onlyX963: { LACKS: 'CKM_AES_CBC_ENCRYPT_DATA,', X963: '1' },
+  onlyX963: { LACKS: 'CKM_AES_CBC_ENCRYPT_DATA,', X963: 'CKD_SHA256_KDF' },
   onlyCbcWrap: { READABLE_DERIVE: 'CKR_TEMPLATE_INCONSISTENT', WRAPS_NOT: 'AES_KWP,CKM_RSA_PKCS_OAEP,' },
   onlyRsaWrap: {
     READABLE_DERIVE: 'CKR_TEMPLATE_INCONSISTENT',
