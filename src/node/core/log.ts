@@ -2,6 +2,7 @@
  * Diagnostics for operators: words and numbers, but never a secret or a pass. Nothing in them depends on
  * whether a guess was right (law 3).
  */
+import { withPriority } from '#platform/output';
 import { escapeInvisibleJson } from '#protocol/base';
 import type { FleetEntry } from '#protocol/formats';
 
@@ -103,7 +104,7 @@ export function openLog(node: string, least: keyof typeof LEVELS, names: NodeNam
       const own = { level, time: Date.now(), node };
       const line = JSON.stringify({ ...own, peer: names.get(peer) ?? peer, ...rest, ...own, msg });
       if (process.stderr.writableLength > BUFFERED_BYTES_MAX) log.dropped += 1;
-      else process.stderr.write(`${escapeInvisibleJson(line)}\n`);
+      else process.stderr.write(`${withPriority(escapeInvisibleJson(line), level)}\n`);
     };
   const log = { info: at(LEVELS.info), warn: at(LEVELS.warn), error: at(LEVELS.error), dropped: 0 };
   // The disk may be full, or the reader gone. That must not end the core.

@@ -17,4 +17,5 @@ export {
   say,
   stderrLogger,
   watchOutput,
+  withPriority,
 } from '../terminal/report.ts';

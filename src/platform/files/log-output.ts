@@ -5,6 +5,7 @@
  */
 import { type Logger, type LoggerOptions, pino } from 'pino';
 import { escapeInvisibleJson } from '#protocol/base';
+import { withPriority } from '../terminal/report.ts';
 
 /** How many bytes to buffer for a slow reader. */
 const WAITING_BYTES_MAX = 1_048_576;
@@ -33,7 +34,7 @@ export function openLogOutput(options: LoggerOptions, out: Out = process.stderr)
   const logger = pino(options, {
     write(line: string) {
       // People read logs in terminals, and lines quote the words of others.
-      write(escapeInvisibleJson(line));
+      write(withPriority(escapeInvisibleJson(line), Number(/^\{"level":(\d+)/.exec(line)?.[1])));
       if (dropped === reported || out.writableLength > 0) return;
       reported = dropped;
       logger.warn({ lines: dropped }, 'lines of this trace were dropped, because nothing read them');

@@ -1,4 +1,5 @@
 /** Prints results on stdout and everything else on stderr, with colours only on a terminal. */
+import { fstatSync } from 'node:fs';
 import { styleText } from 'node:util';
 import { type Code, codes, type Evidence, escapeInvisibleJson, type HoldfastError } from '#protocol/base';
 import { coded, plain, plainLine } from './error-codes.ts';
@@ -76,7 +77,16 @@ export function printError(error: unknown, json: boolean): void {
       escapeInvisibleJson(JSON.stringify({ error: { code, message, evidence, next: codes[code].next } })),
     );
   clearLine();
-  process.stderr.write(`${styleText('red', describeError(holdfastError), { stream: process.stderr })}\n`);
+  const text = styleText('red', describeError(holdfastError), { stream: process.stderr });
+  process.stderr.write(`${withPriority(text, 50)}\n`);
+}
+
+/** Marks each line as sd-daemon(3) says, if standard error is systemd's journal. @param level as in pino */
+export function withPriority(text: string, level: number): string {
+  const journal = process.env['JOURNAL_STREAM'];
+  const stream = journal && fstatSync(2);
+  if (!stream || journal !== `${stream.dev}:${stream.ino}`) return text;
+  return text.replace(/(?<=^|\n)(?=.)/g, `<${level >= 50 ? 3 : level >= 40 ? 4 : level >= 30 ? 6 : 7}>`);
 }
 
 export function say(text: string): void {

@@ -9,5 +9,6 @@ process.stdout.write(`${trace.dropped}\n`);
 const told = setInterval(() => {
   if (process.stderr.writableLength > 0) return;
   trace.logger.info({}, 'last');
-  clearInterval(told);
+  // If that line had to wait too, it could not tell.
+  if (process.stderr.writableLength === 0) clearInterval(told);
 }, 20);

@@ -20,7 +20,7 @@ test('a program continues while nobody reads its log, which then says how many l
     .split('\n')
     .map((line) => JSON.parse(line));
   expect(lines.filter(({ msg }) => msg === 'line')).toHaveLength(5_000 - dropped);
-  expect(lines.at(-1)).toMatchObject({ level: 40, node: 'node-1', lines: dropped });
+  expect(lines.filter(({ level }) => level === 40)).toMatchObject([{ node: 'node-1', lines: dropped }]);
 });
 
 test('a log escapes characters that would turn or hide text in a terminal, and keeps their value', () => {
