@@ -4,7 +4,6 @@
  * record them.
  */
 
-import { equalBytes, fail, type Secret, utf8 } from '#protocol/base';
 import { KEY_OBJECTS, objectsOfCounters } from '../counters/object-format.ts';
 import { MERKLE_ROOT_BYTES, PAGE_BYTES_MIN } from '../counters/objects.ts';
 import { prove } from '../counters/pages/proof.ts';
@@ -13,26 +12,17 @@ import { newestMerkleRoot } from '../counters/tree/open-tree.ts';
 import { probeCopies } from '../pkcs11/copy.ts';
 import { findToken } from '../pkcs11/find.ts';
 import { findKey, type KeyFacts, readBack } from '../pkcs11/keys.ts';
-import {
-  type CallHook,
-  HsmError,
-  Module,
-  modelOf,
-  P11,
-  type Session,
-  type TokenInfo,
-  unpadded,
-} from '../pkcs11/pkcs11.ts';
+import { type CallHook, HsmError, Module, P11, type Session } from '../pkcs11/pkcs11.ts';
 import { chooseProfile, describeToken, type Findings, probeToken } from '../pkcs11/probe.ts';
 import { type KeySpec, NODE_KEYS } from '../pkcs11/roles.ts';
 import { sign } from '../pkcs11/sign.ts';
 import type { TokenConfig } from '../pkcs11/token.ts';
 import { largestObject } from './check/storage.ts';
 import { createPageStore, createTree, isUncreated } from './create-counters.ts';
-import { findOrEmpty, initToken } from './init-token.ts';
 import { type Misuse, type Targets, tryMisuse } from './misuse.ts';
 import { createKey, destroyKey } from './new-key.ts';
 import { tryNodeKeys } from './node-keys.ts';
+import { destroySpareMark, readSpareMark, writeSpareMark } from './spare-mark.ts';
 
 /** The default number of pages for a node's counters: 226,000 slots at 512 KiB each. */
 export const PAGES_DEFAULT = 16;
@@ -44,23 +34,6 @@ export interface PagesFacts {
   readonly pageBytes: number;
   /** 0 if no node has counted yet. */
   readonly sequence: bigint;
-}
-
-/** Names a token that exists, or the slot where a new one is created. */
-export interface SlotConfig extends Pick<TokenConfig, 'module' | 'label' | 'serial' | 'initString'> {
-  /** CK_SLOT_ID of an uninitialised token. By default the only one. */
-  readonly slot?: number;
-}
-
-/** The token information that is available without a login. */
-export interface SlotFacts {
-  readonly initialised: boolean;
-  /** Empty if the token was never initialised. */
-  readonly label: string;
-  readonly manufacturer: string;
-  readonly model: string;
-  readonly serial: string;
-  readonly firmware: string;
 }
 
 export interface Creation {
@@ -99,47 +72,6 @@ export interface Creation {
   writeSpareMark(spareKeys: Uint8Array): void;
   destroySpareMark(): void;
   close(): void;
-}
-
-/** Reads the token information that needs no login. @throws `token-unavailable`, `configuration` */
-export function readSlotInfo(
-  { module: path, label, serial, slot: number, initString }: SlotConfig,
-  hook?: CallHook,
-): SlotFacts {
-  const { info } = findOrEmpty(new Module(path, initString, hook), { label, serial, slot: number });
-  return {
-    initialised: isInitialised(info),
-    label: unpadded(info.label),
-    manufacturer: unpadded(info.manufacturerID),
-    model: modelOf(info),
-    serial: unpadded(info.serialNumber),
-    firmware: `${info.firmwareVersion.major}.${info.firmwareVersion.minor}`,
-  };
-}
-
-const isInitialised = ({ flags }: TokenInfo): boolean => (flags & P11.CKF_TOKEN_INITIALIZED) !== 0;
-
-/**
- * Gives the token its label and PINs. @throws `configuration` if it was initialised before; its contents stay
- */
-export function initialiseToken(
-  { module: path, label, slot: number, initString }: SlotConfig,
-  soPin: Secret<string>,
-  pin: Secret<string>,
-  hook?: CallHook,
-): void {
-  const module = new Module(path, initString, hook);
-  const { slot, info } = findOrEmpty(module, { label, slot: number });
-  if (isInitialised(info))
-    fail(
-      'configuration',
-      "the token was initialised before this ceremony: reset it with its vendor's tools, in front of everyone, and begin again",
-      {
-        label,
-        serial: unpadded(info.serialNumber),
-      },
-    );
-  initToken(module, slot, label, soPin, pin);
 }
 
 /**
@@ -241,44 +173,4 @@ export function createNodeKeys(
   } finally {
     creation.close();
   }
-}
-
-// The mark by which a token remembers the spare that it certified. It is an AES key that nobody uses, with
-// the spare's public keys in CKA_ID, because not every HSM has data objects. It is no counter object, so a
-// ceremony writes it without taking the token from the running node.
-
-const SPARE_MARK = 'holdfast-spare';
-
-/** Some modules ignore attributes in searches. */
-const findMarks = (session: Session) =>
-  session
-    .find({ [P11.CKA_CLASS]: P11.CKO_SECRET_KEY, [P11.CKA_LABEL]: SPARE_MARK })
-    .filter((handle) => equalBytes(session.read(handle, P11.CKA_LABEL), utf8(SPARE_MARK)));
-
-/** @returns undefined if the token has certified no spare */
-function readSpareMark(session: Session): Uint8Array | undefined {
-  const [mark, second] = findMarks(session);
-  if (second !== undefined) fail('alarm', 'the token is marked with two spares');
-  return mark && session.read(mark, P11.CKA_ID);
-}
-
-/** @throws `not-allowed` if the token has a mark */
-function writeSpareMark(session: Session, spareKeys: Uint8Array): void {
-  if (findMarks(session).length > 0) fail('not-allowed', 'the token has certified a spare already');
-  session.generateKey(
-    { mechanism: P11.CKM_AES_KEY_GEN },
-    {
-      [P11.CKA_TOKEN]: true,
-      [P11.CKA_PRIVATE]: true,
-      [P11.CKA_LABEL]: SPARE_MARK,
-      [P11.CKA_ID]: spareKeys,
-      [P11.CKA_SENSITIVE]: true,
-      [P11.CKA_EXTRACTABLE]: false,
-      [P11.CKA_VALUE_LEN]: 32,
-    },
-  );
-}
-
-function destroySpareMark(session: Session): void {
-  for (const mark of findMarks(session)) session.destroy(mark);
 }

@@ -17,10 +17,11 @@ import type { CallHook } from '../pkcs11/pkcs11.ts';
 import type { KeySpec } from '../pkcs11/roles.ts';
 import { adoptToken, changesPins } from './adopt.ts';
 import { changePin } from './change-pin.ts';
-import { type Creation, initialiseToken, openCreation, readSlotInfo, type SlotConfig } from './creation.ts';
+import { type Creation, openCreation } from './creation.ts';
 import { drillSpare } from './drill.ts';
 import type { Facts } from './facts.ts';
 import type { Targets } from './misuse.ts';
+import { initialiseToken, readSlotInfo, type SlotConfig } from './slot.ts';
 
 export interface CreationSlot extends SlotConfig {
   readonly profile?: string;

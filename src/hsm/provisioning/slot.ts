@@ -1,0 +1,63 @@
+/** What a ceremony does at a slot without a login: it looks at the token, and initialises it. */
+import { fail, type Secret } from '#protocol/base';
+import { type CallHook, Module, modelOf, P11, type TokenInfo, unpadded } from '../pkcs11/pkcs11.ts';
+import type { TokenConfig } from '../pkcs11/token.ts';
+import { findOrEmpty, initToken } from './init-token.ts';
+
+/** Names a token that exists, or the slot where a new one is created. */
+export interface SlotConfig extends Pick<TokenConfig, 'module' | 'label' | 'serial' | 'initString'> {
+  /** CK_SLOT_ID of an uninitialised token. By default the only one. */
+  readonly slot?: number;
+}
+
+/** The token information that is available without a login. */
+export interface SlotFacts {
+  readonly initialised: boolean;
+  /** Empty if the token was never initialised. */
+  readonly label: string;
+  readonly manufacturer: string;
+  readonly model: string;
+  readonly serial: string;
+  readonly firmware: string;
+}
+
+/** Reads the token information that needs no login. @throws `token-unavailable`, `configuration` */
+export function readSlotInfo(
+  { module: path, label, serial, slot: number, initString }: SlotConfig,
+  hook?: CallHook,
+): SlotFacts {
+  const { info } = findOrEmpty(new Module(path, initString, hook), { label, serial, slot: number });
+  return {
+    initialised: isInitialised(info),
+    label: unpadded(info.label),
+    manufacturer: unpadded(info.manufacturerID),
+    model: modelOf(info),
+    serial: unpadded(info.serialNumber),
+    firmware: `${info.firmwareVersion.major}.${info.firmwareVersion.minor}`,
+  };
+}
+
+const isInitialised = ({ flags }: TokenInfo): boolean => (flags & P11.CKF_TOKEN_INITIALIZED) !== 0;
+
+/**
+ * Gives the token its label and PINs. @throws `configuration` if it was initialised before; its contents stay
+ */
+export function initialiseToken(
+  { module: path, label, slot: number, initString }: SlotConfig,
+  soPin: Secret<string>,
+  pin: Secret<string>,
+  hook?: CallHook,
+): void {
+  const module = new Module(path, initString, hook);
+  const { slot, info } = findOrEmpty(module, { label, slot: number });
+  if (isInitialised(info))
+    fail(
+      'configuration',
+      "the token was initialised before this ceremony: reset it with its vendor's tools, in front of everyone, and begin again",
+      {
+        label,
+        serial: unpadded(info.serialNumber),
+      },
+    );
+  initToken(module, slot, label, soPin, pin);
+}

@@ -1,0 +1,49 @@
+/** Checks what `holdfast operator publish` needs besides its tokens, and then the published fleet. */
+import { join } from 'node:path';
+import { newestOf, readRoots } from '#platform/deployment';
+import { readAuthorities, readCertificates, readConfiguredFile } from '#platform/system';
+import { fail } from '#protocol/base';
+import { verifyTranscript } from '../ceremony/transcript/verify.ts';
+import { Web } from '../clients/https.ts';
+import { readOperatorConfig } from '../config.ts';
+import { OperatorState } from '../publish/state.ts';
+import { checkFleet } from './fleet.ts';
+import { hostOf, isExample } from './network.ts';
+import type { Report } from './report.ts';
+import { checkSpread } from './spread.ts';
+
+/** @throws `configuration` if the file or the roots are invalid */
+export async function checkOperator(report: Report, file: string, metrics: ReadonlyMap<string, string>) {
+  const config = readOperatorConfig(file);
+  const { rootsDir, thirdParties, witness, nodesAuthorityFile: caFile } = config;
+  const roots = readRoots(rootsDir, 'rootsDir');
+  const root = newestOf(roots);
+  if (root.thirdParties.length < thirdParties)
+    report.add('error', 'root', `thirdParties is ${thirdParties}, and it names ${root.thirdParties.length}`);
+  const urls: string[] = [];
+  for (const { transcript } of config.fleets) {
+    const read = () =>
+      verifyTranscript(readConfiguredFile(transcript, 'fleets.transcript')).entry ??
+      fail('configuration', `${transcript}: this ceremony made no fleet`);
+    const entry = await report.check('transcript', read, `${transcript} verifies`);
+    if (entry !== undefined && entry.namespace !== root.namespace)
+      report.add('error', 'root', `it is for ${root.namespace}, and the fleet for ${entry.namespace}`);
+    for (const { nodes } of entry?.fleets ?? []) {
+      checkSpread(report, nodes, root.spread, 'error');
+      urls.push(...nodes.map(({ url }) => url));
+    }
+  }
+  // The witness knows this certificate by its key, and ignores its dates.
+  await report.check('operator', () => readCertificates(config.tls.certificateFile, 'tls.certificateFile'));
+  const askWitness = async () => {
+    const authority =
+      witness.authorityFile && readAuthorities(witness.authorityFile, 'witness.authorityFile');
+    const web = new Web({ authority, limitMs: 10_000 });
+    await web.get(`${witness.url}/checkpoint`).finally(() => web.close());
+  };
+  if (!isExample(hostOf(witness.url))) await report.check('witness', askWitness, `${witness.url} answers`);
+  if (new OperatorState(config.stateDir).bundle === undefined)
+    return report.add('warning', 'fleet keys', 'nothing is published yet: holdfast operator publish');
+  const rootFile = join(rootsDir, `${roots[0].version}.root.json`);
+  if (urls.length > 0) await checkFleet(report, { rootFile, urls, thirdParties, caFile }, metrics);
+}
