@@ -1,6 +1,7 @@
 #!/bin/sh
 # Installs or updates one node under systemd. Run it as root, from the folder that "holdfast deploy" wrote for this host.
 # It restarts the node only if something changed that the node does not read by itself: custodians must then come.
+# With --unlock, it then asks for their cards.
 set -eu
 umask 022
 cd "$(dirname "$0")"
@@ -8,6 +9,7 @@ cd "$(dirname "$0")"
 refuse() { echo "error: $*" >&2; exit 1; }
 etc=/etc/holdfast state=/var/lib/holdfast units=/etc/systemd/system target=/opt/holdfast/$release
 
+case $* in '' | --unlock) ;; *) refuse 'the only option is --unlock' ;; esac
 [ "$(id -u)" = 0 ] || refuse 'run this as root'
 [ -f tls.pem ] || [ -f etc/acme.env ] || refuse "$PWD/tls.pem is missing: have tls.csr certified, and put the chain there"
 [ ! -f etc/acme.env ] || [ -x /usr/bin/lego ] || refuse 'tls.acme needs the package lego'
@@ -79,4 +81,5 @@ fi
 if [ -f $etc/restart ]; then systemctl try-restart holdfast-core holdfast-server; fi
 systemctl enable --now holdfast-core holdfast-server
 rm -f $etc/restart
+[ $# = 0 ] || exec /usr/local/bin/holdfast custodian give --all
 echo "${node%% *} is installed. If it was started just now, it waits for its custodians: holdfast custodian give"

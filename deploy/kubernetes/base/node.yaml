@@ -47,7 +47,8 @@ spec:
         runAsNonRoot: true
         runAsUser: 10001
         runAsGroup: 10001
-        # Both containers are in this group, which may use the core's socket.
+        # Both containers are in this group, which may use the core's socket. On a ReadWriteOncePod volume, it needs
+        # Kubernetes 1.32.
         fsGroup: 10001
         seccompProfile: { type: RuntimeDefault }
       initContainers:
@@ -61,7 +62,7 @@ spec:
             capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: run, mountPath: /run }
-        # The only container with the PIN and the token. As a sidecar (Kubernetes 1.29), it stops after the server. It has
+        # The only container with the PIN and the token. As a sidecar, it stops after the server. It has
         # no probe, because after a restart the custodians must come again.
         - name: core
           image: holdfast

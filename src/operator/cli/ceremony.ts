@@ -1,7 +1,6 @@
 /** `holdfast ceremony`: plans, prints, rehearses, performs and verifies ceremonies. */
 
-import { generateKeyPairSync } from 'node:crypto';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { Argument, Command, Option } from 'commander';
 import { print, printJson, say } from '#platform/output';
@@ -19,11 +18,11 @@ import { TRANSCRIPT_FILE } from '../ceremony/run/run.ts';
 import { renderHtml } from '../ceremony/script/html.ts';
 import { renderMarkdown } from '../ceremony/script/markdown.ts';
 import { buildScript } from '../ceremony/script/script.ts';
-import { signerFromPem } from '../ceremony/transcript/signature.ts';
 import { Transcript, wordRows } from '../ceremony/transcript/transcript.ts';
 import { verifyTranscript } from '../ceremony/transcript/verify.ts';
 import { collectPairs, holdCeremony, rehearseIn } from './ceremony/hold.ts';
 import { showVerified } from './ceremony/output.ts';
+import { makeSigningKey } from './ceremony/signing-key.ts';
 import { nodesOption, showStepProgress } from './dev/options.ts';
 
 const attendedKinds = CEREMONY_KINDS.filter(({ attended: prompter }) => prompter !== undefined).map(
@@ -125,14 +124,7 @@ export function ceremonyCommands(): Command {
       '--out <file>',
       'where to write the private key (Ed25519, PEM); add a passphrase with "openssl pkcs8"',
     )
-    .action(({ out }: { out: string }) => {
-      const pem = generateKeyPairSync('ed25519').privateKey.export({
-        type: 'pkcs8',
-        format: 'pem',
-      }) as string;
-      writeFileSync(out, pem, { mode: 0o600, flag: 'wx' });
-      print(signerFromPem(pem).key);
-    });
+    .action(({ out }: { out: string }) => print(makeSigningKey(out)));
   group
     .command('words')
     .description(

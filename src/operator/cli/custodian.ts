@@ -6,11 +6,12 @@
 import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import type { UnlockState } from '#hsm/config';
+import { HttpClient } from '#platform/http';
 import { print, printJson, say } from '#platform/output';
-import { readText } from '#platform/system';
-import { Secret } from '#protocol/base';
+import { readJson, readText } from '#platform/system';
+import { fail, HoldfastError, Secret } from '#protocol/base';
 import { cardAmong } from '../ceremony/cards/print.ts';
 import { openShares } from '../ceremony/cards/share-files.ts';
 import { giveShare, readUnlockState } from '../ceremony/cards/unlock-client.ts';
@@ -30,12 +31,63 @@ const SHARE_FOLDERS = ['/etc/holdfast', 'ceremonies'];
 
 const NODE_SOCKET = '/run/holdfast/custodians';
 const START_SECONDS = 120;
+const UNLOCKED = 'the node has its PIN already, and needs no custodian';
 
-/** systemd makes the folder at once. The socket comes when the launcher has verified the release. */
-async function waitForStart(socket: string): Promise<void> {
-  if (socket !== NODE_SOCKET || existsSync(socket) || !existsSync(dirname(socket))) return;
-  say(`No node asks for its PIN now. Waiting up to ${START_SECONDS} seconds for one that is starting.`);
-  for (let waited = 0; waited < START_SECONDS && !existsSync(socket); waited += 1) await pause(1_000);
+/** Asks the server on this host. If it does not answer, nothing is known. */
+async function nodeHasPin(): Promise<boolean> {
+  try {
+    const { host, port } = Object(readJson('/etc/holdfast/node.json')).metrics;
+    const url = `http://${host.includes(':') ? `[${host}]` : host}:${port}/ready`;
+    const { body } = await new HttpClient({ timeoutMs: 2_000 }).read(url, {});
+    return JSON.parse(body.toString()).token === true;
+  } catch {
+    return false;
+  }
+}
+
+/**
+ * systemd makes the folder at once. The socket comes when the launcher has verified the release.
+ * @returns whether the node needs nobody
+ */
+async function isUnlockedAfterStart(socket: string): Promise<boolean> {
+  if (socket !== NODE_SOCKET || !existsSync(dirname(socket))) return false;
+  for (let waited = 0; waited < START_SECONDS && !existsSync(socket); waited += 1) {
+    if (await nodeHasPin()) return true;
+    if (waited === 0)
+      say(`No node asks for its PIN now. Waiting up to ${START_SECONDS} seconds for one that is starting.`);
+    await pause(1_000);
+  }
+  return false;
+}
+
+/** @returns whether more custodians must come */
+async function give({ socket, cardFd, shares, json }: Options, reader: LineReader): Promise<boolean> {
+  const { token, ceremony } = await readUnlockState(socket);
+  say(
+    `A program waits for the PIN of token ${token} (ceremony ${ceremony}). Is that the one that you came for?`,
+  );
+  const text =
+    cardFd === undefined ? (await readCardCode(reader)).reveal() : await loadCards(readText(cardFd), reader);
+  const cards = await openShares(text, [{ ceremony, token }], shares ? [shares] : SHARE_FOLDERS);
+  const isTypedShare = cardFd === undefined && cards === text;
+  const share = isTypedShare ? new Secret(text) : cardAmong(cards, { ceremony, token, pin: 'user' });
+  const given = await giveShare(socket, share);
+  if (given.needed === 0 && !json)
+    print(`${token}: enough custodians gave their shares, and the program has its PIN`);
+  else show(given, json);
+  return given.needed > 0;
+}
+
+/** A wrong card must not send away the custodians who wait their turn. */
+async function giveAll(options: Options, reader: LineReader): Promise<void> {
+  const goOn = (error: unknown): true => {
+    if (!(error instanceof HoldfastError && error.code === 'malformed')) throw error;
+    say(`  ${error.message}`);
+    return true;
+  };
+  // Reads the state first, so that an error of the socket itself ends the loop.
+  do await readUnlockState(options.socket);
+  while (await give(options, reader).catch(goOn));
 }
 
 export function custodianCommands(): Command {
@@ -65,22 +117,13 @@ export function custodianCommands(): Command {
       '--shares <folder>',
       `where TOKEN.shares.json is, which a card for a role opens (default: ${SHARE_FOLDERS.join(' and ')})`,
     )
-    .action(async ({ socket, cardFd, shares, json }: Options) => {
-      await waitForStart(socket);
-      const { token, ceremony } = await readUnlockState(socket);
-      say(
-        `A program waits for the PIN of token ${token} (ceremony ${ceremony}). Is that the one that you came for?`,
-      );
-      const text = await withReader(async (reader) =>
-        cardFd === undefined ? (await readCardCode(reader)).reveal() : loadCards(readText(cardFd), reader),
-      );
-      const cards = await openShares(text, [{ ceremony, token }], shares ? [shares] : SHARE_FOLDERS);
-      const isTypedShare = cardFd === undefined && cards === text;
-      const share = isTypedShare ? new Secret(text) : cardAmong(cards, { ceremony, token, pin: 'user' });
-      const given = await giveShare(socket, share);
-      if (given.needed === 0 && !json)
-        print(`${token}: enough custodians gave their shares, and the program has its PIN`);
-      else show(given, json);
+    .addOption(
+      new Option('--all', 'let custodians type in turn, until the program has its PIN').conflicts('cardFd'),
+    )
+    .action(async (options: Options & { all?: true }) => {
+      if (await isUnlockedAfterStart(options.socket))
+        return options.all ? say(UNLOCKED) : fail('missing', UNLOCKED);
+      await withReader<unknown>((reader) => (options.all ? giveAll : give)(options, reader));
     });
   command('status', 'show how many custodians have given their shares, and how many are needed').action(
     async ({ socket, json }: Options) => {

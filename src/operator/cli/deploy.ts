@@ -9,9 +9,11 @@ import { successionFileName } from '#protocol/formats';
 import { DEPLOYMENT } from '../ceremony/plans/deployment.ts';
 import { warningsOf } from '../ceremony/plans/kind.ts';
 import { kindOf } from '../ceremony/plans/kinds.ts';
+import { requireTokens } from '../ceremony/run/preflight.ts';
 import { renderHtml } from '../ceremony/script/html.ts';
 import { buildScript } from '../ceremony/script/script.ts';
 import { COPIES_FILE } from '../ceremony/steps/replacement.ts';
+import { certifyHosts } from '../deployment/certificates.ts';
 import { firstParameters } from '../deployment/first-ceremony.ts';
 import { generate, requireSameFleet } from '../deployment/generate.ts';
 import { History } from '../deployment/history.ts';
@@ -138,11 +140,18 @@ export function deployCommands(): Command {
   onNodes(
     'custody <role>',
     'give new PINs to the tokens of a role, and new cards to its custodians in the file',
-  ).action(async (role: string, options: Options) => {
-    const loaded = await load(options);
-    const machine = role === 'publishing' ? await machineRecipient(loaded.deployment) : undefined;
-    return hold(loaded, 'change-custody', custodyParameters(loaded, role, machine), options);
-  });
+  )
+    .option('--site <node>', "only this site's tokens, so that the other nodes keep serving")
+    .action(async (role: string, options: Options & { site?: string }) => {
+      const loaded = await load(options);
+      const machine = role === 'publishing' ? await machineRecipient(loaded.deployment) : undefined;
+      return hold(
+        loaded,
+        'change-custody',
+        custodyParameters(loaded, role, { machine, site: options.site }),
+        options,
+      );
+    });
   return group.addHelpText(
     'after',
     `
@@ -165,6 +174,7 @@ async function generateAll({ deployment, release }: Loaded): Promise<void> {
   const history = new History(deployment);
   await writeOperatorSecrets(deployment, history);
   generate(deployment, history, release);
+  await certifyHosts(deployment);
   showGenerated(deployment, history);
 }
 
@@ -183,6 +193,7 @@ async function hold(loaded: Loaded, kind: string, wanted: object, options: Optio
     );
   if (begun === undefined) await requireSoundDeployment(loaded.deployment, kind === DEPLOYMENT);
   const folder = begun?.folder ?? join(history.folder, `${history.nextNumber}-${kind}`);
+  if (begun === undefined) await requireTokens(kindOf(kind), wanted, folder);
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   if (options.copies !== undefined) copyFileSync(options.copies, join(folder, COPIES_FILE));
   const parameters = begun?.parameters ?? wanted;

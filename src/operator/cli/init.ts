@@ -4,11 +4,22 @@ import { dirname, join } from 'node:path';
 import { Command, Option } from 'commander';
 import { print } from '#platform/output';
 import { fail } from '#protocol/base';
+import { makeAuthority } from '../authority.ts';
+import { validFor } from '../deployment/certificates.ts';
 import { jsonText } from '../deployment/layout.ts';
 import { DEPLOYMENT_FILE } from '../deployment/read.ts';
-import { jsonSchema, SCHEMA_FILE, type TemplateOptions, template } from '../deployment/template.ts';
+import {
+  CA_FILE,
+  CA_KEY_FILE,
+  jsonSchema,
+  SCHEMA_FILE,
+  type TemplateOptions,
+  template,
+} from '../deployment/template.ts';
+import { makeSigningKey } from './ceremony/signing-key.ts';
 
-type Options = Pick<TemplateOptions, 'softhsm' | 'organisation'> & {
+type Options = Pick<TemplateOptions, 'softhsm' | 'organisation' | 'authority'> & {
+  readonly operatorKey?: string;
   readonly file: string;
   readonly sites: string;
 };
@@ -19,13 +30,24 @@ export function initCommand(): Command {
     .addOption(new Option('--sites <n>', 'how many nodes').choices(['3', '5', '7']).default('5'))
     .option('--organisation <name>', 'the one organisation that runs all sites')
     .option('--softhsm', 'use SoftHSM instead of HSMs; it protects nothing')
+    .option('--operator-key <file>', 'make your key for signing transcripts, and save it in this new file')
+    .option('--authority', `make a certificate authority for the nodes, in ${CA_FILE} and ${CA_KEY_FILE}`)
     .option('--file <file>', 'the deployment file', DEPLOYMENT_FILE)
-    .action(({ file, sites, ...options }: Options) => {
-      if (existsSync(file)) fail('configuration', `${file} exists, and was left as it is`);
+    .action(async ({ file, sites, operatorKey, ...options }: Options) => {
+      const [caFile, caKeyFile] = [join(dirname(file), CA_FILE), join(dirname(file), CA_KEY_FILE)];
+      for (const made of [file, operatorKey ?? [], options.authority ? [caFile, caKeyFile] : []].flat())
+        if (existsSync(made)) fail('configuration', `${made} exists, and was left as it is`);
       const [release, other] = globSync('{.,dist}/holdfast-*.tar', { cwd: dirname(file) });
+      const key = operatorKey && makeSigningKey(operatorKey);
+      if (options.authority) {
+        const authority = await makeAuthority('Holdfast nodes', validFor(3650));
+        const pem = authority.key.export({ type: 'pkcs8', format: 'pem' });
+        writeFileSync(caKeyFile, pem, { mode: 0o600, flag: 'wx' });
+        writeFileSync(caFile, authority.certificate);
+      }
       writeFileSync(
         file,
-        template({ ...options, sites: Number(sites), release: other ? undefined : release }),
+        template({ ...options, key, sites: Number(sites), release: other ? undefined : release }),
       );
       writeFileSync(join(dirname(file), SCHEMA_FILE), jsonText(jsonSchema()));
       print(`Wrote ${file}. Replace each FILL IN in it, and then run "holdfast deploy ceremony".`);

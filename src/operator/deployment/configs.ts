@@ -106,12 +106,14 @@ export function clientProfile(
   allowSimulated: boolean,
   isLogged = false,
 ): unknown {
-  // Clients compute the account id too, from the same claim as the nodes.
-  const { subjectClaim } = Object(login.node);
+  // Clients compute the account id from the same claim as the nodes. Only apps take these two keys outside of
+  // `accounts`, and the profile is for the command too.
+  const { subjectClaim = login.node['subjectClaim'], exchange, ...more } = profile;
   const accounts = {
     issuer: login.issuer,
     clientId: login.clientId,
     ...(typeof subjectClaim === 'string' && { subjectClaim }),
+    ...(exchange !== undefined && { exchange }),
     ...(login.caFile !== undefined && { caFile: LOGIN_CA }),
   };
   const generated = {
@@ -121,5 +123,5 @@ export function clientProfile(
     tenant: login.tenant,
     allowSimulated,
   };
-  return merged(generated, profile);
+  return merged(generated, more);
 }

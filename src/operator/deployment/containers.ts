@@ -35,6 +35,7 @@ export function composeFiles({ image }: Deployment, site: Site, environment: Env
     ulimits: { core: 0 },
   });
   const mounted = 'module' in token ? [literal(mountOf(token.module))] : [];
+  mounted.push(...site.writable.map((folder) => `${folder}:${folder}`));
   const core = {
     ...program('core'),
     // A core has no PIN after a restart, so it cannot try a refused one again.
@@ -43,6 +44,7 @@ export function composeFiles({ image }: Deployment, site: Site, environment: Env
       Object.entries(environment).map(([name, value]) => [name, literal(value)]),
     ),
     volumes: ['./etc:/etc/holdfast:ro', 'socket:/run/holdfast', 'core:/var/lib/holdfast', ...mounted],
+    ...(site.groups.length > 0 && { group_add: site.groups }),
     healthcheck: { disable: true },
   };
   const server = {

@@ -33,6 +33,9 @@ export interface Site {
   readonly role: string;
   readonly token: NamedToken;
   readonly spare?: NamedToken;
+  /** What the module of its token needs on the host. */
+  readonly writable: readonly string[];
+  readonly groups: readonly string[];
   readonly node: Readonly<Record<string, unknown>>;
 }
 
@@ -58,7 +61,7 @@ export function locateToken(
 ): NamedToken {
   const found = Object.hasOwn(modules, module) ? modules[module] : undefined;
   if (found === undefined) return { name, token: { softhsm: name } };
-  const { path, ...settings } = found;
+  const { path, writable: _, groups: __, ...settings } = found;
   const token: TokenLocation = {
     module: path,
     ...settings,
@@ -85,6 +88,8 @@ export function deploymentOf(parsed: DeploymentFile, file: string): Deployment {
       role: site.custodians === undefined ? SHARED_ROLE : name,
       token: locateToken(base, name, site.token),
       ...(site.spare && { spare: locateToken(base, `${name}-spare-1`, site.spare) }),
+      writable: parsed.modules[site.token.module]?.writable ?? [],
+      groups: parsed.modules[site.token.module]?.groups ?? [],
       node,
     }),
   );

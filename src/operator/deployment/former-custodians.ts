@@ -2,7 +2,10 @@
 import { type Deployment, LOGGED_ROLES, RELEASE_ROLE } from './deployment.ts';
 import type { History } from './history.ts';
 
-/** @returns for each role that somebody has left, a sentence with the command that ends their cards */
+/**
+ * @returns for each role that somebody has left, and each site that a change of custody has not reached, a
+ *   sentence with the command that ends the old cards
+ */
 export function formerCustodians({ signing, people, sites }: Deployment, history: History): string[] {
   const central = Object.entries({ [RELEASE_ROLE]: [signing.name], ...LOGGED_ROLES });
   const groups = [
@@ -21,9 +24,16 @@ export function formerCustodians({ signing, people, sites }: Deployment, history
       .filter(({ custodian }) => !custodians.some(({ name }) => name === custodian)),
   );
   const listed = (names: string[]): string => [...new Set(names)].join(', ');
-  return [...new Set(cards.map(({ role }) => role))].map((role) => {
+  const left = [...new Set(cards.map(({ role }) => role))].map((role) => {
     const held = cards.filter((card) => card.role === role);
     const [who, what] = [held.map(({ custodian }) => custodian), held.map(({ token }) => token)];
     return `Cards of ${listed(who)}, whom the file no longer names, still open ${listed(what)}: run "holdfast deploy custody ${role}".`;
   });
+  const behind = sites
+    .filter(({ name }) => history.newerCards(history.tokensOf(name).inForce) !== undefined)
+    .map(
+      ({ name, role }) =>
+        `The old cards still open ${name}: run "holdfast deploy custody ${role} --site ${name}".`,
+    );
+  return [...left, ...behind];
 }

@@ -94,6 +94,17 @@ export class History {
     return this.#finished.some(({ shareDigests }) => Object.hasOwn(shareDigests, token));
   }
 
+  /** The cards from the last change of custody in this token's role, if they do not open it yet. */
+  newerCards(token: string): ShareFile['shares'] | undefined {
+    const own = this.custodyOf(token);
+    const newest = this.#finished
+      .filter(({ plan }) => plan === 'change-custody')
+      .flatMap(({ shareDigests }) => Object.keys(shareDigests))
+      .map((changed) => this.custodyOf(changed))
+      .find(({ role }) => role === own.role)?.shares;
+    return own.shares.some(({ recipient }) => recipient === newest?.[0]?.recipient) ? undefined : newest;
+  }
+
   /** The newest shares of a token's PINs, which also say who holds them. @throws `missing` */
   custodyOf(token: string): ShareFile {
     const made =

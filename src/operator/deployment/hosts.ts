@@ -83,7 +83,10 @@ export function hostFiles(
     'etc/tls.csr': request,
     ...launcherFiles(),
     ...acmeFiles(deployment),
-    ...unitFiles('softhsm' in made ? { SOFTHSM2_CONF: '/var/lib/holdfast/softhsm2.conf' } : environment),
+    ...unitFiles(
+      site,
+      'softhsm' in made ? { SOFTHSM2_CONF: '/var/lib/holdfast/softhsm2.conf' } : environment,
+    ),
   };
 }
 
@@ -121,11 +124,15 @@ function acmeFiles({ tls: { acme, caFile }, at }: Deployment): Files {
   };
 }
 
-function unitFiles(environment: Readonly<Record<string, string>>): Files {
+function unitFiles({ writable, groups }: Site, environment: Readonly<Record<string, string>>): Files {
   const units = ['holdfast-core.service', 'holdfast-server.service'];
   // systemd reads the escapes of JSON, and expands %.
   const lines = Object.entries(environment).map(
     ([name, value]) => `Environment=${JSON.stringify(`${name}=${value}`).replaceAll('%', '%%')}\n`,
+  );
+  lines.push(
+    ...writable.map((folder) => `ReadWritePaths=${folder}\n`),
+    ...groups.map((group) => `SupplementaryGroups=${group}\n`),
   );
   return {
     'holdfast.sysusers.conf': readText(join(PROJECT, 'deploy/holdfast.sysusers.conf')),

@@ -114,10 +114,19 @@ export function signParameters(context: Context, { version, platform, measuremen
   };
 }
 
-/** Everybody who has this role in the file gets a new card, and its tokens get new PINs. */
-export function custodyParameters(context: Context, role: string, machine?: string): object {
+/**
+ * The tokens of this role get new PINs, and everybody who has it in the file a new card. A single `site` that
+ * follows another gets the cards that were made there.
+ */
+export function custodyParameters(
+  context: Context,
+  role: string,
+  { machine, site: only }: { readonly machine?: string | undefined; readonly site?: string | undefined } = {},
+): object {
   const { deployment, history } = context;
-  const sites = deployment.sites.filter((site) => site.role === role);
+  if (only !== undefined && siteNamed(context, only).role !== role)
+    fail('configuration', `the cards of ${only} are for the role ${siteNamed(context, only).role}`);
+  const sites = deployment.sites.filter((site) => site.role === role && site.name === (only ?? site.name));
   const signing = new Map<string, readonly string[]>([
     [RELEASE_ROLE, [deployment.signing.name]],
     ...(deployment.level === 'logged' ? Object.entries(LOGGED_ROLES) : []),
@@ -137,10 +146,24 @@ export function custodyParameters(context: Context, role: string, machine?: stri
     custodians: shares.map(({ custodian }) => ({ name: custodian })),
   }));
   const custodians = sites[0]?.custodians ?? deployment.people.custodians;
+  const names = tokens.map(({ name }) => name);
+  const attended = attendedOf(deployment, ceremonyName(context), [{ role, tokens: names, custodians }]);
+  const newer =
+    only !== undefined && before[0]?.role === role ? history.newerCards(before[0].token) : undefined;
+  const recipients = Object.fromEntries(
+    newer?.map(({ custodian, recipient }) => [custodian, recipient]) ?? [],
+  );
+  const follows =
+    newer?.length === custodians.length && custodians.every(({ name }) => Object.hasOwn(recipients, name));
   return {
-    ...attendedOf(deployment, ceremonyName(context), [
-      { role, tokens: tokens.map(({ name }) => name), custodians },
-    ]),
+    ...attended,
+    ...(follows && {
+      custody: {
+        ...attended.custody,
+        custodians: custodians.map(({ name }) => ({ name })),
+        roles: [{ name: role, tokens: names, recipients }],
+      },
+    }),
     former: {
       ...attendedOf(deployment, '', former).custody,
       threshold: Math.max(...before.map(({ threshold }) => threshold)),

@@ -77,6 +77,11 @@ function siteProblems(
     ...when(![3, 5, 7].includes(sites.length), ['sites'], `a fleet has 3, 5 or 7 sites, not ${sites.length}`),
     ...when(runtime !== 'systemd' && image === undefined, ['runtime'], `${runtime} needs "image"`),
     ...when(runtime !== 'systemd' && tls.acme !== undefined, ['tls', 'acme'], 'only for the runtime systemd'),
+    ...when(
+      tls.caKeyFile !== undefined && (tls.caFile === undefined || tls.acme !== undefined),
+      ['tls', 'caKeyFile'],
+      'it needs "caFile", and excludes "acme"',
+    ),
     ...repeated([[['signing'], SIGNING_TOKEN], ...tokens], (name, first) => `${name} is taken by ${first}`),
     ...sites.flatMap((site, i) =>
       when(

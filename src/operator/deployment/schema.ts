@@ -28,6 +28,13 @@ const custodians = v.list(
 
 const { module: modulePath, slot, label, serial, adopt, ...moduleKeys } = hsmLocation.entries;
 
+const hsmModule = v.strictObject({
+  path: modulePath,
+  ...moduleKeys,
+  writable: v.optional(v.array(matching(/^(\/[\w.+-]+)+$/, 'expected a path such as /opt/nfast/kmdata'))),
+  groups: v.optional(v.array(matching(/^\w[\w-]*$/, 'expected a group, or its number in quotes'))),
+});
+
 const token = v.strictObject({
   module: described(word, 'A name from `modules`, or `softhsm`, which protects nothing.'),
   slot: described(slot, 'The slot of the blank token, if the module has several.'),
@@ -107,8 +114,8 @@ export const deploymentSchema = v.strictObject({
     threshold: described(v.optional(v.int(2, 16), 2), 'How many custodians open a token.'),
   }),
   modules: described(
-    v.optional(v.record(v.string(), v.strictObject({ path: modulePath, ...moduleKeys })), {}),
-    'The PKCS#11 modules, by names of your choice.',
+    v.optional(v.record(v.string(), hsmModule), {}),
+    'The PKCS#11 modules, by names of your choice. A core may write to the folders in `writable`, and joins the `groups`.',
   ),
   signing: described(token, 'The token of the release signing key.'),
   sites: v.list(site, 1, 7),
@@ -129,6 +136,10 @@ export const deploymentSchema = v.strictObject({
       caFile: described(
         v.optional(path),
         "PEM: the authority of the nodes' certificates, if it is your own.",
+      ),
+      caKeyFile: described(
+        v.optional(path),
+        'PEM: the P-256 key of that authority. `deploy` then certifies the nodes itself.',
       ),
       acme: described(
         v.optional(

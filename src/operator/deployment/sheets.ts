@@ -38,8 +38,10 @@ function sheet(
   name: string,
   own: readonly ShareFile[],
 ): string {
-  const cards = [...Map.groupBy(own, ({ role }) => role)].map(([role, files]) => {
-    const { threshold, shares } = files[0] as ShareFile;
+  // While a role changes site by site, a custodian has two cards for it.
+  const cardOf = ({ shares }: ShareFile) => shares.find(({ custodian }) => custodian === name)?.recipient;
+  const cards = [...Map.groupBy(own, cardOf).values()].map((files) => {
+    const { role, threshold, shares } = files[0] as ShareFile;
     const use =
       USES.get(role) ??
       `  A node needs it after each restart. On the node's host, run

@@ -4,11 +4,15 @@ import { FILL_IN } from '../ceremony/plans/parameters.ts';
 import { deploymentSchema } from './schema.ts';
 
 export const SCHEMA_FILE = 'holdfast.schema.json';
+export const [CA_FILE, CA_KEY_FILE] = ['ca.pem', 'ca-key.pem'];
 
 export interface TemplateOptions {
   readonly sites: number;
   readonly softhsm?: boolean;
   readonly organisation?: string;
+  readonly authority?: boolean;
+  /** The operator's public key. */
+  readonly key?: string | undefined;
   /** The archive, if one was found. */
   readonly release?: string | undefined;
 }
@@ -24,7 +28,8 @@ export const jsonSchema = (): object =>
         : undefined,
   });
 
-export function template({ sites, softhsm = false, organisation, release }: TemplateOptions): string {
+export function template(options: TemplateOptions): string {
+  const { sites, softhsm = false, organisation, release, authority, key } = options;
   const token = (slot: number): string =>
     softhsm ? '{ module: softhsm }' : `{ module: hsm, slot: ${slot} }`;
   const three = `[${FILL_IN}, ${FILL_IN}, ${FILL_IN}]`;
@@ -48,7 +53,7 @@ ${shape}
 release: ${release === undefined ? FILL_IN : JSON.stringify(release)} # from "npm run release"
 runtime: systemd # or compose or kubernetes, with "image"
 people: # Each key is the line that "holdfast ceremony key" printed.
-  operator: { name: ${FILL_IN}, key: ${FILL_IN} }
+  operator: { name: ${FILL_IN}, key: ${key === undefined ? FILL_IN : JSON.stringify(key)} }
   observers: [{ name: ${FILL_IN}, key: ${FILL_IN} }]
   custodians: ${three} # Any two open ${organisation === undefined ? 'the release signing key' : 'a token'}.
 ${softhsm ? '' : modules}signing: ${token(0)} # the token of the release signing key
@@ -57,7 +62,7 @@ login: # an OpenID provider
   clientId: ${FILL_IN}
   audience: ${FILL_IN} # of its access tokens
   # caFile: ca.pem # if your own authority certifies the provider
-# tls: { caFile: ca.pem } # if your own authority certifies the nodes
+${authority ? `tls: { caFile: ${CA_FILE}, caKeyFile: ${CA_KEY_FILE} } # Your` : '# tls: { caFile: ca.pem } # if your'} own authority certifies the nodes
 # tls: { acme: { email: ADDRESS } } # or if they are to get and renew certificates by themselves
 sites: # 3, 5 or 7. A site without a spare cannot be repaired.
 ${Array.from({ length: sites }, site).join('')}`;

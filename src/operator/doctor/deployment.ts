@@ -3,6 +3,8 @@ import { existsSync } from 'node:fs';
 import { SOFTHSM_MODULE } from '#hsm/config';
 import { asRefusal, chooseProfile, findToken, Module } from '#hsm/token';
 import { fail } from '#protocol/base';
+import { ownAuthority } from '../deployment/certificates.ts';
+import { clientProfile } from '../deployment/configs.ts';
 import { type Deployment, RELEASE_ROLE, type Site } from '../deployment/deployment.ts';
 import { checkAuthorities } from './certificates.ts';
 import { spareDuty } from './fleet.ts';
@@ -21,6 +23,7 @@ export async function checkPlanned(report: Report, deployment: Deployment): Prom
     await report.check(`token ${token.name}`, () => lookForBlank(token));
   for (const { name, spare } of sites) if (spare === undefined) spareDuty(report, name, 'none');
   if (tls.caFile !== undefined) await checkAuthorities(report, 'nodes', at(tls.caFile));
+  await report.check('nodes', () => ownAuthority(deployment));
   await checkNames(
     report,
     'sites',
@@ -32,7 +35,7 @@ export async function checkPlanned(report: Report, deployment: Deployment): Prom
     jwksUrl: typeof jwksUrl === 'string' ? jwksUrl : undefined,
     caFile: login.caFile && at(login.caFile),
   };
-  const bindsTokens = login.client['exchange'] === undefined;
+  const bindsTokens = Object(clientProfile(deployment, false)).accounts.exchange === undefined;
   if (jwksFile === undefined) await checkProvider(report, provider, { mayBeOffline: true, bindsTokens });
 }
 

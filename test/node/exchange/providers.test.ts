@@ -21,13 +21,15 @@ import { tenants } from '../../../src/node/core/tenants.ts';
 import { readConfig } from '../../../src/node/exchange/config.ts';
 import { startExchange } from '../../../src/node/exchange/main.ts';
 import { freePorts } from '../../../src/operator/ceremony/development/ports.ts';
-import { clientProfile, type Fleet, nodeConfig } from '../../../src/operator/deployment/configs.ts';
+import { clientProfile, nodeConfig } from '../../../src/operator/deployment/configs.ts';
+import { readDeployment } from '../../../src/operator/deployment/read.ts';
 import { parsePublishedProfile } from '../../../src/platform/files/profile.ts';
 import * as v from '../../../src/protocol/base/schema.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import { accountId, PASSCODE } from '../../../src/protocol/registration/slot.ts';
 import { readPage } from '../../docs/pages.ts';
 import { startProvider, visit, WITH_DPOP } from '../../e2e/web/provider.ts';
+import { example, save } from '../../operator/deployment/example.ts';
 import { PLAYED, SECRET, startProviders } from './providers.ts';
 
 interface Block {
@@ -52,11 +54,10 @@ function generated({ accountService, exchange, profile }: Block) {
   const audience = [accountService.audience].flat()[0];
   const clientId = profile.accounts?.clientId ?? exchange?.idTokens?.audiences[0] ?? audience;
   const { issuer } = accountService;
-  const login = { issuer, clientId, audience, tenant: 'example', node: accountService, client: {} };
-  const site = { name: 'node-1', url: 'https://localhost', peer: 'localhost:1', metrics: 'localhost:2' };
-  const fleet = { runtime: 'systemd', login, tls: {}, profile, sites: [site] } as unknown as Fleet;
+  const login = { issuer, clientId, audience, tenant: 'example', node: accountService };
+  const fleet = readDeployment(save(folder, { ...example(), login, profile }));
   return {
-    accountService: Object(nodeConfig(fleet, site.name, {})).tenants[0].accountServices[0],
+    accountService: Object(nodeConfig(fleet, 'node-1', {})).tenants[0].accountServices[0],
     profile: Object(clientProfile(fleet, true)),
   };
 }
@@ -197,6 +198,8 @@ test('oidc-provider: a client with a secret signs in, through an exchange or wit
   onTestFinished(close);
   const deployed = await deploy('oidc-provider', { realIssuer: issuer });
   const agree = (url: string) => void visit(url, 'alice');
+  const byFile = await deploy('oidc-provider', { realIssuer: issuer, byFile: true });
+  expect(await byCommand(byFile, {}, agree)).toEqual([byFile.idOf('alice'), byFile.idOf('alice')]);
   const direct = { issuer, clientId: 'vault', scope: 'openid' };
   const [accounts, { stored }] = await Promise.all([
     byCommand(deployed, {}, agree),

@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import type { Share } from '../../../src/hsm/pin/shares.ts';
 import { readCards } from '../../../src/operator/ceremony/cards/print.ts';
+import { identityOn, makeRoleCard } from '../../../src/operator/ceremony/cards/role-card.ts';
 import { codeOf, splitPin } from '../../../src/operator/ceremony/cards/split.ts';
 import { signerFromPem } from '../../../src/operator/ceremony/transcript/signature.ts';
 import { LineReader } from '../../../src/operator/cli/ceremony/line-reader.ts';
@@ -38,7 +39,7 @@ function answering(...answers: string[]): TerminalPrompter {
 }
 
 it("a signer is asked again after a wrong path, and after somebody else's key", async () => {
-  const room = answering(...['Adda', 'Bea', 'Ada'].map((name) => join(folder, name)), '');
+  const room = answering(...['Adda', 'Bea', 'Ada'].map((name) => join(folder, name)));
   expect((await room.signer({ role: 'operator', name: 'Ada' })).key).toBe(people.operator.key);
 });
 
@@ -71,4 +72,26 @@ it('another custodian can step in after three wrong cards', async () => {
     },
   );
   expect(taken.map(codeOf)).toEqual([a, b]);
+});
+
+it('a card for a role takes only its rows, or its path, also after a slip', async () => {
+  const card = makeRoleCard('spring', 'nodes', 'Eve', systemRandom).reveal();
+  const rows = [...card.matchAll(/ \d\. (.*)$/gm)].map(([, row = '']) => row);
+  const path = join(folder, 'eve.cards');
+  writeFileSync(path, card);
+  const wanted = [{ ceremony: 'spring', token: 'a', pin: 'user' as const }];
+  for (const answers of [
+    rows,
+    ['show', ...rows],
+    [`${path}x`, path],
+    ['slip', ...rows],
+    ['type', 'Eve', ...rows],
+  ]) {
+    let taken = '';
+    const accept = async (text: string) => {
+      taken = text;
+    };
+    await answering(...answers).collectCards([], 2, wanted, accept, true);
+    expect(identityOn(taken)?.reveal()).toBe(identityOn(card)?.reveal());
+  }
 });

@@ -17,13 +17,17 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { parse } from 'yaml';
+import { SOFTHSM_MODULE } from '../../../src/hsm/provisioning/locations.ts';
 import { readConfig } from '../../../src/node/core/config.ts';
 import { collect, packRelease } from '../../../src/node/release/archive.ts';
 import { readCards } from '../../../src/operator/ceremony/cards/print.ts';
 import { openShares } from '../../../src/operator/ceremony/cards/share-files.ts';
+import { kindOf } from '../../../src/operator/ceremony/plans/kinds.ts';
+import { requireTokens } from '../../../src/operator/ceremony/run/preflight.ts';
 import { runCeremony } from '../../../src/operator/ceremony/run/run.ts';
+import { certifyHosts } from '../../../src/operator/deployment/certificates.ts';
 import { firstParameters } from '../../../src/operator/deployment/first-ceremony.ts';
 import { formerCustodians } from '../../../src/operator/deployment/former-custodians.ts';
 import { generate } from '../../../src/operator/deployment/generate.ts';
@@ -36,6 +40,7 @@ import {
 import { readDeployment } from '../../../src/operator/deployment/read.ts';
 import { readRelease } from '../../../src/operator/deployment/release.ts';
 import { holdfast } from '../../cli/holdfast.ts';
+import { codeBlocks } from '../../docs/pages.ts';
 import { FACTS, layOut } from '../../node/release/small.ts';
 import { ScriptedPrompter } from '../ceremony/prompter.ts';
 import { example, save } from './example.ts';
@@ -180,6 +185,63 @@ test("an authority's private key is not handed out", async () => {
   await expect(generated({ tls: { caFile: 'both.pem' } })).rejects.toThrow(
     /tls.caFile: .* has a private key/,
   );
+});
+
+test('an authority whose key the file names certifies each node once, and another key is refused', async () => {
+  expect(await holdfast('init', '--file', at('other.yaml'), '--authority')).toMatchObject({ code: 0 });
+  expect((await holdfast('init', '--file', at('third.yaml'), '--authority')).err).toContain('ca.pem exists');
+  const certified = async (caKeyFile: string) => {
+    await certifyHosts((await load({ tls: { caFile: 'ca.pem', caKeyFile } })).deployment);
+    return read('hosts/node-2/tls.pem');
+  };
+  await holdfast('ceremony', 'key', '--out', at('other.key'));
+  for (const wrong of ['other.key', 'ca.pem'])
+    await expect(certified(wrong)).rejects.toThrow(/tls.caKeyFile: expected the P-256 key of ca.pem/);
+  const first = await certified('ca-key.pem');
+  const check = ['-x509_strict', '-CAfile', at('ca.pem'), '-verify_hostname', 'east.example'];
+  execFileSync('openssl', ['verify', ...check], { input: first });
+  expect(await certified('taken-offline.pem')).toBe(first);
+
+  vi.setSystemTime(Date.now() + 700 * 86_400_000);
+  onTestFinished(() => void vi.useRealTimers());
+  expect(await certified('ca-key.pem')).not.toBe(first);
+});
+
+test('a token that is missing or not blank stops a ceremony before it begins', async () => {
+  const context = await load();
+  const own = at('ceremonies/1-deployment/node-2');
+  const wanted = custodyParameters({ ...context, softHsms: new Map([['node-2', own]]) }, 'node-2');
+  await requireTokens(kindOf('change-custody'), wanted, folder);
+  const mixedUp = custodyParameters({ ...context, softHsms: new Map([['node-1', own]]) }, 'node-1');
+  await expect(requireTokens(kindOf('change-custody'), mixedUp, folder)).rejects.toThrow(
+    /nothing was done: the token node-1: it is not there/,
+  );
+  const used = { path: SOFTHSM_MODULE, environment: { SOFTHSM2_CONF: join(own, 'softhsm2.conf') } };
+  const { deployment, release } = await load({
+    modules: { used },
+    signing: { module: 'used', label: 'node-2' },
+  });
+  await expect(
+    requireTokens(kindOf('deployment'), firstParameters(deployment, release, 0), folder),
+  ).rejects.toThrow(/the token code-1: it is initialised, and must be blank/);
+});
+
+test("the manual's module for nShield gets its folder, group and variables under systemd and Compose", async () => {
+  const { nshield } = parse(codeBlocks('docs/operate/hsm.md', 'yaml')[0]!).modules;
+  const sites = file.sites.map((site: object, slot: number) => ({
+    ...site,
+    token: { module: 'nshield', slot },
+  }));
+  await generated({ modules: { nshield }, sites });
+  expect(read('hosts/node-1/units/holdfast-core.service.d/module.conf')).toContain(
+    'ReadWritePaths=/opt/nfast/kmdata\nSupplementaryGroups=nfast\n',
+  );
+  await generated({ modules: { nshield }, sites, runtime: 'compose', image: 'holdfast' });
+  expect(parse(read('hosts/node-1/compose.yaml')).services.core).toMatchObject({
+    volumes: expect.arrayContaining(['/opt/nfast/kmdata:/opt/nfast/kmdata']),
+    group_add: ['nfast'],
+    environment: { CKNFAST_LOADSHARING: '1' },
+  });
 });
 
 test('compose publishes the ports of the site, and keeps the token from the server', async () => {

@@ -176,7 +176,9 @@ test("the operator's configuration has the spare and each attestation", async ()
 test("new custody of the role publishing also renews the timer's PIN", LONG, async () => {
   rmSync(at('attestations'), { recursive: true });
   const [context, before] = [await load(), read('operator/credentials/holdfast-operator')];
-  const parameters = custodyParameters(context, 'publishing', await machineRecipient(context.deployment));
+  const parameters = custodyParameters(context, 'publishing', {
+    machine: await machineRecipient(context.deployment),
+  });
   const ceremony = at(`ceremonies/${context.history.nextNumber}-change-custody`);
   const shares = [at('ceremonies')];
   await runCeremony({ kind: 'change-custody', folder: ceremony, parameters, prompter, shares });

@@ -59,6 +59,8 @@ test.each([
   ['people.threshold', 4, /4 custodians are needed/],
   ['people.observers.0.key', example().people.operator.key, /the same key/],
   ['runtime', 'compose', /needs "image"/],
+  ['tls', { caKeyFile: 'ca-key.pem' }, /tls.caKeyFile: it needs "caFile"/],
+  ['modules', { hsm: { path: '/hsm.so', writable: ['/a\nUser=root'] } }, /writable.0: expected a path/],
   ['login.issuer', 'http://login.example', /login: node.json would be invalid.*https/],
   ['node', { timnig: {} }, /node: node.json would be invalid.*"timnig"/],
   ['profile', { webclient: 'x' }, /profile: profile.json would be invalid.*"webclient"/],

@@ -133,11 +133,20 @@ export class Custody {
     const folders = [this.#folder.folder, ...(this.#params.shares ?? [])];
     const accept = async (text: string): Promise<void> => {
       const read = this.#read(await openShares(text, required, folders), tokens);
-      for (const [custodian, shares] of Map.groupBy(read, (share) => share.custodian))
-        collected.set(custodian, shares);
+      // While a role changes site by site, a custodian has two cards for it.
+      for (const [custodian, shares] of Map.groupBy(read, (share) => share.custodian)) {
+        const others = collected.get(custodian)?.filter((one) => !shares.map(nameOf).includes(nameOf(one)));
+        collected.set(custodian, [...(others ?? []), ...shares]);
+      }
     };
     while (required.some((one) => sharesOf(one).length < threshold))
-      await this.#session.prompter.collectCards([...collected.keys()], threshold, required, accept);
+      await this.#session.prompter.collectCards(
+        [...collected.keys()],
+        threshold,
+        required,
+        accept,
+        role !== undefined,
+      );
     for (const one of required) this.#pins.set(nameOf(one), await combineShares(sharesOf(one)));
     return [...collected.keys()];
   }

@@ -39,12 +39,14 @@ export interface Prompter {
    * @param wanted the PINs for which cards are needed
    * @param accept checks and takes the text of the cards; it throws `malformed` if they do not fit, and the
    *   person may try again
+   * @param isForRole whether one card for a role opens them all
    */
   collectCards(
     collected: readonly string[],
     needed: number,
     wanted: readonly PinId[],
     accept: (text: string) => Promise<void>,
+    isForRole?: boolean,
   ): Promise<void>;
 }
 

@@ -10,14 +10,18 @@ import type { LineReader } from './line-reader.ts';
 /** More rows than any card has. */
 const ROWS_MAX = 5;
 
-export async function readCardCode(reader: Pick<LineReader, 'ask'>): Promise<Secret<string>> {
-  say(
-    '  Type the code row by row, or scan the square on the card. The screen does not show it, unless you type "show".',
-  );
+/** @param first an answer that the caller has asked for. @throws `malformed` if no code begins with it */
+export async function readCardCode(reader: Pick<LineReader, 'ask'>, first?: string): Promise<Secret<string>> {
+  if (first === undefined)
+    say(
+      '  Type the code row by row, or scan the square on the card. The screen does not show it, unless you type "show".',
+    );
+  else if (first !== 'show' && !isCode(first)) readRow(first, 1);
+  const given = first === undefined ? [] : [first];
   let hidden = true;
   let code = '';
   for (let row = 1; ; ) {
-    const typed = await reader.ask(`  Row ${row}> `, hidden);
+    const typed = given.pop() ?? (await reader.ask(`  Row ${row}> `, hidden));
     if (typed === 'show') hidden = false;
     // A scanner types the whole code.
     else if (isCode(typed)) return new Secret(typed);

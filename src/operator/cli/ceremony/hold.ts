@@ -5,6 +5,7 @@ import { join, resolve } from 'node:path';
 import { withFolderLock } from '#platform/deployment';
 import { say } from '#platform/output';
 import { fail, systemClock } from '#protocol/base';
+import { signersOf } from '../../ceremony/participants.ts';
 import { warningsOf } from '../../ceremony/plans/kind.ts';
 import { kindOf } from '../../ceremony/plans/kinds.ts';
 import { type CeremonyOptions, rehearse, runCeremony, TRANSCRIPT_FILE } from '../../ceremony/run/run.ts';
@@ -12,6 +13,7 @@ import { Transcript, wordRows } from '../../ceremony/transcript/transcript.ts';
 import { showStepProgress } from '../dev/options.ts';
 import { LineReader } from './line-reader.ts';
 import { showStep } from './output.ts';
+import { requireKeyOf } from './signing-key.ts';
 import { TerminalPrompter } from './terminal-prompter.ts';
 
 /** @param keyFiles the files of signing keys, by person; the others are asked for */
@@ -22,6 +24,10 @@ export async function holdCeremony(
   const { kind, folder, parameters } = options;
   const participants = kindOf(kind).plan(parameters).participants ?? fail('alarm', 'a plan without people');
   for (const warning of warningsOf(kindOf(kind), parameters)) say(`Warning: ${warning}`);
+  for (const signer of signersOf(participants)) {
+    const file = keyFiles.get(signer.name);
+    if (file !== undefined) requireKeyOf(signer, file);
+  }
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const reader = new LineReader();
   try {

@@ -1,9 +1,10 @@
 /**
- * Opens a participant's signing key: a PEM file, or a key in a token that a small JSON file describes. Asks
+ * Makes or opens a participant's signing key: a PEM file, or a key in a token that a small JSON file describes. Asks
  * for the passphrase or the PIN without echo.
  */
 
-import { realpathSync } from 'node:fs';
+import { generateKeyPairSync } from 'node:crypto';
+import { realpathSync, writeFileSync } from 'node:fs';
 import { openSigner } from '#hsm/token';
 import { readText } from '#platform/system';
 import { fail, parseJsonText, Secret, toBase64url } from '#protocol/base';
@@ -19,6 +20,20 @@ const tokenFile = v.strictObject({
   key: v.string(),
   kind: v.picklist(['p256-sign', 'ed25519']),
 });
+
+/** @param file must not exist @returns the public key */
+export function makeSigningKey(file: string): string {
+  const pem = generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' }) as string;
+  writeFileSync(file, pem, { mode: 0o600, flag: 'wx' });
+  return signerFromPem(pem).key;
+}
+
+/** Checks as much of a key as needs no passphrase and no PIN. @throws `configuration` */
+export function requireKeyOf({ name, key }: { name: string; key: string }, file: string): void {
+  const text = readText(file, { key: 'the signing key', orLatin1: true });
+  if (text.includes('BEGIN PRIVATE KEY') && signerFromPem(text).key !== key)
+    fail('configuration', `${file}: the parameters name another key for ${name}`);
+}
 
 /**
  * @throws `configuration` if the file cannot be read or is neither kind, or its module is not installed here

@@ -4,6 +4,7 @@
  * question is asked again.
  */
 
+import { existsSync } from 'node:fs';
 import { type PinId, readCode } from '#hsm/config';
 import { say } from '#platform/output';
 import { readBytes } from '#platform/system';
@@ -70,9 +71,13 @@ export class TerminalPrompter implements Prompter {
   }
 
   async signer({ name, role }: Person): Promise<Signer> {
+    const signs = `\n${name} (${role}) signs the transcript so far.`;
+    // Whoever gives the path of their key for it has agreed.
+    const isAskedForPath = !this.#signers.has(name) && !this.#files.has(name);
+    if (isAskedForPath) say(signs);
     const found = this.#signers.get(name) ?? (await this.#open(name, role));
     this.#signers.set(name, found);
-    await this.#reader.ask(`\n${name} (${role}) signs the transcript so far. Enter> `);
+    if (!isAskedForPath) await this.#reader.ask(`${signs} Enter> `);
     return found;
   }
 
@@ -88,14 +93,21 @@ export class TerminalPrompter implements Prompter {
     needed: number,
     wanted: readonly PinId[],
     accept: (text: string) => Promise<void>,
+    isForRole = false,
   ): Promise<void> {
     say(
       `\nCards of ${needed} custodians are needed. ${brought.length === 0 ? 'None is here yet.' : `Here: ${brought.join(', ')}.`}`,
     );
     await retryOnInputError(async () => {
-      const path = await this.#reader.ask(
-        '  A custodian gives the path of their cards, or "type" to type them> ',
-      );
+      const path = await (isForRole
+        ? this.#reader.ask(
+            '  A custodian types their card, or the path of its file. The screen shows neither.\n  Row 1> ',
+            true,
+          )
+        : this.#reader.ask('  A custodian gives the path of their cards, or "type" to type them> '));
+      // The card for a role says by itself whose it is.
+      if (isForRole && path !== 'type' && !existsSync(path))
+        return accept((await readCardCode(this.#reader, path)).reveal());
       await accept(path === 'type' ? await this.#readTypedCards(wanted) : await this.#fromFile(path));
     });
   }
@@ -150,7 +162,7 @@ export class TerminalPrompter implements Prompter {
     if (given !== undefined) return openSigningKey(given, this.#reader);
     return retryOnInputError(async () => {
       const signer = await openSigningKey(
-        await this.#reader.ask(`\n${name} (${role}): path of your signing key> `),
+        await this.#reader.ask(`${name} (${role}): path of your signing key> `),
         this.#reader,
       );
       const isTheirs = signersOf(this.#participants).some(

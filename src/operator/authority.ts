@@ -1,0 +1,73 @@
+/**
+ * A certificate authority for the nodes' TLS keys. Any other will do as well, because trust in a node does not
+ * depend on TLS: its identity key signs what it says (docs/spec/token.md).
+ */
+import 'reflect-metadata';
+import { generateKeyPairSync, type KeyObject } from 'node:crypto';
+import { isIP } from 'node:net';
+import * as x509 from '@peculiar/x509';
+
+export interface Authority {
+  /** PEM. */
+  readonly certificate: string;
+  /** P-256. */
+  readonly key: KeyObject;
+}
+
+interface Validity {
+  readonly notBefore: Date;
+  readonly notAfter: Date;
+}
+
+const P256 = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
+const pem = (certificate: x509.X509Certificate): string => `${certificate.toString('pem')}\n`;
+const signing = (key: KeyObject) => key.toCryptoKey(P256, false, ['sign']) as CryptoKey;
+
+export async function makeAuthority(name: string, validity: Validity): Promise<Authority> {
+  const pair = generateKeyPairSync('ec', P256);
+  const publicKey = pair.publicKey.toCryptoKey(P256, true, ['verify']) as CryptoKey;
+  const certificate = await x509.X509CertificateGenerator.createSelfSigned({
+    ...validity,
+    signingAlgorithm: P256,
+    name: [{ CN: [name] }],
+    keys: { publicKey, privateKey: signing(pair.privateKey) },
+    extensions: [
+      new x509.BasicConstraintsExtension(true, 0, true),
+      new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign, true),
+      await x509.SubjectKeyIdentifierExtension.create(publicKey),
+    ],
+  });
+  return { certificate: pem(certificate), key: pair.privateKey };
+}
+
+/** @param publicKey SubjectPublicKeyInfo @param hosts names and IP addresses @returns PEM */
+export async function certify(
+  { certificate, key }: Authority,
+  { name, publicKey, hosts }: { name: string; publicKey: BufferSource; hosts: readonly string[] },
+  validity: Validity,
+): Promise<string> {
+  const issuer = new x509.X509Certificate(certificate);
+  const keyId = issuer.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId;
+  const made = await x509.X509CertificateGenerator.create({
+    ...validity,
+    signingAlgorithm: P256,
+    subject: [{ CN: [name] }],
+    issuer: issuer.subjectName,
+    publicKey,
+    signingKey: signing(key),
+    extensions: [
+      new x509.BasicConstraintsExtension(false, undefined, true),
+      new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
+      new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]),
+      new x509.SubjectAlternativeNameExtension(
+        hosts.map((value): x509.JsonGeneralName => ({ type: isIP(value) ? 'ip' : 'dns', value })),
+      ),
+      ...(keyId === undefined ? [] : [new x509.AuthorityKeyIdentifierExtension(keyId)]),
+    ],
+  });
+  return pem(made);
+}
+
+/** @param request PKCS #10 in PEM @returns its SubjectPublicKeyInfo */
+export const keyOfRequest = (request: string): BufferSource =>
+  new x509.Pkcs10CertificateRequest(request).publicKey.rawData;
