@@ -14,6 +14,7 @@
 #   scripts/setup.sh --clock      also libfaketime, for tests of a node whose clock is wrong
 #   scripts/setup.sh --prometheus also Prometheus's programs, for tests of the alarms; no server is started or left
 #   scripts/setup.sh --containers also docker-compose and Kubernetes where micromamba is installed; no server is started or left
+#   scripts/setup.sh --hosts      also systemd-nspawn, podman and, as root, a Debian for them to run; no server is started or left
 #   scripts/setup.sh --scanner    also osv-scanner where micromamba can install it, for scripts/vulnerabilities
 #   scripts/setup.sh --packages   also what documents and tests the npm packages: TypeDoc, Node 22, Deno, Hermes
 #   scripts/setup.sh --engines    also JavaScriptCore, and QuickJS where micromamba can install it, for the SDK in native apps
@@ -36,6 +37,7 @@ prometheus=no
 scanner=no
 quickjs=no
 releases=no
+hosts=no
 debian_14=no
 opencryptoki=no
 ml_dsa=no
@@ -53,13 +55,14 @@ for flag in "$@"; do
     --tools) tools+=(restic borgbackup rclone duplicity) ;;
     --clock) tools+=(libfaketime) ;;
     --containers) conda+=(docker-compose etcd kubernetes-client kubernetes-server) ;;
+    --hosts) tools+=(systemd-container mmdebstrap podman buildah crun netavark iptables iproute2); hosts=yes ;;
     --prometheus) prometheus=yes ;;
     --scanner) scanner=yes ;;
     --packages) package_tools=yes ;;
     --engines) tools+=(libjavascriptcoregtk-4.0-bin); quickjs=yes ;;
     --mutants) mutants=yes ;;
     --releases) releases=yes ;;
-    *) echo "setup: unknown flag $flag (known: --chromium, --browsers, --go, --python, --postgres, --modules, --store, --model, --tools, --clock, --prometheus, --containers, --scanner, --packages, --engines, --releases)" >&2; exit 2 ;;
+    *) echo "setup: unknown flag $flag (known: --chromium, --browsers, --go, --python, --postgres, --modules, --store, --model, --tools, --clock, --prometheus, --containers, --hosts, --scanner, --packages, --engines, --releases)" >&2; exit 2 ;;
   esac
 done
 
@@ -295,6 +298,21 @@ check_out_releases() {
   done
 }
 
+# The root file system of the hosts and containers that tests start (test/docs/sandbox.ts).
+make_debian() {
+  local archive=.cache/debian.tar mirror
+  [ -f $archive ] && return
+  [ "$(id -u)" = 0 ] || { say 'without a Debian for hosts and containers, because that needs root: their tests will be skipped'; return; }
+  # shellcheck disable=SC2016
+  mirror=$(apt-get indextargets --no-release-info --format '$(RELEASE) $(REPO_URI)' | awk '$1 == "bookworm" && !n++ { print $2 }')
+  mkdir -p .cache
+  apt-config dump | grep -iE '^Acquire::(.*::Proxy|Check-)' >"$work/apt.conf" || true
+  quietly 'making a Debian for hosts and containers' 'check the network, then run this again' \
+    mmdebstrap --variant=apt --format=tar --aptopt="$work/apt.conf" \
+    --include=systemd-sysv,dbus,softhsm2,opensc,curl,ca-certificates,procps,lego,pebble bookworm $archive.new "$mirror"
+  mv $archive.new $archive
+}
+
 verify() {
   local again='remove node_modules and run this again'
   [[ $(node_modules/.bin/node --version) == v24.* ]] || die 'node_modules/.bin/node is not Node 24' "$again"
@@ -308,6 +326,7 @@ verify() {
 from_debian_12() {
   install_debian_packages "${tools[@]}"
   [ $prometheus = no ] || install_prometheus
+  [ $hosts = no ] || make_debian
   [ $releases = no ] || check_out_releases
 }
 

@@ -1,22 +1,21 @@
 /**
  * The machines and people of the production guide. A machine has a shell at a terminal, which keeps its
- * folder and variables. A host also has its own /etc, /opt, /run, /usr/local and /var/lib, and so its own users.
+ * folder and variables.
  */
-import { execFileSync, spawn } from 'node:child_process';
-import { cpSync, existsSync, globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 
 /** Gets what was shown since the last answer. @returns the next one, if that ends with a question */
 export type Person = (shown: string) => string | undefined;
 
-/** Where root's files for a new host come from. */
-const ETC = ['passwd', 'group', 'nsswitch.conf', 'hosts', 'ld.so.cache', 'alternatives'];
-const OWN = ['etc', 'opt', 'run', 'usr/local', 'var/lib'];
-
 export class Machine {
   readonly home: string;
-  protected prefix: readonly string[] = [];
+  /** How many questions people have answered here. */
+  prompts = 0;
+  /** The command that enters the machine, if it is not this one. */
+  prefix: readonly string[] = [];
 
   constructor(home: string, cwd = home, path = process.env['PATH']) {
     this.home = home;
@@ -45,6 +44,7 @@ export class Machine {
       const answer = person(screen.slice(answered));
       if (answer === undefined) return;
       answered = screen.length;
+      this.prompts += 1;
       child.stdin.write(`${answer}\r`);
     });
     return new Promise((resolve, reject) => {
@@ -60,44 +60,14 @@ export class Machine {
   }
 }
 
-export class Host extends Machine {
-  readonly root: string;
-
-  constructor(root: string) {
-    super(join(root, 'home'), undefined, '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin');
-    this.root = root;
-    for (const name of OWN) mkdirSync(join(root, name), { recursive: true, mode: 0o755 });
-    for (const name of ETC)
-      cpSync(join('/etc', name), join(root, 'etc', name), { recursive: true, verbatimSymlinks: true });
-    cpSync(join(import.meta.dirname, 'systemctl'), join(root, 'usr/local/sbin/systemctl'));
-    const mounts = OWN.map((name) => `mount --bind '${join(root, name)}' /${name}`).join(' && ');
-    this.prefix = ['unshare', '--mount', 'sh', '-c', `${mounts} && exec "$@"`, 'sh'];
-  }
-
-  /** Copies a folder into root's home. */
-  receive(folder: string): void {
-    execFileSync('cp', ['-rlf', folder, this.home]);
-  }
-
-  log(part: 'core' | 'server'): string {
-    const file = join(this.root, `run/holdfast-${part}.log`);
-    return existsSync(file) ? readFileSync(file, 'utf8') : '';
-  }
-
-  pids(): number[] {
-    return globSync(join(this.root, 'run/*.pid')).map((file) => Number(readFileSync(file, 'utf8')));
-  }
-
-  async waitsForCustodians(): Promise<void> {
-    const socket = join(this.root, 'run/holdfast/custodians');
-    await expect.poll(() => existsSync(socket) || this.log('core'), { timeout: 180_000 }).toBe(true);
-  }
-}
-
 /** The people of a ceremony. They say yes to everything, and keep their cards. */
 export class Room {
   /** The newest cards, by "custodian: role". */
   readonly cards = new Map<string, string>();
+  /** Those that they replaced. Custodians bring them while a ceremony tries the old PINs. */
+  readonly oldCards = new Map<string, string>();
+  #isOld = false;
+  #bringsOld = false;
   questions = 0;
   #role = '';
   #holders: string[] = [];
@@ -108,26 +78,42 @@ export class Room {
     this.questions += 1;
     expect(this.questions, shown).toBeLessThan(400);
     const [, role, holders] = /Bring the cards for the role "(.*)", of (.*)\./.exec(shown) ?? [];
-    if (role !== undefined) [this.#role, this.#holders] = [role, holders?.split(', ') ?? []];
+    if (role !== undefined) {
+      [this.#role, this.#holders] = [role, holders?.split(', ') ?? []];
+      this.#isOld = this.#bringsOld && this.oldCards.get(`${this.#holders[0]}: ${role}`) !== '';
+    }
+    this.#bringsOld = shown.includes('is stopped');
     const signer = /(\w+) \(\w+\): path of your signing key> $/.exec(shown)?.[1];
     if (signer !== undefined) return `${signer.toLowerCase()}.key`;
     const [, name, file] = /(\w+) \(custodian\): my cards are in (.+?): I have/.exec(shown) ?? [];
     if (file !== undefined) {
       const card = readFileSync(file, 'utf8');
-      this.cards.set(`${name}: ${/^Role: +(.*)$/m.exec(card)?.[1]}`, card);
+      const key = `${name}: ${/^Role: +(.*)$/m.exec(card)?.[1]}`;
+      this.oldCards.set(key, this.cards.get(key) ?? '');
+      this.cards.set(key, card);
     }
-    if (shown.endsWith('to type them> ')) return 'type';
-    if (shown.endsWith('as on the cards> ')) {
-      const holder = this.#holders.shift() ?? '';
-      this.#typing = this.custodian(holder, this.#role);
-      return holder;
-    }
+    if (shown.includes('A custodian types their card,'))
+      this.#typing = this.custodian(
+        this.#holders.shift() ?? '',
+        this.#role,
+        this.#isOld ? this.oldCards : this.cards,
+      );
     return this.#typing?.(shown) ?? (shown.endsWith('Enter> ') ? '' : 'yes');
   };
 
+  /** They type their cards for a role, one after the other. */
+  inTurn(names: readonly string[], role: string): Person {
+    const waiting = [...names];
+    let typing: Person | undefined;
+    return (shown) => {
+      if (shown.endsWith('Row 1> ')) typing = this.custodian(waiting.shift() ?? '', role);
+      return typing?.(shown);
+    };
+  }
+
   /** Types the rows of a card. */
-  custodian(name: string, role: string): Person {
-    const rows = [...(this.cards.get(`${name}: ${role}`) ?? '').matchAll(/ \d\. (.*)$/gm)];
+  custodian(name: string, role: string, cards = this.cards): Person {
+    const rows = [...(cards.get(`${name}: ${role}`) ?? '').matchAll(/ \d\. (.*)$/gm)];
     return (shown) => rows[Number(/Row (\d)> $/.exec(shown)?.[1]) - 1]?.[1];
   }
 }

@@ -1,8 +1,7 @@
 /**
- * Nothing here can run compose.yaml, so this test compares it with other sources. Its services are the
- * programs of the fleet that its first line makes, with each node as a core and a server. Each sees the files
- * that it needs (two-users.test.ts runs a node that way). The containers are those of the Dockerfile and of `scripts/image fleet`,
- * which does run.
+ * Compares compose.yaml with other sources; test/docs/compose.test.ts runs it. Its services are the programs of
+ * the fleet that its first line makes, with each node as a core and a server. Each sees the files that it needs,
+ * and no others. The containers are those of the Dockerfile and of `scripts/image fleet`.
  * @needs containers
  */
 import { execFileSync, spawn } from 'node:child_process';
