@@ -35,6 +35,7 @@ export {
   clientKeyJwk,
   DEFAULT_KDF,
   type FleetEntry,
+  type Fork,
   KDF_MIN,
   type KdfParameters,
   PASSCODE,

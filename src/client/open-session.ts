@@ -2,7 +2,7 @@
  * Opens a session from the options: which fleet and account it is for, and how to reach the nodes of all
  * fleets.
  */
-import { systemClock, systemRandom } from '#protocol/base';
+import { type Id, systemClock, systemRandom } from '#protocol/base';
 import {
   accountId,
   activeFleet,
@@ -10,6 +10,7 @@ import {
   type FleetEntry,
   fleetById,
   fleetsBeside,
+  onFork,
   type SlotAddress,
 } from '#protocol/formats';
 import { type BundleExchange, FleetHttp } from './fleet-http.ts';
@@ -49,6 +50,12 @@ export function accountIn(options: ClientOptions): { readonly entry: FleetEntry;
 export function openSession(options: ClientOptions): OpenedSession {
   const { chosen, learned } = chooseFleet(options);
   const { entry, account } = accountIn(options);
+  const forked = new Set<Id>();
+  if (options.onFork !== undefined)
+    onFork(chosen.fleet, (fork) => {
+      if (!forked.has(fork.node)) options.onFork?.(fork);
+      forked.add(fork.node);
+    });
   // Begin at a random node. If all clients used the same one, it could drop their guesses and so cut all of
   // them off.
   const [randomIndex = 0] = systemRandom(1);

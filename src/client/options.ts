@@ -3,6 +3,7 @@ import type { Clock, Id, Random, Secret } from '#protocol/base';
 import type { Argon2id, Authority, Owner } from '#protocol/client';
 import {
   type FleetEntry,
+  type Fork,
   type KdfParameters,
   PASSCODE_GUESSES_MAX,
   type Policy,
@@ -72,6 +73,11 @@ export interface SessionOptions {
   readonly patienceMs?: number;
   /** Origins that may use each new passkey, besides the one that makes it: your pages and your apps. */
   readonly passkeyOrigins?: readonly string[];
+  /**
+   * Called with the proof that a token certified two successors, once for each node. The client refuses the
+   * second one and goes on with the other nodes. Send the proof to the operator and to the witnesses.
+   */
+  readonly onFork?: (fork: Fork) => void;
   /** Index in the fleet entry of the node to ask first. By default a random one. */
   readonly first?: number;
 }

@@ -41,7 +41,7 @@ export interface LoginRequest {
 
 /** Options of `connect`. */
 export interface ConnectOptions
-  extends Pick<SessionOptions, 'fetch' | 'clock' | 'argon2id' | 'verify' | 'patienceMs'>,
+  extends Pick<SessionOptions, 'fetch' | 'clock' | 'argon2id' | 'verify' | 'patienceMs' | 'onFork'>,
     Pick<LearnOptions, 'report'> {
   /** Which fleet to trust: JSON, as text or parsed. On Node also the path of its file. */
   readonly profile: Profile | string | object;

@@ -173,6 +173,7 @@ export {
 } from '../registration/slot.ts';
 export { publicKeyOf, signWithUnlock, verifyP256 } from '../registration/unlock.ts';
 export {
+  type Fork,
   followChain,
   INCARNATION_MAX,
   INCARNATION_SHIFT,

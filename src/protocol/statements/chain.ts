@@ -41,9 +41,13 @@ type FleetId = { readonly id: Id };
 
 /** Proof that a token certified two successors: `chain` verifies, and has another key than `known`. */
 export interface Fork {
+  /** The id of the node. */
   readonly node: Id;
+  /** The first incarnation that has two keys. */
   readonly incarnation: number;
+  /** The identity key that was pinned or seen before. */
   readonly known: Uint8Array;
+  /** The refused chain. */
   readonly chain: Uint8Array;
 }
 

@@ -1,9 +1,13 @@
 /** A token certifies one successor. A second chain from any of a node's tokens is refused, however long it is. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { generateClientKey } from '../../../src/client/client-key.ts';
 import { memoryMemos } from '../../../src/client/memo-store.ts';
+import { openSession } from '../../../src/client/open-session.ts';
 import { keepSpares } from '../../../src/client/seen-spares.ts';
-import { concatBytes } from '../../../src/protocol/base/bytes.ts';
+import { concatBytes, NO_ID, toBase64url, utf8 } from '../../../src/protocol/base/bytes.ts';
+import { Secret } from '../../../src/protocol/base/secret.ts';
+import { makeEntry } from '../../../src/protocol/fleet/entry.ts';
 import { mergeSpares } from '../../../src/protocol/quorum/spares.ts';
 import { verifyP256 as verify } from '../../../src/protocol/registration/unlock.ts';
 import {
@@ -16,6 +20,7 @@ import {
 import { newFleet, newPair, signWith } from '../../node/server/http/fleet.ts';
 import { successorsOf } from '../../node/server/http/successors.ts';
 import { refused } from '../../refusal.ts';
+import { entryFleet } from '../fleet/entries.ts';
 
 const { fleet: made, nodes } = newFleet();
 const member = made.nodes[0]!;
@@ -106,4 +111,30 @@ test('a device keeps the chain that it has seen, and copies for no other after a
   expect(await keepSpares(start(), verify, [stray[3]!.spare!.signed])).toEqual([seen]);
   expect(await keepSpares(start(), verify, [later])).toEqual([later]);
   expect(await keepSpares(start(), verify)).toEqual([later]);
+});
+
+test('an app hears of a fork once, with its proof', async () => {
+  const template = entryFleet(made.namespace, nodes.length);
+  const listed = nodes.map(({ id, identityKey, sealingKey }, i) => ({
+    ...template.nodes[i]!,
+    ...{ id, identityKey: toBase64url(identityKey), sealingKey: toBase64url(sealingKey) },
+  }));
+  const validity = { validFrom: '2026-01-01T00:00:00Z', validUntil: '2027-01-01T00:00:00Z' };
+  const fleets = [{ ...template, id: made.id, nodes: listed }];
+  const forks: Fork[] = [];
+  const { session } = openSession({
+    entry: makeEntry({ namespace: made.namespace, sequence: 1, previous: NO_ID, ...validity, fleets }),
+    allowSimulated: true,
+    tenant: 'example',
+    pass: new Secret(`e30.${toBase64url(utf8('{"iss":"https://login.example","sub":"ada"}'))}.AA`),
+    clientKey: await generateClientKey(),
+    memos: memoryMemos(),
+    onFork: (fork) => forks.push(fork),
+  });
+  await keepSpares(session, verify, [real[1]!.spare!.signed]);
+  expect(forks).toEqual([]);
+  await keepSpares(session, verify, [stray[2]!.spare!.signed, stray[3]!.spare!.signed]);
+  expect(forks).toEqual([
+    { node: member.id, incarnation: 1, known: real[1]!.identityKey, chain: stray[2]!.chain },
+  ]);
 });

@@ -7,7 +7,7 @@ import type { Fetch, FleetKeys, Vault } from '#client';
 import { connect, memoFiles } from '#client/node';
 import type { PublishedProfile } from '#platform/deployment';
 import { multiplyWithOpenSsl } from '#platform/openssl';
-import { fail, type Id } from '#protocol/base';
+import { fail, type Id, toBase64url } from '#protocol/base';
 import { resumePending } from '../account/resume.ts';
 import type { DeviceHome } from '../home.ts';
 import { signIn } from '../login/device-flow.ts';
@@ -116,6 +116,10 @@ async function openSession(
     ...trustOf(profile, fetch, log),
     ...(fleet && { fleet }),
     login,
+    onFork: ({ node, incarnation, chain }) =>
+      log(
+        `warning: a token of node ${node} certified two different successors (incarnation ${incarnation}), so somebody misused its PIN. The second one is refused. Send this proof to the operator: ${toBase64url(chain)}`,
+      ),
     stores: { clientKey, known: (root) => knownIn(home, root), memos: (id) => memoFiles(home.memosOf(id)) },
   });
   return { ...warnOf(vault, log), vault };
