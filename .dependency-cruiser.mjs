@@ -31,7 +31,7 @@ const LAYERS = {
     codec: [...PRIMITIVES, 'registration', 'quorum'],
     trust: [...PRIMITIVES, 'tlog'],
   },
-  node: { core: [], server: ['core'], exchange: ['core/login'], release: [] },
+  node: { core: [], server: ['core'], exchange: ['core/login'], release: [], appliance: ['core', 'release'] },
 };
 
 /** npm packages that only these folders may import. */

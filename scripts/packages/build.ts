@@ -133,11 +133,18 @@ function makeCommand(file: string): void {
  * Compiles the entries with their declarations, the program, and then the files that run in their own thread
  * or process, which it finds in the output.
  */
-function compile({ entries, program }: PackagePlan, folder: string, sources: string, base: string): void {
+function compile(
+  { entries, program, others = [] }: PackagePlan,
+  folder: string,
+  sources: string,
+  base: string,
+): void {
   const named = Object.values(entries).flatMap((file) => [file, ...Object.values(CONDITIONAL[file] ?? {})]);
   const exported = [...new Set(named)].map((name) => join(sources, name));
   emit(exported, folder, sources, base, true);
-  const files = new Set(program === undefined ? [] : [join(sources, program.main)]);
+  const files = new Set(
+    program === undefined ? [] : [program.main, ...others].map((name) => join(sources, name)),
+  );
   for (let before = -1; before < files.size; ) {
     before = files.size;
     if (before > 0) emit([...files], folder, sources, base, false);

@@ -7,6 +7,8 @@ export interface PackagePlan {
   readonly entries: Readonly<Record<string, string>>;
   /** The source file of the program, and the command that checks the version of Node and starts it. */
   readonly program?: { readonly main: string; readonly bin: Readonly<Record<string, string>> };
+  /** Programs that only a script starts. */
+  readonly others?: readonly string[];
   /** Files of the repository that are copied unchanged. */
   readonly files: readonly string[];
   /** Whether the package has the pages for browsers, in `share`. */
@@ -87,6 +89,7 @@ docs/spec/transparency.md in the repository tells what each check proves, and wh
       './client/browser': 'src/client/browser/index.ts',
     },
     program: { main: 'src/cli/main.ts', bin: { holdfast: 'bin/holdfast.cjs' } },
+    others: ['src/node/appliance/main.ts'],
     files: [
       'softhsm',
       'deploy',

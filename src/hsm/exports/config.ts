@@ -7,6 +7,7 @@ export { codeOn, ROW_LETTERS, readCard, readRow, rowCheckOf } from '../pin/card.
 export { obtainPin, type PinOptions, readPin, readPinAtOnce } from '../pin/pin.ts';
 export { hasUnrepeatablePins, inheritedPin } from '../pin/reexec.ts';
 export { unlessRefused } from '../pin/refused-pins.ts';
+export { ShareCollector } from '../pin/share-collector.ts';
 export {
   CODE_MAX,
   checkOf,

@@ -104,7 +104,8 @@ export function requireAccurateEntry(
       entry: token.class,
       token: description.class,
     });
-  if (token.simulated !== description.simulated) {
+  // A software TPM makes the node simulated, whatever its token is.
+  if (token.simulated !== description.simulated && !(token.simulated && node.host?.simulated)) {
     fail('untrue-entry', 'the entry is wrong about whether the token of this node is simulated', {
       entry: token.simulated,
       token: description.simulated,

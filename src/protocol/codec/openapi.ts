@@ -6,6 +6,7 @@
 import { type JsonSchema, type OverrideActionContext, toJsonSchema } from '@valibot/to-json-schema';
 import { codes } from '../base/errors.ts';
 import * as v from '../base/schema.ts';
+import { quoteSchema } from '../fleet/quote-format.ts';
 import { BUNDLE_HEADER, bundleReceipt, candidate, nodeStatement } from './bundle-api.ts';
 import { envelope, errorBody, health, publicOperations, readiness, requests } from './client-api.ts';
 import { id } from './values.ts';
@@ -116,6 +117,14 @@ function publicationPaths(): object {
         summary: 'What this node runs and serves, signed by its token over a fresh nonce.',
         parameters: [{ name: 'nonce', in: 'query', required: true, schema: schema(id) }],
         responses: answers('The statement node/live.', nodeStatement),
+      },
+    },
+    '/v1/quote': {
+      get: {
+        operationId: 'quote',
+        summary: 'What the host of an appliance has booted, signed by its TPM over a fresh nonce.',
+        parameters: [{ name: 'nonce', in: 'query', required: true, schema: schema(id) }],
+        responses: answers('The quote.', quoteSchema),
       },
     },
   };

@@ -53,6 +53,18 @@ export const tokenKind = v.strictObject({
  */
 export const attestation = v.strictObject({ format: word, digest: id, url: v.url(255) });
 
+/** The enrolled host of a node that is an appliance (trust/quote.ts). */
+export const host = v.strictObject({
+  /** Where its agent answers, also while the node is down. */
+  url: v.httpsUrl(255),
+  attestationKey: point,
+  /** The SHA-256 of the TPM's endorsement certificate, which is in the ceremony's transcript. */
+  endorsement: id,
+  firmware: id,
+  /** A software TPM proves nothing. `token.simulated` is then true as well, which older clients see. */
+  simulated: v.boolean(),
+});
+
 /** 64 bytes in unpadded base64url, without stray bits. */
 const signature = v.pipe(
   v.string(),

@@ -16,7 +16,7 @@ import { fail } from '../base/errors.ts';
 import * as v from '../base/schema.ts';
 import { pinSuccessors } from '../statements/chain.ts';
 import { hash } from '../statements/signed.ts';
-import { attestation, id, point, succession, time, tokenKind, word } from './entry-fields.ts';
+import { attestation, host, id, point, succession, time, tokenKind, word } from './entry-fields.ts';
 import { type Fleet, makeFleet, SEALING_SUITES, type SealingSuite } from './fleet.ts';
 import { readIgnoring } from './unknown-members.ts';
 
@@ -39,6 +39,7 @@ const node = v.strictObject({
   sealingKey: point,
   token: tokenKind,
   attestation: v.optional(attestation),
+  host: v.optional(host),
   /** How clients seal shares to this node: a sealing suite. By default `aes-cbc`. */
   sealing: v.optional(word),
   /** The address for clients. */
@@ -200,6 +201,8 @@ function checkFleet(
   const computed = makeFleet(namespace, quorum, threshold, keys);
   for (const [i, one] of rest.nodes.entries()) {
     const { id: actual } = computed.nodes[i] ?? fail('alarm', 'a fleet lost a node');
+    if (one.host?.simulated && !one.token.simulated)
+      fail('malformed', 'a node with a software TPM must be simulated', { node: one.name });
     if (one.id !== actual)
       fail('malformed', 'the id of a node does not match its identity key', {
         node: one.name,

@@ -1,8 +1,10 @@
 /** What decides whom clients believe: entries, bundles, roots, and what a client remembers of them. */
 import { readFileSync } from 'node:fs';
 import { parseKnown, spellKnown } from '../../../src/client/fleet-keys/known-store.ts';
+import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { parseEntry } from '../../../src/protocol/fleet/entry.ts';
 import { parseBundle } from '../../../src/protocol/trust/bundle.ts';
+import { parseQuote, verifyQuote } from '../../../src/protocol/trust/quote.ts';
 import { parseRoot } from '../../../src/protocol/trust/root.ts';
 import { formatSeen, parseSeen } from '../../../src/protocol/trust/seen.ts';
 import { makeSignedEntry, parseSignedEntry } from '../../../src/protocol/trust/signed-entry.ts';
@@ -88,4 +90,16 @@ const verified: Parser = {
   },
 };
 
-export const trust = { entry, 'signed-entry': signedEntry, bundle, root, seen, known, verified };
+/** Any signature passes, so that the fuzzer reaches what is checked after it. */
+const quote: Parser = {
+  spelling: 'many',
+  refuses: ['malformed', 'not-signed'],
+  seeds: () => [golden('protocol/trust/golden/quote.golden.json')],
+  read(bytes) {
+    const read = parseQuote(textOf(bytes));
+    verifyQuote(read, new Uint8Array(), NO_ID, () => true);
+    return JSON.stringify(read);
+  },
+};
+
+export const trust = { entry, 'signed-entry': signedEntry, bundle, root, seen, known, verified, quote };

@@ -29,7 +29,7 @@ export interface PublicListenerOptions extends HttpsServerOptions {
 }
 
 function isForEveryone({ method, path }: Request): boolean {
-  return method === 'GET' && (path === '/v1/bundle' || path === '/v1/live');
+  return method === 'GET' && ['/v1/bundle', '/v1/live', '/v1/quote'].includes(path);
 }
 
 /** The Express application with everything before and after the routes. A test examines it. */

@@ -3,6 +3,7 @@
  * node sign what it runs. They need no login, because their input is self-authenticating, and their output is
  * public. Each costs signatures, so they have their own rate limit.
  */
+import type { IncomingMessage } from 'node:http';
 import express, { type Express, type RequestHandler } from 'express';
 import { isJson, jsonBody } from '#platform/server';
 import { fail, type Id, idToBytes, isId } from '#protocol/base';
@@ -53,6 +54,19 @@ export function addPublicationRoutes(
     const signed = await publication.live(idToBytes(nonceOf(url)));
     response.json(encodeJson(nodeStatement, { node: self, signed }));
   });
+  app.get('/v1/quote', costly, async ({ url }, response) => {
+    const answer = await askAgent(nonceOf(url));
+    answer.pipe(response.status(answer.statusCode ?? 500).type('application/json'));
+  });
+}
+
+/** On an appliance, the agent names its socket. Browsers do not accept the certificate of the agent's own port. */
+function askAgent(nonce: Id): Promise<IncomingMessage> {
+  const socketPath = process.env['HOLDFAST_QUOTES'] ?? fail('not-found', 'this node is not an appliance');
+  const { get } = process.getBuiltinModule('node:http');
+  return new Promise((resolve, reject) =>
+    get({ socketPath, path: `/v1/quote?nonce=${nonce}` }, resolve).on('error', reject),
+  );
 }
 
 /** @throws `malformed` */

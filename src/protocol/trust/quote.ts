@@ -1,0 +1,117 @@
+/**
+ * Checks a TPM 2.0 quote of an appliance (docs/spec/formats.md, "Quote"). The TPM signs what was booted, and the
+ * digest of a statement by the appliance's agent. So the statement is true if the image is a good one.
+ */
+import { concatBytes, equalBytes, fromBase64url, type Id, idToBytes, utf8 } from '../base/bytes.ts';
+import { fail } from '../base/errors.ts';
+import * as v from '../base/schema.ts';
+import type { EntryNode } from '../fleet/entry.ts';
+import { id } from '../fleet/entry-fields.ts';
+import { type Quote, quoteSchema } from '../fleet/quote-format.ts';
+import { hash, type Verify } from '../statements/signed.ts';
+
+export const STATEMENT_TYPE = 'holdfast/appliance/v1';
+export const NONCES_MAX = 256;
+
+/** The firmware, and drivers that it loaded. (Attack: a boot variable loads a driver from the disk.) */
+export const FIRMWARE_PCRS = [0, 2];
+/**
+ * What the firmware started, and the kernel image's sections. 12 and 13 must be zero. (Attack: a boot entry
+ * replaces the command line, and with it the root. That changes only PCR 12.)
+ */
+export const IMAGE_PCRS = [4, 11, 12, 13];
+const PCR_BYTES = 32;
+
+/** TPML_PCR_SELECTION of the SHA-256 bank (TPM 2.0 Library, part 2, section 10.9.7). */
+export function pcrSelection(pcrs: readonly number[]): Uint8Array {
+  const bits = pcrs.reduce((all, pcr) => all | (1 << pcr), 0);
+  return Uint8Array.of(0, 0, 0, 1, 0x00, 0x0b, 3, bits & 0xff, (bits >> 8) & 0xff, bits >> 16);
+}
+
+const statement = v.object({
+  type: v.literal(STATEMENT_TYPE),
+  nonces: v.list(id, 1, NONCES_MAX),
+  /** PEM: the TLS certificate of the agent. Its key is made at each boot, and never leaves the memory. */
+  certificate: v.string(),
+  /** `running`: the core has opened the token with the identity key of `node`. */
+  state: v.picklist(['unconfigured', 'custodians', 'starting', 'running']),
+  node: v.optional(id),
+  /** The digest of the settings that custodians agree to. */
+  terms: v.optional(id),
+});
+export type Statement = v.Output<typeof statement>;
+
+export interface Attested extends Statement {
+  /** The measurement of the image: the digest of IMAGE_PCRS. */
+  readonly image: Id;
+  /** The digest of FIRMWARE_PCRS. */
+  readonly firmware: Id;
+}
+
+/** TPM_GENERATED_VALUE, TPM_ST_ATTEST_QUOTE, and the start of the signer's name: 34 bytes, SHA-256. */
+const HEAD = Uint8Array.of(0xff, 0x54, 0x43, 0x47, 0x80, 0x18, 0, 34, 0x00, 0x0b);
+const DIGEST_SIZE = Uint8Array.of(0, 32);
+/** Where the digest of that name ends, and then where extraData, clockInfo and firmwareVersion do. */
+const [NAME_END, DATA_END, CLOCK_END] = [42, 76, 101];
+
+/** @throws `malformed` */
+export function parseQuote(text: string): Quote {
+  return decode(quoteSchema, text, 'the quote');
+}
+
+/**
+ * @param attestationKey a key that signs only what its TPM has made
+ * @throws `not-signed` for another TPM, another nonce, or values that the TPM did not sign; `malformed`
+ */
+export function verifyQuote(quote: Quote, attestationKey: Uint8Array, nonce: Id, verify: Verify): Attested {
+  const [attest, pcrs] = [fromBase64url(quote.attest), fromBase64url(quote.pcrs)];
+  if (!verify(attestationKey, attest, fromBase64url(quote.signature)))
+    fail('not-signed', 'the quote comes from another TPM than the enrolled one');
+  // All sizes are fixed (part 2, section 10.12.12), so build what must have been signed, and compare.
+  const expected = concatBytes(
+    HEAD,
+    attest.subarray(HEAD.length, NAME_END),
+    DIGEST_SIZE,
+    idToBytes(hash(utf8(quote.statement))),
+    attest.subarray(DATA_END, CLOCK_END),
+    pcrSelection([...FIRMWARE_PCRS, ...IMAGE_PCRS]),
+    DIGEST_SIZE,
+    idToBytes(hash(pcrs)),
+  );
+  if (!equalBytes(attest, expected)) fail('not-signed', 'the TPM signed something else than the quote says');
+  const stated = decode(statement, quote.statement, 'the statement of the quote');
+  if (!stated.nonces.includes(nonce)) fail('not-signed', 'the quote is for another nonce, so it is a replay');
+  const split = FIRMWARE_PCRS.length * PCR_BYTES;
+  return { ...stated, firmware: hash(pcrs.subarray(0, split)), image: hash(pcrs.subarray(split)) };
+}
+
+/**
+ * As `verifyQuote`, for the enrolled host of a node.
+ * @param nodes all nodes of its fleet, to name one whose quote was relayed
+ * @throws also `not-found` if the node has no enrolled host
+ */
+export function verifyHost(
+  quote: Quote,
+  node: EntryNode,
+  nodes: readonly EntryNode[],
+  nonce: Id,
+  verify: Verify,
+): Attested {
+  const { attestationKey } =
+    node.host ?? fail('not-found', `the fleet entry enrols no host for ${node.name}`);
+  const [attest, signature] = [fromBase64url(quote.attest), fromBase64url(quote.signature)];
+  const signer = nodes.find(({ host }) => host && verify(host.attestationKey, attest, signature));
+  if (signer !== undefined && signer.id !== node.id)
+    fail('not-signed', `the quote is relayed from the host of ${signer.name}`);
+  return verifyQuote(quote, attestationKey, nonce, verify);
+}
+
+function decode<T>(schema: v.Schema<T>, text: string, what: string): T {
+  let value: unknown;
+  try {
+    value = JSON.parse(text);
+  } catch {
+    fail('malformed', `${what} is not JSON`);
+  }
+  return v.decodeJson(schema, value, what);
+}

@@ -1,0 +1,48 @@
+/** A quote that a real image gave under OVMF and swtpm verifies, and no change of it does. */
+import { readFileSync } from 'node:fs';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { fromBase64url, NO_ID, toBase64url, toId, utf8 } from '../../../src/protocol/base/bytes.ts';
+import { verifyP256 } from '../../../src/protocol/registration/unlock.ts';
+import { parseQuote, verifyQuote } from '../../../src/protocol/trust/quote.ts';
+import { refusalOf } from '../../refusal.ts';
+
+const quote = parseQuote(readFileSync(new URL('golden/quote.golden.json', import.meta.url), 'utf8'));
+const KEY = fromBase64url('A9S2XLGA1yJo4TkAcEnJt831U87axdDE_KDp5XNWPw4w');
+
+test('it names the image that the build predicted, and the firmware', () => {
+  expect(verifyQuote(quote, KEY, NO_ID, verifyP256)).toMatchObject({
+    image: 'bd3075808a84fc19f0182c1865d2ac32f53b593fb7e9d7a5c6deec6165bee3bb',
+    firmware: '23c36e8334bb4f746747022cfc2a9722359eed81acffc32d8c1085fbf1df7b5e',
+    state: 'starting',
+  });
+  expect(refusalOf(() => verifyQuote(quote, KEY, toId('1'.repeat(64)), verifyP256))).toBe('not-signed');
+});
+
+test.each(['statement', 'pcrs', 'attest', 'signature'] as const)(
+  'a changed bit in %s is refused',
+  (member) => {
+    fc.assert(
+      fc.property(fc.nat(), fc.nat(6), (at, bit) => {
+        const bytes = member === 'statement' ? utf8(quote.statement) : fromBase64url(quote[member]);
+        bytes[at % bytes.length]! ^= 1 << bit;
+        const changed = member === 'statement' ? Buffer.from(bytes).toString() : toBase64url(bytes);
+        expect(refusalOf(() => verifyQuote({ ...quote, [member]: changed }, KEY, NO_ID, verifyP256))).toBe(
+          'not-signed',
+        );
+      }),
+      { numRuns: 40 },
+    );
+  },
+);
+
+test('what the same key signs of another kind, or of other PCRs, is refused', () => {
+  const attest = fromBase64url(quote.attest);
+  // The magic number, the type, the bank, and the selection.
+  for (const at of [0, 5, 106, 108, 109]) {
+    const other = toBase64url(attest.with(at, attest[at]! ^ 1));
+    expect(refusalOf(() => verifyQuote({ ...quote, attest: other }, KEY, NO_ID, () => true))).toBe(
+      'not-signed',
+    );
+  }
+});
