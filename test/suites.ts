@@ -6,6 +6,7 @@
  * - The quick suite has the files that need no such tool and start no program, and those marked `@suite
  *   quick`.
  * - The full suite has all others, and those marked `@suite full`.
+ * - A file marked `@suite vm` is in neither. A virtual machine needs a core of its own (.ci/run).
  *
  * `node test/suites.ts FILE...` prints the flags of scripts/setup.sh that these files need.
  */
@@ -18,7 +19,7 @@ export const ALL_TESTS = 'test/**/*.test.ts';
 
 const IMPORT = /(?<=^|'; )(?:import|export)(?! type )(?:[^;'=]* from)? '([^']+)';/gm;
 const NEEDS = /^ \* @needs (.+)$/gm;
-const SUITE = /^ \* @suite (quick|full)\b/m;
+const SUITE = /^ \* @suite (quick|full|vm)\b/m;
 
 interface Source {
   /** The files of the project that it loads. */

@@ -7,8 +7,8 @@ import { relative } from 'node:path';
 import { expect } from 'vitest';
 
 const IN_MEMORY = /^(hsm|node|operator|transparency|e2e|conformance)\//;
-/** scripts/opencryptoki gives its programs an empty /dev/shm. */
-const ON_DISK = /^node\/release\/|modules\.test\.ts$/;
+/** scripts/opencryptoki gives its programs an empty /dev/shm, and the disks of appliances are large. */
+const ON_DISK = /^node\/release\/|modules\.test\.ts$|^e2e\/appliance/;
 
 const folder = process.env['HOLDFAST_TMPFS'];
 const file = relative(import.meta.dirname, expect.getState().testPath ?? '');

@@ -37,6 +37,7 @@ const fleet = v.strictObject({
   attestations: v.optional(v.list(v.strictObject({ format: word, url: v.url(255), file: word }), 0, 128), []),
   weight: v.optional(v.int(0, 100)),
   successions: v.optional(v.array(word), []),
+  hosts: v.optional(word),
 });
 
 const config = v.strictObject({
@@ -113,7 +114,7 @@ const config = v.strictObject({
     'The fleets. `transcript` is the file of the ceremony that made the fleet: the keys come only from there. `measurements` (`digest`, `rebuild`) name the code that it may run. ' +
       '`evidence` names files (`about`, `file`) and where they are published (`url`). `weight` says how many new accounts the fleet takes, in proportion to the others: 0 to 100, by default 1. ' +
       "`attestations` names the makers' attestations of sealing keys in hardware, also of spares (`format`, `file`), and where they are published (`url`). " +
-      '`successions` lists the transcripts of all its `prepare-spare` and `replace-node` ceremonies.',
+      '`successions` lists the transcripts of all its `prepare-spare` and `replace-node` ceremonies. `hosts` is that of its last `enrol-host` ceremony.',
     ENTRY,
   ),
   cosignaturesLimitMs: documented(
@@ -149,6 +150,7 @@ export function readOperatorConfig(file: string): OperatorConfig {
       ...one,
       transcript: at(one.transcript),
       successions: one.successions.map(at),
+      ...(one.hosts && { hosts: at(one.hosts) }),
       attestations: one.attestations.map((item) => ({ ...item, file: at(item.file) })),
       evidence: one.evidence.map((item) => ({ ...item, file: at(item.file) })),
     })),

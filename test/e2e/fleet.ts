@@ -133,6 +133,11 @@ export class TestFleet {
     }
   }
 
+  /** A fleet that `holdfast dev up` has made. */
+  static at(folder: string): TestFleet {
+    return new TestFleet(folder);
+  }
+
   /**
    * Three fleets of three nodes as one service: one entry, and one account service, which is that of the
    * first.

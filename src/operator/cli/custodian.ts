@@ -15,6 +15,7 @@ import { fail, HoldfastError, Secret } from '#protocol/base';
 import { cardAmong } from '../ceremony/cards/print.ts';
 import { openShares } from '../ceremony/cards/share-files.ts';
 import { giveShare, readUnlockState } from '../ceremony/cards/unlock-client.ts';
+import { HOSTS } from '../deployment/layout.ts';
 import { readCardCode } from './ceremony/card-code.ts';
 import { LineReader } from './ceremony/line-reader.ts';
 import { loadCards, storeCards } from './ceremony/smart-card.ts';
@@ -24,6 +25,8 @@ interface Options {
   readonly cardFd?: number;
   readonly shares?: string;
   readonly json?: true;
+  readonly node?: string;
+  readonly hosts: string;
 }
 
 /** On a node's host, and beside a deployment file. */
@@ -61,21 +64,44 @@ async function isUnlockedAfterStart(socket: string): Promise<boolean> {
 }
 
 /** @returns whether more custodians must come */
-async function give({ socket, cardFd, shares, json }: Options, reader: LineReader): Promise<boolean> {
+async function give(options: Options, reader: LineReader): Promise<boolean> {
+  const { socket, json } = options;
   const { token, ceremony } = await readUnlockState(socket);
   say(
     `A program waits for the PIN of token ${token} (ceremony ${ceremony}). Is that the one that you came for?`,
   );
-  const text =
-    cardFd === undefined ? (await readCardCode(reader)).reveal() : await loadCards(readText(cardFd), reader);
-  const cards = await openShares(text, [{ ceremony, token }], shares ? [shares] : SHARE_FOLDERS);
-  const isTypedShare = cardFd === undefined && cards === text;
-  const share = isTypedShare ? new Secret(text) : cardAmong(cards, { ceremony, token, pin: 'user' });
-  const given = await giveShare(socket, share);
+  const given = await giveShare(socket, await readShare({ ceremony, token }, options, SHARE_FOLDERS, reader));
   if (given.needed === 0 && !json)
     print(`${token}: enough custodians gave their shares, and the program has its PIN`);
   else show(given, json);
   return given.needed > 0;
+}
+
+/** Checks the appliance before the card is read. */
+async function giveRemotely(node: string, options: Options, reader: LineReader): Promise<void> {
+  const { checkForCustodian, describeStatus, findHost } = await import('../appliance/host.ts');
+  const host = findHost(options.hosts, node);
+  const { serial, measurement, waits, send } = await checkForCustodian(host);
+  const { node: listed, cards, sealPin } = host.settings;
+  say(`The enrolled host of ${listed.name} runs the signed image ${serial}, ${measurement}.`);
+  if (!waits) fail('missing', UNLOCKED);
+  say(sealPin ? 'It will keep the PIN across restarts.' : 'It will forget the PIN at its next restart.');
+  const status = await send(await readShare(cards, options, [host.folder], reader));
+  if (options.json) printJson(status);
+  else print(describeStatus(host, status));
+}
+
+async function readShare(
+  wanted: Pick<UnlockState, 'ceremony' | 'token'>,
+  { cardFd, shares }: Options,
+  folders: readonly string[],
+  reader: LineReader,
+): Promise<Secret<string>> {
+  const text =
+    cardFd === undefined ? (await readCardCode(reader)).reveal() : await loadCards(readText(cardFd), reader);
+  const cards = await openShares(text, [wanted], shares ? [shares] : folders);
+  const isTypedShare = cardFd === undefined && cards === text;
+  return isTypedShare ? new Secret(text) : cardAmong(cards, { ...wanted, pin: 'user' });
 }
 
 /** A wrong card must not send away the custodians who wait their turn. */
@@ -120,7 +146,16 @@ export function custodianCommands(): Command {
     .addOption(
       new Option('--all', 'let custodians type in turn, until the program has its PIN').conflicts('cardFd'),
     )
+    .addOption(
+      new Option(
+        '--node <url>',
+        "give it to an appliance: its agent's address, or its node's name",
+      ).conflicts(['socket', 'all']),
+    )
+    .option('--hosts <folder>', 'with --node: your own copy of what "holdfast deploy" wrote', HOSTS)
     .action(async (options: Options & { all?: true }) => {
+      const { node } = options;
+      if (node !== undefined) return withReader((reader) => giveRemotely(node, options, reader));
       if (await isUnlockedAfterStart(options.socket))
         return options.all ? say(UNLOCKED) : fail('missing', UNLOCKED);
       await withReader<unknown>((reader) => (options.all ? giveAll : give)(options, reader));
@@ -151,6 +186,7 @@ Examples:
   holdfast custodian status
   holdfast custodian give                     type the code
   holdfast custodian give --card-fd 3 3<cards
+  holdfast custodian give --node https://node-1.example.org:8445
   age -d -i identity cards.age | holdfast custodian give --card-fd 0
   holdfast custodian keep eve.json --card-fd 3 3<cards
   holdfast custodian give --card-fd 3 3<eve.json`,

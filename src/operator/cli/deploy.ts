@@ -7,6 +7,7 @@ import { print, say } from '#platform/output';
 import { fail, systemClock } from '#protocol/base';
 import { successionFileName } from '#protocol/formats';
 import { DEPLOYMENT } from '../ceremony/plans/deployment.ts';
+import { ENROL_HOST } from '../ceremony/plans/enrol-host.ts';
 import { warningsOf } from '../ceremony/plans/kind.ts';
 import { kindOf } from '../ceremony/plans/kinds.ts';
 import { requireTokens } from '../ceremony/run/preflight.ts';
@@ -20,6 +21,7 @@ import { History } from '../deployment/history.ts';
 import {
   type Context,
   custodyParameters,
+  enrolParameters,
   replaceParameters,
   signParameters,
   spareParameters,
@@ -110,6 +112,12 @@ export function deployCommands(): Command {
       print('The newest root has the partners in the file. For a later date, give --renew.');
       return generateAll(loaded);
     });
+  ceremony('enrol <node>', "enrol an appliance's new host, or its host's new firmware").action(
+    async (node: string, options: Options) => {
+      const loaded = await load(options);
+      return hold(loaded, ENROL_HOST, enrolParameters(loaded, node, loaded.release), options);
+    },
+  );
   onNodes('spare <node>', 'make a spare for a node that has none').action(
     async (node: string, options: Options) => {
       const loaded = await load(options);

@@ -1,7 +1,7 @@
 /** `holdfast dev`: a fleet on this machine, for development, tests and demonstrations. */
 
 import { resolve } from 'node:path';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { HttpClient } from '#platform/http';
 import { type Cell, print, printJson, printTable, say } from '#platform/output';
 import { fail, NO_ID } from '#protocol/base';
@@ -11,6 +11,7 @@ import { type Stopped, stop } from '../dev/fleet/processes.ts';
 import { prepareSpares, publishTokens, type ReplaceOptions, replaceNode } from '../dev/fleet/replace.ts';
 import { startFleet, startMember, stopFleet } from '../dev/fleet/start.ts';
 import { type FleetStatus, fleetStatus, type MemberStatus } from '../dev/fleet/status.ts';
+import { runVm } from '../dev/fleet/vm.ts';
 import { folderOption, moduleOption, nodesOption, portsOption, showStepProgress } from './dev/options.ts';
 import { requireSoftHsm } from './dev/prerequisites.ts';
 
@@ -24,6 +25,8 @@ interface UpOptions extends Common {
   readonly ports?: number;
   readonly pinned?: true;
   readonly module?: string[];
+  readonly appliance?: string;
+  readonly image?: string;
 }
 
 export function devCommands(): Command {
@@ -38,7 +41,18 @@ export function devCommands(): Command {
     .addOption(portsOption())
     .addOption(moduleOption())
     .option('--pinned', 'make a new fleet without a log: people get the fleet entry in a file')
-    .action(async ({ nodes, ports, dir, json, pinned, module }: UpOptions) => {
+    .addOption(
+      new Option('--appliance [n]', 'run the first n nodes of a new fleet as appliances, in QEMU')
+        .choices(['1', '2', '3', '4', '5', '6', '7'])
+        .preset('1')
+        .conflicts('module'),
+    )
+    .addOption(
+      new Option('--image <folder>', 'their image (default: one of the last commit)').implies({
+        appliance: '1',
+      }),
+    )
+    .action(async ({ nodes, ports, dir, json, pinned, module, appliance, image }: UpOptions) => {
       requireSoftHsm();
       const mode = pinned ? 'pinned' : 'over-the-air';
       showStatus(
@@ -47,6 +61,7 @@ export function devCommands(): Command {
           firstPort: ports,
           mode,
           modules: module,
+          appliances: appliance ? { count: Number(appliance), image: image && resolve(image) } : undefined,
           report: showStepProgress,
           say,
         }),
@@ -82,10 +97,12 @@ export function devCommands(): Command {
       const layout = requireLayout(resolve(dir));
       showStopped(new Map([[name, await stop(memberOf(layout, name), kill)]]), json);
     });
+  group.command('vm <file>', { hidden: true }).action(runVm);
   const progress = { report: showStepProgress, say };
   command('spare', 'make a spare token for each of these running nodes, and wait until it has their shares')
     .argument('<node...>', 'node-1, node-2, ...')
     .action(async (names: string[], { dir, json }: Common) => {
+      refuseAppliances(dir, names);
       await prepareSpares(resolve(dir), names, progress);
       showStatus(await publishTokens(resolve(dir), progress), json);
     });
@@ -94,6 +111,7 @@ export function devCommands(): Command {
     .option('--dead', 'as after a fire: the old token is lost, and cannot prove that it is destroyed')
     .option('--lose-shares', 'with --dead: go on although the spare lacks shares of the old token')
     .action(async (name: string, { dir, json, ...options }: Common & ReplaceOptions) => {
+      refuseAppliances(dir, [name]);
       await replaceNode(resolve(dir), name, options, progress);
       showStatus(await publishTokens(resolve(dir), progress), json);
     });
@@ -104,6 +122,7 @@ Examples:
   holdfast dev up                      5 nodes in .holdfast
   holdfast dev up --nodes 3 --pinned --dir /tmp/fleet
   holdfast dev up --nodes 3 --module softhsm,opencryptoki,nss --dir /tmp/mixed
+  holdfast dev up --nodes 3 --appliance
   holdfast dev status --json
   holdfast dev events
   holdfast dev stop node-2 --kill      and see the others go on
@@ -112,6 +131,14 @@ Examples:
   holdfast dev replace node-2 --dead
   holdfast dev down`,
   );
+}
+
+function refuseAppliances(dir: string, names: readonly string[]): void {
+  const found = requireLayout(resolve(dir)).nodes.find(
+    ({ name, isAppliance }) => isAppliance && names.includes(name),
+  );
+  if (found)
+    fail('not-allowed', `the token of ${found.name} is inside its appliance, where no ceremony reaches it`);
 }
 
 /** Explains the states in which a node runs but does not vote. */

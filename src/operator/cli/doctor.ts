@@ -103,16 +103,28 @@ async function asServiceUsers(file: string, release: string): Promise<Report> {
         done([stdout, stderr || `${error}`]),
       );
     });
-    if (!out.startsWith('{')) {
-      report.add('error', part, `the checks do not run as ${user}: ${err.trim().slice(0, 500)}`);
-      continue;
-    }
-    const { findings, duties } = JSON.parse(out) as Report;
-    for (const { level, subject, message, next } of findings)
-      report.add(level, subject, message.replace('this user', `the user ${user}`), next);
-    report.duties.push(...duties);
+    addPart(report, part, out, err);
   }
   return report;
+}
+
+/** @param out the JSON that `--part` printed */
+function addPart(report: Report, part: Part, out: string, err: string): void {
+  const user = USERS[part];
+  if (!out.startsWith('{'))
+    return report.add('error', part, `the checks do not run as ${user}: ${err.trim().slice(0, 500)}`);
+  const { findings, duties } = JSON.parse(out) as Report;
+  for (const { level, subject, message, next } of findings)
+    report.add(level, subject, message.replace('this user', `the user ${user}`), next);
+  report.duties.push(...duties);
+}
+
+/** Prints what the checks of each part found on an appliance. */
+export function showParts(outputs: readonly string[]): void {
+  const report = new Report();
+  for (const [i, part] of PARTS.entries()) addPart(report, part, outputs[i] ?? '', 'see its logs');
+  show(report);
+  if (report.errors > 0) process.exitCode = EXIT.failure;
 }
 
 const COLOURS = { ok: 'green', warning: 'yellow', error: 'red' } as const;

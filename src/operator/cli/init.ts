@@ -12,13 +12,14 @@ import {
   CA_FILE,
   CA_KEY_FILE,
   jsonSchema,
+  RUNTIMES,
   SCHEMA_FILE,
   type TemplateOptions,
   template,
 } from '../deployment/template.ts';
 import { makeSigningKey } from './ceremony/signing-key.ts';
 
-type Options = Pick<TemplateOptions, 'softhsm' | 'organisation' | 'authority'> & {
+type Options = Pick<TemplateOptions, 'softhsm' | 'organisation' | 'authority' | 'runtime'> & {
   readonly operatorKey?: string;
   readonly file: string;
   readonly sites: string;
@@ -29,6 +30,9 @@ export function initCommand(): Command {
     .description('Write the one file that describes a deployment, and its JSON Schema')
     .addOption(new Option('--sites <n>', 'how many nodes').choices(['3', '5', '7']).default('5'))
     .option('--organisation <name>', 'the one organisation that runs all sites')
+    .addOption(
+      new Option('--runtime <name>', 'what runs the nodes').choices(Object.keys(RUNTIMES)).default('systemd'),
+    )
     .option('--softhsm', 'use SoftHSM instead of HSMs; it protects nothing')
     .option('--operator-key <file>', 'make your key for signing transcripts, and save it in this new file')
     .option('--authority', `make a certificate authority for the nodes, in ${CA_FILE} and ${CA_KEY_FILE}`)
@@ -37,7 +41,11 @@ export function initCommand(): Command {
       const [caFile, caKeyFile] = [join(dirname(file), CA_FILE), join(dirname(file), CA_KEY_FILE)];
       for (const made of [file, operatorKey ?? [], options.authority ? [caFile, caKeyFile] : []].flat())
         if (existsSync(made)) fail('configuration', `${made} exists, and was left as it is`);
-      const [release, other] = globSync('{.,dist}/holdfast-*.tar', { cwd: dirname(file) });
+      const cwd = dirname(file);
+      const [release, other] =
+        options.runtime === 'appliance'
+          ? globSync('*/image.json', { cwd }).map(dirname)
+          : globSync('{.,dist}/holdfast-*.tar', { cwd });
       const key = operatorKey && makeSigningKey(operatorKey);
       if (options.authority) {
         const authority = await makeAuthority('Holdfast nodes', validFor(3650));

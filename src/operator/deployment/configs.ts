@@ -92,6 +92,7 @@ export function nodeConfig(
 
 const IN_RUNTIME: Readonly<Record<Fleet['runtime'], Json>> = {
   systemd: {},
+  appliance: {},
   compose: { metrics: { host: '0.0.0.0' } },
   kubernetes: {
     public: { host: '::', tlsCertificateFile: '/etc/holdfast-tls/tls.crt', drainMs: 15_000 },

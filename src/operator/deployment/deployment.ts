@@ -28,6 +28,10 @@ export interface Site {
   /** host:port, as is `metrics`. */
   readonly peer: string;
   readonly metrics: string;
+  /** Only appliances use these three. */
+  readonly endorsement: string | undefined;
+  readonly agent: string;
+  readonly sealPin: boolean;
   readonly custodians: readonly Keeper[];
   /** The role on the cards of its custodians. */
   readonly role: string;
@@ -84,6 +88,9 @@ export function deploymentOf(parsed: DeploymentFile, file: string): Deployment {
       url: url.replace(/\/$/, ''),
       peer: site.peer ?? `${new URL(url).hostname}:8444`,
       metrics: site.metrics ?? '127.0.0.1:9464',
+      agent: site.agent?.replace(/\/$/, '') ?? `https://${new URL(url).hostname}:8445`,
+      sealPin: site.sealPin,
+      endorsement: site.endorsement,
       custodians: site.custodians === undefined ? custodians : keepersOf(site.custodians),
       role: site.custodians === undefined ? SHARED_ROLE : name,
       token: locateToken(base, name, site.token),

@@ -4,6 +4,7 @@ import { PAGES_DEFAULT } from '#hsm/provisioning';
 import { isoSeconds } from '#protocol/base';
 import type { AttendedParameters, Custodian } from '../ceremony/participants.ts';
 import type { DeploymentParameters } from '../ceremony/plans/deployment.ts';
+import { hostOf } from './appliance.ts';
 import { type Deployment, type Keeper, RELEASE_ROLE } from './deployment.ts';
 import type { Release } from './release.ts';
 
@@ -63,7 +64,11 @@ export function firstParameters(
     validFrom: isoSeconds(nowMs),
     validUntil: isoSeconds(nowMs + VALID_MS),
     pages,
-    nodes: sites.map(({ token, region, operator, url }) => ({ ...token, region, operator, url })),
+    nodes: sites.map((site) => {
+      const { token, region, operator, url } = site;
+      const host = deployment.runtime === 'appliance' && { host: hostOf(deployment, site, measurement) };
+      return { ...token, region, operator, url, ...host };
+    }),
     spares: sites.flatMap(({ name: node, spare }) => (spare ? [{ ...spare, node }] : [])),
     signing: { ...signing, keyName: keyNameOf(deployment) },
     release: { version, platform, measurement },

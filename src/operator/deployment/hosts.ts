@@ -7,6 +7,7 @@ import { successionFileName } from '#protocol/formats';
 import { shareFileName } from '../ceremony/cards/share-files.ts';
 import { ENTRY_FILE } from '../ceremony/steps/fleet-entry.ts';
 import { ROOT_FILE } from '../ceremony/steps/sign-root.ts';
+import { applianceFiles } from './appliance.ts';
 import { nodeConfig, tokenConfig } from './configs.ts';
 import { composeFiles, kubernetesFiles } from './containers.ts';
 import type { Deployment, Site } from './deployment.ts';
@@ -61,6 +62,11 @@ export function hostFiles(
     ...('softhsm' in made &&
       existsSync(made.softhsm) && { 'softhsm/tokens': { copyOf: join(made.softhsm, 'tokens') } }),
   };
+  if (deployment.runtime === 'appliance')
+    return {
+      ...common,
+      ...applianceFiles(deployment, site, custody, replaced, { ...release, key: releaseKeyOf(history) }),
+    };
   if (deployment.runtime === 'compose') return { ...common, ...composeFiles(deployment, site, environment) };
   if (deployment.runtime === 'kubernetes')
     return { ...common, ...kubernetesFiles(deployment, site, environment, Object.keys(etc)) };

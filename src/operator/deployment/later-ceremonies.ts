@@ -1,10 +1,12 @@
 /** The parameters of the ceremonies on a deployment that exists: from its file, and from its history. */
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { adoptedPinFile, type TokenLocation } from '#hsm/config';
 import { PAGES_DEFAULT } from '#hsm/provisioning';
 import { fail } from '#protocol/base';
 import type { AttendedParameters } from '../ceremony/participants.ts';
+import { hostOf } from './appliance.ts';
 import { type Deployment, LOGGED_ROLES, RELEASE_ROLE, type Site } from './deployment.ts';
 import { attendedOf, keyNameOf } from './first-ceremony.ts';
 import type { History } from './history.ts';
@@ -98,6 +100,13 @@ export function replaceParameters(context: Context, name: string, isDead: boolea
     spare,
     pages: context.deployment.pages ?? PAGES_DEFAULT,
   };
+}
+
+export function enrolParameters(context: Context, name: string, { measurement }: Release): object {
+  const { deployment, history } = context;
+  if (deployment.runtime !== 'appliance') fail('configuration', 'only the runtime appliance enrols hosts');
+  const node = { name, host: hostOf(deployment, siteNamed(context, name), measurement) };
+  return { ...attendedByHolders(context, [history.tokensOf(name).inForce]), entry: history.entry.line, node };
 }
 
 export function signParameters(context: Context, { version, platform, measurement }: Release): object {

@@ -13,6 +13,7 @@ import {
 } from '#node/release';
 import { readText } from '#platform/system';
 import { fail } from '#protocol/base';
+import { readImage } from '../appliance/build.ts';
 import type { Deployment } from './deployment.ts';
 import type { History } from './history.ts';
 
@@ -21,13 +22,14 @@ export interface Release {
   readonly version: string;
   readonly platform: string;
   readonly measurement: string;
-  /** Of the whole archive. */
+  /** Of the whole archive. An appliance's image has none. */
   readonly sha256: string;
 }
 
 /** @throws `configuration` if there is no such file; `release-refused` if it is damaged */
-export async function readRelease({ at, release, file: named }: Deployment): Promise<Release> {
+export async function readRelease({ at, release, runtime, file: named }: Deployment): Promise<Release> {
   const file = at(release);
+  if (runtime === 'appliance') return { ...readImage(file), file, sha256: '' };
   if (!statSync(file, { throwIfNoEntry: false })?.isFile())
     fail('configuration', `${named}: release: there is no file ${file}: "npm run release" builds it`);
   const hash = createHash('sha256');

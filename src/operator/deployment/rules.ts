@@ -66,7 +66,7 @@ function repeated(all: readonly Keyed[], message: (value: string, first: string)
 
 function siteProblems(
   file: DeploymentFile,
-  { sites, organisation, runtime, image, tls }: Deployment,
+  { sites, organisation, runtime, image, tls, appliance, network }: Deployment,
 ): Problem[] {
   const addresses = sites.flatMap(({ url, peer }, i): Keyed[] => [
     [['sites', i, 'url'], new URL(url).host],
@@ -75,7 +75,16 @@ function siteProblems(
   const tokens = sites.flatMap(({ name }, i): Keyed[] => [[['sites', i, 'name'], name]]);
   return [
     ...when(![3, 5, 7].includes(sites.length), ['sites'], `a fleet has 3, 5 or 7 sites, not ${sites.length}`),
-    ...when(runtime !== 'systemd' && image === undefined, ['runtime'], `${runtime} needs "image"`),
+    ...when(
+      ['compose', 'kubernetes'].includes(runtime) && image === undefined,
+      ['runtime'],
+      `${runtime} needs "image"`,
+    ),
+    ...when(
+      runtime === 'appliance' && (appliance === undefined || network === undefined),
+      ['runtime'],
+      'appliance needs "appliance.makers", and "network": the ceremony must reach the hosts',
+    ),
     ...when(runtime !== 'systemd' && tls.acme !== undefined, ['tls', 'acme'], 'only for the runtime systemd'),
     ...when(
       tls.caKeyFile !== undefined && (tls.caFile === undefined || tls.acme !== undefined),

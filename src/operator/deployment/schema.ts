@@ -54,6 +54,15 @@ const site = v.strictObject({
   url: described(v.httpsUrl(255), 'Where clients reach the node. For a port below 1024, it listens on 8443.'),
   peer: described(v.optional(address), 'Where other nodes reach it. Default: the host of `url`, port 8444.'),
   metrics: described(v.optional(address), 'Where it serves /metrics and /ready. Default: 127.0.0.1:9464.'),
+  agent: described(
+    v.optional(v.httpsUrl(255)),
+    "Of an appliance: its agent's address. Default: the host of `url`, port 8445.",
+  ),
+  endorsement: described(
+    v.optional(path),
+    "PEM: the endorsement certificate of an appliance's TPM, if that does not hold it.",
+  ),
+  sealPin: described(v.optional(v.boolean(), true), 'Whether an appliance keeps its PIN across restarts.'),
   custodians: described(v.optional(custodians), "Who keeps the cards of this site's tokens."),
   token: described(token, "The node's token."),
   spare: described(
@@ -90,14 +99,29 @@ export const deploymentSchema = v.strictObject({
     'pinned: clients get the fleet keys in a file. logged: they get them from a log that others cosign.',
   ),
   organisation: described(v.optional(word), 'The one organisation that runs all sites, if there is one.'),
-  release: described(path, 'The archive that `npm run release` built.'),
+  release: described(
+    path,
+    'The archive that `npm run release` built. For appliances, the folder of their image.',
+  ),
   runtime: described(
-    v.optional(v.picklist(['systemd', 'compose', 'kubernetes']), 'systemd'),
+    v.optional(v.picklist(['systemd', 'compose', 'kubernetes', 'appliance']), 'systemd'),
     'What runs the nodes.',
   ),
   image: described(
     v.optional(matching(/^[a-z0-9][\w./:@-]*$/, 'expected the name of an image')),
     'The image of the release, for compose and kubernetes.',
+  ),
+  appliance: v.optional(
+    v.strictObject({
+      makers: described(
+        path,
+        "PEM: the roots and intermediate authorities of the makers of the hosts' TPMs.",
+      ),
+      timeServers: described(
+        v.optional(v.list(matching(/^\w[\w.:-]*$/, 'expected a host'), 0, 8), ['2.debian.pool.ntp.org']),
+        'The NTP servers of the hosts.',
+      ),
+    }),
   ),
   network: described(
     v.optional(v.nonEmptyText(128)),

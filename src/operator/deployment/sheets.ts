@@ -4,6 +4,7 @@ import { type Deployment, RELEASE_ROLE } from './deployment.ts';
 import { type Files, GIVE_TO_PUBLISH } from './layout.ts';
 
 const GIVE: Readonly<Record<Deployment['runtime'], string>> = {
+  appliance: 'holdfast custodian give --node NODE',
   systemd: 'sudo holdfast custodian give',
   compose: 'docker compose exec core holdfast custodian give',
   kubernetes: 'kubectl -n holdfast exec -it holdfast-0 -c core -- holdfast custodian give',
@@ -44,7 +45,7 @@ function sheet(
     const { role, threshold, shares } = files[0] as ShareFile;
     const use =
       USES.get(role) ??
-      `  A node needs it after each restart. On the node's host, run
+      `  ${runtime === 'appliance' ? 'When a node waits for it, go to your own copy of the folder that has "hosts", and run' : "A node needs it after each restart. On the node's host, run"}
       ${GIVE[runtime]}
   and type the two rows of the code. Bring it to the ceremony that replaces a token, too.`;
     return `Your card for the role "${role}"

@@ -9,6 +9,7 @@ export const [CA_FILE, CA_KEY_FILE] = ['ca.pem', 'ca-key.pem'];
 export interface TemplateOptions {
   readonly sites: number;
   readonly softhsm?: boolean;
+  readonly runtime?: string;
   readonly organisation?: string;
   readonly authority?: boolean;
   /** The operator's public key. */
@@ -16,6 +17,16 @@ export interface TemplateOptions {
   /** The archive, if one was found. */
   readonly release?: string | undefined;
 }
+
+/** The lines of each runtime. */
+export const RUNTIMES: Readonly<Record<string, string>> = {
+  systemd: 'systemd # or appliance; or compose or kubernetes, with "image"',
+  compose: `compose\nimage: ${FILL_IN}`,
+  kubernetes: `kubernetes\nimage: ${FILL_IN}`,
+  appliance: `appliance
+appliance: { makers: ${FILL_IN} } # PEM: the authorities that certified the hosts' TPMs
+network: the network of the hosts # The ceremony enrols them.`,
+};
 
 /** Checks that JSON Schema cannot express are left to the reader. */
 export const jsonSchema = (): object =>
@@ -29,7 +40,7 @@ export const jsonSchema = (): object =>
   });
 
 export function template(options: TemplateOptions): string {
-  const { sites, softhsm = false, organisation, release, authority, key } = options;
+  const { sites, softhsm = false, organisation, release, authority, key, runtime = 'systemd' } = options;
   const token = (slot: number): string =>
     softhsm ? '{ module: softhsm }' : `{ module: hsm, slot: ${slot} }`;
   const three = `[${FILL_IN}, ${FILL_IN}, ${FILL_IN}]`;
@@ -50,8 +61,8 @@ ${organisation === undefined ? `    operator: ${FILL_IN}\n    custodians: ${thre
 name: ${FILL_IN} # of all accounts, for good, such as vault.example.org
 level: pinned # Clients get the fleet's keys in a file. You can change to "logged" later.
 ${shape}
-release: ${release === undefined ? FILL_IN : JSON.stringify(release)} # from "npm run release"
-runtime: systemd # or compose or kubernetes, with "image"
+release: ${release === undefined ? FILL_IN : JSON.stringify(release)} # from "${runtime === 'appliance' ? 'holdfast appliance build' : 'npm run release'}"
+runtime: ${RUNTIMES[runtime]}
 people: # Each key is the line that "holdfast ceremony key" printed.
   operator: { name: ${FILL_IN}, key: ${key === undefined ? FILL_IN : JSON.stringify(key)} }
   observers: [{ name: ${FILL_IN}, key: ${FILL_IN} }]

@@ -12,6 +12,10 @@ export const operatorCommands: Commands = {
     about: 'make keys and configurations from that file',
     load: async () => (await import('../cli/deploy.ts')).deployCommands(),
   },
+  appliance: {
+    about: 'build and run hosts that prove their code',
+    load: async () => (await import('../cli/appliance.ts')).applianceCommands(),
+  },
   custodian: {
     about: "give your share of a token's PIN",
     load: async () => (await import('../cli/custodian.ts')).custodianCommands(),

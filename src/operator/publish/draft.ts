@@ -13,6 +13,7 @@ import {
   type PublishedSuccession,
   requireKnown,
 } from '#protocol/formats';
+import { HOST_MEMBER } from '../ceremony/steps/fleet-entry.ts';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -108,6 +109,7 @@ export function nextEntry(last: FleetEntry | undefined, options: DraftOptions): 
   const ignorable = [
     ...(all.some(({ weight }) => weight !== undefined) ? [WEIGHT] : []),
     ...(all.some(({ successions }) => successions !== undefined) ? [SUCCESSIONS] : []),
+    ...(all.some(({ nodes }) => nodes.some(({ host }) => host)) ? [HOST_MEMBER] : []),
   ];
   return makeEntry({
     namespace,

@@ -5,6 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { PinOptions } from '#hsm/config';
+import { withoutHosts } from '#node/appliance';
 import { newestOf, readRoots } from '#platform/deployment';
 import { Closers, readConfiguredFile } from '#platform/system';
 import { type Clock, fail, systemClock } from '#protocol/base';
@@ -86,6 +87,7 @@ export function plannedOf({
   attestations,
   weight,
   successions,
+  hosts,
 }: OperatorConfig['fleets'][number]): PlannedFleet[] {
   const { entry, successions: first = [] } = verifyTranscript(
     readConfiguredFile(transcript, 'fleets.transcript'),
@@ -105,7 +107,11 @@ export function plannedOf({
       : fail('configuration', 'fleets.successions: this ceremony made no spare for this fleet', { file });
   });
   const attested = attestations.map((one) => ({ ...one, bytes: readFileSync(one.file) }));
-  return fleetsOf(entry).map(({ state: _, since: __, ...fleet }) =>
+  const enrolled =
+    hosts === undefined ? entry : verifyTranscript(readConfiguredFile(hosts, 'fleets.hosts')).entry;
+  if (enrolled === undefined || withoutHosts(enrolled) !== withoutHosts(entry))
+    return fail('configuration', 'fleets.hosts: this ceremony enrolled no host of this fleet');
+  return fleetsOf(enrolled).map(({ state: _, since: __, ...fleet }) =>
     withAttestations(
       {
         ...fleet,

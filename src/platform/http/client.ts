@@ -24,7 +24,12 @@ export type Connector = (target: {
 
 export interface HttpClientOptions {
   /** In PEM: the authorities, by default those that Node trusts, and a client certificate with its key. */
-  readonly tls?: { readonly ca?: string | undefined; readonly cert?: string; readonly key?: string };
+  readonly tls?: {
+    readonly ca?: string | undefined;
+    readonly cert?: string;
+    readonly key?: string;
+    readonly rejectUnauthorized?: boolean;
+  };
   /** Use the proxy in HTTPS_PROXY or HTTP_PROXY, except for the hosts in NO_PROXY. */
   readonly proxy?: boolean;
   /** For each server. Further requests wait. */

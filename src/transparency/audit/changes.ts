@@ -48,6 +48,7 @@ function added({ fleet, state, nodes, measurements }: EntryFleet): readonly stri
       `+   node ${node.name} of ${node.operator} in ${node.region}, ${tokenOf(node)}`,
       `+     identity key ${toHex(node.identityKey)}`,
       `+     sealing key  ${toHex(node.sealingKey)}`,
+      ...(node.host ? [`+     host: ${hostOf(node)}`] : []),
     ]),
     ...measurements.map(({ digest }) => `+   may run the code ${digest}`),
   ];
@@ -119,11 +120,18 @@ function nodeChanges(fleet: string, old: EntryNode | undefined, now: EntryNode):
     region: node.region,
     operator: node.operator,
     token: tokenOf(node),
+    host: hostOf(node),
   });
   const [before, after] = [facts(old), facts(now)];
   return (Object.keys(after) as (keyof typeof after)[])
     .filter((key) => before[key] !== after[key])
     .map((key) => `  ${fleet}, node ${now.name}: ${key} ${before[key]} -> ${after[key]}`);
+}
+
+function hostOf({ host }: EntryNode): string {
+  return host
+    ? `TPM key ${toHex(host.attestationKey)} with firmware ${host.firmware} at ${host.url}`
+    : 'not enrolled';
 }
 
 function tokenOf({ token }: Pick<EntryNode, 'token'>): string {

@@ -102,6 +102,11 @@ const OTHERS = {
     means: 'The node has the key that the entry names, in its token, at this moment, and serves this entry.',
     provesNot: 'That it runs the code it names: only the node itself says so.',
   },
+  image: {
+    means: "The TPM of the node's enrolled host signed, for our nonce, that it booted a published image.",
+    provesNot:
+      'That the image has no flaw, or that nobody has the hardware, its firmware or its hypervisor in hand.',
+  },
   evidence: {
     means: 'The file is the one that the signed entry names.',
     provesNot: 'That what the file says is true.',

@@ -22,12 +22,15 @@ import {
 } from '#protocol/formats';
 import * as v from '#protocol/schema';
 import { signingFleets } from '#protocol/trust';
+import { auditImage } from './attestation.ts';
 import { type Finding, finding } from './report.ts';
 
 /** Options of `auditLive`. */
 export interface LiveOptions {
   /** Returns the body of an answer. @throws if there is none, or it is too long */
   readonly fetchText: (url: string) => Promise<string>;
+  /** As `fetchText`, for the agent of an appliance, whose certificate no authority signs. */
+  readonly fetchFromAgent?: (url: string) => Promise<string>;
   readonly random: Random;
   readonly verify: Verify;
   /** Accepts nodes that run unmeasured code. Set it only for development fleets. */
@@ -42,14 +45,18 @@ type Live = Message<'node/live'>;
  * Asks every node of an entry what code it runs and which entry it serves.
  * @param entry a verified fleet entry
  * @param options how to fetch, make nonces and verify, and whether unmeasured code is accepted
- * @returns one finding for each node, also for those that do not answer
+ * @returns one finding for each node, also for those that do not answer, and a second one for an appliance
  * @throws nothing: a silent node or a wrong answer gives a finding
  * @example
  * const findings = await auditLive(entry, { fetchText, random, verify: verifyP256, allowSimulated: false });
  */
 export async function auditLive(entry: FleetEntry, options: LiveOptions): Promise<readonly Finding[]> {
   const targets = signingFleets(entry).flatMap((fleet) => fleet.nodes.map((node) => ({ fleet, node })));
-  return (await Promise.all(targets.map(({ fleet, node }) => auditNode(entry, fleet, node, options)))).flat();
+  const asked = targets.flatMap(({ fleet, node }) => [
+    auditNode(entry, fleet, node, options),
+    auditImage(fleet, node, options),
+  ]);
+  return (await Promise.all(asked)).flat();
 }
 
 async function auditNode(
@@ -149,4 +156,4 @@ function assess(
 
 /** What the answers of nodes do not prove. Show this with the findings. */
 export const LIVE_PROVES_NOT =
-  'that a node reports its own code truthfully: the report reveals drift, and is no attestation.';
+  'that a node reports its own code truthfully, unless it is an appliance: the report reveals drift, and is no attestation.';

@@ -2,6 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fetchWith } from '#client/node';
+import { HttpClient } from '#platform/http';
 import { readText } from '#platform/system';
 import { readAtMost, whyFetchFailed } from '#protocol/base';
 import type { LogSource } from '../audit/log-source.ts';
@@ -36,6 +37,19 @@ export async function openWeb(caFile: string | undefined): Promise<Web> {
   const text = async (url: string): Promise<string> =>
     Buffer.from((await get(url)) ?? throwNotFound(url)).toString('utf8');
   return { get, text, close };
+}
+
+/** Accepts any certificate, because a quote is signed by itself. */
+export async function fetchFromAgent(url: string): Promise<string> {
+  const client = new HttpClient({
+    tls: { rejectUnauthorized: false },
+    proxy: true,
+    timeoutMs: LIMIT_MS,
+    bytesMax: BYTES_MAX,
+  });
+  const { status, body } = await client.read(url).finally(() => client.close());
+  if (status !== 200) throw new Error(`${url} answers with status ${status}`);
+  return body.toString('utf8');
 }
 
 /** OpenSSL's codes for a chain that ends at no trusted authority. */

@@ -10,7 +10,7 @@ import { type Finding, type Report, reportOf } from '../audit/report.ts';
 import { type Audited, compareBundles, newestAudited } from '../audit/views.ts';
 import { auditEvidence, type VerifyTranscript } from './evidence.ts';
 import { type FoundBundle, findBundle } from './find-bundle.ts';
-import { isUrl, logSource, type Web } from './sources.ts';
+import { fetchFromAgent, isUrl, logSource, type Web } from './sources.ts';
 
 export interface VerifyFleetOptions {
   /** Files, folders and addresses. */
@@ -55,7 +55,13 @@ export async function verifyFleet({
   const log = address !== undefined && isUrl(address) ? logSource(address, web) : undefined;
   const now =
     live && given
-      ? await auditCurrent(given, { ...options, fetchText: web.text, random: systemRandom, log })
+      ? await auditCurrent(given, {
+          ...options,
+          fetchText: web.text,
+          fetchFromAgent,
+          random: systemRandom,
+          log,
+        })
       : undefined;
   const current = now?.current ?? given;
   const newest =

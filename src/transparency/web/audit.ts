@@ -87,8 +87,11 @@ function judgeSilence(findings: readonly Finding[], entry: FleetEntry): readonly
   const live = findings.filter(({ name }) => name.startsWith('live '));
   const answers = live.filter((one) => !isSilent(one)).length;
   const needed = entry.fleets.find(({ state }) => state === 'active')?.fleet.quorum ?? live.length;
+  // A browser gets the quote of an appliance only from its node.
+  const isDown = ({ name }: Finding) =>
+    live.some((one) => isSilent(one) && one.name === name.replace(/^image /, 'live '));
   const judged = (result: Result, words: string) =>
-    findings.map((one) => (isSilent(one) && one.result === 'unknown' ? { ...one, result, words } : one));
+    findings.map((one) => (isDown(one) && one.result === 'unknown' ? { ...one, result, words } : one));
   if (answers >= needed)
     return judged('noted', 'It does not answer now. The others are enough for the vault to work.');
   if (answers > 0) return judged('unknown', 'It does not answer now, and too few others do.');

@@ -21,18 +21,26 @@ function answerOf(live: Finding | undefined, reachedAny: boolean): HTMLElement {
   return live.result === 'bad' ? badge('bad', 'wrong answer') : badge('good', 'answers');
 }
 
+/** @param image the finding of an appliance's quote */
+function codeOf(image: Finding | undefined): HTMLElement {
+  if (image?.result === 'good') return badge('good', 'published image');
+  return image?.result === 'bad' ? badge('bad', 'another image or host') : badge('info', 'its own word');
+}
+
 export function nodesCard({ fleet, nodes }: EntryFleet, findings: readonly Finding[]): HTMLElement {
   const regions = new Set(nodes.map(({ region }) => region)).size;
   const operators = new Set(nodes.map(({ operator }) => operator)).size;
   const isSpread = findings.some(({ name, result }) => name === 'spread' && result === 'good');
   const runBy = isSpread ? `, run by ${count(operators, 'organisation')}` : '';
   const reachedAny = findings.some((one) => one.name.startsWith('live ') && !isSilent(one));
+  const hasAppliances = nodes.some(({ host }) => host !== undefined);
   const rows = nodes.map(({ name, region, operator }) => [
     name,
     answerOf(
       findings.find((one) => one.name === `live ${name}`),
       reachedAny,
     ),
+    ...(hasAppliances ? [codeOf(findings.find((one) => one.name === `image ${name}`))] : []),
     region,
     operator,
   ]);
@@ -47,7 +55,13 @@ export function nodesCard({ fleet, nodes }: EntryFleet, findings: readonly Findi
     ),
     table(
       'Computers of the vault',
-      [{ title: 'Name' }, { title: 'State' }, { title: 'Region' }, { title: 'Run by' }],
+      [
+        { title: 'Name' },
+        { title: 'State' },
+        ...(hasAppliances ? [{ title: 'Code' }] : []),
+        { title: 'Region' },
+        { title: 'Run by' },
+      ],
       rows,
     ),
   );

@@ -7,6 +7,7 @@ import { utf8 } from '#protocol/base';
 import { hash } from '#protocol/formats';
 import { clientProfile, nodeConfig } from '../../deployment/configs.ts';
 import type { Step } from '../plan.ts';
+import { enrolStepIds } from '../steps/enrol-host.ts';
 import { deriveEntry, writeEntryStep } from '../steps/fleet-entry.ts';
 import { keyStepId, misuseStepId, pagesStepId, publicKeyOf } from '../steps/node-token.ts';
 import { makeTlsCertificates } from './certificates.ts';
@@ -19,7 +20,10 @@ export function entryStep(params: DevelopmentParameters): Step<DevelopmentWorksp
   return {
     ...writeEntryStep(
       'write the fleet entry',
-      params.nodes.flatMap(({ name }) => [pagesStepId(name), misuseStepId(name)]),
+      [
+        ...params.nodes.flatMap(({ name }) => [pagesStepId(name), misuseStepId(name)]),
+        ...enrolStepIds(params.nodes),
+      ],
       (recorded) => deriveEntry(params, recorded),
     ),
     postconditions: [

@@ -40,6 +40,7 @@ export interface Member {
   readonly ready: string;
   /** URL of a node's metrics, in Prometheus' text format. */
   readonly metrics?: string;
+  readonly isAppliance?: true;
 }
 
 export interface FleetLayout {
@@ -113,7 +114,7 @@ function layoutOf(
   ];
   return {
     folder,
-    nodes: nodes.map((node) => nodeMember(folder, node)),
+    nodes: nodes.map((node) => (node.host ? vmMember : nodeMember)(folder, node)),
     accounts: {
       name: 'accounts',
       folder: join(folder, 'accounts'),
@@ -150,6 +151,13 @@ function nodeMember(fleetFolder: string, { name, url, metricsPort, module }: Dev
     ready: `${url}/ready`,
     metrics,
   };
+}
+
+/** Describes a node that is an appliance. Its process is its virtual machine. */
+export function vmMember(fleetFolder: string, node: DevelopmentNode): Member {
+  const member = nodeMember(fleetFolder, node);
+  const config = join(member.folder, 'vm.json');
+  return { ...member, config, command: ['dev', 'vm', config], isAppliance: true };
 }
 
 /** Describes a witness. The third party is the same program without its own log. */

@@ -1,5 +1,6 @@
 /** The choices for a development fleet, as they appear in the first line of its transcript. */
 import * as v from '#protocol/schema';
+import { hostParameters } from '../steps/enrol-host.ts';
 
 const port = v.int(1, 65_535);
 const second = v.isoTime();
@@ -15,6 +16,8 @@ const node = v.strictObject({
   metricsPort: port,
   /** The node's PKCS#11 module (modules.ts), if it is not SoftHSM. */
   module: v.exactOptional(word),
+  /** If it is an appliance. */
+  host: v.exactOptional(hostParameters),
 });
 
 const parameters = v.strictObject({

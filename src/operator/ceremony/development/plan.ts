@@ -5,6 +5,7 @@
  */
 
 import type { Condition, Plan, Step } from '../plan.ts';
+import { enrolSteps } from '../steps/enrol-host.ts';
 import { developmentTokenStep, nodeTokenSteps } from '../steps/node-token.ts';
 import { accountsStep, entryStep, nodeStep, profileStep, tlsStep } from './file-steps.ts';
 import { type DevelopmentNode, parseDevelopmentParameters } from './parameters.ts';
@@ -24,6 +25,7 @@ export function developmentFleet(value: unknown): Plan<DevelopmentWorkspace> {
     parameters: params,
     steps: [
       ...params.nodes.flatMap((node) => tokenSteps(node, params.pages)),
+      ...enrolSteps(params.nodes),
       entryStep(params),
       tlsStep(params),
       ...params.nodes.map((node) => nodeStep(params, node)),

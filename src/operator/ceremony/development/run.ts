@@ -74,6 +74,13 @@ export interface DevelopmentCeremonyOptions {
   readonly modules?: readonly string[] | undefined;
   readonly mode?: Mode | undefined;
   readonly report: (progress: Progress) => void;
+  /** For a fleet with appliances: makes their hosts, and keeps them up during the ceremony. */
+  readonly hosts?:
+    | {
+        make(params: DevelopmentParameters): Promise<DevelopmentParameters>;
+        whileBooted(params: DevelopmentParameters, run: () => Promise<void>): Promise<void>;
+      }
+    | undefined;
   /** Runs after the ceremony, also for an existing fleet, while the folder is locked. */
   readonly finish?: (workspace: DevelopmentWorkspace, params: DevelopmentParameters) => Promise<void>;
 }
@@ -87,7 +94,7 @@ export async function runDevelopmentCeremony(
   folder: string,
   options: DevelopmentCeremonyOptions,
 ): Promise<void> {
-  const { size, firstPort, modules, mode, report, finish } = options;
+  const { size, firstPort, modules, mode, report, hosts, finish } = options;
   for (const name of modules ?? []) developmentModule(name).requireInstalled?.();
   const workspace = new DevelopmentWorkspace(folder);
   await withFolderLock(folder, async () => {
@@ -95,11 +102,14 @@ export async function runDevelopmentCeremony(
     const [first] = transcript.lines;
     const existing = first && parseDevelopmentParameters(first.facts['parameters']);
     if (existing !== undefined) requireMatching(folder, existing, options);
-    const params = existing ?? withModules(await chooseParameters(size, mode, firstPort), modules);
+    const chosen = existing ?? withModules(await chooseParameters(size, mode, firstPort), modules);
+    const params = existing ?? (await hosts?.make(chosen)) ?? chosen;
     workspace.useModulesOf(params.nodes);
     try {
+      const execute = async () =>
+        void (await executePlan(developmentFleet(params), workspace, transcript, { report }));
       if (transcript.lines.at(-1)?.step !== END)
-        await executePlan(developmentFleet(params), workspace, transcript, { report });
+        await (hosts ? hosts.whileBooted(params, execute) : execute());
       await finish?.(workspace, params);
     } catch (error) {
       throw withRestartHint(error, folder);
@@ -112,7 +122,7 @@ export async function runDevelopmentCeremony(
 function requireMatching(
   folder: string,
   { nodes, vaultPagePort }: DevelopmentParameters,
-  { size, firstPort, modules }: DevelopmentCeremonyOptions,
+  { size, firstPort, modules, hosts }: DevelopmentCeremonyOptions,
 ): void {
   // Only fleets of format version 1 have no web client.
   if (vaultPagePort === undefined)
@@ -125,6 +135,7 @@ function requireMatching(
     );
   if (size !== undefined && nodes.length !== size)
     refuse('of another size', '--nodes', { nodes: nodes.length });
+  if (hosts !== undefined && nodes[0]?.host === undefined) refuse('without appliances', '--appliance');
   if (firstPort !== undefined && nodes[0]?.publicPort !== firstPort) refuse('with other ports', '--ports');
   if (
     modules !== undefined &&

@@ -12,7 +12,15 @@ import {
 } from '../participants.ts';
 import type { Facts, Plan, RecordedFacts } from '../plan.ts';
 import type { CeremonyWorkspace } from '../run/workspace.ts';
-import { CUSTODY_PROOF, closingStep, custodyProofStep, handoverStep, openingStep } from '../steps/common.ts';
+import {
+  CUSTODY_PROOF,
+  closingStep,
+  custodyProofStep,
+  handoverStep,
+  OPENING,
+  openingStep,
+} from '../steps/common.ts';
+import { enrolSteps } from '../steps/enrol-host.ts';
 import { firstSuccessionIn, namedToken } from '../steps/existing-fleet.ts';
 import { deriveEntry, ENTRY_FILE } from '../steps/fleet-entry.ts';
 import { prepareToken } from '../steps/prepare-token.ts';
@@ -90,6 +98,7 @@ function deployment(value: unknown): Plan<CeremonyWorkspace> {
     parameters: asFacts(params),
     steps: [
       openingStep(params),
+      ...enrolSteps(nodes, [OPENING]),
       handoverStep(params, names),
       // A wrong slot is then found while no token is touched.
       ...inspect,

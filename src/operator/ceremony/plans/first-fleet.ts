@@ -17,7 +17,15 @@ import {
 } from '../participants.ts';
 import type { Plan, Step } from '../plan.ts';
 import type { CeremonyWorkspace } from '../run/workspace.ts';
-import { CUSTODY_PROOF, closingStep, custodyProofStep, handoverStep, openingStep } from '../steps/common.ts';
+import {
+  CUSTODY_PROOF,
+  closingStep,
+  custodyProofStep,
+  handoverStep,
+  OPENING,
+  openingStep,
+} from '../steps/common.ts';
+import { enrolStepIds, enrolSteps, hostParameters } from '../steps/enrol-host.ts';
 import { deriveEntry, ENTRY_FILE, writeEntryStep } from '../steps/fleet-entry.ts';
 import { misuseStepId, nodeTokenSteps, pagesStepId } from '../steps/node-token.ts';
 import { prepareTokenSteps } from '../steps/prepare-token.ts';
@@ -36,6 +44,8 @@ const node = v.strictObject({
   /** The address for clients. */
   url: v.httpsUrl(),
   token: location,
+  /** If the node is an appliance. */
+  host: v.exactOptional(hostParameters),
 });
 
 export const fleetParameters = {
@@ -86,6 +96,7 @@ function firstFleet(value: unknown): Plan<CeremonyWorkspace> {
     parameters: asFacts(params),
     steps: [
       openingStep(params),
+      ...enrolSteps(params.nodes, [OPENING]),
       handoverStep(params, names),
       ...prepareTokenSteps(params.nodes, true),
       custodyProofStep(params, names),
@@ -111,7 +122,7 @@ export function fleetSteps(params: v.Output<typeof parameters>): Step<CeremonyWo
     ...params.nodes.map(({ name, url }) => tlsRequestStep(name, url)),
     writeEntryStep(
       'write the fleet entry',
-      names.flatMap((name) => [misuseStepId(name), pagesStepId(name)]),
+      [...names.flatMap((name) => [misuseStepId(name), pagesStepId(name)]), ...enrolStepIds(params.nodes)],
       (recorded) => deriveEntry(params, recorded),
     ),
   ];

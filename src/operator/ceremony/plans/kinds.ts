@@ -6,6 +6,7 @@ import { developmentSpareKind } from '../development/succession.ts';
 import { deriveEntry, ENTRY_FILE } from '../steps/fleet-entry.ts';
 import { changeCustodyKind } from './change-custody.ts';
 import { deploymentKind } from './deployment.ts';
+import { enrolHostKind } from './enrol-host.ts';
 import { firstFleetKind } from './first-fleet.ts';
 import type { CeremonyKind } from './kind.ts';
 import { nextRootKind } from './next-root.ts';
@@ -43,7 +44,7 @@ export const CEREMONY_KINDS: readonly CeremonyKind[] = [
 /** @throws `malformed` if this version does not know the plan */
 export function kindOf(name: unknown): CeremonyKind {
   // Only `holdfast deploy` and `holdfast dev` perform these.
-  const unlisted = [deploymentKind, operatorKeysKind, developmentSpareKind];
+  const unlisted = [deploymentKind, enrolHostKind, operatorKeysKind, developmentSpareKind];
   const found = [...CEREMONY_KINDS, ...unlisted].find((kind) => kind.name === name);
   return (
     found ??

@@ -86,12 +86,12 @@ export class RehearsalPrompter implements Prompter {
   }
 }
 
-/** Adapts parameters for a rehearsal: made-up keys, printed cards, and SoftHSM tokens. */
+/** Adapts parameters for a rehearsal: made-up keys, printed cards, SoftHSM tokens, and no appliances. */
 export function rehearsalParameters(parameters: unknown, prompter: RehearsalPrompter): unknown {
   if (Array.isArray(parameters))
     return parameters.map((parameter) => rehearsalParameters(parameter, prompter));
   if (typeof parameters !== 'object' || parameters === null) return parameters;
-  const all = Object.entries(parameters).filter(([member]) => member !== 'recipient');
+  const all = Object.entries(parameters).filter(([member]) => member !== 'recipient' && member !== 'host');
   const named = 'name' in parameters ? String(parameters.name) : '';
   return Object.fromEntries(
     all.map(([member, value]) => {

@@ -8,9 +8,13 @@ import { type EntryNode, type FleetEntry, makeEntry, makeFleet, parseEntry } fro
 import type { Facts, RecordedFacts, Step } from '../plan.ts';
 import type { Folder } from '../run/folder.ts';
 import { tokenStepId } from './create-key.ts';
+import { enrolledHost, type HostParameters } from './enrol-host.ts';
 import { publicKeyOf } from './node-token.ts';
 
 export const ENTRY_FILE = 'fleet-entry.json';
+
+/** A client that ignores it relies on the node as on one without an enrolled host. */
+export const HOST_MEMBER = 'fleets.nodes.host';
 
 export interface EntryParameters {
   readonly namespace: string;
@@ -24,6 +28,7 @@ export interface EntryParameters {
     readonly region: string;
     readonly operator: string;
     readonly url: string;
+    readonly host?: HostParameters | undefined;
   }[];
 }
 
@@ -60,8 +65,10 @@ export function deriveEntry(
         quorum,
         threshold: quorum,
         nodes: fleet.nodes.map(({ id, identityKey, sealingKey }, i) => {
-          const { name, region, operator, url } = nodes[i] as EntryParameters['nodes'][number];
+          const node = nodes[i] as EntryParameters['nodes'][number];
+          const { name, region, operator, url } = node;
           const token = recorded.get(tokenStepId(name));
+          const host = enrolledHost(node, recorded);
           return {
             id,
             name,
@@ -69,7 +76,8 @@ export function deriveEntry(
             operator,
             identityKey: toBase64url(identityKey),
             sealingKey: toBase64url(sealingKey),
-            token: tokenKindOf(token),
+            token: { ...tokenKindOf(token), ...(host?.simulated && { simulated: true }) },
+            ...(host && { host }),
             ...(token?.['sealing'] !== undefined && { sealing: String(token['sealing']) }),
             url,
           };
@@ -78,6 +86,7 @@ export function deriveEntry(
         evidence: [],
       },
     ],
+    ...(nodes.some(({ host }) => host) && { ignorable: [HOST_MEMBER] }),
   });
 }
 

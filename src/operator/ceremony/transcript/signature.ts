@@ -46,14 +46,17 @@ export function toLowS(signature: Uint8Array): Uint8Array {
   return concatBytes(signature.subarray(0, 32), Uint8Array.from(Buffer.from(s, 'hex')));
 }
 
-/** @param key the person's public key: 32 or 33 bytes in base64url */
+/** @param key a person's public key: 32 or 33 bytes in base64url */
+export function keyObjectOf(key: string): KeyObject {
+  const raw = fromBase64url(key);
+  const der = raw.length === 32 ? Buffer.concat([ED25519_SPKI_PREFIX, raw]) : Buffer.from(spkiOf(raw));
+  return createPublicKey({ key: der, format: 'der', type: 'spki' });
+}
+
 export function isSignedBy(key: string, bytes: Uint8Array, signature: Uint8Array): boolean {
   if (signature.length !== 64) return false;
-  const raw = fromBase64url(key);
-  const ed25519 = raw.length === 32;
-  const der = ed25519 ? Buffer.concat([ED25519_SPKI_PREFIX, raw]) : Buffer.from(spkiOf(raw));
-  const publicKey = createPublicKey({ key: der, format: 'der', type: 'spki' });
-  if (ed25519) return verify(null, bytes, publicKey, signature);
+  const publicKey = keyObjectOf(key);
+  if (publicKey.asymmetricKeyType === 'ed25519') return verify(null, bytes, publicKey, signature);
   return isLowS(signature) && verify('sha256', bytes, { key: publicKey, dsaEncoding: IEEE }, signature);
 }
 

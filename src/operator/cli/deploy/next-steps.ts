@@ -43,7 +43,9 @@ export function showGenerated(deployment: Deployment, history: History): void {
       ({ name }) =>
         `Have ${shown(`${HOSTS}/${name}/tls.csr`)} certified, and put the chain beside it as tls.pem.`,
     ),
-    `Bring each folder of ${shown(HOSTS)} to its host, and run there: ${install}`,
+    runtime === 'appliance'
+      ? `Give each custodian a copy of ${shown(HOSTS)}. For each node, run: holdfast appliance install NODE --key KEY`
+      : `Bring each folder of ${shown(HOSTS)} to its host, and run there: ${install}`,
     ...(level === 'logged' ? toLog : []),
     `Give users the folder ${shown(CLIENTS)}, and each custodian their sheet from ${shown(SHEETS)}.`,
   ];

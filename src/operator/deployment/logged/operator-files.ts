@@ -64,9 +64,10 @@ export function fleetConfig(
   return {
     transcript: transcripts('entry')[0] ?? '',
     successions: transcripts('succession'),
+    ...(transcripts('entry').length > 1 && { hosts: transcripts('entry').at(-1) }),
     measurements: [...new Set(measurements)].map((one) => ({
       digest: toId(one),
-      rebuild: 'npm run release',
+      rebuild: deployment.runtime === 'appliance' ? 'holdfast appliance build' : 'npm run release',
     })),
     evidence: [],
     attestations: attestations.map((name) => ({

@@ -20,7 +20,11 @@ import { makeKeyFile } from '#transparency/witness';
 import { makeTlsCertificates } from '../../ceremony/development/certificates.ts';
 import { TRANSPARENCY_FILES } from '../../ceremony/development/layout.ts';
 import type { DevelopmentParameters } from '../../ceremony/development/parameters.ts';
-import { type Mode, runDevelopmentCeremony } from '../../ceremony/development/run.ts';
+import {
+  type DevelopmentCeremonyOptions,
+  type Mode,
+  runDevelopmentCeremony,
+} from '../../ceremony/development/run.ts';
 import { type DevelopmentWorkspace, FLEET_FILES } from '../../ceremony/development/workspace.ts';
 import type { Progress } from '../../ceremony/run/execute.ts';
 import { jsonText } from '../../deployment/layout.ts';
@@ -36,6 +40,7 @@ export function createFleet(
   mode?: Mode,
   firstPort?: number,
   modules?: readonly string[],
+  hosts?: DevelopmentCeremonyOptions['hosts'],
 ): Promise<void> {
   return runDevelopmentCeremony(folder, {
     size,
@@ -43,6 +48,7 @@ export function createFleet(
     mode,
     firstPort,
     modules,
+    hosts,
     finish: setUpTransparency,
   });
 }
@@ -94,7 +100,7 @@ async function setUpTransparency(
   workspace.write([FLEET_FILES.root], root);
   workspace.write(
     [TRANSPARENCY_FILES.operator, TRANSPARENCY_FILES.operatorConfig],
-    jsonText(operatorConfig(ports)),
+    jsonText(operatorConfig(ports, params.nodes[0]?.host?.image)),
   );
 }
 

@@ -10,8 +10,9 @@ import {
   membersOf,
   requireLayout,
 } from '../../ceremony/development/layout.ts';
-import type { Mode } from '../../ceremony/development/run.ts';
+import type { DevelopmentCeremonyOptions, Mode } from '../../ceremony/development/run.ts';
 import type { Progress } from '../../ceremony/run/execute.ts';
+import { type ApplianceOptions, attendHosts, BOOT_MS, makeHosts, whileBooted } from './appliance.ts';
 import { createFleet } from './create.ts';
 import { logFile, logTail, pidOf, type Stopped, start, stop } from './processes.ts';
 import { publishOrRefresh } from './publish.ts';
@@ -35,6 +36,8 @@ export interface FleetUpOptions {
   readonly firstPort?: number | undefined;
   /** The nodes' PKCS#11 modules, if the fleet is new. By default all have SoftHSM. */
   readonly modules?: readonly string[] | undefined;
+  /** Which nodes run in virtual machines, if the fleet is new. */
+  readonly appliances?: ApplianceOptions | undefined;
   /** Called for each step of the ceremony. */
   readonly report: (progress: Progress) => void;
   /** Called for each line that the operator's command prints. */
@@ -51,15 +54,23 @@ export interface FleetUpOptions {
  */
 export async function startFleet(
   folder: string,
-  { size, mode, firstPort, modules, report, say }: FleetUpOptions,
+  { size, mode, firstPort, modules, appliances, report, say }: FleetUpOptions,
 ): Promise<FleetStatus> {
   requireSafeNode();
-  await createFleet(folder, size, report, mode, firstPort, modules);
+  const hosts: DevelopmentCeremonyOptions['hosts'] = appliances && {
+    make: (params) => makeHosts(folder, params, appliances, say),
+    whileBooted: (params, run) => whileBooted(folder, params, run),
+  };
+  await createFleet(folder, size, report, mode, firstPort, modules, hosts);
   const layout = requireLayout(folder);
   const members = membersOf(layout);
   const started: Member[] = [];
   try {
     for (const member of members) if (start(member)) started.push(member);
+    if (members.some(({ isAppliance }) => isAppliance)) {
+      await ready(layout, [layout.accounts], 0);
+      await attendHosts(layout, say);
+    }
     const status = await ready(layout, members, Number.POSITIVE_INFINITY);
     if (layout.witnesses.length > 0) await publishOrRefresh(layout, say);
     return status;
@@ -89,6 +100,7 @@ async function ready(
   noQuorumMs: number,
 ): Promise<FleetStatus> {
   const beganMs = systemClock();
+  const limitMs = layout.nodes.some(({ isAppliance }) => isAppliance) ? BOOT_MS : READY_MS;
   for (;;) {
     const waitForExit = awaited.find((member) => pidOf(member) === undefined);
     if (waitForExit !== undefined)
@@ -97,7 +109,7 @@ async function ready(
       });
     const spentMs = systemClock() - beganMs;
     // A status costs each node a TLS handshake and a scrape, which slows the start of the others.
-    if (spentMs <= READY_MS && (await Promise.all(awaited.map(listens))).includes(false)) {
+    if (spentMs <= limitMs && (await Promise.all(awaited.map(listens))).includes(false)) {
       await sleep(POLL_MS);
       continue;
     }
@@ -112,7 +124,7 @@ async function ready(
       (member) => awaited.some(({ name }) => name === member.name) && !isSettled(member),
     );
     if (waiting === undefined) return status;
-    if (spentMs > READY_MS)
+    if (spentMs > limitMs)
       fail(
         'timeout',
         `${waiting.name} does not become ready: ${waiting.why ?? waiting.membership ?? 'it does not say why'}`,

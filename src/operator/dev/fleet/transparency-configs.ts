@@ -2,6 +2,7 @@
 
 import { SOFTHSM_MODULE } from '#hsm/config';
 import { spkiOf } from '#platform/system';
+import { NO_ID } from '#protocol/base';
 import { hash } from '#protocol/formats';
 import type { Vkey } from '#protocol/trust';
 import type { ConfigFile } from '#transparency/witness';
@@ -76,7 +77,11 @@ function thirdPartyOf({ text }: Vkey, { thirdPartyPort }: OverTheAir) {
   };
 }
 
-export function operatorConfig({ witnessPort, operatorPort }: OverTheAir): OperatorConfigFile {
+/** @param image the measurement of the fleet's appliances, if it has any */
+export function operatorConfig(
+  { witnessPort, operatorPort }: OverTheAir,
+  image?: string,
+): OperatorConfigFile {
   const place = { module: SOFTHSM_MODULE, label: TRANSPARENCY_FILES.operator, pinFile: 'pin' };
   return {
     stateDir: 'state',
@@ -90,6 +95,13 @@ export function operatorConfig({ witnessPort, operatorPort }: OverTheAir): Opera
       authorityFile: `../${TRANSPARENCY_FILES.authority}`,
     },
     nodesAuthorityFile: `../${FLEET_FILES.authority}`,
-    fleets: [{ transcript: `../${FLEET_FILES.transcript}` }],
+    fleets: [
+      { transcript: `../${FLEET_FILES.transcript}`, ...(image && { measurements: measurementsWith(image) }) },
+    ],
   };
 }
+
+const measurementsWith = (image: string) => [
+  { digest: image, rebuild: 'holdfast appliance build' },
+  { digest: NO_ID, rebuild: 'nodes that run from source' },
+];

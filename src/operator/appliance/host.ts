@@ -1,0 +1,104 @@
+/** What custodians and the operator do with an appliance, from their copy of its host's folder. */
+import { createReadStream, existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import {
+  APPLIANCE_FILE,
+  operatorChallenge,
+  parseSettings,
+  type Settings,
+  signedImage,
+} from '#node/appliance';
+import { NOTE_FILE } from '#node/release';
+import { readJson, readText } from '#platform/system';
+import { type Attested, verifyHost } from '#protocol/attestation';
+import { fail, type Secret, toBase64url } from '#protocol/base';
+import { verifyP256 } from '#protocol/formats';
+import * as v from '#protocol/schema';
+import type { Signer } from '../ceremony/transcript/signature.ts';
+import { IMAGE } from './build.ts';
+import { type AgentAccess, type AgentStatus, agentStatus, callAgent, fetchQuote } from './client.ts';
+
+export interface Host {
+  readonly folder: string;
+  readonly settings: Settings;
+}
+
+/** @param node the node's name, or the address of its agent @throws `missing`, `configuration` */
+export function findHost(hosts: string, node: string): Host {
+  const isMeant = (file: string) =>
+    file === join(hosts, node, 'etc', APPLIANCE_FILE) ||
+    Object(readJson(file)).url === node.replace(/\/$/, '');
+  const file =
+    globSync(`*/etc/${APPLIANCE_FILE}`, { cwd: hosts })
+      .map((one) => join(hosts, one))
+      .find(isMeant) ??
+    fail('missing', `${hosts} has no appliance with the name or address ${node}: give --hosts`);
+  const [etc, folder] = [dirname(file), dirname(dirname(file))];
+  const files = Object.fromEntries(readdirSync(etc).map((name) => [name, readText(join(etc, name))]));
+  if (existsSync(join(folder, 'tls.pem'))) files['tls.pem'] = readText(join(folder, 'tls.pem'));
+  return { folder, settings: parseSettings(files) };
+}
+
+/** @throws `not-signed` unless the enrolled TPM of this node answers */
+async function attest({ url, node, fleet }: Settings): Promise<Attested> {
+  const { quote, nonce } = await fetchQuote(url);
+  return verifyHost(quote, node, fleet.nodes, nonce, verifyP256);
+}
+
+/**
+ * Checks all that a custodian must know before giving a share.
+ * @returns a function that gives it, to this boot of this host only
+ * @throws `not-signed` or `not-allowed`, saying what answered
+ */
+export async function checkForCustodian({ folder, settings }: Host) {
+  const { url, node, ticket, releaseKeys } = settings;
+  const signed = signedImage(readText(join(folder, NOTE_FILE)), releaseKeys);
+  const { image, firmware, terms, state, certificate } = await attest(settings);
+  const refuse = (what: string, got: string, expected: string | undefined) =>
+    got === expected ||
+    fail('not-allowed', `${node.name} ${what}: it gets no share`, { got, expected: `${expected}` });
+  refuse('runs another image than the signed one', image, signed.measurement);
+  refuse('has other firmware or boot drivers than at its enrolment', firmware, node.host?.firmware);
+  refuse(`has other settings than ${folder}`, terms ?? 'none', settings.terms);
+  const send = (share: Secret<string>): Promise<AgentStatus> =>
+    callAgent({ url, certificate, authorization: ticket }, '/v1/share', agentStatus, {
+      text: share.reveal(),
+    });
+  return { ...signed, waits: state === 'custodians', send };
+}
+
+/** Any image will do, so that the operator can look at a host that runs a wrong one. */
+export async function asOperator({ settings }: Host, signer: Signer): Promise<AgentAccess> {
+  const { certificate } = await attest(settings);
+  const authorization = toBase64url(await signer.sign(operatorChallenge(certificate)));
+  return { url: settings.url, certificate, authorization };
+}
+
+export function install({ folder, settings: { files } }: Host, access: AgentAccess): Promise<AgentStatus> {
+  if (files['tls.pem'] === undefined)
+    fail('missing', `${folder}/tls.pem is missing: have tls.csr certified, and put the chain there`);
+  const cwd = join(folder, 'softhsm/tokens');
+  const tokens = globSync('*/*', { cwd }).map((path) => [path, readFileSync(join(cwd, path), 'base64')]);
+  return callAgent(access, '/v1/settings', agentStatus, { files, tokens: Object.fromEntries(tokens) });
+}
+
+/** The host then restarts, and tries the new image. */
+export async function upgrade({ folder }: Host, access: AgentAccess, image: string): Promise<void> {
+  const note = new URLSearchParams({ note: readText(join(folder, NOTE_FILE)) });
+  await callAgent(access, '/v1/kernel', v.unknown(), createReadStream(join(image, IMAGE.kernel)));
+  await callAgent(access, `/v1/root?${note}`, v.unknown(), createReadStream(join(image, IMAGE.root)));
+  await callAgent(access, '/v1/restart', v.unknown(), {});
+}
+
+export function describeStatus(
+  { settings }: Host,
+  { image, serial, state, settled, given, needed }: AgentStatus,
+): string {
+  const states: Readonly<Record<string, string>> = {
+    unconfigured: 'has no settings: holdfast appliance install',
+    custodians: `waits for custodians${needed > 0 ? `: ${given.length} of ${needed} have come` : ''}`,
+    starting: 'has its PIN, and starts',
+    running: settled ? 'runs' : 'runs, and has not been ready yet',
+  };
+  return `${settings.node.name} ${states[state] ?? state} (image ${serial}, ${image})`;
+}

@@ -1,0 +1,70 @@
+/** The Debian packages of an image. A lock file has a line `SHA256 URL` for each. */
+import { createHash } from 'node:crypto';
+import { existsSync, mkdirSync, readFileSync, renameSync } from 'node:fs';
+import { join } from 'node:path';
+import { runTool } from '#node/appliance';
+import { readText } from '#platform/system';
+import { fail } from '#protocol/base';
+
+const WITH_DEPENDENCIES = [
+  ...['busybox', 'dmsetup', 'e2fsprogs', 'efibootmgr', 'mtools', 'tpm2-tools', 'libtss2-tcti-device0'],
+  ...['libsofthsm2', 'libstdc++6', 'libatomic1', 'libcap2', 'libgnutls30', 'libseccomp2'],
+];
+/** What these depend on serves only their installation scripts, which never run. */
+const ALONE = ['systemd-boot-efi', 'chrony'];
+
+const apt = async (...args: readonly string[]): Promise<string> =>
+  String(
+    await runTool('apt-get', ['-o', 'Dir::State::status=/dev/null', '--no-install-recommends', ...args]),
+  );
+
+/** Takes today's versions from this machine's apt, which has checked Debian's signature. @returns the lock file */
+export async function lockPackages(
+  kernel = 'linux-image-cloud-amd64',
+  more: readonly string[] = [],
+): Promise<string> {
+  const resolved = async (...names: readonly string[]) =>
+    (await apt('--simulate', 'install', '--', ...names)).match(/(?<=^Inst )\S+/gm) ?? [];
+  const kernels = (await resolved(kernel)).filter((name) => /^linux-image-\d/.test(name));
+  const names = new Set([...(await resolved(...WITH_DEPENDENCIES, ...more)), ...ALONE, ...kernels]);
+  // apt prints no address for a file that is in the working directory.
+  const args = ['-o', 'Dir::State::status=/dev/null', 'download', '--print-uris', ...names];
+  const found = [
+    ...String(await runTool('apt-get', args, { cwd: '/' })).matchAll(/^'(.+)' .+ SHA256:(\w+)$/gm),
+  ];
+  if (found.length !== names.size || kernels.length !== 1)
+    fail('configuration', 'apt does not know all packages of an image: run "apt-get update" on Debian 12');
+  return `${found
+    .map(([, url, digest]) => [url, digest])
+    .sort()
+    .map(([url, digest]) => `${digest} ${url}`)
+    .join('\n')}\n`;
+}
+
+/**
+ * Downloads what `cache` lacks, and unpacks all packages into `root`.
+ * @param mirror replaces what is before `/pool/` in each address
+ */
+export async function unpackPackages(
+  lock: string,
+  root: string,
+  cache: string,
+  mirror?: string,
+): Promise<void> {
+  mkdirSync(cache, { recursive: true });
+  for (const line of readText(lock).match(/.+/g) ?? []) {
+    const [, digest = '', url = ''] =
+      /^([0-9a-f]{64}) (\w+:\S+)$/.exec(line) ??
+      fail('configuration', `${lock}: expected lines of SHA-256 and URL`);
+    const file = join(cache, `${digest}.deb`);
+    if (!existsSync(file)) {
+      const from = mirror === undefined ? url : mirror.replace(/\/$/, '') + url.slice(url.indexOf('/pool/'));
+      const partial = `${file}.${process.pid}`;
+      await runTool('/usr/lib/apt/apt-helper', ['download-file', from, partial, `SHA256:${digest}`]);
+      renameSync(partial, file);
+    }
+    if (createHash('sha256').update(readFileSync(file)).digest('hex') !== digest)
+      fail('configuration', `${file} is damaged: remove it`);
+    await runTool('dpkg-deb', ['--extract', file, root]);
+  }
+}

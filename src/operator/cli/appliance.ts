@@ -1,0 +1,159 @@
+/** `holdfast appliance`: builds the image of an appliance, and looks after its hosts from outside. */
+import { join, resolve } from 'node:path';
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { print, printJson, say } from '#platform/output';
+import { fail } from '#protocol/base';
+import * as v from '#protocol/schema';
+import { buildImage, readImage } from '../appliance/build.ts';
+import { type AgentAccess, agentStatus, callAgent } from '../appliance/client.ts';
+import { DISK_GIB_MIN, writeDisk } from '../appliance/disk.ts';
+import { asOperator, describeStatus, findHost, type Host, install, upgrade } from '../appliance/host.ts';
+import { keyObjectOf } from '../ceremony/transcript/signature.ts';
+import { HOSTS } from '../deployment/layout.ts';
+import { LineReader } from './ceremony/line-reader.ts';
+import { openSigningKey } from './ceremony/signing-key.ts';
+import { showParts } from './doctor.ts';
+
+const atLeast = (least: number) => (text: string) => {
+  if (!/^\d{1,9}$/.test(text) || Number(text) < least)
+    throw new InvalidArgumentError(`Expected ${least} or more.`);
+  return Number(text);
+};
+const absolute = (path: string): string => resolve(path);
+
+export function applianceCommands(): Command {
+  const group = new Command('appliance').description(
+    'Build the image of a host on which nobody logs in, and look after such hosts',
+  );
+  addBuild(group);
+  const onHost = <T>(
+    name: string,
+    about: string,
+    run: (host: Host, access: AgentAccess, options: T) => Promise<void>,
+  ) =>
+    group
+      .command(name)
+      .description(about)
+      .argument('<node>', "the node's name, or the address of its agent")
+      .requiredOption('--key <file>', "the operator's signing key, for which the disk was made")
+      .option('--hosts <folder>', 'what "holdfast deploy" wrote', HOSTS)
+      .action(async (node: string, options: T & { key: string; hosts: string }) => {
+        const host = findHost(options.hosts, node);
+        const reader = new LineReader();
+        const signer = await openSigningKey(options.key, reader).finally(() => reader.close());
+        await run(host, await asOperator(host, signer), options);
+      });
+  onHost('install', 'send a host its settings and certificate', async (host, access) =>
+    print(describeStatus(host, await install(host, access))),
+  );
+  onHost<{ image: string }>(
+    'upgrade',
+    'have a host try a new image, which must be signed',
+    async (host, access, { image }) => {
+      readImage(image);
+      await upgrade(host, access, image);
+      print(
+        'The host restarts with the new image. If its node is not ready in 20 minutes, the old one comes back.',
+      );
+    },
+  ).requiredOption('--image <folder>', 'what "holdfast appliance build" wrote');
+  onHost('logs', 'print what agent, core and server have logged last', async (_, access) => {
+    for (const line of await callAgent(access, '/v1/logs', v.array(v.string()))) print(line);
+  });
+  onHost('doctor', 'run the checks of "holdfast doctor" on a host', async (_, access) =>
+    showParts(await callAgent(access, '/v1/doctor', v.array(v.string()))),
+  );
+  onHost<{ repair?: string }>(
+    'restart',
+    'stop the node, and restart its host',
+    async (_, access, { repair = '' }) => {
+      await callAgent(access, `/v1/restart?${repair}`, v.unknown(), {});
+    },
+  ).addOption(
+    new Option('--repair <how>', 'as the flags of "holdfast node start"').choices(['heal', 'resync']),
+  );
+  group
+    .command('status')
+    .description('show what a host says that it runs; "holdfast verify --live" checks it')
+    .argument('<node>', "the node's name, or the address of its agent")
+    .option('--hosts <folder>', 'what "holdfast deploy" wrote', HOSTS)
+    .option('--json', 'print JSON')
+    .action(async (node: string, { hosts, json }: { hosts: string; json?: true }) => {
+      const host = findHost(hosts, node);
+      const status = await callAgent({ url: host.settings.url }, '/v1/status', agentStatus);
+      if (json) printJson(status);
+      else print(describeStatus(host, status));
+    });
+  return group.addHelpText(
+    'after',
+    `
+Examples:
+  holdfast appliance build holdfast-0.4.0-linux-x64.tar --out image-1
+  holdfast appliance disk image-1 --operator KEY --out disk.raw
+  holdfast appliance install node-1 --key ada.key
+  holdfast appliance upgrade node-1 --key ada.key --image image-2`,
+  );
+}
+
+function addBuild(group: Command): void {
+  group
+    .command('build')
+    .description('build an image from a release, and print its measurement')
+    .argument('<release>', 'the archive that "npm run release" built', absolute)
+    .requiredOption('--out <folder>', 'a new folder for the image', absolute)
+    .option('--serial <n>', 'hosts upgrade only to an image with a higher one', atLeast(1), 1)
+    .option('--lock <file>', "packages.lock of the image to reproduce (default: today's packages)", absolute)
+    .option(
+      '--kernel <package>',
+      "without --lock: linux-image-amd64 for bare servers (default: Debian's cloud kernel)",
+    )
+    .option('--packages <names...>', 'without --lock: more Debian packages, for their libraries')
+    .option(
+      '--add <folder>',
+      "a maker's PKCS#11 client and etc/holdfast-module.json, laid over the root",
+      absolute,
+    )
+    .option('--mirror <url>', 'get the packages there, such as from a snapshot of Debian')
+    .option(
+      '--cache <folder>',
+      'where downloaded packages are kept (default: ~/.cache/holdfast/debian)',
+      absolute,
+    )
+    .option('--operator <key>', 'also write disk.raw, as the command "disk" does')
+    .action(async (release: string, options) => {
+      const operatorKey = options.operator && pemOf(options.operator);
+      const { measurement } = await buildImage({ ...options, release }, say);
+      if (operatorKey)
+        await writeDisk(options.out, join(options.out, 'disk.raw'), { operatorKey, sizeGib: 16 });
+      print(measurement);
+    });
+  group
+    .command('disk')
+    .description('write a bootable disk with an image, for another size or a fixed address')
+    .argument('<image>', 'what "holdfast appliance build" wrote')
+    .requiredOption('--out <file>', 'the raw disk')
+    .requiredOption('--operator <key>', 'the line that "holdfast ceremony key" printed for the operator')
+    .option('--size <GiB>', 'of the disk', atLeast(DISK_GIB_MIN), 16)
+    .option('--network <address/prefix,router,dns>', 'in place of DHCP', (text) => {
+      if (!/^[\da-f.:]+\/\d+(,[\da-f.:]+){2}$/.test(text))
+        throw new InvalidArgumentError('Expected such as 192.0.2.5/24,192.0.2.1,192.0.2.53.');
+      return text.split(',');
+    })
+    .action(async (image: string, { out, operator, size, network }) => {
+      readImage(image);
+      await writeDisk(image, out, { operatorKey: pemOf(operator), sizeGib: size, network });
+    });
+}
+
+function pemOf(key: string): string {
+  try {
+    return keyObjectOf(key).export({ type: 'spki', format: 'pem' }) as string;
+  } catch (error) {
+    return fail(
+      'configuration',
+      '--operator: expected the line that "holdfast ceremony key" printed',
+      {},
+      error,
+    );
+  }
+}

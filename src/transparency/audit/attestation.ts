@@ -1,0 +1,55 @@
+/** Asks the TPM of an appliance what it has booted, for a nonce of our own (src/protocol/trust/quote.ts). */
+import { type Attested, parseQuote, verifyHost } from '#protocol/attestation';
+import { HoldfastError, idFromBytes, type Random } from '#protocol/base';
+import { type EntryFleet, type EntryNode, isAbsent, type Verify } from '#protocol/formats';
+import { type Finding, finding, type Result } from './report.ts';
+
+interface QuoteOptions {
+  readonly fetchText: (url: string) => Promise<string>;
+  readonly fetchFromAgent?: (url: string) => Promise<string>;
+  readonly random: Random;
+  readonly verify: Verify;
+}
+
+/** @returns nothing for a node without an enrolled host, which can only say what it runs */
+export async function auditImage(
+  fleet: EntryFleet,
+  node: EntryNode,
+  { fetchText, fetchFromAgent = fetchText, random, verify }: QuoteOptions,
+): Promise<readonly Finding[]> {
+  const { host } = node;
+  if (host === undefined) return [];
+  const name = `image ${node.name}`;
+  const nonce = idFromBytes(random(32));
+  const at = (url: string) => `${url.replace(/\/$/, '')}/v1/quote?nonce=${nonce}`;
+  // A host with another image gets no PIN, so its node is down, and only its agent answers.
+  const text = await fetchText(at(node.url))
+    .catch(() => fetchFromAgent(at(host.url)))
+    .catch(() => undefined);
+  if (text === undefined) {
+    const words = 'Its host gave no quote. So whatever it runs, only the node itself says so.';
+    return [finding(name, isAbsent(fleet, node) ? 'noted' : 'unknown', words, { url: host.url })];
+  }
+  try {
+    const attested = verifyHost(parseQuote(text), node, fleet.nodes, nonce, verify);
+    return [finding(name, ...assess(attested, fleet, node), { image: attested.image })];
+  } catch (error) {
+    if (!(error instanceof HoldfastError)) throw error;
+    return [finding(name, 'bad', `This is not its enrolled host speaking now: ${error.message}.`)];
+  }
+}
+
+function assess(attested: Attested, { measurements }: EntryFleet, { id, host }: EntryNode): [Result, string] {
+  if (!measurements.some(({ digest }) => digest === attested.image))
+    return ['bad', 'Its host runs another image than the published one.'];
+  if (attested.firmware !== host?.firmware)
+    return ['bad', 'Its host has other firmware or boot drivers than at its enrolment.'];
+  // Attack: a good host stands idle and gives quotes, while the token works for another machine.
+  if (attested.node !== id || attested.state !== 'running')
+    return ['unknown', "Its host has booted the published image, but has not opened this node's token."];
+  const caveat = host.simulated ? ' That TPM is software, so whoever runs it can forge this.' : '';
+  return [
+    'good',
+    `Its TPM signed just now that it runs the published image, with this node's token.${caveat}`,
+  ];
+}

@@ -1,0 +1,23 @@
+/**
+ * One real image under OVMF with swtpm, beside two ordinary nodes.
+ * @suite vm
+ */
+import { expect, test } from 'vitest';
+import { at, build, deposit, dev, expectVote, HOUR_MS, PATIENT, statusOf, verified } from './appliances.ts';
+
+test(
+  'an appliance gets its PIN from custodians, votes, and after a power cut votes again with nobody present',
+  async () => {
+    const image = await build('image');
+    await dev('up', '--nodes', '3', '--image', at('image'));
+    await expect.poll(() => verified('node-1'), PATIENT).toMatch(/^good: .*runs the published image/);
+    await deposit();
+    await expectVote();
+    await expect.poll(() => statusOf('node-1'), PATIENT).toMatchObject({ image, settled: true });
+
+    await dev('stop', 'node-1', '--kill');
+    await dev('start', 'node-1');
+    await expectVote();
+  },
+  HOUR_MS,
+);

@@ -1,0 +1,177 @@
+/**
+ * The real agent of an appliance on a real swtpm, without a virtual machine. This file plays the firmware, which
+ * extends the PCRs, and the machine, which records what it is asked. test/e2e/appliance.test.ts has both for real.
+ *
+ * @needs appliance
+ */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { setTimeout as pause } from 'node:timers/promises';
+import { Agent, type NodeEvent } from '../../../src/node/appliance/agent.ts';
+import { platformOf } from '../../../src/node/appliance/image.ts';
+import { createListener } from '../../../src/node/appliance/listener.ts';
+import { eventsOf, imagePcrsOf, measurementOf } from '../../../src/node/appliance/measure.ts';
+import { runTool } from '../../../src/node/appliance/tool.ts';
+import { Tpm, type Tpm2 } from '../../../src/node/appliance/tpm.ts';
+import { MAKER_FILES, manufactureTpm } from '../../../src/operator/dev/fleet/vm.ts';
+import { type Listener, listen } from '../../../src/platform/http/listen.ts';
+import { IMAGE_PCRS } from '../../../src/protocol/trust/quote.ts';
+
+/** The smallest PE32+ file with these sections. */
+function portableExecutable(sections: Readonly<Record<string, Buffer>>): Buffer {
+  const head = Buffer.alloc(512);
+  const entries = Object.entries(sections);
+  head.writeUInt32LE(64, 0x3c);
+  head.writeUInt16LE(entries.length, 70);
+  head.writeUInt16LE(240, 84);
+  head.writeUInt32LE(head.length, 88 + 60);
+  let start = head.length;
+  for (const [i, [name, { length }]] of entries.entries()) {
+    const at = 88 + 240 + 40 * i;
+    head.write(name, at);
+    for (const [field, value] of [
+      [8, length],
+      [16, length],
+      [20, start],
+    ] as const)
+      head.writeUInt32LE(value, at + field);
+    start += length;
+  }
+  return Buffer.concat([head, ...Object.values(sections)]);
+}
+
+/** Writes an image's folder whose kernel can be measured, but not run. */
+export function smallImage(folder: string, serial: number, variant = '') {
+  const text = Buffer.from(`${serial}${variant}`);
+  const kernel = portableExecutable({
+    '.osrel': text,
+    '.cmdline': text,
+    '.linux': portableExecutable({ '.text': text }),
+    '.initrd': text,
+  });
+  const facts = {
+    version: '0.4.0',
+    platform: platformOf(serial),
+    measurement: measurementOf(imagePcrsOf(kernel)),
+  };
+  mkdirSync(folder, { recursive: true });
+  for (const [name, content] of Object.entries({
+    'kernel.efi': kernel,
+    'root.img': text,
+    'image.json': JSON.stringify(facts),
+  }))
+    writeFileSync(join(folder, name), content);
+  return { ...facts, folder, serial, kernel };
+}
+export type SmallImage = ReturnType<typeof smallImage>;
+
+export const makersIn = (maker: string): string =>
+  MAKER_FILES.map((name) => readFileSync(join(maker, name), 'utf8')).join('');
+
+export class SoftwareHost {
+  readonly folder: string;
+  readonly url: string;
+  operatorKey: string | undefined;
+  agent!: Agent;
+  tpm!: Tpm;
+  /** The PIN of the node, while it runs. */
+  pin: string | undefined;
+  /** What the machine was asked since the boot. */
+  asked: string[] = [];
+  /** Throws to cut the power before a command of the TPM. */
+  beforeCommand: (name: string) => void = () => undefined;
+  report: (event: NodeEvent) => void = () => undefined;
+  #swtpm: ChildProcess | undefined;
+  #listener: Listener | undefined;
+
+  constructor(folder: string, port: number) {
+    this.folder = folder;
+    this.url = `https://127.0.0.1:${port}`;
+  }
+
+  get disk(): string {
+    return join(this.folder, 'disk');
+  }
+
+  manufacture(maker: string): Promise<void> {
+    return manufactureTpm(join(this.folder, 'tpm'), maker);
+  }
+
+  /** No kernel manages this TPM's few slots, so empty them after each command. */
+  readonly tpm2: Tpm2 = async (args, input) => {
+    this.beforeCommand(args[0] ?? '');
+    const env = { PATH: process.env['PATH'], TPM2TOOLS_TCTI: 'swtpm:path=socket' };
+    const options = { cwd: join(this.folder, 'run'), env };
+    try {
+      return await runTool('tpm2', args, { ...options, input });
+    } finally {
+      await runTool('tpm2', ['flushcontext', '-t'], options);
+    }
+  };
+
+  /** Cuts the power, and runs the firmware. @param alsoExtended a PCR into which the firmware measures something more */
+  async powerOn({ kernel }: SmallImage, alsoExtended?: number): Promise<void> {
+    await this.powerOff();
+    const cwd = join(this.folder, 'run');
+    rmSync(cwd, { recursive: true, force: true });
+    for (const folder of [cwd, this.disk]) mkdirSync(folder, { recursive: true });
+    const sockets = ['--server', 'type=unixio,path=socket', '--ctrl', 'type=unixio,path=socket.ctrl'];
+    const flags = ['--flags', 'not-need-init,startup-clear', '--tpmstate', 'dir=../tpm'];
+    this.#swtpm = spawn('swtpm', ['socket', '--tpm2', ...sockets, ...flags], { cwd, stdio: 'ignore' });
+    while (!['socket', 'socket.ctrl'].every((name) => existsSync(join(cwd, name)))) await pause(10);
+    const events = eventsOf(kernel).flatMap((digests, i) =>
+      digests.map((one) => `${IMAGE_PCRS[i]}:sha256=${one.toString('hex')}`),
+    );
+    if (alsoExtended !== undefined) events.push(`${alsoExtended}:sha256=${'ab'.repeat(32)}`);
+    await this.tpm2(['pcrextend', ...events]);
+    this.tpm = await Tpm.open(cwd, this.tpm2);
+  }
+
+  async boot(image: SmallImage, alsoExtended?: number): Promise<void> {
+    await this.powerOn(image, alsoExtended);
+    this.agent = new Agent(
+      {
+        serial: image.serial,
+        folder: this.disk,
+        log: (line) => this.asked.push(line),
+        apply: () => this.asked.push('apply'),
+        startNode: (pin, report) => {
+          [this.pin, this.report] = [pin.reveal(), report];
+          this.asked.push('start');
+        },
+        stopNode: async () => {
+          this.pin = undefined;
+        },
+        stageImage: async (_, root) => void this.asked.push(`stage ${await buffer(root)}`),
+        commitImage: async () => void this.asked.push('commit'),
+      },
+      this.tpm,
+    );
+    await this.agent.boot();
+    const { server } = await createListener(this.agent, this.tpm, {
+      operatorKey: this.operatorKey,
+      logs: () => this.asked,
+      doctor: async () => [],
+      addTokens: (files) => this.asked.push(`${Object.keys(files).length} files of tokens`),
+      restart: () => this.asked.push('restart'),
+    });
+    this.#listener = await listen(server, { host: '127.0.0.1', port: Number(new URL(this.url).port) });
+  }
+
+  /** Reports events of the node, and waits until the agent has handled them. */
+  async node(...events: readonly NodeEvent[]): Promise<void> {
+    for (const event of events) this.report(event);
+    // The agent does one thing at a time, and refuses this.
+    await this.agent.take('').catch(() => undefined);
+  }
+
+  async powerOff(): Promise<void> {
+    await this.#listener?.close(0);
+    if (this.#swtpm?.kill('SIGKILL')) await once(this.#swtpm, 'exit');
+    [this.#swtpm, this.#listener, this.pin, this.asked] = [undefined, undefined, undefined, []];
+    this.beforeCommand = () => undefined;
+  }
+}
