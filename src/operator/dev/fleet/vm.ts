@@ -2,9 +2,9 @@
  * Runs an appliance in QEMU, with OVMF and a software TPM. The guest reaches only the ports of this machine that
  * its file names.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { constants, copyFileSync, existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { runTool } from '#node/appliance';
@@ -16,6 +16,7 @@ import * as v from '#protocol/schema';
 /** The guest's address for this machine. */
 export const OUTSIDE = '10.0.2.100';
 const OVMF = '/usr/share/OVMF';
+const TPM_SOCKET = 'tpm.socket';
 const vmFile = v.strictObject({
   /** Pairs of a port of this machine and the guest's port that it leads to. */
   inward: v.array(v.array(v.int())),
@@ -82,30 +83,10 @@ async function hasKvm(): Promise<boolean> {
 export async function runVm(file: string): Promise<void> {
   const { inward, outward } = readConfiguration(file, vmFile).value;
   const cwd = dirname(file);
-  const [variables, socket] = [join(cwd, 'variables.fd'), 'tpm.socket'];
-  if (!existsSync(variables)) copyFileSync(`${OVMF}/OVMF_VARS_4M.fd`, variables, constants.COPYFILE_EXCL);
+  const variables = join(cwd, 'variables.fd');
+  if (!existsSync(variables)) copyFileSync(`${OVMF}/OVMF_VARS_4M.fd`, variables);
   const isFast = await hasKvm();
   say(isFast ? 'runs with KVM' : 'KVM does not work here: software emulation takes minutes to start a node');
-  const children: ChildProcess[] = [];
-  const run = (program: string, args: readonly string[]) => {
-    const child = spawn(program, args, { cwd, stdio: ['ignore', 'inherit', 'inherit'] });
-    children.push(child);
-    return once(child, 'exit');
-  };
-  const stop = () => {
-    for (const child of children.toReversed()) child.kill();
-  };
-  process.once('SIGTERM', stop);
-  rmSync(join(cwd, socket), { force: true });
-  const tpm = run('swtpm', [
-    'socket',
-    '--tpm2',
-    '--tpmstate',
-    'dir=tpm',
-    '--ctrl',
-    `type=unixio,path=${socket}`,
-  ]);
-  while (!existsSync(join(cwd, socket)) && children[0]?.exitCode === null) await pause(50);
   const network = [
     'user,id=net,restrict=on,ipv6=off',
     ...inward.map(([outer, inner]) => `hostfwd=tcp:127.0.0.1:${outer}-:${inner}`),
@@ -113,12 +94,36 @@ export async function runVm(file: string): Promise<void> {
       (port) => `guestfwd=tcp:${OUTSIDE}:${port}-cmd:socat -lf/dev/null - TCP:127.0.0.1:${port}`,
     ),
   ];
-  const machine = run('qemu-system-x86_64', [
+  const machine = [
     ...[...MACHINE, ...(isFast ? KVM : EMULATION), '-m', '2048', ...firmware('file=variables.fd')],
     ...['-drive', 'if=virtio,format=raw,file=disk.raw', '-device', 'virtio-rng-pci'],
     ...['-netdev', network.join(','), '-device', 'virtio-net-pci,netdev=net,romfile='],
-    ...['-chardev', `socket,id=tpm,path=${socket}`, '-tpmdev', 'emulator,id=tpm,chardev=tpm'],
-    ...['-device', 'tpm-crb,tpmdev=tpm'],
-  ]);
-  await Promise.race([tpm, machine]).finally(stop);
+    ...['-chardev', `socket,id=tpm,path=${TPM_SOCKET}`, '-tpmdev', 'emulator,id=tpm,chardev=tpm'],
+    ...['-device', 'tpm-crb,tpmdev=tpm', '-no-reboot'],
+  ];
+  const power = new AbortController();
+  process.once('SIGTERM', () => power.abort());
+  // A restart gets a new QEMU, because OVMF can hang after a reset under emulation.
+  while (!power.signal.aborted) await bootOnce(cwd, machine, power.signal);
+}
+
+/** @throws `system` unless the guest restarts, or the power is cut */
+async function bootOnce(cwd: string, machine: readonly string[], power: AbortSignal): Promise<void> {
+  const run = (program: string, args: readonly string[]) => {
+    const child = spawn(program, args, { cwd, stdio: ['ignore', 'inherit', 'inherit'] });
+    return { child, ended: once(child, 'exit') };
+  };
+  rmSync(join(cwd, TPM_SOCKET), { force: true });
+  const control = `type=unixio,path=${TPM_SOCKET}`;
+  const tpm = run('swtpm', ['socket', '--tpm2', '--tpmstate', 'dir=tpm', '--ctrl', control]);
+  while (!existsSync(join(cwd, TPM_SOCKET)) && tpm.child.exitCode === null) await pause(50);
+  const qemu = run('qemu-system-x86_64', machine);
+  const cut = () => qemu.child.kill();
+  if (power.aborted) cut();
+  power.addEventListener('abort', cut);
+  const [code] = await qemu.ended;
+  power.removeEventListener('abort', cut);
+  tpm.child.kill();
+  await tpm.ended;
+  if (code !== 0 && !power.aborted) fail('system', 'QEMU has ended with an error');
 }
