@@ -1,7 +1,7 @@
 /** What each run of `npm run mutants` changes, and the tests that may notice. They start no fleet. */
 const AREAS = {
   quorum: { mutate: ['src/protocol/quorum/**/*.ts'], tests: ['test/protocol/{quorum,statements}/*.test.ts', 'test/node/assertion.test.ts'] },
-  trust: { mutate: ['src/protocol/trust/*.ts'], tests: ['test/protocol/trust/**/*.test.ts'] },
+  trust: { mutate: ['src/protocol/trust/*.ts'], tests: ['test/protocol/trust/**/*.test.ts', 'test/operator/successions.test.ts', 'test/transparency/witness/policy.test.ts'] },
   counters: {
     mutate: ['src/hsm/counters/**/*.ts'],
     tests: [
