@@ -5,7 +5,7 @@ const AREAS = {
   counters: {
     mutate: ['src/hsm/counters/**/*.ts'],
     tests: [
-      'test/hsm/counters/{cache,counter-store,damage,digest,laws,objects,proof,rules,slot-keys}.test.ts',
+      'test/hsm/counters/{cache,counter-store,damage,digest,laws,objects,proof,rules,slot-keys,status}.test.ts',
       'test/hsm/counters/tree/{attacks,full,owner,tree}.test.ts',
     ],
   },

@@ -1,0 +1,128 @@
+/** What a store keeps besides counters, in the token and outside of it: starts, quarantine, and who vouched. */
+import { DatabaseSync } from 'node:sqlite';
+import { describe, expect, test } from 'vitest';
+import { decrease } from '../../../src/hsm/counters/entry.ts';
+import { startOf } from '../../../src/hsm/counters/pages/journal.ts';
+import { type OpenOptions, openPages } from '../../../src/hsm/counters/pages/open-pages.ts';
+import { type Id } from '../../../src/protocol/base/bytes.ts';
+import { newBank, slot, voted } from './small.ts';
+import { copyOf, TreeSite } from './tree/site.ts';
+
+const CENSUS = '1'.repeat(64) as Id;
+const sites = {
+  pages: (storage = newBank()) => ({ open: (options?: OpenOptions) => openPages(storage, options) }),
+  tree: () => new TreeSite(),
+};
+
+describe.each(Object.entries(sites))('a store of %s', (_, newSite) => {
+  test('starts above its own last start, and above the one that its peers remember', () => {
+    const store = newSite().open();
+    const first = startOf(store.state.sequence);
+    store.restart((first + 5n) << 32n);
+    expect(startOf(store.state.sequence)).toBe(first + 6n);
+    store.restart(first << 32n);
+    expect(startOf(store.state.sequence)).toBe(first + 7n);
+  });
+
+  test('goes on without a new start only if it is asked to, and nothing was written since', () => {
+    const site = newSite();
+    const owner = new Uint8Array(16);
+    const { sequence } = site.open({ owner }).state;
+    const again = site.open({ owner, knownSequence: sequence, resumes: true });
+    expect(again.state.sequence).toBe(sequence);
+    again.commit([{ slot: slot(1), counters: voted(1) }]);
+    const behind = site.open({ owner, knownSequence: sequence, resumes: true }).state.sequence;
+    expect(startOf(behind)).toBe(startOf(sequence) + 1n);
+    expect(startOf(site.open({ owner, knownSequence: behind }).state.sequence)).toBe(startOf(behind) + 1n);
+  });
+
+  test('does not take its own starts for vouched, however often it starts', () => {
+    const site = newSite();
+    const first = site.open();
+    first.vouch();
+    const { sequence } = first.state;
+    for (const _ of [1, 2, 3]) expect(site.open().state.vouchedSequence).toBe(sequence);
+    const last = site.open();
+    last.vouch();
+    expect(site.open().state.vouchedSequence).toBe(last.state.sequence);
+  });
+
+  test('stays vouched for when the same process opens the token again', () => {
+    const site = newSite();
+    const owner = new Uint8Array(16);
+    const first = site.open({ owner });
+    first.vouch();
+    const { sequence } = site.open({ owner, knownSequence: first.state.sequence }).state;
+    expect(site.open().state.vouchedSequence).toBe(sequence);
+  });
+
+  test('writes nothing for a status that it has already', () => {
+    const store = newSite().open();
+    for (const change of ['vouch', 'quarantine', 'endQuarantine'] as const) {
+      store[change]();
+      const { sequence } = store.state;
+      store[change]();
+      expect(store.state.sequence).toBe(sequence);
+    }
+  });
+
+  test('counts in a census the old slots that nobody listed, also if they changed meanwhile', () => {
+    const store = newSite().open();
+    store.commit([1, 2].map((i) => ({ slot: slot(i), counters: voted(i) })));
+    store.beginCensus(CENSUS);
+    store.list(CENSUS, [slot(2)]);
+    store.commit([
+      { slot: slot(1), counters: voted(3) },
+      { slot: slot(9), counters: voted(9) },
+    ]);
+    expect(store.unlisted(CENSUS)?.voted).toBeOneOf([1, 3]);
+    expect(() => store.unlisted(CENSUS)).toThrow(/during a census/);
+  });
+
+  test('keeps a lock over a restart', () => {
+    const site = newSite();
+    const locked = { ...voted(1), active: 1, tried: 10, locked: true };
+    site.open().commit([{ slot: slot(1), counters: locked }]);
+    expect(site.open().read(slot(1))).toEqual(locked);
+  });
+});
+
+test('only a later success ends a lock', () => {
+  const locked = { voted: 1, active: 1, tried: 3, cleared: 2, locked: true, guess: 7n };
+  expect(decrease(locked, { ...locked, locked: false, cleared: 3 })).toBeUndefined();
+  expect(decrease(locked, { ...locked, locked: false, tried: 4 })).toBe('locked');
+});
+
+describe('a tree that heals', () => {
+  function used() {
+    const site = new TreeSite();
+    site.open().commit([{ slot: slot(1), counters: voted(1) }]);
+    site.open();
+    return site;
+  }
+  const damaged = (database: DatabaseSync) => {
+    database.exec("UPDATE nodes SET node = x'00'");
+    return database;
+  };
+
+  test('from an empty disk is in quarantine, and starts after all that the token has seen', () => {
+    const site = used();
+    const { sequence } = site.open().state;
+    const empty = new TreeSite(site.storage, new DatabaseSync(':memory:'));
+    expect(() => empty.open()).toThrow(/are not there/);
+    expect(empty.open({ heal: true }).state).toMatchObject({ quarantined: true, foundSequence: sequence });
+  });
+
+  test('takes the later of the sequences on the disk and in the token', () => {
+    const site = used();
+    const [oldToken, oldDisk] = [site.storage.copy(), copyOf(site.database)];
+    site.open();
+    const { foundSequence } = site.copy().open().state;
+    const onDisk = new TreeSite(oldToken.copy(), copyOf(site.database)).open().state.foundSequence;
+    for (const [one, latest] of [
+      [new TreeSite(site.storage.copy(), damaged(oldDisk)), foundSequence],
+      [new TreeSite(oldToken, damaged(copyOf(site.database))), onDisk],
+    ] as const)
+      expect(one.open({ heal: true }).state).toMatchObject({ quarantined: true, foundSequence: latest });
+  });
+});
