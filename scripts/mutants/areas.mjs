@@ -15,7 +15,7 @@ const AREAS = {
   },
   restore: {
     mutate: ['src/backup/{restore,salvage}/*.ts'],
-    tests: ['test/backup/{restore,restore-rules,resume,salvage}.test.ts'],
+    tests: ['test/backup/{exact,restore,restore-rules,resume,salvage}.test.ts'],
   },
 };
 

@@ -127,6 +127,15 @@ describe.skipIf(process.getuid?.() !== 0)('a restore', () => {
     const named = await asUser(() => roundTrip(root, 'back', {}));
     expect(named.map(({ path }) => path)).toEqual(['group', 'owner', 'setuid']);
   });
+
+  it('by root without --owners counts the files of other users and those with a set-id bit', async () => {
+    const root = fs.mkdtempSync(join(top, 'by-root-'));
+    shell(root, 'mkdir src; touch src/{own,owner,setuid}; chown 1234 src/owner; chmod u+s src/setuid');
+    expect(await roundTrip(root, 'back', {})).toEqual([
+      { path: '.', why: expect.stringMatching(/^2 files and folders belong to root now/) },
+    ]);
+    expect(shell(root, 'find back -perm /6000 -o ! -user 0')).toBe('');
+  });
 });
 
 it.for(NAMES)('--only and --exclude take the name %j as a listing prints it', async (name) => {

@@ -131,6 +131,32 @@ describe.each([false, true])('of an archive with compression %s,', (compress) =>
     ).toBeGreaterThanOrEqual(10);
   });
 
+  it('files whose names are lost are never passed over in silence, also without a record', async () => {
+    writeFileSync(made.file, Buffer.from(made.whole).fill(0, MIDDLE - 20_000, MIDDLE + 120_000));
+    const { lost } = await runRestore({ ...made.source, record: undefined }, { salvage: true });
+    expect(lost).toContainEqual({
+      path: '.',
+      why: expect.stringMatching(/^anything else that lay between d/),
+    });
+  });
+
+  it('every name of a damaged file is listed as lost, and the links to whole files come back', async () => {
+    const sizes = { a: 400_000, b: 300_000, c: 10 };
+    const folder = write(
+      `links-${compress}`,
+      Object.fromEntries(Object.entries(sizes).map(([name, size]) => [name, randomBytes(size)])),
+    );
+    for (const name of ['a', 'c']) linkSync(join(folder, name), join(folder, `link-${name}`));
+    const { source, file, whole } = await backUp(folder, compress);
+    writeFileSync(file, flip(200_000)(whole));
+    const { names, lost } = await runRestore(source, { salvage: true });
+    expect(names).toEqual(['b', 'c', 'link-c']);
+    expect(lost).toEqual([
+      { path: 'a', why: 'lost: its part of the archive is damaged' },
+      { path: 'link-a', why: 'lost: it is another name of a damaged file' },
+    ]);
+  });
+
   it('the entries of a tar file whose own header is lost are not taken for files of the backup', async () => {
     const inner = write(
       `inner-${compress}`,
