@@ -16,7 +16,7 @@ const latest = (bench: string, figure: string): number =>
 
 /** @param restMs how long the nodes idle before their memory is read */
 export async function lastRelease(options: FleetLoad, restMs: number): Promise<void> {
-  const { version, commit } = INTEROPERABLE.at(-1)!;
+  const { version, commit } = INTEROPERABLE.at(-1) as (typeof INTEROPERABLE)[number];
   const before = await costsOf({ ...options, main: await builtProgram(checkOut(commit)) }, restMs);
   const now = await costsOf(
     { ...options, main: await builtProgram(join(import.meta.dirname, '../..')) },

@@ -1,7 +1,17 @@
 /** What each run of `npm run mutants` changes, and the tests that may notice. They start no fleet. */
 const AREAS = {
-  quorum: { mutate: ['src/protocol/quorum/**/*.ts'], tests: ['test/protocol/{quorum,statements}/*.test.ts', 'test/node/assertion.test.ts'] },
-  trust: { mutate: ['src/protocol/trust/*.ts'], tests: ['test/protocol/trust/**/*.test.ts', 'test/operator/successions.test.ts', 'test/transparency/witness/policy.test.ts'] },
+  quorum: {
+    mutate: ['src/protocol/quorum/**/*.ts'],
+    tests: ['test/protocol/{quorum,statements}/*.test.ts', 'test/node/assertion.test.ts'],
+  },
+  trust: {
+    mutate: ['src/protocol/trust/*.ts'],
+    tests: [
+      'test/protocol/trust/**/*.test.ts',
+      'test/operator/successions.test.ts',
+      'test/transparency/witness/policy.test.ts',
+    ],
+  },
   counters: {
     mutate: ['src/hsm/counters/**/*.ts'],
     tests: [
@@ -10,7 +20,10 @@ const AREAS = {
     ],
   },
   'client-state': {
-    mutate: ['src/client/{memo-store,versioned-json,kept-registration}.ts', 'src/client/fleet-keys/{known-store,learn,compare-bundles}.ts'],
+    mutate: [
+      'src/client/{memo-store,versioned-json,kept-registration}.ts',
+      'src/client/fleet-keys/{known-store,learn,compare-bundles}.ts',
+    ],
     tests: ['test/client/{versioned-json,kept-registration,learn}.test.ts'],
   },
   restore: {

@@ -14,7 +14,7 @@ import { openPages } from '../../src/hsm/counters/pages/open-pages.ts';
 import { CounterLists } from '../../src/node/core/counter-lists.ts';
 import { Driver } from '../../src/node/core/driver.ts';
 import { MemberService } from '../../src/node/core/member.ts';
-import { type MemberParts } from '../../src/node/core/member-parts.ts';
+import type { MemberParts } from '../../src/node/core/member-parts.ts';
 import type { CorePort } from '../../src/node/core/ports.ts';
 import { openRecords } from '../../src/node/core/store/records.ts';
 import { proofOf } from '../../src/node/core/store/row.ts';

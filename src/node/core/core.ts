@@ -13,7 +13,7 @@ import { CounterLists } from './counter-lists.ts';
 import { Driver } from './driver.ts';
 import { permits, type RunningCode } from './measurement.ts';
 import { MemberService } from './member.ts';
-import { type MemberParts } from './member-parts.ts';
+import type { MemberParts } from './member-parts.ts';
 import type { CorePort, MemberHealth, ServerPort } from './ports.ts';
 import { type Readmission, recordReadmission } from './readmission.ts';
 import type { WayReport } from './support.ts';

@@ -85,10 +85,6 @@ export function isIdentity(point: Point): boolean {
   return point.is0();
 }
 
-export function equalPoints(a: Point, b: Point): boolean {
-  return a.equals(b);
-}
-
 export function add(a: Point, b: Point): Point {
   return a.add(b);
 }

@@ -19,7 +19,6 @@ import {
   encodePoint,
   GENERATOR,
   IDENTITY,
-  isIdentity,
   multiply,
   multiplyPublic,
   negate,
@@ -80,20 +79,6 @@ export function combineElements(partials: readonly PartialEvaluation[]): Uint8Ar
   return encodePoint(atZero(decodePartials(partials)));
 }
 
-/**
- * Checks that K_1..K_n belong to one key with threshold t. (Attack: a dealer makes a registration that opens
- * with some nodes and not with others.)
- * @throws `malformed` if they do not, or if one is not a point
- */
-export function checkPublicShares(publicShares: readonly Uint8Array[], t: number): void {
-  const points = decodePartials(publicShares.map((element, i) => ({ index: i + 1, element })));
-  if (points.length < t)
-    fail('malformed', 'fewer public shares than the threshold', { got: points.length, expected: t });
-  if (!onOnePolynomial(points, t) || isIdentity(atZero(points.slice(0, t)))) {
-    fail('malformed', 'the public shares do not belong to one key', { n: points.length, t });
-  }
-}
-
 /** A point of the polynomial in the exponent: f(x) * B. */
 interface Sample {
   readonly x: bigint;
@@ -121,40 +106,15 @@ function valueAt(coefficients: readonly bigint[], x: bigint): bigint {
   );
 }
 
-/**
- * Whether m samples lie on one polynomial of degree below t. With the weights w_j = 1 / prod (x_j - x_i), the
- * sum of w_j * x_j^r * f(x_j) is the divided difference of x^r * f, which is zero if r + t - 1 < m - 1. These
- * m-t equations are the parity checks of the Reed-Solomon code, so they are also sufficient.
- */
-function onOnePolynomial(samples: readonly Sample[], t: number): boolean {
-  for (let r = 0; r < samples.length - t; r++) {
-    const sum = weightedSum(
-      samples,
-      (x, others) => (DENOMINATOR * x ** BigInt(r)) / product(others.map((other) => x - other)),
-    );
-    if (!isIdentity(sum)) return false;
-  }
-  return true;
-}
-
 /** Lagrange interpolation at 0: f(0) * B. */
 function atZero(samples: readonly Sample[]): Point {
-  const scaled = weightedSum(
-    samples,
-    (x, others) => (DENOMINATOR * product(others)) / product(others.map((other) => other - x)),
-  );
-  return multiplyPublic(scaled, invertScalar(DENOMINATOR));
-}
-
-function weightedSum(samples: readonly Sample[], weight: (x: bigint, others: bigint[]) => bigint): Point {
-  return samples.reduce((sum, { x, point }) => {
-    const factor = weight(
-      x,
-      samples.filter((other) => other.x !== x).map((other) => other.x),
-    );
+  const scaled = samples.reduce((sum, { x, point }) => {
+    const others = samples.filter((other) => other.x !== x).map((other) => other.x);
+    const factor = (DENOMINATOR * product(others)) / product(others.map((other) => other - x));
     const term = multiplyPublic(point, factor < 0n ? -factor : factor);
     return add(sum, factor < 0n ? negate(term) : term);
   }, IDENTITY);
+  return multiplyPublic(scaled, invertScalar(DENOMINATOR));
 }
 
 function product(factors: readonly bigint[]): bigint {

@@ -96,8 +96,6 @@ export function wrappingKey(suite: SealingSuite, shared: Uint8Array, context: Ui
 // 04 20 <32 bytes>              the scalar
 // a1 44 03 42 00 <65 bytes>     the public key, uncompressed
 
-export const PKCS8_BYTES = 138;
-
 const BEFORE_SCALAR = hexToBytes('308187020100301306072a8648ce3d020106082a8648ce3d030107046d306b0201010420');
 export const PKCS8_SCALAR_AT = BEFORE_SCALAR.length;
 const BEFORE_PUBLIC_KEY = hexToBytes('a144034200');

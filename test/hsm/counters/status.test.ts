@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { decrease } from '../../../src/hsm/counters/entry.ts';
 import { startOf } from '../../../src/hsm/counters/pages/journal.ts';
 import { type OpenOptions, openPages } from '../../../src/hsm/counters/pages/open-pages.ts';
-import { type Id } from '../../../src/protocol/base/bytes.ts';
+import type { Id } from '../../../src/protocol/base/bytes.ts';
 import { newBank, slot, voted } from './small.ts';
 import { copyOf, TreeSite } from './tree/site.ts';
 

@@ -7,7 +7,6 @@ import {
   decodeUncompressed,
   encodePoint,
   encodeUncompressed,
-  equalPoints,
   GENERATOR,
   IDENTITY,
   isIdentity,
@@ -20,6 +19,8 @@ import {
 } from '../../../src/protocol/oprf/point.ts';
 import { decodeScalar, encodeScalar, ORDER, scalarFromSeed } from '../../../src/protocol/oprf/scalar.ts';
 import { refused } from '../../refusal.ts';
+
+const equalPoints = (a: typeof GENERATOR, b: typeof GENERATOR) => a.equals(b);
 
 const hex = (text: string) => Uint8Array.from(Buffer.from(text, 'hex'));
 const scalar = fc.uint8Array({ minLength: 48, maxLength: 48 }).map(scalarFromSeed);

@@ -3,21 +3,9 @@ import { expect, test } from 'vitest';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import { evaluate } from '../../../src/protocol/oprf/oprf.ts';
-import {
-  add,
-  decodePoint,
-  encodePoint,
-  GENERATOR,
-  multiply,
-  negate,
-} from '../../../src/protocol/oprf/point.ts';
+import { encodePoint, GENERATOR, multiply } from '../../../src/protocol/oprf/point.ts';
 import { encodeScalar, ORDER, randomScalar } from '../../../src/protocol/oprf/scalar.ts';
-import {
-  checkPublicShares,
-  combineElements,
-  type PartialEvaluation,
-  split,
-} from '../../../src/protocol/oprf/sharing.ts';
+import { combineElements, type PartialEvaluation, split } from '../../../src/protocol/oprf/sharing.ts';
 import { refused } from '../../refusal.ts';
 
 const RUNS = { numRuns: 40 };
@@ -72,35 +60,18 @@ test('share number 0 or 8, a repeated share number, and bytes that are not a poi
     expect(() => combineElements([first, second, { ...third, index }])).toThrow(refused('malformed'));
 });
 
-test('public shares of one key pass for their threshold, and fail for another threshold or with a changed share', () => {
+test('any t public shares in a row give the public key, and fewer do not', () => {
   fc.assert(
-    fc.property(scenario(1), fc.nat(), ({ t, n }, pick) => {
-      const publicShares = [...split(key(), t, n, systemRandom).publicShares];
-      checkPublicShares(publicShares, t);
-      expect(() => checkPublicShares(publicShares.slice(0, t - 1), t)).toThrow(refused('malformed'));
-      expect(() =>
-        checkPublicShares(
-          publicShares.map((share, i) => (i === pick % n ? encodePoint(negate(decodePoint(share))) : share)),
-          t,
-        ),
-      ).toThrow(refused('malformed'));
-      if (t === 1) return;
-      expect(() => checkPublicShares(publicShares, t - 1)).toThrow(refused('malformed'));
-      const swapped = [
-        publicShares[1] as Uint8Array,
-        publicShares[0] as Uint8Array,
-        ...publicShares.slice(2),
-      ];
-      expect(() => checkPublicShares(swapped, t)).toThrow(refused('malformed'));
+    fc.property(scenario(2), ({ t, n }) => {
+      const scalar = randomScalar(systemRandom);
+      const { publicShares } = split(new Secret(encodeScalar(scalar)), t, n, systemRandom);
+      const partials = publicShares.map((element, i) => ({ index: i + 1, element }));
+      const publicKey = encodePoint(multiply(GENERATOR, scalar));
+      for (let from = 0; from + t <= n; from += 1)
+        expect(combineElements(partials.slice(from, from + t))).toEqual(publicKey);
+      if (t > 1) expect(combineElements(partials.slice(0, t - 1))).not.toEqual(publicKey);
     }),
     RUNS,
-  );
-});
-
-test('shares of the key zero are refused', () => {
-  const one = decodePoint(somePoint());
-  expect(() => checkPublicShares([encodePoint(one), encodePoint(add(one, one))], 2)).toThrow(
-    refused('malformed'),
   );
 });
 

@@ -375,19 +375,19 @@ describe('who decides about an account', () => {
 
 describe('waiting times', () => {
   const start = { wallMs: 5_000_000, run: 'one', steadyMs: 2_000_000 };
-  const after = (ms: number, run = 'one') => ({
+  const later = (ms: number, run = 'one') => ({
     wallMs: start.wallMs + ms,
     run,
     steadyMs: start.steadyMs + ms,
   });
 
   it('have bounds that a clock which is set cannot move', () => {
-    const now = { ...after(1000), wallMs: 9_000_000 };
+    const now = { ...later(1000), wallMs: 9_000_000 };
     expect(clockBoundsMs({ now, began: start })).toEqual({ earliest: 5_001_000, latest: 9_000_000 });
   });
 
   it('pass by the slower of both clocks', () => {
-    const passed = (changed: object) => passedMs(startWaiting(start), { ...after(1000), ...changed });
+    const passed = (changed: object) => passedMs(startWaiting(start), { ...later(1000), ...changed });
     expect([passed({ wallMs: 9e9 }), passed({ steadyMs: 9e9 }), passed({ wallMs: 0 })]).toEqual([
       1000, 1000, 0,
     ]);
@@ -403,13 +403,13 @@ describe('waiting times', () => {
       { heirs: { owners: [], waited } },
       { announcements: [fresh, waited].map((one) => ({ digest: NO_ID, generation: 2, waited: one })) },
     ];
-    const late = after(SAVE_PROGRESS_MS);
+    const late = later(SAVE_PROGRESS_MS);
     const noted = partsOf({ passedMs: SAVE_PROGRESS_MS, noted: late }, startWaiting(late));
     for (const [i, part] of partsOf(startWaiting(start), startWaiting(late)).entries()) {
       const record = { place: place(), ...part };
-      expect(withProgress(record, after(SAVE_PROGRESS_MS - 1))).toBe(record);
+      expect(withProgress(record, later(SAVE_PROGRESS_MS - 1))).toBe(record);
       expect(withProgress(record, late)).toStrictEqual({ place: place(), ...noted[i] });
-      expect(withProgress(record, after(1, 'two'))).not.toBe(record);
+      expect(withProgress(record, later(1, 'two'))).not.toBe(record);
     }
   });
 });

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import { blind, evaluate, finalize } from '../../../src/protocol/oprf/oprf.ts';
-import { checkPublicShares, combineElements } from '../../../src/protocol/oprf/sharing.ts';
+import { combineElements } from '../../../src/protocol/oprf/sharing.ts';
 import { deal, sealAll } from '../../../src/protocol/registration/deal.ts';
 import { normalisePasscode } from '../../../src/protocol/registration/passcode.ts';
 import { publicKeyOf } from '../../../src/protocol/registration/unlock.ts';
@@ -26,7 +26,6 @@ test.for([
   ([t, n]) => {
     const { ecdh, sealingKeys } = nodes(n);
     const dealt = deal(t, sealingKeys, systemRandom);
-    checkPublicShares(dealt.publicShares, t);
     const contextOf = (position: number, ephemeralKey: Uint8Array) =>
       ephemeralKey.slice(1).fill(position, 0, 1);
     const sealed = sealAll(dealt, () => 'aes-cbc', contextOf, systemRandom);

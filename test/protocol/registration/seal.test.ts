@@ -15,7 +15,7 @@ import { Secret } from '../../../src/protocol/base/secret.ts';
 import { SEALING_SUITES } from '../../../src/protocol/fleet/fleet.ts';
 import { decodePoint } from '../../../src/protocol/oprf/point.ts';
 import { encodeScalar, scalarFromSeed } from '../../../src/protocol/oprf/scalar.ts';
-import { encodePkcs8, PKCS8_BYTES, sealShare } from '../../../src/protocol/registration/seal.ts';
+import { encodePkcs8, sealShare } from '../../../src/protocol/registration/seal.ts';
 import { type SealedShare, WRAPPED_BYTES } from '../../../src/protocol/registration/sealed-share.ts';
 import { refused } from '../../refusal.ts';
 
@@ -54,7 +54,7 @@ test('the PKCS#8 of a scalar has 138 bytes, as OpenSSL writes it', () => {
   fc.assert(
     fc.property(share, (scalar) => {
       const encoded = encodePkcs8(scalar);
-      expect(encoded).toHaveLength(PKCS8_BYTES);
+      expect(encoded).toHaveLength(138);
       const key = createPrivateKey({ key: Buffer.from(encoded), format: 'der', type: 'pkcs8' });
       expect(key.asymmetricKeyDetails).toEqual({ namedCurve: 'prime256v1' });
       expect(key.export({ format: 'der', type: 'pkcs8' })).toEqual(Buffer.from(encoded));
