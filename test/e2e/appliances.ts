@@ -20,7 +20,7 @@ import { QUICK, TestFleet } from './fleet.ts';
 
 /** For what hangs. */
 export const HOUR_MS = 3_600_000;
-export const PATIENT = { timeout: HOUR_MS / 3, interval: 2_000 };
+export const PATIENT = { timeout: HOUR_MS / 3, interval: 5_000 };
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-vm-'));
 export const at = (...path: readonly string[]): string => join(folder, ...path);

@@ -156,4 +156,4 @@ function assess(
 
 /** What the answers of nodes do not prove. Show this with the findings. */
 export const LIVE_PROVES_NOT =
-  'that a node reports its own code truthfully, unless it is an appliance: the report reveals drift, and is no attestation.';
+  'that a node reports its own code truthfully: the report reveals drift, and is no attestation.';

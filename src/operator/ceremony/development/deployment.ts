@@ -11,6 +11,13 @@ export const AUDIENCE = 'holdfast';
 const LOOPBACK = '127.0.0.1';
 export const accountsUrl = (port: number): string => `http://${LOOPBACK}:${port}`;
 
+/** An emulated node is a hundred times slower. Others must ask it seldom, and wait for it. */
+const withAppliances = (isLogged: boolean) => ({
+  peer: { handshakeLimitMs: 60_000, requestLimitMs: 60_000 },
+  timing: { limitMs: 60_000, peerLimitMs: 30_000, rejoinIntervalMs: 3_000, catchUpIntervalMs: 10_000 },
+  ...(isLogged && { transparency: { intervalMs: 10_000 } }),
+});
+
 export function developmentDeployment(
   { tenant, accountsPort, vaultPagePort, nodes, overTheAir }: DevelopmentParameters,
   folder: Folder,
@@ -23,7 +30,7 @@ export function developmentDeployment(
       url: `https://${LOOPBACK}:${publicPort}`,
       peer: `${LOOPBACK}:${peerPort}`,
       metrics: `${LOOPBACK}:${metricsPort}`,
-      node: {},
+      node: nodes.some(({ host }) => host) ? withAppliances(overTheAir !== undefined) : {},
     })),
     login: {
       issuer,

@@ -197,9 +197,9 @@ async function writeHost(
       params.nodes.filter((one) => one.name !== name).map((one) => [one.name, `${OUTSIDE}:${one.peerPort}`]),
     ),
     tenants: [{ eventsUrl: null, accountServices: [{ jwksUrl: null, jwksFile: 'jwks.json' }] }],
-    ...(params.overTheAir && { transparency: { rootFile: FLEET_FILES.root } }),
+    ...(params.overTheAir && { transparency: { rootFile: FLEET_FILES.root, intervalMs: 10_000 } }),
   };
-  const sites = fleet.sites.map((site) => ({ ...site, node: inside }));
+  const sites = fleet.sites.map((site) => ({ ...site, node: { ...site.node, ...inside } }));
   const appliance: ApplianceFile = { url, ticket: randomUUID(), sealPin: true, replaced: 0, timeServers: [] };
   const texts = {
     'node.json': jsonText(

@@ -19,6 +19,8 @@ import { publishOrRefresh } from './publish.ts';
 import { type FleetStatus, fleetStatus, type MemberStatus } from './status.ts';
 
 const POLL_MS = 250;
+/** A TLS handshake takes an emulated node about a second. */
+const EMULATED_POLL_MS = 5_000;
 /**
  * Maximum time for a fleet to become ready: each node proves its counters and asks its peers about them
  * first, which takes a minute on a very busy machine.
@@ -100,7 +102,10 @@ async function ready(
   noQuorumMs: number,
 ): Promise<FleetStatus> {
   const beganMs = systemClock();
-  const limitMs = layout.nodes.some(({ isAppliance }) => isAppliance) ? BOOT_MS : READY_MS;
+  const isEmulated =
+    awaited.some((member) => layout.nodes.includes(member)) &&
+    layout.nodes.some(({ isAppliance }) => isAppliance);
+  const [limitMs, pollMs] = isEmulated ? [BOOT_MS, EMULATED_POLL_MS] : [READY_MS, POLL_MS];
   for (;;) {
     const waitForExit = awaited.find((member) => pidOf(member) === undefined);
     if (waitForExit !== undefined)
@@ -110,7 +115,7 @@ async function ready(
     const spentMs = systemClock() - beganMs;
     // A status costs each node a TLS handshake and a scrape, which slows the start of the others.
     if (spentMs <= limitMs && (await Promise.all(awaited.map(listens))).includes(false)) {
-      await sleep(POLL_MS);
+      await sleep(pollMs);
       continue;
     }
     const status = await fleetStatus(layout);
@@ -129,7 +134,7 @@ async function ready(
         'timeout',
         `${waiting.name} does not become ready: ${waiting.why ?? waiting.membership ?? 'it does not say why'}`,
       );
-    await sleep(POLL_MS);
+    await sleep(pollMs);
   }
 }
 
