@@ -29,7 +29,19 @@ const PROGRAM = fileURLToPath(new URL('./runner-program.ts', import.meta.url));
 /** Commands that load no PKCS#11 module and change nothing of their process. */
 const REUSABLE = [
   ...['setup', 'backup', 'backups', 'restore', 'check', 'status', 'passcode', 'recovery-code', 'passkey'],
-  ...['cancel', 'move', 'delete', 'key', 'key64', 'verify', 'log', 'tenant', 'dev status', 'dev events'],
+  ...[
+    'contact',
+    'cancel',
+    'move',
+    'delete',
+    'key',
+    'key64',
+    'verify',
+    'log',
+    'tenant',
+    'dev status',
+    'dev events',
+  ],
   ...['operator status', 'operator shares', 'operator account', 'ceremony verify', 'ceremony dry-run'],
   ...['dev start', 'dev stop', 'ceremony key'],
 ];

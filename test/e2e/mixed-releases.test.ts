@@ -20,7 +20,7 @@ import {
   Secret,
   VaultClient,
 } from '../../src/client/index.ts';
-import { fetchWith, nativeArgon2id, type Web } from '../../src/client/node/index.ts';
+import { connect, fetchWith, fileStorage, nativeArgon2id, type Web } from '../../src/client/node/index.ts';
 import { memberOf, requireLayout } from '../../src/operator/ceremony/development/layout.ts';
 import { stop as stopMember } from '../../src/operator/dev/fleet/processes.ts';
 import { startMember, stopFleet } from '../../src/operator/dev/fleet/start.ts';
@@ -90,10 +90,8 @@ describe.runIf(RELEASES.every(({ commit }) => isCommit(commit))).each(INTEROPERA
       await stopFleet(at('fleet')).finally(() => rmSync(folder, { recursive: true, force: true }));
     });
 
-    /** @param first the node that carries the messages */
-    async function device(user: string, first: number): Promise<VaultClient> {
-      const clientKey = await generateClientKey();
-      const body = JSON.stringify({ user, clientKey: clientKeyJwk(clientKey.publicKey) });
+    async function passOf(user: string, clientKey: object): Promise<string> {
+      const body = JSON.stringify({ user, clientKey });
       const ask = () =>
         web!.fetch(`${profile.accounts}/login`, {
           method: 'POST',
@@ -101,7 +99,21 @@ describe.runIf(RELEASES.every(({ commit }) => isCommit(commit))).each(INTEROPERA
           body,
         });
       // The service may close an idle connection at the moment at which it is used again.
-      const { pass } = (await (await ask().catch(ask)).json()) as { pass: string };
+      return ((await (await ask().catch(ask)).json()) as { pass: string }).pass;
+    }
+
+    const vaultOf = (user: string) =>
+      connect({
+        profile: { tenant: profile.tenant, entryFile: at('fleet/fleet-entry.json'), allowSimulated: true },
+        login: ({ clientKey }) => passOf(user, clientKey),
+        storage: fileStorage(at(`app-${user}`)),
+        fetch: web!.fetch,
+      });
+
+    /** @param first the node that carries the messages */
+    async function device(user: string, first: number): Promise<VaultClient> {
+      const clientKey = await generateClientKey();
+      const pass = await passOf(user, clientKeyJwk(clientKey.publicKey));
       const entry = parseEntry(readFileSync(at('fleet/fleet-entry.json'), 'utf8'));
       const session = {
         clientKey,
@@ -147,6 +159,10 @@ describe.runIf(RELEASES.every(({ commit }) => isCommit(commit))).each(INTEROPERA
       await deposit('by-new', 1);
       await deposit('by-old', 2);
       for (const user of ['by-new', 'by-old']) for (const first of [1, 3]) await recover(user, first);
+      // Most nodes do not know the slots of secrets and contacts.
+      const [vault, key] = [await vaultOf('by-new'), deposited.get('by-new')!];
+      expect(await vault.client.activeWays()).toHaveLength(1);
+      await expect(vault.setSecret(key, 'seed', key)).rejects.toThrow('earlier release');
 
       // An old node learns what it missed from a new one, and is then needed.
       await stop(3);
@@ -164,6 +180,19 @@ describe.runIf(RELEASES.every(({ commit }) => isCommit(commit))).each(INTEROPERA
       await recover('without-1', 1);
 
       await startNew(3);
+
+      // An old node reads past those slots in the others' feeds.
+      await stop(2);
+      await vault.setSecret(key, 'seed', key);
+      await vault.addContact(key, 'Bob', { show: () => undefined });
+      await deposit('after-secrets', 1);
+      await startOld(2);
+      const watcher = await device('after-secrets', 1);
+      const generationAtOld = async () =>
+        (await watcher.status(PASSCODE)).reports.find(({ signer }) => signer === vault.fleet.nodes[1]?.id)
+          ?.generation;
+      await expect.poll(generationAtOld, { timeout: 240_000, interval: 1000 }).toBe(1);
+
       await stop(2);
       await startNew(2);
       for (const user of deposited.keys()) await recover(user, 2);
@@ -189,6 +218,11 @@ describe.runIf(RELEASES.every(({ commit }) => isCommit(commit))).each(INTEROPERA
       });
       expect(await second(restore, { passcode })).toMatchObject({ code: 0 });
       expect(readFileSync(at('back/a'), 'utf8')).toBe('hello');
+    });
+
+    test('its command shows an account that has secrets and contacts', async () => {
+      const { out } = await (await oldDevice(commit, 'third', 'by-new'))(['status', '--json']);
+      expect(JSON.parse(out)).toMatchObject({ guessesLeft: 10 });
     });
 
     test.each([

@@ -369,18 +369,21 @@ it(
     const voted = cutActivation(page);
     await choosePasscode(page, PIN);
     await voted;
+    await page.getByRole('alert').waitFor();
+    // The first tab has said that it failed, so its key gives way.
     await choosePasscode(other, '592716');
-    await heading(other, texts.failed.superseded);
-    await press(other, texts.next);
-    await press(other, texts.overview.backUp);
-    await open(other, PIN);
-    await other.getByLabel(texts.backUp.folder).waitFor({ state: 'attached' });
+    await other.locator('.code').waitFor();
+    await press(page, texts.next);
+    await heading(page, texts.failed.superseded);
+    await press(page, texts.next);
+    await press(page, texts.overview.backUp);
+    await page.getByLabel(texts.backUp.folder).waitFor({ state: 'attached' });
 
     const terminal = await commandLine('erin');
-    await terminal.json(['delete'], { passcode: PIN });
+    await terminal.json(['delete'], { passcode: '592716' });
     await terminal.json(['backup', join(PROJECT, 'softhsm'), '--to', join(root, 'anew')], { passcode: PIN });
-    await other.reload();
-    await other.getByText(texts.backUp.unlock).waitFor();
+    await page.reload();
+    await page.getByText(texts.backUp.unlock).waitFor();
   },
   BUSY_MS,
 );

@@ -10,12 +10,23 @@ const running = new Map<string, Promise<unknown>>();
 /** Runs the work when all earlier work of this name has ended. */
 export function inTurn<T>(name: string, work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
   const before = lastCalls.get(name) ?? Promise.resolve();
-  const result = abortable(() => before, signal).then(work);
+  const result = abortable(() => before, signal).then(() => inTurnOfTabs(name, work, signal));
   const ended: Promise<unknown> = Promise.all([before, result.catch(() => undefined)]).then(
     () => lastCalls.get(name) === ended && lastCalls.delete(name),
   );
   lastCalls.set(name, ended);
   return result;
+}
+
+/** The tabs of a browser share their storage too. */
+async function inTurnOfTabs<T>(name: string, work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+  const locks = typeof document === 'undefined' ? undefined : globalThis.navigator?.locks;
+  if (locks === undefined) return work();
+  try {
+    return await locks.request(`holdfast ${name}`, signal ? { signal } : {}, work);
+  } catch (error) {
+    return abortable(() => Promise.reject(error), error === signal?.reason ? signal : undefined);
+  }
 }
 
 /** Gives a call the result of an equal one that is still running, so that a double click is one call. */

@@ -4,6 +4,7 @@ import {
   choosePasscode,
   credibleMax,
   failWithCause,
+  type Objected,
   type Owner,
   ownerScalar,
   readRecoveryCode,
@@ -136,7 +137,7 @@ export async function addPasskey({ client }: Account, key: BackupKey, options: N
 }
 
 export async function deleteAll(account: Account, key: BackupKey): Promise<void> {
-  const held = [];
+  const held: { there: Account; way: WayIn; isOwn: boolean; holds: string }[] = [];
   for (const there of [...account.elsewhere('active', 'retiring'), account]) {
     for (const way of SINGLE_WAYS) await settle(there, way).catch(unlessLost);
     // The passcode last: while it is in force, the status shows that the deletion is not done.
@@ -160,7 +161,7 @@ export async function cancelAll({ client }: Account, key: BackupKey): Promise<nu
   if (waiting.length === 0) return 0;
   const { registration } =
     (await client.activeWays()).find((one) => keeps(one.registration, key)) ?? refuseKey();
-  const outcomes = [];
+  const outcomes: Objected[] = [];
   for (const { way, ...announced } of waiting)
     outcomes.push(await client.cancel(way, announced, { registration, owner: ownerOf(key) }));
   for (const outcome of outcomes) {

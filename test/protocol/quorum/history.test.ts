@@ -13,7 +13,7 @@ import {
   type NewEvent,
 } from '../../../src/protocol/quorum/member/history.ts';
 import type { EventKind, SlotEvent } from '../../../src/protocol/quorum/record.ts';
-import { PASSKEYS, type WayKind } from '../../../src/protocol/registration/slot.ts';
+import { ALL_WAYS, type WayKind } from '../../../src/protocol/registration/slot.ts';
 import { accepted, Bench } from './bench.ts';
 
 const digestOf = (n: number) => toId(n.toString(16).padStart(64, '0'));
@@ -103,7 +103,7 @@ describe('the history of a slot', () => {
         waiting(1, 2, 3, 4, 5, 6, 7, 8),
         way,
       );
-    const ways: readonly WayKind[] = ['passcode', 'recovery-code', ...PASSKEYS.map(({ kind }) => kind)];
+    const ways: readonly WayKind[] = ALL_WAYS.map(({ kind }) => kind);
     const events = ways
       .flatMap(full)
       .map((event) => ({ slot: NO_ID, ...event, firstTime: 1e13, time: 1e13 }));
