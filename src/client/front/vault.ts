@@ -132,9 +132,9 @@ export class Vault {
    * const got = await vault.recover(typed);
    * if (got.kind === 'opened') await database.put('key', got.key);
    */
-  async recover(passcode: string, options: RecoverOptions & CallOptions = {}): Promise<WithKey<Recovered>> {
-    const guess = (account: Account) => guessPasscode(account, passcode, options);
-    return this.#withKey(await this.#call(['recover', textOf(passcode)], options, guess));
+  async recover(passcode: string, options?: RecoverOptions & CallOptions): Promise<WithKey<Recovered>> {
+    const guess = (account: Account) => guessPasscode(account, passcode, options ?? {});
+    return this.#withKey(await this.#call(['recover', textOf(passcode)], options ?? {}, guess));
   }
 
   /**
@@ -209,9 +209,9 @@ export class Vault {
    * @example
    * const got = await vault.recoverWithPasskey();
    */
-  async recoverWithPasskey(options: PasskeyOptions & CallOptions = {}): Promise<WithKey<RecoveredByPasskey>> {
+  async recoverWithPasskey(options?: PasskeyOptions & CallOptions): Promise<WithKey<RecoveredByPasskey>> {
     const ask = ({ client }: Account) => client.recoverByPasskey(options);
-    return this.#withKey(await this.#call(['passkey', options.relyingParty], options, ask));
+    return this.#withKey(await this.#call(['passkey', options?.relyingParty], options ?? {}, ask));
   }
 
   /**
