@@ -79,21 +79,19 @@ describe('the history of a slot', () => {
   });
 
   it('fits into one answer for all ways into an account, whoever fills it', () => {
-    const kinds = [
-      'registered',
-      'replaced',
-      'deleted',
-      'guess',
-      'success',
-      'locked',
-      'erased',
-      'announced',
-      'cancelled',
-      'copied',
-    ] as const;
+    const ofAll = ['registered', 'replaced', 'deleted', 'announced', 'cancelled'] as const;
+    const ofGuessed = [...ofAll, 'guess', 'success', 'locked', 'erased'] as const;
+    // Members count no guess at a passkey or at the secrets, and note the tenant's act only at the passcode.
+    const kinds = {
+      passcode: [...ofGuessed, 'freeing', 'freed'],
+      'recovery-code': ofGuessed,
+      contacts: ofGuessed,
+      passkey: [...ofAll, 'success', 'copied'],
+      secrets: ofAll,
+    } as const;
     const full = (way: WayKind) =>
       historyOf(
-        kinds.flatMap((kind) =>
+        kinds[way].flatMap((kind) =>
           Array.from({ length: 40 }, (_, i) => ({
             ...event(kind, i),
             attempt: 2 ** 32 - 1,

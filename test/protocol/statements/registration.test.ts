@@ -129,7 +129,7 @@ describe('the bounds of a registration', () => {
 
   test('fix the sizes of secret, credential and salt', () => {
     expect(() => encoded({ secret: new Uint8Array(129) })).toThrow(refused('too-large'));
-    expect(() => encoded({ credential: new Uint8Array(1025) })).toThrow(refused('too-large'));
+    expect(() => encoded({ credential: new Uint8Array(2049) })).toThrow(refused('too-large'));
     expect(() => encoded({ kdf: { ...kdf, salt: new Uint8Array(33) } })).toThrow(refused('too-large'));
   });
 
