@@ -164,7 +164,7 @@ it(
     const terminal = new Device(root);
     await terminal.json(['setup', '--profile', join(fleet.folder, 'profile.json'), '--user', 'erin']);
     await terminal.json(['passcode', 'set'], { passcode: PIN });
-    const add = ['contact', 'add', 'Bob', '--wait', '1'];
+    const add = ['contact', 'add', 'Bob', '--wait', '3600'];
     const { link } = await terminal.json<{ link: string }>(add, { passcode: PIN });
 
     const page = await devices.new();
@@ -182,7 +182,7 @@ it(
     await press(page, words.add);
     const code = String(await page.locator('.contact-code').textContent());
     await press(page, words.given);
-    await page.getByText(words.rule(2, 2, 1)).waitFor();
+    await page.getByText(words.rule(2, 2, 3600)).waitFor();
 
     const recover = async (codes: string) =>
       (await terminal.run(['contact', 'recover'], { codes, 'new-passcode': '551902' })).err;
@@ -197,20 +197,21 @@ it(
     await type(page, PIN, texts.change.object.action);
     await heading(page, texts.saved);
     expect(await recover(`${link},${code}`)).toContain('cancelled');
+    await terminal.json(['contact', 'add', 'Max', '--wait', '1'], { passcode: PIN });
     await expect.poll(() => recover(`${link},${code}`), { timeout: BUSY_MS, interval: 1000 }).toBe('');
 
     const left = await terminal.json(['contact', 'remove', 'Eve', '--needed', '1'], { passcode: '551902' });
-    expect(left).toEqual({ names: ['Bob'], needed: 1, waitSeconds: 1 });
+    expect(left).toEqual({ names: ['Bob', 'Max'], needed: 1, waitSeconds: 1 });
     await page.goto(`${url}/#change/passcode`);
     await press(page, words.ask);
     await heading(page, words.ask);
     await type(page, code);
     await page.getByText(words.unknown).waitFor();
     await type(page, link);
-    await page.getByText(/^Asked/).waitFor();
-    // Two seconds are more than the waiting time, however slow the machine is.
-    await setTimeout(2000);
-    await press(page, texts.next);
+    // On a slow machine the waiting time is over before the first call is.
+    const asked = page.getByText(/^Asked/);
+    await asked.or(page.getByRole('heading', { name: texts.protect.passcode.title })).waitFor();
+    if (await asked.isVisible()) await setTimeout(2000).then(() => press(page, texts.next));
     await choosePasscode(page, PIN);
     await heading(page, texts.overview.title);
     await terminal.json(['contact', 'list'], { passcode: PIN });
