@@ -108,7 +108,9 @@ function setModes(folder: string): void {
 const DOM_TYPES = [
   'Credential',
   'CryptoKeyPair',
+  'PublicKeyCredential',
   'PublicKeyCredentialCreationOptions',
+  'PublicKeyCredentialDescriptor',
   'PublicKeyCredentialRequestOptions',
 ]
   .map((name) => `  interface ${name} {}\n`)

@@ -119,7 +119,7 @@ export function refuseWithoutValue(): never {
 }
 
 /** Copies the bytes, because the platform may reuse its buffer. */
-export function bytesOf(buffer: BufferSource): Uint8Array {
+export function bytesOf(buffer: ArrayBuffer | ArrayBufferView<ArrayBuffer>): Uint8Array {
   return ArrayBuffer.isView(buffer)
     ? new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.byteLength).slice()
     : new Uint8Array(buffer).slice();
