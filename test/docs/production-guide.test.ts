@@ -178,8 +178,9 @@ describe('the production guide', () => {
     const host = hosts[0]!;
     await host.type(inline('holdfast doctor /etc'));
     const exporting = 'holdfast node export-copies --config /etc/holdfast/node.json --out';
-    const screen = await host.type(`{ ${exporting} a & ${exporting} b && wait $!; }`);
-    expect(screen.match(/exported [1-9]/g)).toHaveLength(2);
+    const twice = () => host.type(`rm -f a b; ${exporting} a & ${exporting} b && wait $!`);
+    // The node may get the registration only by catch-up.
+    await expect.poll(twice, { timeout: 180_000 }).toMatch(/exported [1-9].*exported [1-9]/s);
   });
 
   test('after a reboot a node starts by itself, and waits for its custodians', LONG, async () => {
