@@ -15,7 +15,8 @@ import { readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { fileStorage } from '#client/node';
+import type { MemoStore } from '#client';
+import { fileStorage, memoFiles } from '#client/node';
 import { type PublishedProfile, parseAs, publishedSchema } from '#platform/deployment';
 import { fail, type Id } from '#protocol/base';
 import * as v from '#protocol/schema';
@@ -46,8 +47,19 @@ export class DeviceHome {
     this.path = path ?? join(stateFolder(), 'holdfast');
   }
 
-  memosOf(fleet: Id): string {
-    return join(this.path, 'memos', fleet);
+  /** As `save`, it writes only the parts of a memo that this command changed. */
+  memosOf(fleet: Id): MemoStore {
+    const files = memoFiles(join(this.path, 'memos', fleet));
+    const known = new Map<Id, Fields>();
+    return {
+      load: async (slot) => known.set(slot, { ...(await files.load(slot)) }).get(slot) ?? {},
+      save: (slot, memo) =>
+        this.withLock(async () => {
+          const base = known.get(slot);
+          await files.save(slot, base ? merge(base, { ...memo }, { ...(await files.load(slot)) }) : memo);
+          known.set(slot, { ...memo });
+        }),
+    };
   }
 
   /** @throws `configuration` */

@@ -4,7 +4,9 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { knownIn } from '../../../src/backup/device/fleet/keys.ts';
 import { DeviceHome } from '../../../src/backup/device/home.ts';
+import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { ran } from '../../cli/holdfast.ts';
 
 let folder = '';
@@ -44,6 +46,31 @@ it('a command that saves the profile keeps what another one added or removed mea
   await one.save({ ...profile, caFile: 'ca' });
   await other.save({ ...old, allowSimulated: true });
   expect(await one.load()).toEqual({ ...profile, caFile: 'ca', allowSimulated: true });
+});
+
+it('a command that saves a memo keeps what another one added or removed meanwhile', async () => {
+  const [one, other] = [new DeviceHome(folder).memosOf(NO_ID), new DeviceHome(folder).memosOf(NO_ID)];
+  const blind = new Uint8Array(32).fill(1);
+  const attempt = { generation: 1, digest: NO_ID, attempt: 1, element: new Uint8Array(33), blind };
+  await one.save(NO_ID, { begun: { before: 1 } });
+  const old = await other.load(NO_ID);
+  await one.save(NO_ID, {});
+  await other.save(NO_ID, { ...old, attempt });
+  await one.save(NO_ID, {});
+  expect(await one.load(NO_ID)).toEqual({ attempt });
+});
+
+it('a slow command does not set back what the device has seen of the log', async () => {
+  const known = knownIn(new DeviceHome(folder), 'root');
+  const at = (sequence: number, size: number, origin = 'log') => ({
+    seen: { sequence, size, origin, digest: NO_ID, root: NO_ID, roots: '' },
+    bundle: `${sequence} ${size}`,
+  });
+  await Promise.all([at(2, 3), at(1, 3), at(2, 2)].map(known.save));
+  for (const older of [at(1, 3), at(2, 2)]) await known.save(older);
+  expect(await known.load()).toEqual(at(2, 3));
+  await known.save(at(4, 1, 'a new log'));
+  expect(await known.load()).toEqual(at(4, 1, 'a new log'));
 });
 
 it('the lock of a killed command is removed', async () => {

@@ -4,7 +4,7 @@
  */
 
 import type { Fetch, FleetKeys, Vault } from '#client';
-import { connect, memoFiles } from '#client/node';
+import { connect } from '#client/node';
 import type { PublishedProfile } from '#platform/deployment';
 import { multiplyWithOpenSsl } from '#platform/openssl';
 import { fail, type Id, toBase64url } from '#protocol/base';
@@ -120,7 +120,7 @@ async function openSession(
       log(
         `warning: a token of node ${node} certified two different successors (incarnation ${incarnation}), so somebody misused its PIN. The second one is refused. Send this proof to the operator: ${toBase64url(chain)}`,
       ),
-    stores: { clientKey, known: (root) => knownIn(home, root), memos: (id) => memoFiles(home.memosOf(id)) },
+    stores: { clientKey, known: (root) => knownIn(home, root), memos: (id) => home.memosOf(id) },
   });
   return { ...warnOf(vault, log), vault };
 }

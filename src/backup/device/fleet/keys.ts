@@ -66,13 +66,17 @@ export async function readFleetKeys(
 export function knownIn(home: DeviceHome, root: string): KnownStore {
   const files = fileStorage(join(home.path, 'fleets'));
   const name = `${hash(utf8(root))}.json`;
-  return {
-    load: async () => {
-      const text = await files.getItem(name);
-      return typeof text === 'string' ? parseKnown(text) : undefined;
-    },
-    save: async (known) => void (await files.setItem(name, spellKnown(known))),
+  const load: KnownStore['load'] = async () => {
+    const text = await files.getItem(name);
+    return typeof text === 'string' ? parseKnown(text) : undefined;
   };
+  const save: KnownStore['save'] = async (known) => {
+    // Another command may have seen more meanwhile.
+    const [now, { sequence, origin, size }] = [(await load())?.seen, known.seen];
+    if (now?.origin === origin && (now.sequence > sequence || now.size > size)) return;
+    await files.setItem(name, spellKnown(known));
+  };
+  return { load, save: (known) => home.withLock(() => save(known)) };
 }
 
 export function warnOf<Keys extends FleetKeys>(keys: Keys, log: Log): Keys {
