@@ -69,14 +69,6 @@ export function serializeHeader(value: BackupHeader): string {
 
 /** @throws `malformed` */
 export function parseHeader(text: string): BackupHeader {
-  const { type: _, ...rest } = v.decodeJson(header, parseJson(text), HEADER_FILE);
+  const { type: _, ...rest } = v.decodeJson(header, v.parseJson(text, HEADER_FILE), HEADER_FILE);
   return rest;
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return fail('malformed', `${HEADER_FILE} is not JSON`);
-  }
 }

@@ -3,7 +3,7 @@
  * value, which may be secret. These name only its type.
  */
 import * as v from 'valibot';
-import { fail } from './errors.ts';
+import { type Evidence, fail } from './errors.ts';
 
 export interface Issue extends v.GenericIssue {
   /** If the issue is an unknown member: all unknown members of the same object. */
@@ -64,6 +64,15 @@ export function explain(issue: Issue): { readonly path: readonly unknown[]; read
   const names = (issue.unknown ?? [issue.input]).map((name) => `"${name}"`);
   const message = `Unrecognized key${names.length > 1 ? 's' : ''}: ${names.join(', ')}`;
   return { path: path.slice(0, -1), message };
+}
+
+/** Strict, for what programs wrote. For people's files see text/json.ts. @throws `malformed` */
+export function parseJson(text: string, what: string, evidence?: Evidence): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return fail('malformed', `${what} is not JSON`, evidence);
+  }
 }
 
 /** @throws `malformed` naming the first wrong member, but not its value */

@@ -31,7 +31,7 @@ export {
   unknown,
 } from 'valibot';
 export { codec, encode, oneOf } from './schema-encode.ts';
-export { decodeJson, describeIssue, examine, explain, parse } from './schema-parse.ts';
+export { decodeJson, describeIssue, examine, explain, parse, parseJson } from './schema-parse.ts';
 
 /** Reads a value of the type T from JSON. */
 export type Schema<T = unknown, Json = unknown> = v.GenericSchema<Json, T>;

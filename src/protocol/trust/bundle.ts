@@ -56,7 +56,12 @@ export function parseBundle(text: string): Bundle {
   const bytes = utf8(line);
   if (bytes.length > BUNDLE_BYTES_MAX)
     fail('too-large', `a bundle has at most ${BUNDLE_BYTES_MAX} bytes`, { got: bytes.length });
-  const { entry, proof, roots } = v.decodeJson(schema, readJson(line), 'the bundle', 'the line');
+  const { entry, proof, roots } = v.decodeJson(
+    schema,
+    v.parseJson(line, 'the bundle'),
+    'the bundle',
+    'the line',
+  );
   // Accepts only one encoding. A bundle is identified by its digest, and two parsers must not read it
   // differently.
   if (serialise({ entry, proof, roots }) !== line)
@@ -71,12 +76,4 @@ export function makeBundle(parts: BundleParts): Bundle {
 
 function serialise({ entry, proof, roots }: BundleParts): string {
   return JSON.stringify({ type: BUNDLE_TYPE, entry, proof, roots });
-}
-
-function readJson(line: string): unknown {
-  try {
-    return JSON.parse(line);
-  } catch {
-    return fail('malformed', 'the bundle is not JSON');
-  }
 }

@@ -107,11 +107,6 @@ export function verifyHost(
 }
 
 function decode<T>(schema: v.Schema<T>, text: string, what: string): T {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    fail('malformed', `${what} is not JSON`);
-  }
+  const value = v.parseJson(text, what);
   return v.decodeJson(schema, value, what);
 }

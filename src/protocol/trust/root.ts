@@ -155,12 +155,7 @@ export function parseRoot(text: string): Root {
 function readCanonical(text: string): unknown {
   if (text !== text.trim())
     fail('malformed', 'root.json has a byte order mark, a blank line or CRLF around its one line');
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    return fail('malformed', 'root.json is not JSON');
-  }
+  const value = v.parseJson(text, 'root.json');
   const canonical = isCanonical(value) && canonicalize(value) === text;
   return canonical ? value : fail('malformed', 'root.json is not in canonical form (canonical JSON)');
 }

@@ -8,7 +8,6 @@
  */
 
 import { equalBytes, type Id, idFromBytes, idToBytes, isId } from '../base/bytes.ts';
-import { fail } from '../base/errors.ts';
 import * as v from '../base/schema.ts';
 import type { FleetEntry } from '../fleet/entry.ts';
 import type { Checkpoint } from '../tlog/checkpoint.ts';
@@ -66,12 +65,7 @@ export function formatSeen(seen: Seen): string {
  * const verdict = verifyBundle(text, { ...options, seen });
  */
 export function parseSeen(text: string): Seen {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    return fail('malformed', 'the saved state of the log is not JSON');
-  }
+  const value = v.parseJson(text, 'the saved state of the log');
   return v.decodeJson(schema, value, 'the saved state of the log is malformed');
 }
 

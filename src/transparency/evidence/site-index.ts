@@ -62,12 +62,7 @@ export function indexFiles(
 
 /** @throws `malformed` */
 export function parseIndex(text: string): Index {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    return fail('malformed', `${INDEX_FILE} is not JSON`);
-  }
+  const value = v.parseJson(text, INDEX_FILE);
   const { publications, files } = v.decodeJson(index, value, INDEX_FILE);
   return { publications, files };
 }

@@ -173,12 +173,7 @@ function isShallow(value: unknown, depth = 0): boolean {
 }
 
 function parseLine(text: string, number: number): Line {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    return fail('malformed', 'a line of the transcript is not JSON', { line: number });
-  }
+  const value = v.parseJson(text, 'a line of the transcript', { line: number });
   if (number === 1) requireFormat(value);
   // Deeper values overflow the stack of functions that walk through them.
   if (!isShallow(value))

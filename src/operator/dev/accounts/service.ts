@@ -149,7 +149,7 @@ async function handle(request: IncomingMessage, { config, tokens, openId, notice
 }
 
 async function logIn(body: string, { audience }: AccountsConfig, { sign }: Tokens): Promise<string> {
-  const input = v.examine(login, parseJson(body));
+  const input = v.examine(login, v.parseJson(body, 'the body'));
   if (!input.success) return fail('malformed', v.describeIssue(input.issues[0]));
   const { user, clientKey } = input.output;
   return sign(
@@ -193,14 +193,6 @@ function allowOrigin(
   response.setHeader('access-control-allow-methods', 'GET, POST');
   response.setHeader('access-control-allow-headers', 'content-type, dpop');
   response.setHeader('access-control-expose-headers', 'dpop-nonce');
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return fail('malformed', 'the body is not JSON');
-  }
 }
 
 async function signingKey(dataDir: string): Promise<JWK> {
