@@ -211,10 +211,7 @@ export const codes = {
 export type Code = keyof typeof codes | never;
 export type Evidence = Readonly<Record<string, string | number | boolean>>;
 
-/**
- * Lengths that fit into an error response (codec/client-api.ts). A message may quote outside data, which can have
- * any length.
- */
+/** What fits into an error response (codec/client-api.ts). A message may quote outside data of any length. */
 const MESSAGE_LENGTH_MAX = 1024;
 const EVIDENCE_LENGTH_MAX = 512;
 
@@ -269,10 +266,7 @@ export function assert(condition: unknown, what: string): asserts condition {
   if (!condition) throw new Error(`bug: ${what}`);
 }
 
-/**
- * Throws for a state that no schedule, crash or dishonest node can cause within the bounds of docs/spec/protocol.md,
- * "Laws".
- */
+/** Throws for a state that no schedule, crash or dishonest node can cause (docs/spec/protocol.md, "Laws"). */
 export function alarm(what: string, evidence?: Evidence): never {
   return fail('alarm', what, evidence);
 }
