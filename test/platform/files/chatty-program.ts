@@ -6,9 +6,11 @@ const trace = openLogOutput({ base: { node: 'node-1' } });
 for (let i = 0; i < LINES; i += 1) trace.logger.info({ i, fill: 'x'.repeat(500) }, 'line');
 process.stdout.write(`${trace.dropped}\n`);
 // When the reader is back, the next line tells what is missing.
+let tries = 0;
 const told = setInterval(() => {
   if (process.stderr.writableLength > 0) return;
   trace.logger.info({}, 'last');
-  // If that line had to wait too, it could not tell.
-  if (process.stderr.writableLength === 0) clearInterval(told);
+  // If that line had to wait too, it could not tell. On a full disk every line seems to wait.
+  tries += 1;
+  if (process.stderr.writableLength === 0 || tries === 50) clearInterval(told);
 }, 20);
