@@ -15,10 +15,9 @@ import { readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import type { MemoStore } from '#client';
-import { fileStorage, memoFiles } from '#client/node';
+import { fileStorage } from '#client/node';
 import { type PublishedProfile, parseAs, publishedSchema } from '#platform/deployment';
-import { fail, type Id } from '#protocol/base';
+import { fail } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { withLock } from './lock.ts';
 import { isInV1Fleet } from './move/v1-fleet.ts';
@@ -45,21 +44,6 @@ export class DeviceHome {
   /** @param path by default the platform's folder for the state of applications */
   constructor(path?: string) {
     this.path = path ?? join(stateFolder(), 'holdfast');
-  }
-
-  /** As `save`, it writes only the parts of a memo that this command changed. */
-  memosOf(fleet: Id): MemoStore {
-    const files = memoFiles(join(this.path, 'memos', fleet));
-    const known = new Map<Id, Fields>();
-    return {
-      load: async (slot) => known.set(slot, { ...(await files.load(slot)) }).get(slot) ?? {},
-      save: (slot, memo) =>
-        this.withLock(async () => {
-          const base = known.get(slot);
-          await files.save(slot, base ? merge(base, { ...memo }, { ...(await files.load(slot)) }) : memo);
-          known.set(slot, { ...memo });
-        }),
-    };
   }
 
   /** @throws `configuration` */
@@ -205,10 +189,10 @@ async function v1FleetToLeave(
   };
 }
 
-type Fields = Readonly<Record<string, unknown>>;
+export type Fields = Readonly<Record<string, unknown>>;
 
 /** A three-way merge by field. If both changed a field, `ours` wins. */
-function merge(base: Fields, ours: Fields, theirs: Fields): Fields {
+export function merge(base: Fields, ours: Fields, theirs: Fields): Fields {
   const fields = Object.keys({ ...ours, ...theirs }).map((name) => [
     name,
     (isDeepStrictEqual(ours[name], base[name]) ? theirs : ours)[name],

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { knownIn } from '../../../src/backup/device/fleet/keys.ts';
+import { memosIn } from '../../../src/backup/device/fleet/memos.ts';
 import { DeviceHome } from '../../../src/backup/device/home.ts';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { ran } from '../../cli/holdfast.ts';
@@ -49,7 +50,7 @@ it('a command that saves the profile keeps what another one added or removed mea
 });
 
 it('a command that saves a memo keeps what another one added or removed meanwhile', async () => {
-  const [one, other] = [new DeviceHome(folder).memosOf(NO_ID), new DeviceHome(folder).memosOf(NO_ID)];
+  const [one, other] = [memosIn(new DeviceHome(folder), NO_ID), memosIn(new DeviceHome(folder), NO_ID)];
   const blind = new Uint8Array(32).fill(1);
   const attempt = { generation: 1, digest: NO_ID, attempt: 1, element: new Uint8Array(33), blind };
   await one.save(NO_ID, { begun: { before: 1 } });

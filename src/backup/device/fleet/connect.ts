@@ -16,6 +16,7 @@ import type { Profile } from '../state.ts';
 import type { Log } from '../ui.ts';
 import { withWeb } from './http.ts';
 import { knownIn, profileFor, readFleetKeys, trustOf, warnOf } from './keys.ts';
+import { memosIn } from './memos.ts';
 
 type FleetSession = Pick<Vault, 'client' | 'entry' | 'fleet' | 'otherFleets' | 'learned'> & {
   readonly vault: Vault;
@@ -120,7 +121,7 @@ async function openSession(
       log(
         `warning: a token of node ${node} certified two different successors (incarnation ${incarnation}), so somebody misused its PIN. The second one is refused. Send this proof to the operator: ${toBase64url(chain)}`,
       ),
-    stores: { clientKey, known: (root) => knownIn(home, root), memos: (id) => home.memosOf(id) },
+    stores: { clientKey, known: (root) => knownIn(home, root), memos: (id) => memosIn(home, id) },
   });
   return { ...warnOf(vault, log), vault };
 }
