@@ -155,8 +155,9 @@ export class Agent {
       if (this.#isOnTrial)
         fail('not-allowed', 'the running image is on trial itself, until its node is ready');
       await this.#machine.stageImage(kernel, root);
-      if (this.#held && sealPin) await this.#sealed.keep(this.#held, pcrs);
+      // Before the seal: an image that has the PIN and is not on trial would end the old one's, and not replace it.
       writeAtomically(this.#path('trial'), measurement);
+      if (this.#held && sealPin) await this.#sealed.keep(this.#held, pcrs);
       this.#isStaged = true;
     });
   }

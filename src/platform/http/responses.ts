@@ -74,7 +74,8 @@ export function errorHandler(trace: Diagnostics): ErrorRequestHandler {
   return (thrown: unknown, { method, path }, response, next) => {
     const { http, body } = errorResponse(thrown, trace, method, path);
     if (response.headersSent) return next(thrown);
-    const seconds = body.error.evidence?.['secondsLeft'];
+    // In other errors it may be negative, or mean something else.
+    const seconds = body.error.code === 'overloaded' && body.error.evidence?.['secondsLeft'];
     if (typeof seconds === 'number') response.setHeader('retry-after', seconds);
     response.status(http).json(body);
   };

@@ -138,10 +138,7 @@ export const codes = {
     'Wait as long as the message, or the Retry-After header, says. Nothing was counted.',
     '',
   ),
-  overloaded: entry(
-    503,
-    'Try again later, after the time in the Retry-After header. This request cost no guess.',
-  ),
+  overloaded: entry(503, 'Try again later, after the time in the Retry-After header.'),
   timeout: entry(504, 'Try again: this continues an unfinished guess, and does not start a new one.'),
   'no-quorum': entry(
     503,
