@@ -20,7 +20,7 @@ import { isBuiltin } from 'node:module';
 import { basename, dirname, join } from 'node:path';
 import { buildFleetPage, buildVerifyPage } from '../pages/build.ts';
 import { buildVaultPage } from '../pages/vault.ts';
-import { bundleCommands } from './bundle.ts';
+import { bundleProgram, ON_ITS_OWN } from './bundle.ts';
 import { bundleEmbedded, EMBEDDED } from './embedded.ts';
 import { withLinked } from './link.ts';
 import { CONDITIONAL, type PackagePlan } from './packages.ts';
@@ -35,14 +35,11 @@ interface Manifest {
   readonly optionalDependencies: Readonly<Record<string, string>>;
 }
 
-/** Matches files that run in their own thread or process, which no import names. */
-const ON_ITS_OWN = /new URL\('(\.{1,2}\/[^']+)\.ts', import\.meta\.url\)/g;
-
 /**
  * @param plan the package to build
  * @param folder an empty folder
  * @param sources this checkout, or another one with its packages installed
- * @param pageSources the same sources, with the packages that go into the pages and the bundle of commands
+ * @param pageSources the same sources, with the packages that go into the pages and the bundles
  * @returns `folder`, ready for `npm pack`
  */
 export function buildPackage(
@@ -64,7 +61,7 @@ export function buildPackage(
   writeFileSync(join(folder, 'README.md'), `# ${plan.name}\n\n${plan.readme}\n`);
   const copied = ['LICENSE', ...plan.files, ...Object.values(plan.program?.bin ?? {})];
   for (const name of copied) cpSync(join(sources, name), join(folder, name), { recursive: true });
-  if (plan.program !== undefined) withLinked(pageSources, (linked) => bundleCommands(linked, folder));
+  if (plan.program !== undefined) withLinked(pageSources, (linked) => bundleProgram(linked, folder));
   // `holdfast deploy` copies it to the hosts.
   if (plan.program !== undefined)
     execFileSync(join(sources, 'scripts/install-launcher'), [join(folder, 'share/launcher')]);

@@ -1,56 +1,94 @@
 /**
- * Joins the code of a person's commands and the packages that they use into a few files. As single modules
- * they are hundreds, and Node spends a quarter of a short command on finding and compiling them.
+ * Joins the code of a person's commands, and that of a node, with their packages into a few files. As single
+ * modules they are hundreds. Node spends a third of a start on finding and compiling them, in every thread.
  *
- * The single modules stay in the package. Nodes and all other commands run them, because people review those.
+ * The single modules stay in the package, with their comments, for people to read and for all other commands.
  */
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { basename, dirname, join, relative } from 'node:path';
 import { type BuildOptions, buildSync } from 'esbuild';
 
 /** What every command but a node's core loads first. */
 const PROGRAM = 'src/cli/program.ts';
-const BUNDLED = 'src/backup/bundled';
-const LIST = 'src/backup/exports/commands.js';
-/** Matches where the list loads a person's command. */
+const [COMMANDS, NODE] = ['src/backup/bundled', 'src/node/bundled'];
+/** Matches where the list of commands loads a person's command. */
 const LOADED = /(?<=import\('\.\.\/)cli\/([\w-]+)(?=\.js'\))/g;
+/** Matches files that run in their own thread or process, which no import names. */
+export const ON_ITS_OWN = /new URL\('(\.{1,2}\/[^']+)\.ts', import\.meta\.url\)/g;
+const THREADS = ['src/hsm/pkcs11/worker.ts', 'src/platform/tls/worker.ts', 'src/node/server/store/writer.ts'];
+/** They find their addon or their own files by their path. */
+const NATIVE = ['pkcs11js', 'graphene-pk11', 'pg-native'];
 /** Packages in CommonJS call `require` for Node's own modules. */
 const REQUIRE = 'const require = process.getBuiltinModule;';
 
 /**
- * @param project the folder with the linked `src` (link.ts) and its packages
+ * @param project a temporary folder with the linked `src` (link.ts), which this changes, and its packages
  * @param folder the package, with the single modules
- * @throws if a module in the bundle needs its own path
  */
-export function bundleCommands(project: string, folder: string): void {
-  const list = join(folder, LIST);
-  const commands = readFileSync(list, 'utf8');
-  const { outputFiles } = build(project, {
-    entryPoints: [...new Set(commands.match(LOADED))].map((name) => `src/backup/${name}.ts`),
-    external: keptOut(project),
-    splitting: true,
-    banner: { js: REQUIRE },
-  });
-  mkdirSync(join(folder, BUNDLED));
-  for (const { path, text } of outputFiles) {
+export function bundleProgram(project: string, folder: string): void {
+  const external = keptOut(project);
+  bundleCommands(project, folder, external);
+  bundleNode(project, folder, external);
+}
+
+/** @throws if a module in the bundle needs its own path */
+function bundleCommands(project: string, folder: string, external: string[]): void {
+  const list = join(folder, 'src/backup/exports/commands.js');
+  const names = new Set(readFileSync(list, 'utf8').match(LOADED));
+  const entryPoints = [...names].map((name) => `src/backup/${name}.ts`);
+  for (const { path, text } of bundle(project, folder, { outdir: COMMANDS, entryPoints, external }))
     if (/import\.meta\./.test(text))
       throw new Error(`${path} uses import.meta: keep that module out of the bundle`);
-    writeFileSync(
-      join(folder, BUNDLED, basename(path)),
-      text.replace(/^((?:import|\}).*"\.\.\/[^"]+)\.ts";$/gm, '$1.js";'),
-    );
-  }
-  writeFileSync(list, commands.replace(LOADED, 'bundled/$1'));
+  replaceIn(list, LOADED, 'bundled/$1');
+}
+
+/** The core and each thread are built apart, so that a change to the server leaves the core's measurement. */
+function bundleNode(project: string, folder: string, external: string[]): void {
+  for (const file of globSync('src/{hsm,node,platform}/**/*.ts', { cwd: project }))
+    writeFileSync(join(project, file), withPathsFromBundle(readFileSync(join(project, file), 'utf8'), file));
+  const part = (name: string, file: string, kept: string[] = []) =>
+    bundle(project, folder, { outdir: NODE, entryPoints: { [name]: file }, external: [...NATIVE, ...kept] });
+  for (const file of THREADS) part(nameOf(file), file);
+  part('core', 'src/node/cli/core.ts');
+  part('server', 'src/node/cli/node.ts', external);
+  replaceIn(join(folder, 'src/cli/main.js'), /\/node\/cli\/core\.js/, '/node/bundled/core.js');
+  replaceIn(join(folder, 'src/node/exports/commands.js'), /\/cli\/node\.js/, '/bundled/server.js');
+}
+
+const nameOf = (thread: string): string => `${basename(dirname(thread))}-${basename(thread, '.ts')}`;
+
+/** Makes the paths of threads, addons and folders in a module lead from the bundle to the same files. */
+function withPathsFromBundle(text: string, file: string): string {
+  const fromBundle = (name: string) => relative(NODE, join(dirname(file), name));
+  return text
+    .replace(ON_ITS_OWN, (_, name: string) => {
+      const thread = join(dirname(file), `${name}.ts`);
+      const path = THREADS.includes(thread) ? `./${nameOf(thread)}` : fromBundle(name);
+      return `new URL('${path}.js', import.meta.url)`;
+    })
+    .replace(/(?<=')\.\/[\w-]+\.node(?=')/g, fromBundle)
+    .replaceAll('import.meta.dirname', `(import.meta.dirname + '/${fromBundle('.')}')`);
+}
+
+function replaceIn(file: string, pattern: RegExp, replacement: string): void {
+  const before = readFileSync(file, 'utf8');
+  const after = before.replace(pattern, replacement);
+  if (after === before) throw new Error(`${file} does not load ${pattern.source}`);
+  writeFileSync(file, after);
 }
 
 /**
- * Lists what stays out of the bundle:
+ * Lists what stays out of the bundle of a command:
  * - what runs outside of it anyway, because an error of a copied class would not be recognised
  * - packages that are loaded on demand, because esbuild would hide the named exports of those in CommonJS
  * - the AWS SDK, which only an `s3://` target loads
  */
 function keptOut(project: string): string[] {
-  const { inputs } = build(project, { entryPoints: [PROGRAM], packages: 'external' }).metafile;
+  const { inputs } = build(project, {
+    entryPoints: [PROGRAM],
+    packages: 'external',
+    outdir: COMMANDS,
+  }).metafile;
   const single = new Set([`./${PROGRAM}`]);
   for (const name of single)
     for (const { kind, path, external } of inputs[name.replace('./', '')]?.imports ?? [])
@@ -61,11 +99,21 @@ function keptOut(project: string): string[] {
   return [...single, ...onDemand.map(({ path }) => path), '@aws-sdk/*', '@smithy/*'];
 }
 
+function bundle(project: string, folder: string, options: BuildOptions & { outdir: string }) {
+  const { outputFiles } = build(project, { ...options, splitting: true, banner: { js: REQUIRE } });
+  mkdirSync(join(folder, options.outdir), { recursive: true });
+  for (const { path, text } of outputFiles)
+    writeFileSync(
+      join(folder, options.outdir, basename(path)),
+      text.replace(/^((?:import|\}).*"\.\.\/[^"]+)\.ts";$/gm, '$1.js";'),
+    );
+  return outputFiles;
+}
+
 function build(project: string, options: BuildOptions) {
   return buildSync({
     ...options,
     absWorkingDir: project,
-    outdir: BUNDLED,
     bundle: true,
     format: 'esm',
     platform: 'node',

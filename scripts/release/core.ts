@@ -12,7 +12,7 @@ import { buildSync } from 'esbuild';
 import { withLinked } from '../packages/link.ts';
 
 /** Files that no import names: worker threads and our addons. */
-const BY_PATH = /new URL\('(\.[^']+\.[jt]s)', import\.meta\.url\)|'(\.[^']+\.node)'/g;
+const BY_PATH = /new URL\(['"](\.[^'"]+\.[jt]s)['"], import\.meta\.url\)|['"](\.[^'"]+\.node)['"]/g;
 
 /** @returns such as `node_modules/@noble/hashes`; undefined for a file of ours */
 export const packageOf = (path: string): string | undefined =>
@@ -23,15 +23,13 @@ export const packageOf = (path: string): string | undefined =>
  * @returns sorted paths below `root`
  */
 export function coreFiles(root: string, extension: 'ts' | 'js'): string[] {
-  const [main, core, program] = ['cli/main', 'node/cli/core', 'cli/program'].map(
-    (name) => `src/${name}.${extension}`,
-  );
-  const entries = new Set([main, core] as string[]);
+  const [main, program] = [`src/cli/main.${extension}`, `src/cli/program.${extension}`];
+  const entries = new Set([main]);
   let files: string[] = [];
   for (let before = 0; before < entries.size; ) {
     before = entries.size;
     // main.ts loads program.ts for all commands but the core's.
-    files = imported(root, [...entries], join(root, program as string));
+    files = imported(root, [...entries], join(root, program));
     for (const file of files.filter((path) => packageOf(path) === undefined && path.endsWith(extension)))
       for (const [, worker, addon] of readFileSync(join(root, file), 'utf8').matchAll(BY_PATH))
         entries.add(join(dirname(file), worker ?? addon ?? ''));
