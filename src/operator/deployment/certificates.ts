@@ -1,7 +1,7 @@
 /** Certifies the nodes, if the deployment file names the key of its authority. */
 import { createPrivateKey, type KeyObject } from 'node:crypto';
-import { existsSync, writeFileSync } from 'node:fs';
-import { readCertificates, readConfiguredFile, readText } from '#platform/system';
+import { existsSync } from 'node:fs';
+import { readCertificates, readConfiguredFile, readText, writeAtomically } from '#platform/system';
 import { fail } from '#protocol/base';
 import { type Authority, certify, keyOfRequest } from '../authority.ts';
 import { hostOf } from '../doctor/network.ts';
@@ -48,6 +48,6 @@ export async function certifyHosts(deployment: Deployment): Promise<void> {
     if (before !== undefined && before.validToDate > validFor(RENEW_DAYS).notAfter) continue;
     const authority = ownAuthority(deployment) ?? fail('alarm', 'a key without its authority');
     const node = { name, publicKey: keyOfRequest(readText(at('tls.csr'))), hosts: [hostOf(url)] };
-    writeFileSync(at('tls.pem'), await certify(authority, node, validFor(730)));
+    writeAtomically(at('tls.pem'), await certify(authority, node, validFor(730)), { isPublic: true });
   }
 }
