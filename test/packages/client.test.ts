@@ -4,7 +4,7 @@
  *
  * @needs packages
  */
-import { execFile, execFileSync, spawnSync } from 'node:child_process';
+import { execFile, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
@@ -14,6 +14,9 @@ import { build } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { buildPackage, packPackage } from '../../scripts/packages/build.ts';
 import { planOf } from '../../scripts/packages/packages.ts';
+import { launchBrowsers } from '../../scripts/pages/browser.ts';
+import { freePorts } from '../../src/operator/ceremony/development/ports.ts';
+import { codeBlocks } from '../docs/pages.ts';
 import { TestFleet } from '../e2e/fleet.ts';
 import { BIN, DENO, install, NODE_22, PROJECT, tarball } from './installed.ts';
 import { clientDocument, extrasDocument, firstSample, vaultDocument } from './readme.ts';
@@ -159,6 +162,37 @@ describe('a program that uses the client package', () => {
   it("runs the manual's first sample on Deno", async () => {
     const args = ['run', '--allow-all', '--no-prompt', 'nodenext/sample.js'];
     expect((await run(DENO, args, deviceOf('on-deno'))).stdout).toBe('opened\n');
+  });
+
+  it("runs the manual's first sample in a Vite page, with the manual's settings", async () => {
+    const blocks = codeBlocks('docs/integrate/sdk.md', 'js');
+    const [config = '', relayed] = blocks.filter((code) => code.includes('relay'));
+    const sample = firstSample()
+      .replace(/^import .*node:fs.*$/m, '')
+      .replace(/(?<=const profile = ).*/, `PROFILE;\n${relayed}`)
+      .replace("process.env['NAME']", "'in-vite'")
+      .replace('await fetch(', 'await relayed(')
+      .replace('{ profile, login }', '{ profile, login, fetch: relayed }')
+      .replace('console.log', 'document.title = ');
+    writeFileSync(join(project, 'vite.config.js'), config);
+    writeFileSync(join(project, 'page.ts'), sample);
+    writeFileSync(join(project, 'index.html'), '<script type="module" src="/page.ts"></script>');
+    const [port] = await freePorts(1);
+    const url = `http://127.0.0.1:${port}`;
+    const args = [join(BIN, 'vite'), '--host', '127.0.0.1', '--port', `${port}`];
+    const vite = spawn(process.execPath, args, { cwd: project, stdio: ['ignore', 'ignore', 'inherit'] });
+    const browser = await launchBrowsers();
+    try {
+      await expect.poll(async () => (await fetch(url)).status).toBe(200);
+      const page = await browser.newPage();
+      const errors: string[] = [];
+      page.on('pageerror', ({ message }) => errors.push(message));
+      await page.goto(url, { timeout: 240_000 });
+      await expect.poll(async () => errors[0] ?? page.title(), { timeout: 240_000 }).toBe('opened');
+    } finally {
+      await browser.close();
+      vite.kill();
+    }
   });
 
   it('does the tasks of docs/integrate/sdk.md as the document says', async () => {
