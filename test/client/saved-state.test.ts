@@ -1,0 +1,92 @@
+/** What a device keeps between runs: it reads back whole, and shares do not outlive their registration there. */
+import { expect, test } from 'vitest';
+import { keepDeposited, keepSeen, loadKept, saveKept } from '../../src/client/kept-registration.ts';
+import { type MemoStore, memoryMemos, memosIn, parseMemo, spellMemo } from '../../src/client/memo-store.ts';
+import { memoryTexts } from '../../src/client/versioned-json.ts';
+import { utf8 } from '../../src/protocol/base/bytes.ts';
+import type { Fleet } from '../../src/protocol/fleet/fleet.ts';
+import { encodeMessage } from '../../src/protocol/statements/message.ts';
+import { hash } from '../../src/protocol/statements/signed.ts';
+
+const [slot, other] = [hash(utf8('a slot')), hash(utf8('another'))];
+const signature = new Uint8Array(64).fill(1);
+const votes = [{ bytes: utf8('a vote'), signature }];
+
+function depositOf(generation: number) {
+  const bytes = encodeMessage('unlock/activate', {
+    fleet: other,
+    signer: other,
+    slot,
+    generation,
+    digest: other,
+  });
+  return { registration: utf8(`registration ${generation}`), activation: { bytes, signature }, votes };
+}
+
+interface Seen {
+  readonly generation: number;
+  readonly shares?: number;
+  readonly locked?: boolean;
+  readonly lost?: boolean;
+  readonly tombstone?: boolean;
+}
+
+function see(memos: MemoStore, { generation, shares = 2, locked, lost, tombstone }: Seen) {
+  const all = [0, 1, 2].map((i) => (i < shares ? {} : { hash: other }));
+  const registration = { slot, generation, shares: all, core: { tombstone } };
+  const status = { registration, proof: depositOf(generation), locked, lost };
+  return keepSeen(memos, { threshold: 2 } as Fleet, status as unknown as Parameters<typeof keepSeen>[2]);
+}
+
+test.each<[string, Seen, number | undefined]>([
+  ['a newer one takes its place', { generation: 3 }, 3],
+  ['a newer deletion takes its place', { generation: 3, shares: 0, tombstone: true }, 3],
+  ['an older one leaves it', { generation: 1 }, 2],
+  ['an older lock leaves it', { generation: 1, locked: true }, 2],
+  ['a lost record leaves it', { generation: 3, lost: true }, 2],
+  ['the same one with too few shares leaves it', { generation: 2, shares: 1 }, 2],
+  ['its lock removes it', { generation: 2, locked: true }, undefined],
+  ['a newer one with too few shares removes it', { generation: 3, shares: 1 }, undefined],
+  ['a newer one that is locked removes it', { generation: 3, locked: true }, undefined],
+])('a device keeps registration 2, and %s', async (_, seen, expected) => {
+  const memos = memoryMemos();
+  await see(memos, { generation: 2 });
+  await see(memos, seen);
+  expect(await loadKept(memos, slot)).toEqual(expected && depositOf(expected));
+});
+
+test('a deposit is kept only with its votes, and apart from the memo of its slot', async () => {
+  const memos = memoryMemos();
+  const { votes: _, ...unvoted } = depositOf(1);
+  for (const deposit of [undefined, unvoted, { ...depositOf(1), told: true as const }])
+    await keepDeposited(memos, slot, deposit);
+  expect(await loadKept(memos, slot)).toBeUndefined();
+  await keepDeposited(memos, slot, { ...depositOf(1), note: 'private' });
+  expect(await loadKept(memos, slot)).toEqual(depositOf(1));
+  expect([await memos.load(slot), await loadKept(memos, other)]).toEqual([{}, undefined]);
+});
+
+test('a store that fails does not fail the copy of a registration', async () => {
+  const refuse = () => Promise.reject(new Error('the disk is full'));
+  const memos = { load: refuse, save: refuse };
+  await saveKept(memos, slot, depositOf(1));
+  expect(await loadKept(memos, slot)).toBeUndefined();
+});
+
+test('each slot and each prefix has its own memo', async () => {
+  const texts = memoryTexts();
+  const memo = { deposit: depositOf(1) };
+  await memosIn(texts, 'a.').save(slot, memo);
+  expect(await memosIn(texts, 'a.').load(slot)).toEqual(memo);
+  expect([await memosIn(texts, 'a.').load(other), await memosIn(texts, 'b.').load(slot)]).toEqual([{}, {}]);
+});
+
+test('of a memo of release 0.1, a deposit is left only if it has votes', () => {
+  const read = (deposit: object) => {
+    const { version: _, ...record } = JSON.parse(spellMemo({ deposit } as Parameters<typeof spellMemo>[0]));
+    return parseMemo(JSON.stringify(record));
+  };
+  const { votes: _, ...unvoted } = depositOf(1);
+  expect(read(unvoted)).toEqual({});
+  expect(read(depositOf(1))).toEqual({ deposit: { ...depositOf(1), told: true } });
+});
