@@ -6,6 +6,7 @@ import { spawn } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
+import { visit } from '../e2e/web/provider.ts';
 
 /** Gets what was shown since the last answer. @returns the next one, if that ends with a question */
 export type Person = (shown: string) => string | undefined;
@@ -116,4 +117,15 @@ export class Room {
     const rows = [...(cards.get(`${name}: ${role}`) ?? '').matchAll(/ \d\. (.*)$/gm)];
     return (shown) => rows[Number(/Row (\d)> $/.exec(shown)?.[1]) - 1]?.[1];
   }
+}
+
+/** Signs in where the command sends them, and knows the passcode. */
+export function user(): Person {
+  let isSignedIn = false;
+  return (shown) => {
+    const url = /open this page in any browser:\s+(\S+)\s+It asks/.exec(shown)?.[1];
+    if (url !== undefined && !isSignedIn) void visit(url, 'alice');
+    isSignedIn ||= url !== undefined;
+    return /(?:[Pp]asscode|Again): $/.test(shown) ? '830947' : undefined;
+  };
 }

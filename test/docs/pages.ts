@@ -16,3 +16,13 @@ export function codeBlocks(page: string, language: string): string[] {
   const fenced = new RegExp(`^\`\`\`${language}\n(.*?)^\`\`\`$`, 'gms');
   return [...readPage(page).matchAll(fenced)].map(([, code = '']) => code);
 }
+
+/** The lines of a page's shell blocks, under the heading that begins so. */
+export function commandsUnder(page: string, heading: string): string[] {
+  const section = readPage(page)
+    .split(/^#+ /m)
+    .find((text) => text.startsWith(heading));
+  const blocks = [...(section ?? '').matchAll(/^```sh\n(.*?)\n```$/gms)];
+  if (blocks.length === 0) throw new Error(`${page} has no commands under "${heading}"`);
+  return blocks.flatMap(([, code = '']) => code.split('\n'));
+}

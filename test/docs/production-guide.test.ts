@@ -9,10 +9,10 @@ import { basename, join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { freePorts } from '../../src/operator/ceremony/development/ports.ts';
-import { startProvider, visit, WITH_DPOP } from '../e2e/web/provider.ts';
+import { startProvider, WITH_DPOP } from '../e2e/web/provider.ts';
 import { Host } from './host.ts';
-import { Machine, type Person, Room } from './machines.ts';
-import { codeBlocks, ROOT, readPage } from './pages.ts';
+import { Machine, Room, user } from './machines.ts';
+import { codeBlocks, commandsUnder, ROOT, readPage } from './pages.ts';
 import { Partner } from './partner.ts';
 import { whyNoSandbox } from './sandbox.ts';
 
@@ -21,16 +21,7 @@ const NODES = ['node-1', 'node-2', 'node-3'];
 const LONG = { timeout: 1_500_000 };
 const longTest = test.runIf(process.env['HOLDFAST_LONG'] === '1');
 
-/** The commands under the heading that begins so. */
-function commandsOf(heading: string): string[] {
-  const section =
-    readPage(GUIDE)
-      .split(/^#+ /m)
-      .find((text) => text.startsWith(heading)) ?? '';
-  const lines = [...section.matchAll(/^```sh\n(.*?)\n```$/gms)].flatMap(([, code = '']) => code.split('\n'));
-  expect(lines, heading).not.toEqual([]);
-  return lines;
-}
+const commandsOf = (heading: string): string[] => commandsUnder(GUIDE, heading);
 
 /** The command between backticks that begins so. */
 const inline = (start: string): string =>
@@ -76,17 +67,6 @@ describe('the production guide', () => {
     provider?.close();
     rmSync(folder, { recursive: true, force: true });
   });
-
-  /** Signs in where the command sends them, and knows the passcode. */
-  function user(): Person {
-    let isSignedIn = false;
-    return (shown) => {
-      const url = /open this page in any browser:\s+(\S+)\s+It asks/.exec(shown)?.[1];
-      if (url !== undefined && !isSignedIn) void visit(url, 'alice');
-      isSignedIn ||= url !== undefined;
-      return /(?:[Pp]asscode|Again): $/.test(shown) ? '830947' : undefined;
-    };
-  }
 
   async function install(i: number, custodians = ['Carl', 'Eve']): Promise<string> {
     const [host, name] = [hosts[i]!, NODES[i]!];
