@@ -3,7 +3,18 @@
  * @suite vm
  */
 import { expect, test } from 'vitest';
-import { at, build, deposit, dev, expectVote, HOUR_MS, PATIENT, statusOf, verified } from './appliances.ts';
+import {
+  at,
+  build,
+  codeOnPage,
+  deposit,
+  dev,
+  expectVote,
+  HOUR_MS,
+  PATIENT,
+  statusOf,
+  verified,
+} from './appliances.ts';
 
 test(
   'an appliance gets its PIN from custodians, votes, and after a power cut votes again with nobody present',
@@ -14,6 +25,7 @@ test(
     await deposit();
     await expectVote();
     await expect.poll(() => statusOf('node-1'), PATIENT).toMatchObject({ image, settled: true });
+    await expect.poll(codeOnPage, PATIENT).toEqual(['published image', 'its own word', 'its own word']);
 
     await dev('stop', 'node-1', '--kill');
     await dev('start', 'node-1');

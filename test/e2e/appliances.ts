@@ -5,11 +5,13 @@
  * @needs appliance
  */
 import { execFile } from 'node:child_process';
-import { existsSync, globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, expect } from 'vitest';
+import { launchBrowser } from '../../scripts/pages/browser.ts';
+import { buildVerifyPage } from '../../scripts/pages/build.ts';
 import { stopFleet } from '../../src/operator/dev/fleet/start.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
@@ -83,6 +85,25 @@ export async function verified(node: string): Promise<string> {
   const { findings } = JSON.parse(out) as { findings: { name: string; result: string; words: string }[] };
   const found = findings.find(({ name }) => name === `image ${node}`);
   return `${found?.result}: ${found?.words}`;
+}
+
+/** What the verify page says of each node's code. */
+export async function codeOnPage(): Promise<string[]> {
+  writeFileSync(at('verify.html'), buildVerifyPage(join(import.meta.dirname, '../..')));
+  const browser = await launchBrowser(at('chromium'), globSync(at('fleet/*/tls.pem')));
+  try {
+    const page = await browser.newPage();
+    await page.goto(`file://${at('verify.html')}`);
+    await page.evaluate(() => document.querySelector('details:has(#simulated)')?.setAttribute('open', ''));
+    await page.check('#simulated');
+    await page.fill('#address', TestFleet.at(at('fleet')).entry.fleets[0]!.nodes[2]!.url);
+    await page.setInputFiles('#root', at('fleet/root.json'));
+    await page.click('button[type=submit]');
+    await page.waitForSelector('#outcome', { timeout: PATIENT.timeout });
+    return await page.locator('table:has(th:text-is("Code")) tbody tr > :nth-child(3)').allTextContents();
+  } finally {
+    await browser.close();
+  }
 }
 
 const RIGHT = normalisePasscode('493817');
