@@ -7,6 +7,7 @@ import { ALL_TESTS, filesOf, isSlow } from './test/suites.ts';
 
 const long = process.env['HOLDFAST_LONG'] === '1';
 const suite = process.env['HOLDFAST_SUITE'];
+const shard = process.env['HOLDFAST_SHARD'];
 
 // Tests start hundreds of programs, which would spend half of their start compiling.
 process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, 'node_modules/.cache/node');
@@ -22,7 +23,7 @@ class SlowFirst extends BaseSequencer {
 export default defineConfig({
   plugins: await bundledProgram(),
   test: {
-    include: suite === undefined ? [ALL_TESTS] : filesOf(suite),
+    include: suite === undefined ? [ALL_TESTS] : filesOf(suite, shard ? Number(shard) : undefined),
     globalSetup: 'test/global-setup.ts',
     setupFiles: ['test/ports.ts', 'test/seed.ts', 'test/tmpfs.ts'],
     env: long ? {} : { HOLDFAST_LEAN: '0' },

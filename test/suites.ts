@@ -6,6 +6,8 @@
  * - The quick suite has the files that need no such tool and start no program, and those marked `@suite
  *   quick`.
  * - The full suite has all others, and those marked `@suite full`.
+ * - It also has those marked `@suite costly`, which take about a minute of CPU or more. CI has time for one
+ *   shard of them, and the commit says which. Do not mark the cheapest test of a kind.
  * - A file marked `@suite vm` is in neither. A virtual machine needs a core of its own (.ci/run).
  *
  * `node test/suites.ts FILE...` prints the flags of scripts/setup.sh that these files need.
@@ -19,7 +21,7 @@ export const ALL_TESTS = 'test/**/*.test.ts';
 
 const IMPORT = /(?<=^|'; )(?:import|export)(?! type )(?:[^;'=]* from)? '([^']+)';/gm;
 const NEEDS = /^ \* @needs (.+)$/gm;
-const SUITE = /^ \* @suite (quick|full|vm)\b/m;
+const SUITE = /^ \* @suite (quick|full|costly|vm)\b/m;
 
 interface Source {
   /** The files of the project that it loads. */
@@ -65,8 +67,17 @@ function suiteOf(file: string): string {
 export const isSlow = (file: string): boolean =>
   /test\/(e2e|packages|model|compat|docs)\//.test(file) || sourcesOf(file).some(({ isFleet }) => isFleet);
 
-export const filesOf = (suite: string): string[] =>
-  globSync(ALL_TESTS, { cwd: ROOT }).filter((file) => suiteOf(file) === suite);
+const SHARDS = 8;
+
+/** @param shard any whole number, to get only one shard of the costly files */
+export function filesOf(suite: string, shard?: number): string[] {
+  const bySuite = Map.groupBy(globSync(ALL_TESTS, { cwd: ROOT }).sort(), suiteOf);
+  const costly = suite === 'full' ? (bySuite.get('costly') ?? []) : [];
+  return [
+    ...(bySuite.get(suite) ?? []),
+    ...costly.filter((_, index) => shard === undefined || index % SHARDS === shard % SHARDS),
+  ];
+}
 
 if (import.meta.main) {
   const tools = new Set(

@@ -2,6 +2,7 @@
  * Types the commands at the top of compose.yaml, with Docker Compose on podman, in a network of their own that
  * leads nowhere. The image's base is the Debian of the hosts, which has its packages already.
  * @needs containers
+ * @suite costly
  */
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,7 @@
-/** Runs the first of the two commands in the README. */
+/**
+ * Runs the first of the two commands in the README.
+ * @suite costly
+ */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -63,14 +63,16 @@ export async function giveFolders(page: Page, has: boolean): Promise<void> {
   }, has);
 }
 
-/** What the page deposits gets the votes, and is not in force. @returns when the page has got that far */
-export const cutActivation = (page: Page): Promise<void> =>
-  new Promise((done) => {
-    void page.route('**/v1/activate', (route) => {
-      done();
-      return route.abort();
-    });
-  });
+/** What the page deposits after `begin` gets the votes, and is not in force. Returns when it has got that far. */
+export async function cutActivation(page: Page, begin: () => Promise<unknown>): Promise<void> {
+  await page.route('**/v1/activate', (route) => route.abort());
+  const cut = page.waitForEvent('requestfailed', (request) => request.url().endsWith('/v1/activate'));
+  try {
+    await Promise.all([cut, begin()]);
+  } catch (cause) {
+    throw new Error(`no activation; the page says: ${await page.locator('body').innerText()}`, { cause });
+  }
+}
 
 /** The names in the browser's own disk space for this page. */
 export const ownDisk = (page: Page): Promise<readonly string[]> =>

@@ -1,4 +1,7 @@
-/** `connect` and its vault with a real fleet whose keys come over the air: on Node, and on other engines. */
+/**
+ * `connect` and its vault with a real fleet whose keys come over the air: on Node, and on other engines.
+ * @suite costly
+ */
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';

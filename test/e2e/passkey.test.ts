@@ -1,4 +1,7 @@
-/** Passkeys against a real fleet, with an authenticator in software: what opens, and what nodes refuse. */
+/**
+ * Passkeys against a real fleet, with an authenticator in software: what opens, and what nodes refuse.
+ * @suite costly
+ */
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import {

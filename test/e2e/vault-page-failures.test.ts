@@ -1,6 +1,7 @@
 /**
  * The web client on bad days: lost devices, used-up guesses, passkeys that fail, dead nodes, and a move that
  * breaks off.
+ * @suite costly
  */
 import { randomBytes } from 'node:crypto';
 import { copyFileSync, readFileSync } from 'node:fs';
@@ -219,9 +220,7 @@ it(
 
     // The page is closed while the passkey is added, and finishes it the next time.
     const phone = await SecurityKey.plugIn(page);
-    const added = cutActivation(page);
-    await beginPasskey(page, 'my phone');
-    await added;
+    await cutActivation(page, () => beginPasskey(page, 'my phone'));
     await page.goto('about:blank');
     await page.unroute('**/v1/activate');
     await page.goto(`${url}/#account`);

@@ -1,4 +1,7 @@
-/** The first visit to the web client, with a wrong clock, a reload, lost answers and odd names. */
+/**
+ * The first visit to the web client, with a wrong clock, a reload, lost answers and odd names.
+ * @suite costly
+ */
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -103,9 +106,7 @@ it(
   async () => {
     const page = await devices.new();
     await signIn(page, url, 'dora');
-    const voted = cutActivation(page);
-    await choosePasscode(page, PIN);
-    await voted;
+    await cutActivation(page, () => choosePasscode(page, PIN));
     await page.goto('about:blank');
     await page.unroute('**/v1/activate');
     await page.goto(url);

@@ -366,9 +366,7 @@ it(
       await heading(tab, texts.protect.passcode.title);
     }
     // The first tab's key has the votes, and is not in force.
-    const voted = cutActivation(page);
-    await choosePasscode(page, PIN);
-    await voted;
+    await cutActivation(page, () => choosePasscode(page, PIN));
     await page.getByRole('alert').waitFor();
     // The first tab has said that it failed, so its key gives way.
     await choosePasscode(other, '592716');

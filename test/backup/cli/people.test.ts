@@ -1,6 +1,7 @@
 /**
  * What people do every day, with the commands that they type, on a fleet of three real processes.
  * @needs tools
+ * @suite costly
  */
 import { execFileSync } from 'node:child_process';
 import {
