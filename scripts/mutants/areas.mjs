@@ -24,7 +24,7 @@ const AREAS = {
       'src/client/{memo-store,versioned-json,kept-registration}.ts',
       'src/client/fleet-keys/{known-store,learn,compare-bundles}.ts',
     ],
-    tests: ['test/client/{versioned-json,kept-registration,learn}.test.ts'],
+    tests: ['test/client/{versioned-json,kept-registration,learn,saved-state}.test.ts'],
   },
   restore: {
     mutate: ['src/backup/{restore,salvage}/*.ts'],

@@ -70,7 +70,7 @@ export async function cutActivation(page: Page, begin: () => Promise<unknown>): 
   try {
     await Promise.all([cut, begin()]);
   } catch (cause) {
-    throw new Error(`no activation; the page says: ${await page.locator('body').innerText()}`, { cause });
+    throw new Error(`no activation; the page says: ${await page.locator('body').ariaSnapshot()}`, { cause });
   }
 }
 
