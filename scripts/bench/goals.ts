@@ -7,8 +7,6 @@ interface Goal {
   readonly figure: string;
   /** Selects the result that has the figure. */
   readonly where?: Figures;
-  /** At release 0.2, if it was measured. */
-  readonly before?: number;
   readonly goal: string;
 }
 
@@ -16,10 +14,9 @@ const RAW = { nodes: 3, clients: 'raw', deviceMs: 0 };
 const RECOVERIES = { bench: 'fleet-recoveries', where: RAW };
 const GOALS: readonly Goal[] = [
   {
-    measure: 'Argon2id in a browser, by native',
+    measure: 'time of Argon2id: browser / native',
     bench: 'argon2id',
     figure: 'ofNative',
-    before: 9,
     goal: '<= 2',
   },
   {
@@ -27,19 +24,17 @@ const GOALS: readonly Goal[] = [
     bench: 'distance',
     figure: 'typedRoundTrips',
     where: { distanceMs: 80 },
-    before: 3.75,
     goal: '<= 2',
   },
   {
-    measure: "recoveries by the tokens' ceiling, 2 ms a call",
+    measure: 'recoveries at 2 ms a call: fleet / tokens alone',
     bench: 'fleet-recoveries',
     figure: 'ofCeiling',
     where: { ...RAW, deviceMs: 2 },
-    before: 0.6,
     goal: '>= 0.9',
   },
   {
-    measure: 'recoveries with 5 ms a call, by those with none',
+    measure: 'recoveries: 5 ms a call / no delay',
     bench: 'network-hsm',
     figure: 'ofNoDelay',
     goal: '>= 0.8',
@@ -48,58 +43,94 @@ const GOALS: readonly Goal[] = [
     measure: 'HSM calls for a recovery, five nodes',
     bench: 'hsm-calls',
     figure: 'callsEach',
-    before: 206,
+    where: { nodes: 5 },
     goal: '<= 154',
   },
   {
-    measure: 'cpuOfCeiling, recoveries',
+    measure: 'CPU for a recovery: token alone / node',
     ...RECOVERIES,
     figure: 'cpuOfCeiling',
-    before: 0.2,
-    goal: '>= 0.35',
+    goal: '>= 0.3',
   },
   {
-    measure: 'cpuOfCeiling, registrations',
+    measure: 'CPU for a registration: token alone / node',
     bench: 'fleet-registrations',
     figure: 'cpuOfCeiling',
     where: RAW,
-    before: 0.12,
-    goal: '>= 0.25',
+    goal: '>= 0.3',
   },
   {
     measure: 'KB of rows for a recovery, at a node',
     ...RECOVERIES,
     figure: 'rowKBEach',
-    before: 24,
     goal: '<= 6',
   },
   {
-    measure: "KB from peers' feeds, the same",
+    measure: "KB from peers' feeds for a recovery, at a node",
     ...RECOVERIES,
     figure: 'feedKBEach',
-    before: 12,
     goal: '<= 1',
   },
   {
-    measure: 'memory at the end, by that after a third',
+    measure: 'memory under load: at the end / after a third',
     bench: 'node',
     figure: 'ofFirstThird',
     goal: '<= 1.03',
   },
+  {
+    measure: 'registrations: 5 ms a call / no delay',
+    bench: 'network-hsm',
+    figure: 'registrationsOfNoDelay',
+    goal: '>= 0.8',
+  },
+  {
+    measure: 'HSM calls for a registration, at a node of three',
+    bench: 'hsm-calls',
+    figure: 'registrationCallsAtNode',
+    where: { nodes: 3 },
+    goal: '<= 20',
+  },
+  {
+    measure: 'CPU of a start: now / release 0.3',
+    bench: 'last-release',
+    figure: 'ratio',
+    where: { figure: 'startCpuSeconds', version: '0.3' },
+    goal: '<= 0.4',
+  },
+  {
+    measure: 'memory when idle: now / release 0.3',
+    bench: 'last-release',
+    figure: 'ratio',
+    where: { figure: 'idleMiB', version: '0.3' },
+    goal: '<= 0.7',
+  },
+  {
+    measure: 'overload: served / capacity',
+    bench: 'overload',
+    figure: 'servedOfCapacity',
+    goal: '>= 0.85',
+  },
+  {
+    measure: 'overload: ms until a refusal, 99th percentile',
+    bench: 'overload',
+    figure: 'refusalP99Ms',
+    goal: '<= 1000',
+  },
 ];
 
 /**
- * @param results of this run @returns a line for each goal that the run measured; the latest result counts
+ * @param results of this run
+ * @returns a line for each goal that the run measured; the latest result counts
  */
 export function compare(results: readonly Figures[]): string[] {
-  const lines = GOALS.flatMap(({ measure, bench, figure, where = {}, before, goal }) => {
+  const lines = GOALS.flatMap(({ measure, bench, figure, where = {}, goal }) => {
     const result = results.findLast((one) =>
       Object.entries({ bench, ...where }).every(([name, value]) => one[name] === value),
     );
-    return result === undefined ? [] : [[measure, before ?? '-', String(result[figure]), goal]];
+    return result === undefined ? [] : [[measure, String(result[figure]), goal]];
   });
-  return lines.length === 0 ? [] : [['measure', '0.2', 'now', 'goal'], ...lines].map(row);
+  return lines.length === 0 ? [] : [['measure', 'now', 'goal'], ...lines].map(row);
 }
 
 const row = ([measure, ...figures]: readonly unknown[]): string =>
-  String(measure).padEnd(50) + figures.map((figure) => String(figure).padStart(10)).join('');
+  String(measure).padEnd(60) + figures.map((figure) => String(figure).padStart(10)).join('');
