@@ -15,7 +15,7 @@ const AREAS = {
   counters: {
     mutate: ['src/hsm/counters/**/*.ts'],
     tests: [
-      'test/hsm/counters/{cache,counter-store,damage,digest,laws,objects,proof,rules,slot-keys,status}.test.ts',
+      'test/hsm/counters/{cache,contract,counter-store,damage,digest,laws,objects,owner,proof,rules,slot-keys,status}.test.ts',
       'test/hsm/counters/tree/{attacks,full,owner,tree}.test.ts',
     ],
   },
@@ -28,7 +28,7 @@ const AREAS = {
   },
   restore: {
     mutate: ['src/backup/{restore,salvage}/*.ts'],
-    tests: ['test/backup/{exact,restore,restore-rules,resume,salvage}.test.ts'],
+    tests: ['test/backup/{exact,placement,restore,restore-rules,resume,salvage}.test.ts'],
   },
 };
 

@@ -121,6 +121,8 @@ it.for<[string, boolean]>([
   ['./up//..', true],
   ['absolute/x', true],
   ['deep/../../..', true],
+  ['./deep/../../..', true],
+  ['deep//../../..', true],
   ['..', false],
   ['up/a', false],
   ['x/../../a', false],

@@ -5,7 +5,7 @@ import { UNLIMITED_GUESSES } from '../../../src/protocol/registration/policy.ts'
 import { CONTACTS } from '../../../src/protocol/registration/slot.ts';
 import { hash } from '../../../src/protocol/statements/signed.ts';
 import { codeOf } from '../../refusal.ts';
-import { accepted, Bench, type BenchMember } from './bench.ts';
+import { accepted, BAD, Bench, type BenchMember } from './bench.ts';
 
 const [ELEMENT, OTHER] = [new Uint8Array(162).fill(1), new Uint8Array(162).fill(2)];
 
@@ -67,5 +67,31 @@ describe('a recovery by contacts', () => {
   it('cannot be set up with a login alone', () => {
     const { bench, deal } = withContacts();
     expect(codeOf(bench.members[0].handle(bench.register(deal(2))))).toBe('not-allowed');
+  });
+});
+
+describe('an announcement of contacts', () => {
+  it('counts only for its own element', () => {
+    const { bench, vote } = withContacts(0);
+    const [a] = bench.members;
+    expect([vote(a), vote(a, OTHER), vote(a, OTHER)]).toEqual(['cooling-off', 'cooling-off', 'accepted']);
+  });
+
+  it('is not made for an element without a proof', () => {
+    const { bench, vote } = withContacts();
+    const [a] = bench.members;
+    expect(() => vote(a, new Uint8Array(162).fill(BAD))).toThrow();
+    expect(a.changed).toBe(false);
+  });
+
+  it('does not let an objection withdraw a vote for a registration', () => {
+    const { bench, passcode, deal, vote } = withContacts();
+    const [[a], later] = [bench.members, deal(3)];
+    accepted(a.handle(bench.register(later, bench.replacing(later, passcode))));
+    vote(a);
+    const objection = bench.objecting(later, passcode);
+    expect(codeOf(a.run(cancel(a.member, later.registration.core.place, objection)))).toBe(
+      'stale-generation',
+    );
   });
 });

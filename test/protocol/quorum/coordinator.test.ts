@@ -7,10 +7,14 @@ import { proofOf } from '../../../src/node/core/store/row.ts';
 import type { Id } from '../../../src/protocol/base/bytes.ts';
 import { coordinateAttempt } from '../../../src/protocol/quorum/coordinator/attempt.ts';
 import { coordinateConfirm } from '../../../src/protocol/quorum/coordinator/confirm.ts';
-import type { Arrival, CoordinatorMachine } from '../../../src/protocol/quorum/coordinator/gather.ts';
+import {
+  type Arrival,
+  type CoordinatorMachine,
+  gather,
+} from '../../../src/protocol/quorum/coordinator/gather.ts';
 import { coordinateLock } from '../../../src/protocol/quorum/coordinator/lock.ts';
 import { coordinateStatus } from '../../../src/protocol/quorum/coordinator/status.ts';
-import type { MemberRequest, Reply } from '../../../src/protocol/quorum/requests.ts';
+import { type MemberRequest, type Reply, refuse } from '../../../src/protocol/quorum/requests.ts';
 import { startsId } from '../../../src/protocol/quorum/rollback-evidence.ts';
 import { decodeMessage } from '../../../src/protocol/statements/message.ts';
 import { type Signed, signMessage } from '../../../src/protocol/statements/signed.ts';
@@ -247,5 +251,28 @@ describe('a coordinator that seeks a lock', () => {
     expect(lock({ instead: stating(() => ({ slot: digest })) })).toBeUndefined();
     expect(lock({ reached: [a], instead: stating(() => ({})) })).toBeUndefined();
     expect(lock({ instead: stating(() => ({})) })).toHaveLength(2);
+  });
+});
+
+describe('a coordinator with a member that refuses', () => {
+  const asksOf = (code: Parameters<typeof refuse>[0]) => {
+    let asks = 0;
+    const instead: Around['instead'] = (_, member) => {
+      if (member !== c) return undefined;
+      asks += 1;
+      return refuse(code, 'no');
+    };
+    const request = bench.request('status', deal.registration, 0, deal.registration.digest);
+    const options = { enough: 3, counts: () => true, slot: deal.registration.slot };
+    const members = bench.members.map(({ key }) => key.id);
+    const { refused } = converse(gather(members, { op: 'status', ...request }, patience, options), {
+      instead,
+    });
+    expect(refused).toEqual([{ node: c.key.id, refusal: refuse(code, 'no') }]);
+    return asks;
+  };
+
+  it('sends its record once if the member lacks it, and passes the refusal on', () => {
+    expect((['unknown-generation', 'not-found', 'locked'] as const).map(asksOf)).toEqual([2, 2, 1]);
   });
 });

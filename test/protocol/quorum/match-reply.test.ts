@@ -1,7 +1,14 @@
 /** Which answers a coordinator counts. */
 import { expect, it } from 'vitest';
-import { type QuorumRequest, replyMatcher } from '../../../src/protocol/quorum/coordinator/match-reply.ts';
-import type { Signed } from '../../../src/protocol/statements/signed.ts';
+import { NO_ID } from '../../../src/protocol/base/bytes.ts';
+import {
+  eventsMatcher,
+  type QuorumRequest,
+  replyMatcher,
+} from '../../../src/protocol/quorum/coordinator/match-reply.ts';
+import { reportEvents } from '../../../src/protocol/quorum/member/status.ts';
+import { decodeMessage } from '../../../src/protocol/statements/message.ts';
+import { type Signed, signMessage } from '../../../src/protocol/statements/signed.ts';
 import { accepted, Bench } from './bench.ts';
 
 it('a coordinator counts an answer only if the member that sent it signed it, for exactly this request', () => {
@@ -46,4 +53,44 @@ it('a coordinator refuses an answer to an earlier request', () => {
   const old = accepted(a.handle(earlier!));
   expect(replyMatcher(earlier!, bench.fleet, bench.keys.verify)(old, a.key.id)).toBe(true);
   expect(replyMatcher(now!, bench.fleet, bench.keys.verify)(old, a.key.id)).toBe(false);
+});
+
+it.each([
+  ['register-vote', 'node/register-vote', { generation: 3, digest: NO_ID, slot: NO_ID }],
+  ['attempt-vote', 'node/attempt-vote', { attempt: 2, element: NO_ID, digest: NO_ID }],
+  ['nonce', 'node/nonce', { account: NO_ID, nonce: new Uint8Array(32) }],
+] as const)('a coordinator counts no %s that differs in one field', (op, type, changes) => {
+  const bench = new Bench();
+  const [deal, next] = [bench.deal(1), bench.deal(2)];
+  bench.activateEverywhere(deal);
+  const [a] = bench.members;
+  const ask = {
+    'register-vote': bench.register(next, bench.replacing(next, deal)),
+    'attempt-vote': bench.attempt('attempt-vote', deal, 1, new Uint8Array(33).fill(1)),
+    nonce: { op: 'nonce', ...bench.request('nonce', deal.registration, 0, NO_ID) },
+  }[op] as QuorumRequest;
+  const own = decodeMessage(type, accepted(a.handle(ask)).bytes);
+  const counts = (changed: object) =>
+    replyMatcher(
+      ask,
+      bench.fleet,
+      bench.keys.verify,
+    )(signMessage(type, { ...own, ...changed }, a.key.sign), a.key.id);
+  expect(counts({})).toBe(true);
+  for (const [name, value] of Object.entries(changes)) expect(counts({ [name]: value }), name).toBe(false);
+});
+
+it('a coordinator counts a history only as its member signed it, for this request', () => {
+  const bench = new Bench();
+  const deal = bench.deal(1);
+  const [a] = bench.members;
+  const [request, other] = [0, 1].map(() => bench.request('events', deal.registration, 0, NO_ID));
+  const reply = a.run(reportEvents(a.member, request!));
+  const counts = (to = request!, { events } = reply) =>
+    eventsMatcher(to, bench.fleet, bench.keys.verify)({ ...reply, events }, a.key.id);
+  expect([counts(), counts(other), counts(request, { ...reply, events: '[{}]' })]).toEqual([
+    true,
+    false,
+    false,
+  ]);
 });

@@ -97,3 +97,9 @@ it('a stored record restores a lock that a quorum stated, for this registration 
     locked: false,
   });
 });
+
+it('a stored lock is restored only with its generation, because the token may have ended it since', () => {
+  guess(1, 2, 3);
+  lock();
+  expect([restored().locked, restored({ voted: 2, active: 2 }).locked]).toEqual([true, false]);
+});

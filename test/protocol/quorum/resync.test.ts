@@ -142,6 +142,15 @@ describe('pages', () => {
     expect(verifyPage(c.member, asked, page(1, [3]), undefined)).toBeUndefined();
   });
 
+  it('may be empty if there is only one, and hold whole entries', () => {
+    const only = (signed: ReturnType<typeof page>) => verifyPage(c.member, asked, signed, undefined)?.entries;
+    expect(only(page(0, [], { pages: 1 }))).toEqual([]);
+    const entries = page(0, [1]).entries.subarray(1);
+    expect(only({ ...page(0, [1], { entries: hash(entries) }), entries })).toBeUndefined();
+    const three = verifyPage(c.member, asked, page(0, [1, 2, 4]), undefined);
+    expect(verifyPage(c.member, asked, page(1, [3]), three)).toBeUndefined();
+  });
+
   it.for([
     ['another list', page(1, [3], { list: slot(1) })],
     ['another nonce', page(1, [3], { nonce: new Uint8Array(32) })],

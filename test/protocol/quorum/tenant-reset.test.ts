@@ -261,3 +261,23 @@ it('the client saves an act with the change that it announced, and any later com
   bench.pass(DAY_MS);
   expect(phone.run(deposit(phone.client))).toMatchObject({ kind: 'deposited', generation: 2 });
 });
+
+describe('an act', () => {
+  it.each([
+    [0, 'request-expired'],
+    [1, 'cooling-off'],
+    [86_400, 'cooling-off'],
+    [86_401, 'request-expired'],
+  ])('that ends in %i seconds is answered with %s', (seconds, code) => {
+    expect(outcome(bench.deal(2), sign(people, seconds))).toBe(code);
+  });
+
+  it('frees no account while the token knows of a way in whose record is missing', () => {
+    const code = bench.deal(1, false, { by: 'thief', way: RECOVERY_CODE });
+    bench.activateEverywhere(code, bench.replacing(code, thiefs));
+    outcome(bench.deal(2), act);
+    bench.pass(DAY_MS);
+    a.records.delete(code.registration.slot);
+    expect(outcome(bench.deal(2), act)).toBe('unknown-generation');
+  });
+});

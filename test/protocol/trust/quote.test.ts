@@ -3,9 +3,11 @@ import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { fromBase64url, NO_ID, toBase64url, toId, utf8 } from '../../../src/protocol/base/bytes.ts';
+import type { EntryNode } from '../../../src/protocol/fleet/entry.ts';
 import { verifyP256 } from '../../../src/protocol/registration/unlock.ts';
-import { parseQuote, verifyQuote } from '../../../src/protocol/trust/quote.ts';
+import { parseQuote, verifyHost, verifyQuote } from '../../../src/protocol/trust/quote.ts';
 import { refusalOf } from '../../refusal.ts';
+import { publicKey } from '../fleet/entries.ts';
 
 const quote = parseQuote(readFileSync(new URL('golden/quote.golden.json', import.meta.url), 'utf8'));
 const KEY = fromBase64url('A9S2XLGA1yJo4TkAcEnJt831U87axdDE_KDp5XNWPw4w');
@@ -35,6 +37,20 @@ test.each(['statement', 'pcrs', 'attest', 'signature'] as const)(
     );
   },
 );
+
+test("a node's host is known by its own key, and a relayed quote names where it came from", () => {
+  const node = (name: string, attestationKey?: Uint8Array) =>
+    ({ id: name, name, ...(attestationKey && { host: { attestationKey } }) }) as unknown as EntryNode;
+  const [plain, other, own] = [node('plain'), node('other', publicKey(1)), node('own', KEY)];
+  const check =
+    (of: EntryNode, nodes = [plain, other, own]) =>
+    () =>
+      verifyHost(quote, of, nodes, NO_ID, verifyP256);
+  expect(check(own)().state).toBe('starting');
+  expect(check(other)).toThrow(/relayed from the host of own/);
+  expect(check(other, [plain, other])).toThrow(/another TPM/);
+  expect(refusalOf(check(plain))).toBe('not-found');
+});
 
 test('what the same key signs of another kind, or of other PCRs, is refused', () => {
   const attest = fromBase64url(quote.attest);

@@ -187,6 +187,35 @@ describe('a root is refused', () => {
       'not exactly the keys',
       (v) => v.signed.holdfast.sides.operator.push(v.signed.holdfast.sides.witness[0]),
     ],
+    [
+      'with a key on both sides, in place of another',
+      'not exactly the keys',
+      (v) => (v.signed.holdfast.sides.operator[0] = v.signed.holdfast.sides.witness[0]),
+    ],
+    [
+      'with a stranger on one side',
+      'not exactly the keys',
+      (v) => (v.signed.holdfast.sides.operator[0] = 'ab'.repeat(32)),
+    ],
+    [
+      'whose larger side reaches the threshold alone',
+      'keys of each side',
+      (v) => v.signed.holdfast.sides.operator.push(v.signed.holdfast.sides.witness.pop()),
+    ],
+    [
+      'without a release key',
+      'exactly the keys that',
+      (v) => delete v.signed.keys[v.signed.roles.targets.keyids[0]],
+    ],
+    [
+      'with a release key under another id',
+      'exactly the keys that',
+      (v) => {
+        const [id] = v.signed.roles.targets.keyids;
+        v.signed.keys['ab'.repeat(32)] = v.signed.keys[id];
+        delete v.signed.keys[id];
+      },
+    ],
     ['with a key on no side', 'not exactly the keys', (v) => v.signed.holdfast.sides.operator.pop()],
     [
       'with a key under an id that is not its own',

@@ -115,7 +115,7 @@ function* recordUse(
   element: Id,
 ): Machine<void> {
   const { signCount: highest, used, copied } = record?.passkey ?? { signCount: 0, used: 0, copied: 0 };
-  const isCopy = (signCount > 0 || highest > 0) && signCount <= highest;
+  const isCopy = highest > 0 && signCount <= highest;
   const passkey = {
     element,
     signCount: Math.max(signCount, highest),

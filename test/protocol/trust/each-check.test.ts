@@ -1,0 +1,157 @@
+/** Checks of the log, of entries and of hosts, each without a bundle around it. */
+import { describe, expect, test } from 'vitest';
+import { type Id, idFromBytes } from '../../../src/protocol/base/bytes.ts';
+import type { EntryFleet, FleetEntry } from '../../../src/protocol/fleet/entry.ts';
+import { ALGORITHMS } from '../../../src/protocol/tlog/cosignature.ts';
+import { consistencyProof, treeRoot } from '../../../src/protocol/tlog/merkle.ts';
+import { isNewer, rankOf } from '../../../src/protocol/trust/bundle-rank.ts';
+import { checkReadmitted, checkSuccessions } from '../../../src/protocol/trust/entry-rules.ts';
+import {
+  checkInclusion,
+  checkLogConsistency,
+  checkThirdParties,
+  type Included,
+} from '../../../src/protocol/trust/log-checks.ts';
+import { openRoot } from '../../../src/protocol/trust/root-chain.ts';
+import { compareViews, parseSeen, type Seen } from '../../../src/protocol/trust/seen.ts';
+import { sharedOrganisation, spreadViolation } from '../../../src/protocol/trust/spread.ts';
+import { requireTrusted, type Verdict } from '../../../src/protocol/trust/verdict.ts';
+import { refused } from '../../refusal.ts';
+import { type BundleFaults, DAY_MS, goodFleet, NOW_MS, World } from './world.ts';
+
+const world = new World();
+for (const _ of [1, 2, 3]) await world.publish();
+const roots = openRoot(world.roots[0]!);
+const { entry } = world.leaves[2]!;
+const id = (digit: number) => `${digit}`.repeat(64) as Id;
+const included = async (faults: BundleFaults = {}): Promise<Included> =>
+  checkInclusion(await world.bundle(faults), roots, ALGORITHMS).value;
+const seenAt = async (size: number): Promise<Seen> => ({
+  sequence: size,
+  digest: world.leaves[size - 1]!.entry.digest,
+  origin: roots.log.name,
+  size,
+  root: idFromBytes(await treeRoot(size, world.tree.read)),
+  roots: '',
+});
+const [log, two, three] = [await included(), await seenAt(2), await seenAt(3)];
+const proof = await consistencyProof(2, 3, world.tree.read);
+
+test('a proof says how many entries came after its own', async () => {
+  expect([log.newer, (await included({ index: 1 })).newer]).toEqual([0, 1]);
+});
+
+test('a log may only grow, and must contain the tree that was seen', () => {
+  const check = (seen: Seen, given?: readonly Uint8Array[]) => () => checkLogConsistency(log, seen, given);
+  for (const good of [
+    check(three),
+    check(two),
+    check(two, proof),
+    check({ ...three, origin: 'other', size: 9 }),
+  ])
+    expect(good().value).toBe(true);
+  expect(check({ ...three, size: 4 })).toThrow(/rolled back/);
+  expect(check({ ...three, root: id(1) })).toThrow(/same size/);
+  expect(check({ ...two, root: id(1) }, proof)).toThrow(/does not contain/);
+  expect(check(two, [])).toThrow(/does not contain/);
+});
+
+test('two views are compared in either order', () => {
+  const both = (one: Seen, other: Seen, given?: readonly Uint8Array[]) => [
+    ...new Set([compareViews(one, other, given), compareViews(other, one, given)]),
+  ];
+  expect(both(three, three)).toEqual(['same']);
+  expect(both(two, three, proof)).toEqual(['consistent']);
+  expect(both(two, three)).toEqual(['unproven']);
+  expect(both({ ...two, root: id(1) }, three, proof)).toEqual(['unproven']);
+  expect(both(three, { ...three, origin: 'other', root: id(1) })).toEqual(['unproven']);
+  expect(both(three, { ...three, origin: 'other', digest: id(1) })).toEqual(['split']);
+  expect(both(two, { ...three, size: 2 })).toEqual(['split']);
+  for (const root of ['abc', 7])
+    expect(() => parseSeen(JSON.stringify({ ...two, root }))).toThrow(refused('malformed'));
+  expect(parseSeen(JSON.stringify(two))).toEqual(two);
+});
+
+describe('third parties', async () => {
+  const [honest, ahead] = world.thirdParties;
+  const cosigned = await included({ cosigners: [ahead!], ahead: honest! });
+  const [past, future] = [(NOW_MS - DAY_MS) / 1000, (NOW_MS + DAY_MS) / 1000];
+  const times = (nowMs: number) => checkThirdParties(cosigned, roots, 2, nowMs, ALGORITHMS).value;
+
+  test('count with the freshest first, and one that is more than an hour ahead last', () => {
+    expect(times(NOW_MS + DAY_MS - 3_600_000)).toEqual([future, past]);
+    expect(times(NOW_MS + DAY_MS - 3_600_001)).toEqual([past, future]);
+  });
+
+  test('that are missing are named', () => {
+    expect(checkThirdParties(log, roots, 1, NOW_MS, ALGORITHMS).value).toEqual([past]);
+    expect(() => checkThirdParties(log, roots, 2, NOW_MS, ALGORITHMS)).toThrow(
+      expect.objectContaining({ evidence: { got: 1, expected: 2, missing: ahead!.vkey.name } }),
+    );
+  });
+});
+
+test('a bundle of one entry is newer with a later cosignature, or with one more third party', async () => {
+  const rank = async (faults: BundleFaults) =>
+    rankOf({ bundle: await world.bundle(faults), entry, roots }, ALGORITHMS);
+  const usual = await rank({});
+  for (const faults of [
+    { cosignedAtMs: NOW_MS },
+    { cosigners: [...world.cosigners, world.thirdParties[1]!] },
+  ]) {
+    const better = await rank(faults);
+    expect([isNewer(better, usual), isNewer(usual, better)]).toEqual([true, false]);
+  }
+});
+
+test('a verdict that lacks a part is not trusted, even if no check failed', () => {
+  const whole = { bundle: {}, entry, fleet: {}, roots, seenAfter: three };
+  const verdict = (changed: object) => ({ checks: [], ...whole, ...changed }) as unknown as Verdict;
+  expect(requireTrusted(verdict({}))).toEqual(whole);
+  for (const part of Object.keys(whole))
+    expect(() => requireTrusted(verdict({ [part]: undefined }))).toThrow(refused('alarm'));
+});
+
+describe('an entry with two fleets', () => {
+  const base = world.entry({ fleets: [goodFleet(), goodFleet(3, 21)] });
+  const second = (changed: object): FleetEntry => ({
+    ...base,
+    fleets: base.fleets.with(1, { ...base.fleets[1]!, ...changed } as EntryFleet),
+  });
+  const node = base.fleets[1]!.nodes[0]!.id;
+
+  test('continues a readmission only from the same fleet', () => {
+    const readmitted = { entry: 1, nodes: [node] };
+    const inFirst = { ...base, fleets: base.fleets.with(0, { ...base.fleets[0]!, readmitted }) };
+    expect(checkReadmitted(second({ readmitted }), second({ readmitted }))).toBeUndefined();
+    for (const previous of [inFirst, base, undefined])
+      expect(checkReadmitted(second({ readmitted }), previous)?.words).toMatch(/readmission/);
+  });
+
+  test('may add tokens to a node that signs, and may drop or change none', () => {
+    const having = (tokens: number[], more = {}) => second({ successions: [{ node, tokens }], ...more });
+    const absent = { absent: [{ node, signed: id(1) }] };
+    for (const next of [having([1]), having([1, 2]), having([1], absent)])
+      expect(checkSuccessions(next, having([1]))).toBeUndefined();
+    for (const next of [base, having([2]), having([2, 1])])
+      expect(checkSuccessions(next, having([1]))?.words).toMatch(/tokens of a node/);
+    expect(checkSuccessions(having([1], absent), base)?.words).toMatch(/absent one/);
+  });
+});
+
+test('another spelling is no other region or organisation', () => {
+  const sites = (what: string, ...names: string[]) =>
+    names.map((name, i) => ({ region: `r${i}`, operator: `o${i}`, [what]: name }));
+  expect(spreadViolation(sites('region', 'Zürich', 'zurich ', 'Bern'), 2, 'regions')?.evidence).toMatchObject(
+    { nodes: 2 },
+  );
+  expect(spreadViolation(sites('region', 'eu-1', 'eu-2', '-'), 2, 'regions')).toBeUndefined();
+  const one = sites('operator', 'Acme', 'ACME', 'Other');
+  expect(spreadViolation(one, 2, 'regions')).toBeUndefined();
+  expect(spreadViolation(one, 2, 'regions-and-operators')?.words).toMatch(/one operator/);
+  expect(sharedOrganisation(sites('operator', 'Acme 1', 'ACME-2', 'Acme C', 'Acme Co', 'Acmes'), 3)).toEqual([
+    'Acme 1',
+    'ACME-2',
+    'Acme C',
+  ]);
+});
