@@ -13,6 +13,7 @@ import {
 import { mergeEvidence } from '../../../src/protocol/quorum/member/rollback.ts';
 import { type HelloReply, isRefusal, type Reply } from '../../../src/protocol/quorum/requests.ts';
 import { startsId } from '../../../src/protocol/quorum/rollback-evidence.ts';
+import { decodeMessage } from '../../../src/protocol/statements/message.ts';
 import { type Signed, signMessage } from '../../../src/protocol/statements/signed.ts';
 import type { Deal } from '../../simulation/cryptography.ts';
 import { accepted, Bench, type BenchMember } from './bench.ts';
@@ -295,5 +296,21 @@ describe('what members remember of each other', () => {
     expect(c.seen.get(a.key.id)).toBe(sequence);
     c.run(mergeEvidence(c.member, [vote]));
     expect(c.did).not.toContain('saveEvidence');
+  });
+});
+
+it('a member whose token lost starts must begin above the latest, and keeps their latest readmission', () => {
+  const [a, b, c] = bench.members;
+  for (const [peer, epoch, readmitted] of [
+    [b, 5n, 7],
+    [c, 3n, 2],
+  ] as const) {
+    const lost = { ...decodeMessage('node/hello', helloOf(a, 0n, epoch * EPOCH).bytes), readmitted };
+    accepted(peer.handle({ op: 'hello', hello: signMessage('node/hello', lost, a.key.sign), memory: [] }));
+  }
+  expect(start({ found: 0n, started: 2n * EPOCH })).toMatchObject({
+    kind: 'start-lost',
+    above: 5n * EPOCH,
+    readmitted: 7,
   });
 });

@@ -5,8 +5,10 @@ import type { EntryFleet, FleetEntry } from '../../../src/protocol/fleet/entry.t
 import { ALGORITHMS } from '../../../src/protocol/tlog/cosignature.ts';
 import { consistencyProof, treeRoot } from '../../../src/protocol/tlog/merkle.ts';
 import { isNewer, rankOf } from '../../../src/protocol/trust/bundle-rank.ts';
+import { checkNodeSignatures } from '../../../src/protocol/trust/entry-checks.ts';
 import { checkReadmitted, checkSuccessions } from '../../../src/protocol/trust/entry-rules.ts';
 import {
+  checkCosignature,
   checkInclusion,
   checkLogConsistency,
   checkThirdParties,
@@ -14,6 +16,7 @@ import {
 } from '../../../src/protocol/trust/log-checks.ts';
 import { openRoot } from '../../../src/protocol/trust/root-chain.ts';
 import { compareViews, parseSeen, type Seen } from '../../../src/protocol/trust/seen.ts';
+import { lastSignedBy } from '../../../src/protocol/trust/signed-entry.ts';
 import { sharedOrganisation, spreadViolation } from '../../../src/protocol/trust/spread.ts';
 import { requireTrusted, type Verdict } from '../../../src/protocol/trust/verdict.ts';
 import { refused } from '../../refusal.ts';
@@ -154,4 +157,23 @@ test('another spelling is no other region or organisation', () => {
     'ACME-2',
     'Acme C',
   ]);
+});
+
+test('an absent node has its own last signature, and a root demands the wider spread unless it says otherwise', () => {
+  const [one, other] = entry.fleets[0]!.nodes;
+  const fleet = { ...entry.fleets[0]!, absent: [{ node: one!.id, signed: id(1) }] };
+  expect([lastSignedBy(fleet, one!), lastSignedBy(fleet, other!)]).toEqual([id(1), undefined]);
+  expect(roots.spread).toBe('regions-and-operators');
+  expect(
+    openRoot(world.makeRoot({ spread: 'regions' }, [...world.operatorRoots, ...world.witnessRoots])).spread,
+  ).toBe('regions');
+});
+
+test('an entry needs every node, and the log its witness', async () => {
+  const signed = await world.sign(entry, { nodes: () => undefined });
+  expect(() => checkNodeSignatures(signed, () => true)).toThrow(/did not sign/);
+  const bare = await included({ cosigners: [] });
+  expect(() => checkCosignature('witness', bare, roots.witness, ALGORITHMS)).toThrow(
+    /witness did not cosign/,
+  );
 });
