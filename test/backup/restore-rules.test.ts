@@ -285,3 +285,11 @@ describe('a salvage', () => {
     expect(readdirSync(root).sort()).toEqual(['folder', 'store']);
   });
 });
+
+it('a folder gets its permissions last, and keeps its setgid bit', async () => {
+  await unpacked([
+    entry('./shared/', { kind: 'directory', mode: 0o2750 }),
+    entry('./shared/a', { mode: 0o2755 }),
+  ]);
+  expect(['shared', 'shared/a'].map((name) => lstatSync(out(name)).mode & 0o7777)).toEqual([0o2750, 0o755]);
+});

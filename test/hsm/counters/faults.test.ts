@@ -9,6 +9,7 @@ import { refusalOf } from '../../refusal.ts';
 import type { MemoryStorage } from './memory.ts';
 import { sites } from './sites.ts';
 import { heldBy, newBank, options, slot, voted } from './small.ts';
+import { TreeSite } from './tree/site.ts';
 
 const count = (store: CounterStore, n: number) =>
   store.commit([{ slot: slot(n % 12), counters: voted(n + 1) }]);
@@ -126,4 +127,31 @@ it('a batch cannot lower a counter that it has raised', () => {
   const store = openPages(newBank(), options);
   const results = store.commit([2, 1].map((n) => ({ slot: slot(1), counters: voted(n) })));
   expect([results[1], store.read(slot(1))]).toMatchObject([{ code: 'alarm' }, voted(2)]);
+});
+
+it('a token whose counters are outside is not opened without their folder', () => {
+  const site = new TreeSite();
+  countUpTo(site.open(), 1);
+  for (const heal of [false, true])
+    expect(refusalOf(() => openPages(site.storage, { heal }))).toBe('configuration');
+});
+
+describe.each(sites)('the token of a store with $name', ({ make }) => {
+  it('does not fill with old objects', () => {
+    const site = make();
+    countUpTo(site.open(), 200);
+    expect(site.storage.objects.size).toBeLessThan(25);
+  });
+});
+
+it('a process that is replaced while it takes the token does not take it back', () => {
+  const storage = newBank();
+  const [id, findAll] = [new Uint8Array(16), storage.findAll.bind(storage)];
+  storage.findAll = (kind) => {
+    if (kind !== undefined) return findAll(kind);
+    storage.findAll = findAll;
+    takeOwnership(storage, id, {});
+    return findAll();
+  };
+  expect(refusalOf(() => takeOwnership(storage, id, {}))).toBe('alarm');
 });

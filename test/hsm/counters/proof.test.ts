@@ -6,7 +6,7 @@
 import { describe, expect, it } from 'vitest';
 import type { CounterState } from '../../../src/hsm/counters/counter-store.ts';
 import { encodeCounters } from '../../../src/hsm/counters/entry.ts';
-import type { Fields } from '../../../src/hsm/counters/objects.ts';
+import type { Fields, Root } from '../../../src/hsm/counters/objects.ts';
 import { commitsOf } from '../../../src/hsm/counters/pages/journal.ts';
 import { inspectPages, openPages } from '../../../src/hsm/counters/pages/open-pages.ts';
 import { pageKeys } from '../../../src/hsm/counters/slot-keys.ts';
@@ -101,6 +101,29 @@ describe('the proof of a counter store', () => {
     const first = ((proven.sequence >> 32n) + 1n) << 32n;
     append(entry(voted(3)), { first, last: first });
     expect(refusal()).toContain('gap');
+  });
+
+  it.each([
+    ['the end of the journal is missing', (root: Root) => ({ sequence: root.sequence + (9n << 32n) })],
+    ['names no page', () => ({ pages: [] })],
+    ['wrong position', (root: Root) => ({ pages: root.pages.slice(0, -1) })],
+  ])('judges by the newest root, and refuses it because of: %s', (why, change) => {
+    const { storage, proven, refusal } = used();
+    storage.create(proven.storeId, 'root', {
+      ...proven.root,
+      version: proven.root.version + 1n,
+      ...change(proven.root),
+    });
+    expect(refusal()).toContain(why);
+  });
+
+  it('refuses an object of another store, but not a page that an interrupted creation left', () => {
+    const { storage, proven, refusal } = used();
+    const [other, page] = [new Uint8Array(16), { index: 0, pages: 1, entries: new Uint8Array() }];
+    storage.create(other, 'page', { ...page, version: 0n });
+    expect(inspectPages(storage).sequence).toBe(proven.sequence);
+    storage.create(other, 'page', { ...page, version: 1n });
+    expect(refusal()).toContain('two counter banks');
   });
 
   it('refuses a root that names a page in the place of another', () => {
