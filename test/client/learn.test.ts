@@ -267,6 +267,23 @@ describe('a bundle that comes with an answer', () => {
     ]);
   });
 
+  test('does not set back what another session has saved meanwhile', async () => {
+    const learned = await learn(await serve(await good()));
+    await world.publish();
+    const second = await good();
+    await world.publish();
+    await learn(await serve(await good()));
+    const saved = await known.load();
+    await learned.hear(second, 'node 1');
+    expect(await known.load()).toEqual(saved);
+  });
+
+  test('is not read any more after many', async () => {
+    const learned = await learn(await serve(await good()));
+    for (let i = 0; i < 100; i += 1) await learned.hear(`nonsense ${i}`, 'node 1');
+    expect(reported.length).toBeLessThan(50);
+  });
+
   test('is ignored if it is only older', async () => {
     const old = await good();
     await world.publish();
