@@ -87,6 +87,8 @@ describe('pages', () => {
     const storage = newBank();
     const store = openPages(storage, options);
     countUpTo(store, 40);
+    // Until only the pages hold the earlier commits.
+    for (let n = 1; n <= 200; n += 1) store.commit([{ slot: slot(100 + n), counters: voted(1) }]);
     store.readmit(3, true);
     return { storage, held: heldBy(store), sequence: store.state.sequence };
   }
@@ -119,6 +121,7 @@ describe('pages', () => {
         for (const [n, { voted }] of behind) expect(voted).toBeLessThan(held.get(n)!.voted);
         return behind.map(([n]) => n);
       });
+    expect(lost).not.toEqual([]);
     expect(new Set(lost).size).toBe(lost.length);
   });
 });

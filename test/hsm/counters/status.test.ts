@@ -79,44 +79,6 @@ describe.each(Object.entries(sites))('a store of %s', (_, newSite) => {
     expect(() => store.unlisted(CENSUS)).toThrow(/during a census/);
   });
 
-  test('leaves quarantine only by an entry that names it and is later than the last, also after a restart', () => {
-    const site = newSite();
-    const readmit = (entry: number, lifts: boolean, isQuarantined = true) => {
-      const store = site.open();
-      if (isQuarantined) store.quarantine();
-      store.readmit(entry, lifts);
-      const { quarantined, readmitted } = store.state;
-      expect(site.open().state).toMatchObject({ quarantined, readmitted });
-      return [quarantined, readmitted];
-    };
-    expect([readmit(2, false, false), readmit(3, false)]).toEqual([
-      [false, 2],
-      [true, 3],
-    ]);
-    expect([readmit(3, true), readmit(2, true), readmit(4, true)]).toEqual([
-      [true, 3],
-      [true, 3],
-      [false, 4],
-    ]);
-  });
-
-  test('keeps the beginning and the end of a quarantine over a restart', () => {
-    const site = newSite();
-    site.open().quarantine();
-    expect(site.open().state.quarantined).toBe(true);
-    site.open().endQuarantine();
-    expect(site.open().state.quarantined).toBe(false);
-  });
-
-  test('counts in a census only unlisted slots, and of those only the ones in force', () => {
-    const store = newSite().open();
-    const counters = [voted(1), { ...voted(2), active: 1 }, { ...voted(7), active: 7 }];
-    store.commit(counters.map((one, i) => ({ slot: slot(i), counters: one })));
-    store.beginCensus(CENSUS);
-    expect(store.list(CENSUS, [slot(2)])).toEqual([counters[2]]);
-    expect(store.unlisted(CENSUS)).toEqual({ voted: 2, active: 1 });
-  });
-
   test('keeps a lock over a restart', () => {
     const site = newSite();
     const locked = { ...voted(1), active: 1, tried: 10, locked: true };

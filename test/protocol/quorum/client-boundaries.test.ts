@@ -75,9 +75,7 @@ describe('a status', () => {
 });
 
 describe('a deposit that is based on a generation', () => {
-  const swap = () => {
-    return phone.run(deposit(phone.client, { owner: deal.owner, basedOn: 1 })).kind;
-  };
+  const swap = () => phone.run(deposit(phone.client, { owner: deal.owner, basedOn: 1 })).kind;
   const since = (op: 'register' | 'activate') => () => phone.sent(op).length > 0;
 
   it.each([

@@ -80,7 +80,7 @@ describe('an announcement of contacts', () => {
   it('is not made for an element without a proof', () => {
     const { bench, vote } = withContacts();
     const [a] = bench.members;
-    expect(() => vote(a, new Uint8Array(162).fill(BAD))).toThrow();
+    expect(() => vote(a, new Uint8Array(162).fill(BAD))).toThrow(/proof|proven/);
     expect(a.changed).toBe(false);
   });
 

@@ -103,7 +103,7 @@ it('a replacement and a deletion are acknowledged as whole, and recorded as what
   expect(c.events).toEqual(['registered', 'replaced', 'deleted']);
 });
 
-it("a lock's certificate ends only with the acknowledgements of a quorum", () => {
+it("a lock's certificate outlasts a success that no quorum has acknowledged", () => {
   const votes = [1, 2, 3].map((n) => bench.guess(deal, n, element(n), bench.members))[2]!;
   const { place } = deal.registration.core;
   const lock = [a, b].map((member) => accepted(member.handle({ op: 'lock', place }, 2)));

@@ -1,4 +1,4 @@
-/** Checks of the log, of entries and of hosts, each without a bundle around it. */
+/** Checks of the log, of entries and of the spread of nodes, each without a bundle around it. */
 import { describe, expect, test } from 'vitest';
 import { type Id, idFromBytes } from '../../../src/protocol/base/bytes.ts';
 import type { EntryFleet, FleetEntry } from '../../../src/protocol/fleet/entry.ts';
@@ -76,8 +76,8 @@ test('two views are compared in either order', () => {
 });
 
 describe('third parties', async () => {
-  const [honest, ahead] = world.thirdParties;
-  const cosigned = await included({ cosigners: [ahead!], ahead: honest! });
+  const [first, second] = world.thirdParties;
+  const cosigned = await included({ cosigners: [second!], ahead: first! });
   const [past, future] = [(NOW_MS - DAY_MS) / 1000, (NOW_MS + DAY_MS) / 1000];
   const times = (nowMs: number) => checkThirdParties(cosigned, roots, 2, nowMs, ALGORITHMS).value;
 
@@ -89,7 +89,7 @@ describe('third parties', async () => {
   test('that are missing are named', () => {
     expect(checkThirdParties(log, roots, 1, NOW_MS, ALGORITHMS).value).toEqual([past]);
     expect(() => checkThirdParties(log, roots, 2, NOW_MS, ALGORITHMS)).toThrow(
-      expect.objectContaining({ evidence: { got: 1, expected: 2, missing: ahead!.vkey.name } }),
+      expect.objectContaining({ evidence: { got: 1, expected: 2, missing: second!.vkey.name } }),
     );
   });
 });
