@@ -12,7 +12,7 @@ chmod 755 /run
 mount -o remount,hidepid=2 /proc
 # The second round finds the devices on the buses of the first.
 for _ in 1 2; do find /sys/devices -name modalias -exec cat {} + | sort -u | xargs modprobe -qab 2>/dev/null || true; done
-modprobe -qa efivarfs ext4 crc32c_generic || true
+modprobe -qa efivarfs ext4 crc32c_generic dm-crypt dm-integrity authenc xts ecb || true
 sysctl -qw kernel.modules_disabled=1 kernel.kexec_load_disabled=1 kernel.sysrq=0 kernel.yama.ptrace_scope=3 \
   kernel.unprivileged_bpf_disabled=1 user.max_user_namespaces=0 'kernel.core_pattern=|/bin/false' fs.suid_dumpable=0
 ulimit -c 0
@@ -27,8 +27,8 @@ for file in "$disk"/*/partition; do ln -s "/dev/$(basename "${file%/partition}")
 ln -s $((5 - $(cat "/sys/class/block/$1/partition"))) /run/disk/other-root
 
 # Only a blank partition is formatted. The operator can write this one: nothing on it runs, and no link leads out of it.
-head -c 4096 /dev/zero | cmp -sn 4096 - /run/disk/4 && /sbin/mke2fs -q -t ext4 -m 0 /run/disk/4
-mount -t ext4 -o nosuid,nodev,noexec,nosymfollow,noatime /run/disk/4 /var/lib
+head -c 4096 /dev/zero | cmp -sn 4096 - /run/disk/5 && /sbin/mke2fs -q -t ext4 -m 0 /run/disk/5
+mount -t ext4 -o nosuid,nodev,noexec,nosymfollow,noatime /run/disk/5 /var/lib
 
 # A new image that hangs, or never gets ready, gives way to the old one.
 if [ -e /var/lib/appliance/trial ]; then (sleep 1200; [ ! -e /var/lib/appliance/trial ] || reboot -f) & fi

@@ -38,6 +38,8 @@ const fleet = v.strictObject({
   weight: v.optional(v.int(0, 100)),
   successions: v.optional(v.array(word), []),
   hosts: v.optional(word),
+  custody: v.optional(v.array(word), []),
+  waiting: v.optional(v.list(id, 0, 16), []),
 });
 
 const config = v.strictObject({
@@ -114,7 +116,8 @@ const config = v.strictObject({
     'The fleets. `transcript` is the file of the ceremony that made the fleet: the keys come only from there. `measurements` (`digest`, `rebuild`) name the code that it may run. ' +
       '`evidence` names files (`about`, `file`) and where they are published (`url`). `weight` says how many new accounts the fleet takes, in proportion to the others: 0 to 100, by default 1. ' +
       "`attestations` names the makers' attestations of sealing keys in hardware, also of spares (`format`, `file`), and where they are published (`url`). " +
-      '`successions` lists the transcripts of all its `prepare-spare` and `replace-node` ceremonies. `hosts` is that of its last `enrol-host` ceremony.',
+      '`successions` lists the transcripts of all its `prepare-spare` and `replace-node` ceremonies. `hosts` is that of its last `enrol-host` ceremony. ' +
+      '`custody` lists those that gave tokens to TPMs, and `waiting` the measurements of images to which these may pass their PINs.',
     ENTRY,
   ),
   cosignaturesLimitMs: documented(

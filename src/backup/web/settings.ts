@@ -37,6 +37,8 @@ const settings = v.union([
     root: v.string(),
     urls: v.array(v.url()),
     thirdParties: v.optional(v.int(), 1),
+    allowTpmOnly: v.exactOptional(v.boolean()),
+    custody: v.exactOptional(v.literal('tpm')),
   }),
 ]);
 

@@ -119,6 +119,8 @@ async function open(platform: Platform, options: ConnectOptions): Promise<Vault>
     pass: await logIn(),
     renewPass: logIn,
   };
+  // The checks of a bundle have judged the tokens already.
+  const tolerance = { allowSimulated: allowSimulated || learned !== undefined };
   const isNamed = wanted !== undefined && wanted !== 'active';
   const fleet = isNamed
     ? wanted
@@ -128,7 +130,7 @@ async function open(platform: Platform, options: ConnectOptions): Promise<Vault>
     const memos = opened.get(id)?.memos ?? stores.memos(id);
     const client = opened.get(id)?.client ?? new PasskeyClient({ ...session, fleet: id, memos });
     opened.set(id, { client, memos });
-    const at = fleetById(entry, id, { allowSimulated });
+    const at = fleetById(entry, id, tolerance);
     return {
       client: client.withSignal(signal),
       fleet: at.fleet,
@@ -148,7 +150,7 @@ async function open(platform: Platform, options: ConnectOptions): Promise<Vault>
     name: toHex(clientKey.publicKey),
     account: (signal?: AbortSignal) => accountAt(fleet, signal),
   };
-  return new Vault(device, entry, fleetById(entry, fleet, { allowSimulated }), learned);
+  return new Vault(device, entry, fleetById(entry, fleet, tolerance), learned);
 }
 
 /** A crash may have come between a recovery and its confirmation. Until that arrives, the guess counts. */

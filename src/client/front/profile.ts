@@ -20,6 +20,10 @@ export interface Profile {
   readonly thirdParties?: number;
   /** Accepts simulated tokens, which protect nothing. For development only. */
   readonly allowSimulated?: boolean;
+  /** With `root`: accepts nodes without an HSM, whose keys only a TPM protects. */
+  readonly allowTpmOnly?: boolean;
+  /** With `root`: `tpm` stores keys only in a fleet whose PINs no person has. */
+  readonly custody?: 'tpm';
   /** The address of your `holdfast exchange`. `accounts.exchange` means the same. */
   readonly exchange?: string;
   /** The claim that names the account, if the nodes take another than `sub`. Also `accounts.subjectClaim`. */
@@ -36,6 +40,8 @@ const schema = v.object({
   urls: v.exactOptional(v.array(v.httpUrl())),
   thirdParties: v.exactOptional(v.int(0)),
   allowSimulated: v.exactOptional(v.boolean()),
+  allowTpmOnly: v.exactOptional(v.boolean()),
+  custody: v.exactOptional(v.literal('tpm')),
   exchange: v.exactOptional(v.httpUrl()),
   subjectClaim: v.exactOptional(v.nonEmptyText()),
   passkeyOrigins: v.exactOptional(v.list(v.nonEmptyText(255), 0, 7)),
@@ -89,7 +95,12 @@ export interface FleetKeysOptions extends Pick<LearnOptions, 'fetch' | 'clock' |
  */
 export async function loadFleetKeys(options: FleetKeysOptions): Promise<FleetKeys> {
   const { profile, stores, fleet = 'active', ...replaced } = options;
-  const { entry, root, urls, thirdParties = 1, allowSimulated = false } = profile;
+  const { entry, root, urls, thirdParties = 1, allowSimulated = false, allowTpmOnly, custody } = profile;
+  if (custody !== undefined && root === undefined)
+    fail(
+      'configuration',
+      'profile: "custody" needs "root": a pinned fleet has no log in which an image waits',
+    );
   if (entry !== undefined && root === undefined) return { entry: parseEntry(lineOf(entry, 'entry')) };
   if (entry !== undefined || root === undefined || !urls?.length)
     return fail(
@@ -97,7 +108,7 @@ export async function loadFleetKeys(options: FleetKeysOptions): Promise<FleetKey
       'profile: expected either "entry", or "root" with "urls". Only Node reads "entryFile" and "rootFile"',
     );
   const line = lineOf(root, 'root');
-  const policy = { thirdParties, allowSimulated };
+  const policy = { thirdParties, allowSimulated, allowTpmOnly, custody };
   const purpose = { kind: 'recover', fleet } as const;
   const learned = await learnFleet({
     ...replaced,

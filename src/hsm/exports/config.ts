@@ -4,6 +4,7 @@ export { NEW_FLEET_NEEDED } from '../counters/first-release.ts';
 export { useFilesBeside } from '../files-beside.ts';
 export { foreground, tryAgain } from '../foreground.ts';
 export { codeOn, ROW_LETTERS, readCard, readRow, rowCheckOf } from '../pin/card.ts';
+export { generatePin } from '../pin/generate.ts';
 export { obtainPin, type PinOptions, readPin, readPinAtOnce } from '../pin/pin.ts';
 export { hasUnrepeatablePins, inheritedPin } from '../pin/reexec.ts';
 export { unlessRefused } from '../pin/refused-pins.ts';
@@ -45,7 +46,9 @@ export { type RestartReason, whenRestartNeeded } from '../pkcs11/restart.ts';
 export { CODE_KEY, type KeyKind, type KeySpec, NODE_KEYS, type NodeRole } from '../pkcs11/roles.ts';
 export { tokensFolder } from '../pkcs11/softhsm-access.ts';
 export {
+  type ApplianceLocation,
   adoptedPinFile,
+  applianceLocation,
   hsmLocation,
   location,
   type PinFormat,

@@ -9,5 +9,5 @@ export { drillSpare } from '../provisioning/drill.ts';
 export type { Fact, Facts } from '../provisioning/facts.ts';
 export { type Contents, type Finding, tryInspect } from '../provisioning/inspect.ts';
 export type { Targets } from '../provisioning/misuse.ts';
-export { RemoteToken } from '../provisioning/remote-token.ts';
+export { type CeremonyToken, RemoteToken } from '../provisioning/remote-token.ts';
 export { readSmartCard, writeSmartCard } from '../provisioning/smart-card.ts';

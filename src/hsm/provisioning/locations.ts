@@ -16,7 +16,34 @@ export interface PinFormat {
   readonly length: number;
 }
 
+/** With this, the token is behind an appliance, whose image makes the PINs. The ceremony asks its agent. */
+export const applianceLocation = v.strictObject({
+  url: v.httpsUrl(255),
+  /** The measurements of the images that it may run. */
+  images: v.list(v.nonEmptyText(64), 1),
+  /** PEM: the authorities of TPM makers, and the endorsement certificate of a TPM that does not hold it. */
+  makers: v.nonEmptyText(1 << 16),
+  endorsement: v.optional(v.nonEmptyText(1 << 14)),
+  /** If it was enrolled before. */
+  attestationKey: v.optional(v.string()),
+  /** Who runs the TPM, if it is a virtual one. */
+  provider: v.optional(v.nonEmptyText(255)),
+  /** How the people in the room know that nobody can clone or restore the token in this HSM. */
+  uncloneable: v.optional(v.nonEmptyText(1000)),
+  /** What the token is bound to for good, besides its fleet (node/appliance/terms.ts). */
+  terms: v.strictObject({
+    witnessRootKey: v.string(),
+    makers: v.list(v.string(), 1),
+    waitSeconds: v.int(0),
+    /** Unless this ceremony makes the key. */
+    releaseKey: v.optional(v.string()),
+  }),
+});
+export type ApplianceLocation = v.Output<typeof applianceLocation>;
+const appliance = v.optional(applianceLocation);
+
 const softhsm = v.strictObject({
+  appliance,
   /**
    * The folder with softhsm2.conf and tokens/, relative to the ceremony's folder. It is created if missing.
    */
@@ -68,7 +95,8 @@ export const hsmLocation = v.strictObject({
   environment: v.optional(v.dictionary(v.string(), v.string())),
 });
 
-export const location = v.lazy((json) => (Object.hasOwn(json ?? {}, 'softhsm') ? softhsm : hsmLocation));
+const inHsm = v.strictObject({ ...hsmLocation.entries, appliance });
+export const location = v.lazy((json) => (Object.hasOwn(json ?? {}, 'softhsm') ? softhsm : inHsm));
 export type TokenLocation = v.Output<typeof location>;
 
 /**

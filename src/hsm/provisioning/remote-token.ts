@@ -17,12 +17,17 @@ export interface RemoteTokenOptions {
   readonly environment?: Readonly<Record<string, string>>;
   /** A command that runs the process in the surroundings that its module needs. */
   readonly launcher?: readonly string[];
+  /** Whom the process runs as. */
+  readonly user?: { readonly uid: number; readonly gid: number };
   readonly pin: () => Promise<Pin>;
   /** Called with every PKCS#11 call, for a dry run. */
   readonly onCall?: ((call: string) => void) | undefined;
 }
 
 type TokenProcess = Remote<TokenApi, readonly string[]>;
+
+/** All that a ceremony asks of a token. */
+export type CeremonyToken = Pick<RemoteToken, keyof RemoteToken>;
 
 export class RemoteToken {
   readonly #slot: CreationSlot;
@@ -147,6 +152,7 @@ export class RemoteToken {
     const [execPath, ...execArgv] = [...(this.#options.launcher ?? []), process.execPath];
     const child = fork(new URL('./remote-token-process.ts', import.meta.url), {
       env: { ...process.env, ...this.#options.environment },
+      ...this.#options.user,
       execPath,
       execArgv,
       serialization: 'advanced',

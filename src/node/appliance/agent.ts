@@ -7,26 +7,30 @@ import { join } from 'node:path';
 import { ShareCollector } from '#hsm/config';
 import { writeAtomically } from '#platform/system';
 import type { Statement } from '#protocol/attestation';
-import { fail, type Id, type Secret } from '#protocol/base';
+import { fail, type Id, Secret, systemClock } from '#protocol/base';
 import * as v from '#protocol/schema';
+import { Anchor } from './anchor.ts';
+import { Custody, type Slot, slotSchema, type TokenMachine, takingSchema } from './custody.ts';
 import { signedImage } from './image.ts';
 import { imagePcrsOf, measurementOf } from './measure.ts';
 import { oneAtATime } from './one-at-a-time.ts';
 import { type HeldPin, SealedPin } from './sealed-pin.ts';
 import { filesSchema, parseSettings, type Settings, type SettingsFiles } from './settings.ts';
+import { requireWaited, requireWithin, type Terms } from './terms.ts';
+import { tokenCalls } from './token-calls.ts';
 import type { Tpm } from './tpm.ts';
 
 /** What the running node reports: its core has opened the token, it is ready, or the token refused the PIN. */
 export type NodeEvent = 'open' | 'ready' | 'refused';
 
-export interface Machine {
+export interface Machine extends TokenMachine {
   /** Of the running image. */
   readonly serial: number;
   /** The agent's folder on the state disk. */
   readonly folder: string;
   log(line: string): void;
   /** Puts the settings where the node reads them. */
-  apply(settings: Settings): void;
+  apply(settings: Settings, storage: Slot['storage'] | undefined): void;
   /** Runs core and server, and starts them again if they end. */
   startNode(pin: Secret<string>, report: (event: NodeEvent) => void): void;
   stopNode(): Promise<void>;
@@ -40,6 +44,10 @@ export interface Machine {
 const RELOADED = /^tls\.pem$|\.(succession|shares)\.json$/;
 
 export class Agent {
+  readonly anchor: Anchor;
+  readonly #custody: Custody;
+  readonly #calls: ReturnType<typeof tokenCalls>;
+  readonly #imagePcrs: Buffer;
   readonly #machine: Machine;
   readonly #sealed: SealedPin;
   readonly #measurement: Id;
@@ -51,30 +59,55 @@ export class Agent {
   /** Whether the node was ready in this boot, and all earlier seals have ended. */
   #isSettled = false;
   #isStaged = false;
+  /** The image that has waited in the log. */
+  #waited: Id | undefined;
 
   constructor(machine: Machine, tpm: Tpm) {
     this.#machine = machine;
     this.#sealed = new SealedPin(tpm, machine.folder);
     this.#measurement = measurementOf(tpm.imagePcrs);
+    this.#imagePcrs = tpm.imagePcrs;
+    this.#custody = new Custody(machine, this.#sealed, tpm);
+    this.#calls = tokenCalls(this.#custody, this.#measurement);
+    this.anchor = new Anchor(
+      (change) =>
+        this.#custody.update((state) => {
+          const counters = change(state.counters);
+          return counters === state.counters ? state : { ...state, counters };
+        }),
+      () => performance.now(),
+      systemClock,
+    );
   }
 
   /** Call it once, before the agent listens. */
   async boot(): Promise<void> {
     const { log } = this.#machine;
     log(`image ${this.#measurement}`);
-    this.#held = await this.#sealed.open().catch((error: NodeJS.ErrnoException) => {
+    const opened = await this.#sealed.open().catch((error: NodeJS.ErrnoException) => {
       log(`no sealed PIN opens: ${error.code === 'ENOENT' ? 'there is none for this image' : error.message}`);
       return undefined;
     });
+    if (opened?.terms === 'custody') await this.#custody.restore(opened.pin);
+    else this.#held = opened;
     if (this.#read('trial') !== undefined && !this.#isOnTrial) {
       log('the new image did not get ready, so this one goes on');
       rmSync(this.#path('trial'));
     }
     try {
-      const stored = this.#read('settings');
-      if (stored !== undefined) this.#use(parseSettings(v.parse(filesSchema, JSON.parse(stored))));
+      if (this.#custody.state) await this.#custody.open();
     } catch (error) {
-      log(`the stored settings are refused: ${(error as Error).message}`);
+      log(`the token does not open: ${(error as Error).message}`);
+    }
+    try {
+      const stored = this.#read('settings');
+      if (stored !== undefined)
+        this.#use(this.#permitted(parseSettings(v.parse(filesSchema, JSON.parse(stored)))));
+      // A spare has no node that could get ready.
+      else if (this.#custody.state?.images)
+        await this.#custody.use((token) => token.describe()).then(() => this.#settle());
+    } catch (error) {
+      log(`no node starts: ${(error as Error).message}`);
     }
   }
 
@@ -84,24 +117,28 @@ export class Agent {
     );
   }
 
-  get statement(): Pick<Statement, 'state' | 'node' | 'terms'> {
-    if (this.#settings === undefined) return { state: 'unconfigured' };
+  get statement(): Pick<Statement, 'state' | 'node' | 'terms' | 'custody'> {
+    const custody = this.#custody.statement;
+    if (this.#settings === undefined) return { state: 'unconfigured', custody };
     const started = this.#isOpen ? 'running' : 'starting';
+    const without = this.#settings.custody || this.#custody.state ? 'lost' : 'custodians';
     return {
-      state: this.#held ? started : 'custodians',
+      custody,
+      state: this.#held ? started : without,
       node: this.#settings.node.id,
       terms: this.#settings.terms,
     };
   }
 
   get status() {
-    const { state } = this.statement;
+    const { state, custody } = this.statement;
     const { given = [], needed = 0 } = this.#collector?.progress ?? {};
     return {
       image: this.#measurement,
       serial: this.#machine.serial,
       state,
-      settled: this.#isSettled,
+      settled: this.#isSettled || (this.#settings === undefined && custody !== undefined && !this.#isOnTrial),
+      custody,
       given,
       needed,
     };
@@ -109,14 +146,14 @@ export class Agent {
 
   /** Stores new settings, and restarts the node if it must. @throws as `parseSettings` */
   install(files: SettingsFiles): Promise<void> {
-    const settings = parseSettings(files);
     return this.#inTurn(async () => {
+      const settings = this.#permitted(parseSettings(files));
       const before = this.#settings?.files ?? {};
       const changed = Object.keys({ ...before, ...files }).filter((name) => before[name] !== files[name]);
       writeAtomically(this.#path('settings'), JSON.stringify(files));
       if (settings.terms === this.#settings?.terms && changed.every((name) => RELOADED.test(name))) {
         this.#settings = settings;
-        return this.#machine.apply(settings);
+        return this.#machine.apply(settings, this.#custody.state?.slot.storage);
       }
       await this.#machine.stopNode();
       this.#use(settings);
@@ -128,6 +165,7 @@ export class Agent {
     return this.#inTurn(async () => {
       const { terms, cards } = this.settings;
       if (this.#held !== undefined) fail('not-allowed', 'this node has its PIN already');
+      if (this.statement.state === 'lost') fail('not-allowed', 'no card opens the token of this node');
       this.#collector ??= new ShareCollector({ ...cards, pin: 'user' });
       const pin = await this.#collector.take(share);
       if (pin === undefined) return this.#machine.log('a custodian has come');
@@ -137,11 +175,80 @@ export class Agent {
     });
   }
 
+  /** A call of a ceremony (token-calls.ts). @param approval what the custodians' cards hold */
+  call(name: string, argument: unknown, approval: string): Promise<unknown> {
+    return this.#inTurn(async () => {
+      if (name === 'readSlot') return this.#readSlot(v.decodeJson(slotSchema, argument, 'the slot'));
+      if (name === 'take')
+        return this.#takeToken(v.decodeJson(takingSchema, argument, 'the token'), approval);
+      if (this.#custody.requireApproval(approval).pending) await this.#custody.open();
+      if (!Object.hasOwn(this.#calls, name))
+        fail('not-allowed', `no ceremony may ask an appliance for ${name}`);
+      return this.#calls[name as keyof ReturnType<typeof tokenCalls>](argument);
+    });
+  }
+
+  async #readSlot(slot: Slot): Promise<unknown> {
+    const { state } = this.#custody;
+    const label = state?.slot.label ?? this.#settings?.config.token.label ?? slot.label;
+    if (label !== slot.label)
+      fail('not-allowed', `this appliance is for the token ${label}: write its disk anew`);
+    if (state?.pending) await this.#custody.open();
+    const token = this.#machine.token(slot, '');
+    return token.readSlot().finally(() => token.close());
+  }
+
+  async #takeToken(taking: v.Output<typeof takingSchema>, approval: string): Promise<void> {
+    const settings = this.#settings;
+    // A seal that opens under other firmware, or on a newer disk, would end with this.
+    if (settings?.custody && !this.#custody.state)
+      fail('not-allowed', 'the TPM may still hold the PIN of this token');
+    await this.#readSlot(taking.slot);
+    if (settings)
+      requireWithin(settings, taking.terms ?? fail('not-allowed', 'this appliance has a node already'));
+    await this.#machine.stopNode();
+    try {
+      await this.#custody.take(taking, approval);
+      await this.#custody.open();
+    } finally {
+      if (settings) this.#use(settings);
+    }
+  }
+
+  /** @throws `not-allowed` */
+  #permitted(settings: Settings): Settings {
+    const { state } = this.#custody;
+    if (settings.custody?.isSpare)
+      fail('not-allowed', 'a spare gets settings when it takes over: holdfast deploy replace');
+    if (state === undefined) return settings;
+    const { label } = settings.config.token;
+    if (label !== state.slot.label)
+      fail('not-allowed', `this appliance holds ${state.slot.label}, not ${label}`);
+    requireWithin(settings, this.#terms);
+    return settings;
+  }
+
+  get #terms(): Terms {
+    const { bound, pending } = this.#custody.state ?? {};
+    return bound?.terms ?? pending?.terms ?? fail('not-allowed', 'this token belongs to no fleet yet');
+  }
+
+  /** Under the custody of the TPM, this comes before `upgrade`. @throws as `requireWaited` */
+  admit(image: Id, waited: Parameters<typeof requireWaited>[1]): void {
+    requireWaited(image, waited, this.#terms);
+    this.#waited = image;
+  }
+
   /** Stages a signed image that is newer than this one, and seals the PIN for it. @throws `release-refused` */
   upgrade(note: string, kernel: Buffer, root: AsyncIterable<Uint8Array>): Promise<void> {
     return this.#inTurn(async () => {
-      const { releaseKeys, sealPin } = this.settings;
-      const { serial, measurement } = signedImage(note, releaseKeys);
+      const { state } = this.#custody;
+      const { serial, measurement } = signedImage(
+        note,
+        state ? this.#terms.releaseKey : this.settings.releaseKeys,
+      );
+      if (state && measurement !== this.#waited)
+        fail('release-refused', 'this image has not waited in the log');
       const pcrs = imagePcrsOf(kernel);
       if (measurementOf(pcrs) !== measurement)
         fail('release-refused', 'the signature is for another image', { got: measurementOf(pcrs) });
@@ -157,7 +264,9 @@ export class Agent {
       await this.#machine.stageImage(kernel, root);
       // Before the seal: an image that has the PIN and is not on trial would end the old one's, and not replace it.
       writeAtomically(this.#path('trial'), measurement);
-      if (this.#held && sealPin) await this.#sealed.keep(this.#held, pcrs);
+      const images = [this.#imagePcrs, pcrs].map((one) => one.toString('base64url'));
+      if (state) await this.#custody.update((before) => ({ ...before, images }));
+      else if (this.#held && this.settings.sealPin) await this.#sealed.keep(this.#held, pcrs);
       this.#isStaged = true;
     });
   }
@@ -168,12 +277,16 @@ export class Agent {
     [this.#settings, this.#isOpen] = [settings, false];
     this.#collector?.clear();
     this.#collector = undefined;
-    if (this.#held !== undefined && this.#held.terms !== settings.terms) {
+    const { state } = this.#custody;
+    this.#custody.close();
+    if (state) this.#held = state.pending ? undefined : { pin: new Secret(state.pin), terms: 'custody' };
+    else if (this.#held !== undefined && this.#held.terms !== settings.terms) {
       log('the custodians have not agreed to these settings');
       this.#held = undefined;
     }
-    this.#machine.apply(settings);
+    this.#machine.apply(settings, state?.slot.storage);
     const held = this.#held;
+    if (this.statement.state === 'lost') return log('nothing opens the token: holdfast appliance status');
     if (held === undefined) return log('waiting for custodians: holdfast custodian give --node');
     this.#machine.startNode(held.pin, (event) => {
       this.#inTurn(() => this.#handle(event, held, isNew)).catch((error: Error) => log(error.message));
@@ -182,22 +295,25 @@ export class Agent {
 
   async #handle(event: NodeEvent, held: HeldPin, isNew: boolean): Promise<void> {
     if (held !== this.#held) return;
-    const kept = this.settings.sealPin ? held : undefined;
     if (event === 'open') {
       this.#isOpen = true;
-      if (isNew && kept) await this.#sealed.keep(kept);
+      if (isNew && this.settings.sealPin) await this.#sealed.keep(held);
     } else if (event === 'refused') {
       await this.#machine.stopNode();
       this.#held = undefined;
-      this.#use(this.settings);
-    } else if (!this.#isSettled && !this.#isStaged) {
-      // In this order: the old image needs its seal for as long as the firmware may start it.
-      if (this.#isOnTrial) await this.#machine.commitImage();
-      rmSync(this.#path('trial'), { force: true });
-      await this.#sealed.revokeOthers(kept);
-      this.#isSettled = true;
-      this.#machine.log('ready: no earlier seal of the PIN opens any more');
-    }
+      if (!this.#custody.state) this.#use(this.settings);
+    } else if (!this.#isSettled && !this.#isStaged) await this.#settle();
+  }
+
+  async #settle(): Promise<void> {
+    // In this order: the old image needs its seal for as long as the firmware may start it.
+    if (this.#isOnTrial) await this.#machine.commitImage();
+    rmSync(this.#path('trial'), { force: true });
+    if (this.#custody.state)
+      await this.#custody.update((state) => (state.images ? { ...state, images: undefined } : state));
+    else await this.#sealed.revokeOthers(this.settings.sealPin ? this.#held : undefined);
+    this.#isSettled = true;
+    this.#machine.log('ready: no earlier seal of the PIN opens any more');
   }
 
   get #isOnTrial(): boolean {

@@ -1,5 +1,6 @@
 /** What an image says about itself, and how the release key signs it. */
 
+import { SOFTHSM_MODULE } from '#hsm/config';
 import { fail, type Id } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { NOTE_FILE, openNote, parseReleaseKey } from '../release/note.ts';
@@ -8,6 +9,8 @@ import { NOTE_FILE, openNote, parseReleaseKey } from '../release/note.ts';
 export const IMAGE_FILE = 'etc/holdfast-image.json';
 /** Where the node's settings are while it runs. A maker's client may read its credentials there. */
 export const SETTINGS_FOLDER = '/run/settings';
+/** Where the encrypted disk of a token is mounted. */
+export const TOKEN_FOLDER = '/run/token';
 export const PORTS = { public: 8443, peer: 8444, agent: 8445, metrics: 9464 } as const;
 export const USERS = { core: 900, server: 901, group: 900 } as const;
 
@@ -20,6 +23,15 @@ export const moduleSchema = v.strictObject({
 });
 export const imageSchema = v.strictObject({ serial: v.int(1), ...moduleSchema.entries });
 export type Image = v.Output<typeof imageSchema>;
+
+/** In the image's root. It names the folder `tokens` in TOKEN_FOLDER. */
+export const TOKEN_CONFIG = 'etc/softhsm2-token.conf';
+
+/** Every image has SoftHSM for a token on its disk, so that a site can move from there to a maker's module. */
+export const moduleFor = (image: Image, storage?: 'hsm' | 'disk'): Image =>
+  storage === 'disk'
+    ? { serial: image.serial, module: SOFTHSM_MODULE, environment: { SOFTHSM2_CONF: `/${TOKEN_CONFIG}` } }
+    : image;
 
 /** An image is signed like a release, with this as its platform. Its serial number orders the images. */
 export const platformOf = (serial: number): string => `appliance.${serial}`;

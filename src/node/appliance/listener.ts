@@ -10,11 +10,12 @@ import { readBody, readUpTo } from '#platform/http';
 import { compress } from '#platform/openssl';
 import { NO_END_MS, toErrorData, writeCertificate } from '#platform/system';
 import { STATEMENT_TYPE } from '#protocol/attestation';
-import { codes, fail, HoldfastError, isId, parseJsonText, toBase64url } from '#protocol/base';
+import { codes, fail, HoldfastError, isId, parseJsonText, toBase64url, toId } from '#protocol/base';
 import * as v from '#protocol/schema';
 import type { Agent } from './agent.ts';
 import { batchQuotes } from './quotes.ts';
 import { filesSchema } from './settings.ts';
+import { waitedSchema } from './terms.ts';
 import { sha256, type Tpm } from './tpm.ts';
 
 /** What the operator may ask of the host itself. */
@@ -34,6 +35,11 @@ const MIB = 1 << 20;
 const CHALLENGE_REST_MS = 1_000;
 const IEEE = 'ieee-p1363';
 const text = (bytesMax: number) => v.strictObject({ text: v.text(bytesMax) });
+const tokenCall = v.strictObject({
+  name: v.text(32),
+  argument: v.optional(v.unknown()),
+  approval: v.text(64),
+});
 const installation = v.strictObject({
   files: filesSchema,
   tokens: v.dictionary(v.pipe(v.string(), v.regex(/^[\w-]+\/\w[\w.-]*$/)), v.string()),
@@ -47,12 +53,12 @@ async function bodyOf<T>(request: IncomingMessage, schema: v.Schema<T>, bytesMax
   return v.decodeJson(schema, parseJsonText(await readBody(request, bytesMax), 'the body'), 'the body');
 }
 
-/** @returns the server for everybody, and the handler of quotes alone, for the node's server */
+/** @returns the server for everybody, and the handlers for the node's server and for its core */
 export async function createListener(
   agent: Agent,
   tpm: Tpm,
   controls: Controls,
-): Promise<{ server: Server; quotes: RequestListener }> {
+): Promise<{ server: Server; quotes: RequestListener; anchor: RequestListener }> {
   const { key, certificate } = await makeCertificate();
   const quote = batchQuotes(tpm, () => ({ certificate, ...agent.statement }));
   const quotes: Record<string, Route> = {
@@ -94,7 +100,11 @@ export async function createListener(
   } as const;
   const server = createServer(options, serve(routes)).setTimeout(300_000);
   server.maxConnections = 1024;
-  return { server, quotes: serve(quotes) };
+  const anchor = (['start', 'raise', 'stop', 'allowUnverified'] as const).map((name): [string, Route] => [
+    `POST /${name}`,
+    (_, query) => agent.anchor[name]([...query.keys()].join()),
+  ]);
+  return { server, quotes: serve(quotes), anchor: serve(Object.fromEntries(anchor)) };
 }
 
 function enrolmentRoutes(tpm: Tpm): Record<string, Route> {
@@ -134,6 +144,12 @@ function operatorRoutes(agent: Agent, controls: Controls): Record<string, Route>
       await agent.install(files);
       return agent.status;
     },
+    'POST /v1/token': async (request) => {
+      const { name, argument, approval } = await bodyOf(request, tokenCall, MIB);
+      return { result: await agent.call(name, argument, approval) };
+    },
+    'POST /v1/waited': async (request, query) =>
+      agent.admit(toId(query.get('image') ?? ''), await bodyOf(request, waitedSchema, MIB)),
     'POST /v1/kernel': async (request) => {
       kernel = await readUpTo(
         request,

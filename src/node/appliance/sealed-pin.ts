@@ -3,6 +3,7 @@
  * that the custodians agreed to (settings.ts). The files are on the state disk, so the operator may keep old
  * copies. The TPM's counter makes those useless.
  */
+import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeAtomically } from '#platform/system';
@@ -12,12 +13,18 @@ import type { Tpm } from './tpm.ts';
 
 export interface HeldPin {
   readonly pin: Secret<string>;
-  readonly terms: Id;
+  /** With `custody`, no person has the PIN, and `pin` is the whole state of custody.ts. */
+  readonly terms: Id | 'custody';
 }
+
+/** A TPM seals 128 bytes at most. So it seals a key, which encrypts one text only. */
+const [CIPHER, NONCE] = ['aes-256-gcm', Buffer.alloc(12)] as const;
 
 export class SealedPin {
   readonly #tpm: Tpm;
   readonly #folder: string;
+  /** Whether no seal is left that outlasts the next step of the counter. */
+  #isRevoked = false;
 
   constructor(tpm: Tpm, folder: string) {
     this.#tpm = tpm;
@@ -29,15 +36,12 @@ export class SealedPin {
     const file = this.#fileOf(this.#tpm.imagePcrs);
     try {
       const [limit = '', ...parts] = readFileSync(file, 'utf8').split(' ');
-      const [pub, priv] = parts.map((part) => Buffer.from(part, 'base64'));
-      if (pub === undefined || priv === undefined) return fail('malformed', 'the sealed PIN is damaged');
-      const opened = await this.#tpm.unseal({ limit: BigInt(limit), public: pub, private: priv });
-      const held = {
-        terms: opened.toString('hex', 0, 32) as Id,
-        pin: new Secret(opened.toString('utf8', 32)),
-      };
-      opened.fill(0);
-      return held;
+      const [pub, priv, text, tag] = parts.map((part) => Buffer.from(part, 'base64'));
+      if (!(pub && priv && text && tag)) return fail('malformed', 'the sealed PIN is damaged');
+      const key = await this.#tpm.unseal({ limit: BigInt(limit), public: pub, private: priv });
+      const cipher = createDecipheriv(CIPHER, key, NONCE, { authTagLength: 16 }).setAuthTag(tag);
+      const [terms, pin] = JSON.parse(String(Buffer.concat([cipher.update(text), cipher.final()])));
+      return { terms, pin: new Secret(pin) };
     } finally {
       await this.#tpm.endUnsealing();
     }
@@ -45,29 +49,32 @@ export class SealedPin {
 
   /** Seals for this image, or for the next one. No seal outlasts the second step of the counter from now. */
   async keep({ pin, terms }: HeldPin, imagePcrs: Uint8Array = this.#tpm.imagePcrs): Promise<void> {
-    const secret = Buffer.concat([Buffer.from(terms, 'hex'), Buffer.from(pin.reveal())]);
-    const sealed = await this.#tpm.seal(secret, imagePcrs, (await this.#tpm.readCounter()) + 1n);
-    secret.fill(0);
-    const parts = [sealed.limit, sealed.public.toString('base64'), sealed.private.toString('base64')];
-    writeAtomically(this.#fileOf(imagePcrs), parts.join(' '));
+    this.#isRevoked = false;
+    const key = randomBytes(32);
+    const cipher = createCipheriv(CIPHER, key, NONCE);
+    const text = Buffer.concat([cipher.update(JSON.stringify([terms, pin.reveal()])), cipher.final()]);
+    const sealed = await this.#tpm.seal(key, imagePcrs, (await this.#tpm.readCounter()) + 1n);
+    const parts = [sealed.public, sealed.private, text, cipher.getAuthTag()].map((one) =>
+      one.toString('base64'),
+    );
+    writeAtomically(this.#fileOf(imagePcrs), [sealed.limit, ...parts].join(' '));
   }
 
   /**
    * Ends all earlier seals, of any image. A new seal is on the disk before each step of the counter, so a power
    * cut loses nothing.
    * @param held undefined to keep no PIN
+   * @param images the PCRs of the images that keep it
    */
-  async revokeOthers(held: HeldPin | undefined): Promise<void> {
-    for (let step = 0; step < 2; step += 1) {
-      await (held ? this.keep(held) : this.#tpm.readCounter());
+  async revokeOthers(held: HeldPin | undefined, images = [this.#tpm.imagePcrs]): Promise<void> {
+    for (let steps = this.#isRevoked ? 1 : 2; steps > 0; steps -= 1) {
+      for (const image of images) await (held ? this.keep(held, image) : this.#tpm.readCounter());
       await this.#tpm.raiseCounter();
     }
-    this.#remove(held && this.#fileOf(this.#tpm.imagePcrs));
-  }
-
-  #remove(except: string | undefined): void {
+    this.#isRevoked = true;
+    const kept = held ? images.map((image) => this.#fileOf(image)) : [];
     for (const name of readdirSync(this.#folder).filter((one) => one.endsWith('.sealed')))
-      if (join(this.#folder, name) !== except) rmSync(join(this.#folder, name));
+      if (!kept.includes(join(this.#folder, name))) rmSync(join(this.#folder, name));
   }
 
   #fileOf(imagePcrs: Uint8Array): string {

@@ -6,15 +6,20 @@ import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
+import type { CeremonyToken } from '#hsm/provisioning';
 import { HttpClient } from '#platform/http';
 import { writeAtomically } from '#platform/system';
 import type { Id, Secret } from '#protocol/base';
 import { LOW_MEMORY_ENVIRONMENT, LOW_MEMORY_FLAGS } from '../release/node-flags.ts';
 import type { NodeEvent } from './agent.ts';
-import { type Image, PORTS, SETTINGS_FOLDER, USERS } from './image.ts';
+import { type Slot, tokenIn } from './custody.ts';
+import { type Image, moduleFor, PORTS, SETTINGS_FOLDER, TOKEN_FOLDER, USERS } from './image.ts';
 import { CORE_FOLDER, confinedConfig, foldersOf, SERVER_FOLDER, type Settings } from './settings.ts';
+import { openTokenDisk } from './token-disk.ts';
 
 export const QUOTES_SOCKET = '/run/quotes';
+/** Only the core may connect. */
+export const ANCHOR_SOCKET = '/run/anchor';
 const MAIN = '/opt/holdfast/src/cli/main.js';
 const CONFIG = join(SETTINGS_FOLDER, 'node.json');
 const LINES_MAX = 5_000;
@@ -27,6 +32,8 @@ export class Services {
   readonly lines: string[] = [];
   readonly #image: Image;
   readonly #measurement: Id;
+  /** Of a token in the custody of the TPM. */
+  #storage: Slot['storage'] | undefined;
   #running: { readonly stop: AbortController; readonly ended: Promise<unknown> } | undefined;
   #clock: ChildProcess | undefined;
 
@@ -38,6 +45,7 @@ export class Services {
     ownFolder(SERVER_FOLDER, USERS.server, 0o700);
     ownFolder('/run/holdfast', USERS.core, 0o750);
     ownFolder(SETTINGS_FOLDER, 0, 0o750);
+    ownTokenFolder();
   }
 
   log(from: string, line: string): void {
@@ -47,8 +55,10 @@ export class Services {
   }
 
   /** The files are in memory, so the disk cannot change them after they were checked. */
-  apply(settings: Settings): void {
-    const files = { ...settings.files, 'node.json': JSON.stringify(confinedConfig(settings, this.#image)) };
+  apply(settings: Settings, storage: Slot['storage'] | undefined): void {
+    this.#storage = storage;
+    const config = confinedConfig(settings, moduleFor(this.#image, storage));
+    const files = { ...settings.files, 'node.json': JSON.stringify(config) };
     for (const [name, content] of Object.entries(files))
       writeAtomically(join(SETTINGS_FOLDER, name), content, { isPublic: true });
     for (const name of readdirSync(SETTINGS_FOLDER))
@@ -64,6 +74,16 @@ export class Services {
       `pidfile /run/clock-${Date.now()}`,
     ];
     this.#clock = this.#logged('clock', spawn('chronyd', ['-d', '-u', 'nobody', ...rules]));
+  }
+
+  async openDisk(key: string, isNew: boolean): Promise<void> {
+    await openTokenDisk(key, isNew);
+    ownTokenFolder();
+  }
+
+  /** As the core's user, so that it can read the token's files. */
+  token(slot: Slot, pin: string): CeremonyToken {
+    return tokenIn(moduleFor(this.#image, slot.storage), slot, pin, { uid: USERS.core, gid: USERS.group });
   }
 
   /** Never over tokens that are there: that would roll their counters back. */
@@ -139,7 +159,9 @@ export class Services {
   }
 
   #spawn(part: Part, args: readonly string[]): ChildProcess {
-    const own = part === 'core' ? this.#image.environment : { HOLDFAST_QUOTES: QUOTES_SOCKET };
+    const { environment } = moduleFor(this.#image, this.#storage);
+    const anchor = this.#storage && { HOLDFAST_ANCHOR: ANCHOR_SOCKET };
+    const own = part === 'core' ? { ...environment, ...anchor } : { HOLDFAST_QUOTES: QUOTES_SOCKET };
     const node = [process.execPath, ...process.execArgv, ...LOW_MEMORY_FLAGS, MAIN];
     return spawn('sh', ['-c', 'umask 077; exec setpriv --no-new-privs "$@"', part, ...node, ...args], {
       uid: USERS[part],
@@ -158,6 +180,10 @@ export class Services {
         });
     return child;
   }
+}
+
+function ownTokenFolder(): void {
+  for (const folder of [TOKEN_FOLDER, join(TOKEN_FOLDER, 'tokens')]) ownFolder(folder, USERS.core, 0o700);
 }
 
 function ownFolder(folder: string, user: number, mode: number): void {

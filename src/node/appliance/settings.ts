@@ -3,6 +3,7 @@
  * time, so none may load code, name a file outside of them, or change whom the PIN is entrusted to.
  */
 import { join } from 'node:path';
+import { hostSchema } from '#protocol/attestation';
 import { fail, type Id, parseJsonText, utf8 } from '#protocol/base';
 import { type EntryFleet, type EntryNode, type FleetEntry, hash, parseEntry } from '#protocol/formats';
 import * as v from '#protocol/schema';
@@ -22,13 +23,16 @@ const applianceSchema = v.strictObject({
   sealPin: v.boolean(),
   /** How often the node's token was replaced. */
   replaced: v.int(0),
+  /** If only the TPM of this host has the token's PIN. A spare's host gets no settings until it takes over. */
+  custody: v.optional(v.strictObject({ host: hostSchema, isSpare: v.boolean() })),
   timeServers: v.list(v.pipe(v.string(), v.regex(/^\w[\w.:-]*$/)), 0, 8),
 });
-export type ApplianceFile = v.Output<typeof applianceSchema>;
+export type ApplianceFile = v.Input<typeof applianceSchema>;
 
-export interface Settings extends ApplianceFile {
+export interface Settings extends v.Output<typeof applianceSchema> {
   readonly files: SettingsFiles;
   readonly config: ConfigFile;
+  readonly entry: FleetEntry;
   readonly node: EntryNode;
   readonly fleet: EntryFleet;
   readonly releaseKeys: string;
@@ -83,6 +87,8 @@ export function parseSettings(files: SettingsFiles): Settings {
   return {
     ...appliance,
     ...listed,
+    ...(appliance.custody && { node: { ...listed.node, host: appliance.custody.host } }),
+    entry,
     files,
     config,
     releaseKeys,

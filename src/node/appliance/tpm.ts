@@ -63,6 +63,8 @@ export class Tpm {
   readonly #tpm2: Tpm2;
   readonly #inTurn = oneAtATime();
   #hasEndorsementKey = false;
+  /** A secret that this TPM gives only to this image, once in a boot. `endUnsealing` fetches it. */
+  imageKey: Buffer | undefined;
 
   private constructor(folder: string, tpm2: Tpm2) {
     this.#folder = folder;
@@ -140,11 +142,13 @@ export class Tpm {
 
   /** Seals at most 128 bytes for this firmware, and for an image with these values of its PCRs. */
   seal(secret: Uint8Array, imagePcrs: Uint8Array, limit: bigint): Promise<Sealed> {
-    const zeros = Buffer.alloc(32);
-    const values = sha256(this.pcrs.subarray(0, 32 * FIRMWARE_PCRS.length), imagePcrs, zeros);
-    // PolicyPCR, and then PolicyNV with offset 0 and "unsigned, at most" (part 3, sections 23.7 and 23.9).
-    const byPcrs = sha256(zeros, hex('0000017f'), pcrSelection([...QUOTED, ONCE_PCR]), values);
-    const policy = sha256(byPcrs, hex('00000149'), sha256(u64(limit), hex('00000009')), COUNTER_NAME);
+    // PolicyNV with offset 0 and "unsigned, at most" (part 3, section 23.9).
+    const policy = sha256(
+      this.#policyOf(imagePcrs),
+      hex('00000149'),
+      sha256(u64(limit), hex('00000009')),
+      COUNTER_NAME,
+    );
     return this.#inTurn(async () => {
       this.#write('policy', policy);
       await this.#run(`create -C parent -L policy -a ${FIXED}|adminwithpolicy -i - -u pub -r priv`, secret);
@@ -167,7 +171,27 @@ export class Tpm {
 
   /** Nothing can be unsealed after this, until the next boot. */
   async endUnsealing(): Promise<void> {
+    this.imageKey = await this.#inTurn(() => this.#deriveImageKey()).catch(() => undefined);
     await this.#inTurn(() => this.#run(`pcrextend ${ONCE_PCR}:sha256=${'0'.repeat(64)}`));
+  }
+
+  /** A primary key follows from its template, so none that lacks the policy is the same. */
+  async #deriveImageKey(): Promise<Buffer> {
+    this.#write('policy', this.#policyOf(this.imagePcrs));
+    await this.#run(
+      `createprimary -C o -G hmac -L policy -a ${FIXED}|sensitivedataorigin|adminwithpolicy|sign -c mac`,
+    );
+    return this.#inSession(async () => {
+      await this.#run(`policypcr -S session -l ${bank([...QUOTED, ONCE_PCR])}`);
+      return this.#run('hmac -c mac -g sha256 -p session:session policy');
+    });
+  }
+
+  /** PolicyPCR (part 3, section 23.7). */
+  #policyOf(imagePcrs: Uint8Array): Buffer {
+    const zeros = Buffer.alloc(32);
+    const values = sha256(this.pcrs.subarray(0, 32 * FIRMWARE_PCRS.length), imagePcrs, zeros);
+    return sha256(zeros, hex('0000017f'), pcrSelection([...QUOTED, ONCE_PCR]), values);
   }
 
   async #inSession<T>(use: () => Promise<T>): Promise<T> {

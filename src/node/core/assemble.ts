@@ -9,6 +9,7 @@ import { type Closers, writeAtomically } from '#platform/system';
 import { type Clock, type Id, NO_ID, type Secret } from '#protocol/base';
 import { type FleetEntry, fleetsBeside, keyId } from '#protocol/formats';
 import { verifyEvidence } from '#protocol/member';
+import { anchorToAgent } from './anchored-counters.ts';
 import type { PublicationPolicy } from './bundle-check.ts';
 import type { Config } from './config.ts';
 import { Core } from './core.ts';
@@ -77,7 +78,16 @@ export async function takeToken({ config, entry, pin, clock, logEvent, parts }: 
   const own = { self, name: config.self, sealingKey: token.sealingKey, description, successor };
   const entryFleet = findOwnFleet(entry, own);
   if (successor !== undefined) await enterEpoch(token.counters, successor);
-  return { token, services, own, succession, entryFleet };
+  // Earlier releases wrote class `device` for HA groups into entries that are still in force.
+  const tokenClass = isHaGroup(description) ? 'host' : description.class;
+  const socket = tokenClass === 'host' ? process.env['HOLDFAST_ANCHOR'] : undefined;
+  const anchored =
+    socket === undefined
+      ? undefined
+      : parts.add(await anchorToAgent(token.counters, socket, () => syncTokens(process.env)), (it) =>
+          it.stop(),
+        );
+  return { token, tokenClass, anchored, services, own, succession, entryFleet };
 }
 
 export type Identity = Awaited<ReturnType<typeof takeToken>>;
@@ -167,7 +177,7 @@ export async function assemble(
 
 function makeCore(
   { config, entry, measurement, clock, log, logEvent, resync }: Setup,
-  { token, own: { self, description, successor }, succession, entryFleet }: Identity,
+  { token, tokenClass, anchored, own: { self, successor }, succession, entryFleet }: Identity,
   link: ServerLink,
   store: StoreWithOutbox,
   publication: Publication,
@@ -181,7 +191,7 @@ function makeCore(
     verify.know(token.identityKey, bytes, signature);
     return signature;
   };
-  const { counters, open, tag, evaluate, copy } = token;
+  const { open, tag, evaluate, copy } = token;
   return new Core({
     fleet,
     elsewhere: () =>
@@ -190,7 +200,7 @@ function makeCore(
     chain: successor?.chain,
     spare: succession.spare,
     countsLostRecords: true,
-    token: { counters, open, tag, evaluate, copy, sign },
+    token: { counters: anchored ?? token.counters, open, tag, evaluate, copy, sign },
     store,
     server: link.peers,
     clock,
@@ -198,7 +208,8 @@ function makeCore(
     logEvent,
     lockDelayMs,
     timing,
-    resync: resync || successor !== undefined,
+    resync: resync || successor !== undefined || anchored !== undefined,
+    allowUnverified: anchored?.allowUnverified,
     rulesOf: rulesOf(config.tenants),
     getsNotices: (tenant) =>
       config.tenants.some(({ name, eventsUrl }) => name === tenant && eventsUrl !== undefined),
@@ -207,8 +218,7 @@ function makeCore(
       measurement,
       () => ownPartIn(activeEntry(entry, publication.entry), self)?.entryFleet ?? entryFleet,
     ),
-    // Earlier releases wrote class `device` for HA groups into entries that are still in force.
-    tokenClass: isHaGroup(description) ? 'host' : description.class,
+    tokenClass,
     ...(rejoinAnswers !== undefined && { rejoinAnswers }),
     // With a transparency log, only a logged entry counts. Without one, the node has only its own file.
     readmission: () => readmissionIn(config.transparency === undefined ? entry : publication.entry, self),

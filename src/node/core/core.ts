@@ -36,6 +36,8 @@ export interface CoreParts extends MemberParts {
   readonly random?: Random;
   /** Syncs the token's files. By default it does nothing, because the token syncs what it writes. */
   readonly syncToken?: () => void;
+  /** On an appliance: see anchored-counters.ts. */
+  readonly allowUnverified?: (() => Promise<boolean>) | undefined;
   /** Whether to compare the whole store with the token after each start. By default not. */
   readonly countsLostRecords?: boolean;
   /** By default code from source, which no entry restricts. */
@@ -135,6 +137,7 @@ export class Core implements CorePort {
       syncToken: () => parts.syncToken?.(),
       readmission: () => parts.readmission?.(),
       resync: this.#resync,
+      allowUnverified: parts.allowUnverified,
     });
     let pauseMs: number | undefined = intervalMs;
     return async (stop) => {

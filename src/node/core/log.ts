@@ -37,6 +37,8 @@ export type EventName =
   | 'resync-waits'
   /** It has the counters of enough peers, and votes on everything again. */
   | 'resynced'
+  /** A quorum was in quarantine after a power cut, so it goes on with what its token holds (anchored-counters.ts). */
+  | 'unverified-start'
   /** This node has listed its counters for a peer that resynchronises (counter-lists.ts). */
   | 'counters-listed'
   /** It cannot, because its token counts registrations that its store lacks. */
@@ -137,6 +139,7 @@ const WARNINGS: ReadonlySet<EventName> = new Set([
   'records-lacking',
   'records-lost',
   'start-lost',
+  'unverified-start',
   'task-failed',
   'peer-unreachable',
   'peer-runs-other-code',

@@ -1,5 +1,15 @@
 /** What the operator's tools share with the agent of an appliance. */
 export { CURRENT_KERNEL } from '../appliance/boot-slots.ts';
+export type { Slot } from '../appliance/custody.ts';
+export {
+  attestationKeyOf,
+  type Endorsement,
+  endorsementSchema,
+  isEndorsed,
+  makeCredential,
+  parseCertificate,
+  rootsOf,
+} from '../appliance/endorsement.ts';
 export {
   IMAGE_FILE,
   type Image,
@@ -7,6 +17,8 @@ export {
   PORTS,
   platformOf,
   signedImage,
+  TOKEN_CONFIG,
+  TOKEN_FOLDER,
   USERS,
 } from '../appliance/image.ts';
 export { operatorChallenge } from '../appliance/listener.ts';
@@ -18,5 +30,6 @@ export {
   type Settings,
   withoutHosts,
 } from '../appliance/settings.ts';
+export { digestOf, type Terms } from '../appliance/terms.ts';
+export type { TokenCall } from '../appliance/token-calls.ts';
 export { runTool } from '../appliance/tool.ts';
-export { attestationKeyName } from '../appliance/tpm.ts';

@@ -4,7 +4,7 @@ import { type RequestOptions, request } from 'node:https';
 import { Readable } from 'node:stream';
 import { refusal } from '#hsm/config';
 import { readBody } from '#platform/http';
-import { parseQuote, type Quote } from '#protocol/attestation';
+import { heldToken, parseQuote, type Quote } from '#protocol/attestation';
 import { fail, HoldfastError, type Id, idFromBytes, parseJsonText, systemRandom } from '#protocol/base';
 import * as v from '#protocol/schema';
 
@@ -15,6 +15,7 @@ export const agentStatus = v.object({
   settled: v.boolean(),
   given: v.array(v.object({ index: v.int(), custodian: v.string() })),
   needed: v.int(),
+  custody: v.optional(heldToken),
 });
 export type AgentStatus = v.Output<typeof agentStatus>;
 
@@ -63,8 +64,10 @@ export async function callAgent<T>(
 }
 
 /** The caller must verify it. */
-export async function fetchQuote(url: string): Promise<{ quote: Quote; nonce: Id }> {
-  const nonce = idFromBytes(systemRandom(32));
+export async function fetchQuote(
+  url: string,
+  nonce = idFromBytes(systemRandom(32)),
+): Promise<{ quote: Quote; nonce: Id }> {
   const answer = await callAgent({ url }, `/v1/quote?nonce=${nonce}`, v.unknown());
   return { quote: parseQuote(JSON.stringify(answer)), nonce };
 }

@@ -1,6 +1,6 @@
 /**
- * Writes a bootable disk with an image. Its partitions are: 1 for EFI, 2 and 3 for this root and the next, and 4
- * for the state, which the first boot formats. Nothing but the image is measured, and nothing is secret.
+ * Writes a bootable disk with an image. Its partitions are: 1 for EFI, 2 and 3 for this root and the next, 4
+ * for a token without an HSM, and 5 for the state, which the first boot formats. Nothing but the image is measured, and nothing is secret.
  */
 import { renameSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,7 +17,7 @@ export interface DiskOptions {
 }
 
 const MIB = 1 << 20;
-const [EFI_MIB, ROOT_MIB] = [256, 1536];
+const [EFI_MIB, ROOT_MIB, TOKEN_MIB] = [256, 1536, 128];
 export const DISK_GIB_MIN = 4;
 const uuid = (n: number): string => `486f6c64-6661-4374-8000-00000000000${n}`;
 
@@ -39,6 +39,7 @@ export async function writeDisk(
     `start=1MiB, size=${EFI_MIB}MiB, type=uefi, name=efi`,
     `size=${ROOT_MIB}MiB, name=holdfast-root-a`,
     `size=${ROOT_MIB}MiB, name=holdfast-root-b`,
+    `size=${TOKEN_MIB}MiB, name=holdfast-token`,
     'name=holdfast-state',
   ].map((line, i) => `${line}, uuid=${uuid(i + 1)}\n`);
   await runTool('sfdisk', ['--quiet', '--no-tell-kernel', disk], {

@@ -11,10 +11,11 @@ import {
 import { NOTE_FILE } from '#node/release';
 import { readJson, readText } from '#platform/system';
 import { type Attested, verifyHost } from '#protocol/attestation';
-import { fail, type Secret, toBase64url } from '#protocol/base';
+import { fail, HoldfastError, type Secret, toBase64url } from '#protocol/base';
 import { verifyP256 } from '#protocol/formats';
 import * as v from '#protocol/schema';
 import type { Signer } from '../ceremony/transcript/signature.ts';
+import type { OperatorState } from '../publish/state.ts';
 import { IMAGE } from './build.ts';
 import { type AgentAccess, type AgentStatus, agentStatus, callAgent, fetchQuote } from './client.ts';
 
@@ -51,7 +52,8 @@ async function attest({ url, node, fleet }: Settings): Promise<Attested> {
  * @throws `not-signed` or `not-allowed`, saying what answered
  */
 export async function checkForCustodian({ folder, settings }: Host) {
-  const { url, node, ticket, releaseKeys } = settings;
+  const { url, node, ticket, releaseKeys, custody } = settings;
+  if (custody) fail('not-allowed', `only the TPM of ${node.name} has its PIN: it needs no custodian`);
   const signed = signedImage(readText(join(folder, NOTE_FILE)), releaseKeys);
   const { image, firmware, terms, state, certificate } = await attest(settings);
   const refuse = (what: string, got: string, expected: string | undefined) =>
@@ -74,12 +76,37 @@ export async function asOperator({ settings }: Host, signer: Signer): Promise<Ag
   return { url: settings.url, certificate, authorization };
 }
 
-export function install({ folder, settings: { files } }: Host, access: AgentAccess): Promise<AgentStatus> {
-  if (files['tls.pem'] === undefined)
+export function install({ folder, settings }: Host, access: AgentAccess): Promise<AgentStatus> {
+  const { files, custody } = settings;
+  if (files['tls.pem'] === undefined && !custody?.isSpare)
     fail('missing', `${folder}/tls.pem is missing: have tls.csr certified, and put the chain there`);
   const cwd = join(folder, 'softhsm/tokens');
   const tokens = globSync('*/*', { cwd }).map((path) => [path, readFileSync(join(cwd, path), 'base64')]);
   return callAgent(access, '/v1/settings', agentStatus, { files, tokens: Object.fromEntries(tokens) });
+}
+
+/**
+ * Shows a host whose TPM has the only PIN that the image has waited in the log.
+ * @throws `missing`; what the host says of the newest entry, if it accepts none
+ */
+export async function showWaited(
+  { settings }: Host,
+  access: AgentAccess,
+  image: string,
+  state: OperatorState,
+) {
+  const root = settings.files[settings.config.transparency?.rootFile ?? ''];
+  const refusals: unknown[] = [];
+  for (const bundles of state.waiting)
+    try {
+      return await callAgent(access, `/v1/waited?image=${image}`, v.unknown(), { root, ...bundles });
+    } catch (error) {
+      refusals.push(error);
+    }
+  throw (
+    refusals[0] ??
+    new HoldfastError('missing', `${state.folder} has no entry with a waiting image: publish it first`)
+  );
 }
 
 /** The host then restarts, and tries the new image. */
@@ -92,10 +119,14 @@ export async function upgrade({ folder }: Host, access: AgentAccess, image: stri
 
 export function describeStatus(
   { settings }: Host,
-  { image, serial, state, settled, given, needed }: AgentStatus,
+  { image, serial, state, settled, given, needed, custody }: AgentStatus,
 ): string {
   const states: Readonly<Record<string, string>> = {
-    unconfigured: 'has no settings: holdfast appliance install',
+    unconfigured:
+      custody && settings.custody?.isSpare
+        ? 'has its spare on this host'
+        : 'has no settings: holdfast appliance install',
+    lost: 'cannot open its token. Bring back the newest disk and the old firmware, or replace the token',
     custodians: `waits for custodians${needed > 0 ? `: ${given.length} of ${needed} have come` : ''}`,
     starting: 'has its PIN, and starts',
     running: settled ? 'runs' : 'runs, and has not been ready yet',

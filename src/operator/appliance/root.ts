@@ -12,7 +12,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { IMAGE_FILE, type Image, runTool, USERS } from '#node/appliance';
+import { IMAGE_FILE, type Image, runTool, TOKEN_CONFIG, TOKEN_FOLDER, USERS } from '#node/appliance';
 
 /** Of Debian's programs only these stay. Packages bring others along, such as passwd and perl. */
 const PROGRAMS = [
@@ -29,7 +29,7 @@ const PROGRAMS = [
 /** What deploy/appliance and the agent use of busybox. */
 const APPLETS =
   `basename cat chmod cmp env false find head ip ln mkdir modprobe mount readlink reboot setpriv sh sleep
-  sort sync sysctl udhcpc xargs`.split(/\s+/);
+  sort sync sysctl udhcpc umount xargs`.split(/\s+/);
 const UNUSED = [
   'boot',
   'usr/share',
@@ -76,6 +76,7 @@ export function finishRoot(root: string, image: Image): void {
       .join(''),
     'etc/hosts': '127.0.0.1 localhost\n',
     'etc/softhsm2.conf': 'directories.tokendir = /var/lib/holdfast/tokens\n',
+    [TOKEN_CONFIG]: `directories.tokendir = ${TOKEN_FOLDER}/tokens\n`,
   };
   for (const [path, text] of Object.entries(files)) writeFileSync(join(root, path), text);
 }

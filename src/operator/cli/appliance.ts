@@ -7,9 +7,18 @@ import * as v from '#protocol/schema';
 import { buildImage, readImage } from '../appliance/build.ts';
 import { type AgentAccess, agentStatus, callAgent } from '../appliance/client.ts';
 import { DISK_GIB_MIN, writeDisk } from '../appliance/disk.ts';
-import { asOperator, describeStatus, findHost, type Host, install, upgrade } from '../appliance/host.ts';
+import {
+  asOperator,
+  describeStatus,
+  findHost,
+  type Host,
+  install,
+  showWaited,
+  upgrade,
+} from '../appliance/host.ts';
 import { keyObjectOf } from '../ceremony/transcript/signature.ts';
-import { HOSTS } from '../deployment/layout.ts';
+import { HOSTS, OPERATOR } from '../deployment/layout.ts';
+import { OperatorState } from '../publish/state.ts';
 import { LineReader } from './ceremony/line-reader.ts';
 import { openSigningKey } from './ceremony/signing-key.ts';
 import { showParts } from './doctor.ts';
@@ -46,17 +55,20 @@ export function applianceCommands(): Command {
   onHost('install', 'send a host its settings and certificate', async (host, access) =>
     print(describeStatus(host, await install(host, access))),
   );
-  onHost<{ image: string }>(
+  onHost<{ image: string; state: string }>(
     'upgrade',
     'have a host try a new image, which must be signed',
-    async (host, access, { image }) => {
-      readImage(image);
+    async (host, access, { image, state }) => {
+      const { measurement } = readImage(image);
+      if (host.settings.custody) await showWaited(host, access, measurement, new OperatorState(state));
       await upgrade(host, access, image);
       print(
         'The host restarts with the new image. If its node is not ready in 20 minutes, the old one comes back.',
       );
     },
-  ).requiredOption('--image <folder>', 'what "holdfast appliance build" wrote');
+  )
+    .requiredOption('--image <folder>', 'what "holdfast appliance build" wrote')
+    .option('--state <folder>', "with custody: tpm, the operator's stateDir", `${OPERATOR}/state`);
   onHost('logs', 'print what agent, core and server have logged last', async (_, access) => {
     for (const line of await callAgent(access, '/v1/logs', v.array(v.string()))) print(line);
   });

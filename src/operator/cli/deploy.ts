@@ -8,6 +8,7 @@ import { fail, systemClock } from '#protocol/base';
 import { successionFileName } from '#protocol/formats';
 import { DEPLOYMENT } from '../ceremony/plans/deployment.ts';
 import { ENROL_HOST } from '../ceremony/plans/enrol-host.ts';
+import { HAND_OVER } from '../ceremony/plans/hand-over.ts';
 import { warningsOf } from '../ceremony/plans/kind.ts';
 import { kindOf } from '../ceremony/plans/kinds.ts';
 import { requireTokens } from '../ceremony/run/preflight.ts';
@@ -22,6 +23,7 @@ import {
   type Context,
   custodyParameters,
   enrolParameters,
+  handOverParameters,
   replaceParameters,
   signParameters,
   spareParameters,
@@ -30,7 +32,7 @@ import { machineRecipient, writeOperatorSecrets } from '../deployment/logged/ope
 import { rootCeremony } from '../deployment/logged/root-ceremony.ts';
 import { fetchSignedRoots } from '../deployment/logged/roots.ts';
 import { DEPLOYMENT_FILE, readDeployment } from '../deployment/read.ts';
-import { noteOf, type Release, readRelease } from '../deployment/release.ts';
+import { noteOf, readRelease } from '../deployment/release.ts';
 import { collectPairs, holdCeremony, rehearseIn } from './ceremony/hold.ts';
 import { showGenerated } from './deploy/next-steps.ts';
 import { requireSoundDeployment } from './doctor.ts';
@@ -43,10 +45,6 @@ interface Options {
   readonly rehearse?: true;
   readonly dead?: true;
   readonly copies?: string;
-}
-
-interface Loaded extends Context {
-  readonly release: Release;
 }
 
 export function deployCommands(): Command {
@@ -118,6 +116,12 @@ export function deployCommands(): Command {
       return hold(loaded, ENROL_HOST, enrolParameters(loaded, node, loaded.release), options);
     },
   );
+  ceremony('handover <node>', "give a site's tokens to the TPMs of their appliances, for good").action(
+    async (node: string, options: Options) => {
+      const loaded = await load(options);
+      return hold(loaded, HAND_OVER, handOverParameters(loaded, node), options);
+    },
+  );
   onNodes('spare <node>', 'make a spare for a node that has none').action(
     async (node: string, options: Options) => {
       const loaded = await load(options);
@@ -170,7 +174,7 @@ Examples:
   );
 }
 
-async function load({ file, softhsm = new Map() }: Options): Promise<Loaded> {
+async function load({ file, softhsm = new Map() }: Options): Promise<Context> {
   const deployment = readDeployment(file);
   const history = new History(deployment);
   if (history.nextNumber > 1) requireSameFleet(deployment, history);
@@ -178,7 +182,7 @@ async function load({ file, softhsm = new Map() }: Options): Promise<Loaded> {
   return { deployment, history, softHsms, release: await readRelease(deployment) };
 }
 
-async function generateAll({ deployment, release }: Loaded): Promise<void> {
+async function generateAll({ deployment, release }: Context): Promise<void> {
   const history = new History(deployment);
   await writeOperatorSecrets(deployment, history);
   generate(deployment, history, release);
@@ -186,7 +190,7 @@ async function generateAll({ deployment, release }: Loaded): Promise<void> {
   showGenerated(deployment, history);
 }
 
-async function hold(loaded: Loaded, kind: string, wanted: object, options: Options): Promise<void> {
+async function hold(loaded: Context, kind: string, wanted: object, options: Options): Promise<void> {
   const { history, release } = loaded;
   const plan = kindOf(kind).plan(wanted);
   if (options.script) return print(renderHtml(buildScript(plan, warningsOf(kindOf(kind), wanted))).trimEnd());

@@ -1,16 +1,26 @@
 /** What a deployment of appliances has besides the files of every host (docs/operate/appliance.md). */
-import { APPLIANCE_FILE, type ApplianceFile } from '#node/appliance';
+import type { ApplianceLocation } from '#hsm/config';
+import { APPLIANCE_FILE, type ApplianceFile, rootsOf } from '#node/appliance';
 import { NOTE_FILE } from '#node/release';
 import { fail, utf8 } from '#protocol/base';
 import { hash } from '#protocol/formats';
 import type { ShareFile } from '../ceremony/cards/share-files.ts';
-import type { Deployment, Site } from './deployment.ts';
+import type { NamedToken } from '../ceremony/plans/kind.ts';
+import type { TpmCustody } from '../ceremony/steps/tpm-custody.ts';
+import type { Deployment, HostKeys, Site } from './deployment.ts';
+import type { History } from './history.ts';
 import { type Files, jsonText, RELEASE_KEYS, readAuthority } from './layout.ts';
+import { readPartners } from './logged/partners.ts';
+import { type Release, releaseKeyOf } from './release.ts';
 
 const applianceOf = ({ appliance }: Deployment) => appliance ?? fail('alarm', 'appliances without makers');
 
 /** For the ceremony that enrols the site's host. */
-export function hostOf(deployment: Deployment, { agent, endorsement }: Site, image: string) {
+export function hostOf(
+  deployment: Deployment,
+  { agent, endorsement }: HostKeys & { agent: string },
+  image: string,
+) {
   const makers = readAuthority(deployment.at(applianceOf(deployment).makers), 'appliance.makers');
   const given = endorsement && {
     endorsement: readAuthority(deployment.at(endorsement), 'sites.endorsement'),
@@ -18,15 +28,55 @@ export function hostOf(deployment: Deployment, { agent, endorsement }: Site, ima
   return { url: agent, image, makers, ...given };
 }
 
+/** The images that ceremonies have signed, and the one in the file. Hosts run an older one while that waits. */
+export const signedImages = (history: History, { measurement }: Release): string[] => [
+  ...new Set([measurement, ...history.files(NOTE_FILE).flatMap((note) => /^\w{64}$/m.exec(note) ?? [])]),
+];
+
+/**
+ * Where a token of a site with `custody: tpm` goes. All tokens of a deployment have the terms of the first.
+ * @param history undefined for the first ceremony
+ */
+export function applianceFor(
+  deployment: Deployment,
+  host: HostKeys,
+  release: Release,
+  history?: History,
+): ApplianceLocation {
+  const {
+    agent = fail('configuration', 'name the host of the spare in "spare.agent"'),
+    provider,
+    uncloneable,
+  } = host;
+  const { image: _, ...found } = hostOf(deployment, { ...host, agent }, release.measurement);
+  const terms = history?.tpmCustody[0]?.appliance.terms ?? {
+    witnessRootKey: readPartners(deployment).witness.log.rootKey,
+    makers: rootsOf(found.makers),
+    waitSeconds: applianceOf(deployment).waitSeconds,
+    releaseKey: history && releaseKeyOf(history),
+  };
+  const images = history ? signedImages(history, release) : [release.measurement];
+  return { ...found, images, provider, uncloneable, terms };
+}
+
+/** The token on its appliance, if the site has `custody: tpm`. */
+export function withCustody(site: Site, named: NamedToken, appliance: () => ApplianceLocation): NamedToken {
+  return site.custody === 'tpm' ? { ...named, token: { ...named.token, appliance: appliance() } } : named;
+}
+
+/** @param held if the TPM of a host has the token's PIN */
 export function applianceFiles(
   deployment: Deployment,
   { agent, sealPin }: Site,
   custody: ShareFile,
   replaced: number,
   { note, key }: { readonly note: string; readonly key: string },
+  held?: TpmCustody,
+  isSpare = false,
 ): Files {
   const appliance: ApplianceFile = {
-    url: agent,
+    url: held?.appliance.url ?? agent,
+    ...(held && { custody: { host: held.published.host, isSpare } }),
     // Custodians need this file anyway, and only its plain digest is published.
     ticket: hash(utf8(`ticket ${jsonText(custody)}`)),
     sealPin,

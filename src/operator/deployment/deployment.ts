@@ -20,7 +20,13 @@ export interface Keeper {
   readonly recipient?: string | undefined;
 }
 
-export interface Site {
+/** What the file says of an appliance. */
+export type HostKeys = Pick<
+  DeploymentFile['sites'][number],
+  'agent' | 'endorsement' | 'provider' | 'uncloneable'
+>;
+
+export interface Site extends HostKeys {
   readonly name: string;
   readonly region: string;
   readonly operator: string;
@@ -28,10 +34,11 @@ export interface Site {
   /** host:port, as is `metrics`. */
   readonly peer: string;
   readonly metrics: string;
-  /** Only appliances use these three. */
-  readonly endorsement: string | undefined;
+  /** Only appliances use these four. */
   readonly agent: string;
   readonly sealPin: boolean;
+  readonly custody: 'cards' | 'tpm';
+  readonly spareHost: HostKeys;
   readonly custodians: readonly Keeper[];
   /** The role on the cards of its custodians. */
   readonly role: string;
@@ -80,8 +87,9 @@ export function deploymentOf(parsed: DeploymentFile, file: string): Deployment {
   const folder = dirname(file);
   const base = { ...parsed, file, folder, at: (path: string) => resolve(folder, path) };
   const custodians = keepersOf(parsed.people.custodians);
-  const sites = parsed.sites.map(
-    ({ name, region, url, node, ...site }): Site => ({
+  const sites = parsed.sites.map(({ name, region, url, node, ...site }): Site => {
+    const { agent, endorsement, provider, uncloneable, ...spare } = site.spare ?? { module: SOFTHSM };
+    return {
       name,
       region,
       operator: site.operator ?? parsed.organisation ?? '',
@@ -90,16 +98,20 @@ export function deploymentOf(parsed: DeploymentFile, file: string): Deployment {
       metrics: site.metrics ?? '127.0.0.1:9464',
       agent: site.agent?.replace(/\/$/, '') ?? `https://${new URL(url).hostname}:8445`,
       sealPin: site.sealPin,
+      custody: site.custody,
       endorsement: site.endorsement,
+      provider: site.provider,
+      uncloneable: site.uncloneable,
+      spareHost: { agent: agent?.replace(/\/$/, ''), endorsement, provider, uncloneable },
       custodians: site.custodians === undefined ? custodians : keepersOf(site.custodians),
       role: site.custodians === undefined ? SHARED_ROLE : name,
       token: locateToken(base, name, site.token),
-      ...(site.spare && { spare: locateToken(base, `${name}-spare-1`, site.spare) }),
+      ...(site.spare && { spare: locateToken(base, `${name}-spare-1`, spare) }),
       writable: parsed.modules[site.token.module]?.writable ?? [],
       groups: parsed.modules[site.token.module]?.groups ?? [],
       node,
-    }),
-  );
+    };
+  });
   return {
     ...base,
     people: { ...parsed.people, custodians },

@@ -4,7 +4,9 @@ import { PAGES_DEFAULT } from '#hsm/provisioning';
 import { isoSeconds } from '#protocol/base';
 import type { AttendedParameters, Custodian } from '../ceremony/participants.ts';
 import type { DeploymentParameters } from '../ceremony/plans/deployment.ts';
-import { hostOf } from './appliance.ts';
+import type { NamedToken } from '../ceremony/plans/kind.ts';
+import { applianceFor, hostOf, withCustody } from './appliance.ts';
+import type { HostKeys, Site } from './deployment.ts';
 import { type Deployment, type Keeper, RELEASE_ROLE } from './deployment.ts';
 import type { Release } from './release.ts';
 
@@ -45,9 +47,12 @@ export const keyNameOf = ({ name }: Deployment): string => `${name}/holdfast-cod
 
 export function firstParameters(
   deployment: Deployment,
-  { version, platform, measurement }: Release,
+  release: Release,
   nowMs: number,
 ): DeploymentParameters {
+  const { version, platform, measurement } = release;
+  const located = (site: Site, token: NamedToken, host: HostKeys) =>
+    withCustody(site, token, () => applianceFor(deployment, host, release));
   const { name, signing, sites, people, pages = PAGES_DEFAULT } = deployment;
   const holdings = [
     { role: RELEASE_ROLE, tokens: [signing.name], custodians: people.custodians },
@@ -67,9 +72,11 @@ export function firstParameters(
     nodes: sites.map((site) => {
       const { token, region, operator, url } = site;
       const host = deployment.runtime === 'appliance' && { host: hostOf(deployment, site, measurement) };
-      return { ...token, region, operator, url, ...host };
+      return { ...located(site, token, site), region, operator, url, ...host };
     }),
-    spares: sites.flatMap(({ name: node, spare }) => (spare ? [{ ...spare, node }] : [])),
+    spares: sites.flatMap((site) =>
+      site.spare ? [{ ...located(site, site.spare, site.spareHost), node: site.name }] : [],
+    ),
     signing: { ...signing, keyName: keyNameOf(deployment) },
     release: { version, platform, measurement },
   };

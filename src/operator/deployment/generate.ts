@@ -1,5 +1,14 @@
 /** Writes every file that follows from a deployment file and its ceremonies. It can run any number of times. */
-import { cpSync, existsSync, linkSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  globSync,
+  linkSync,
+  mkdirSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname } from 'node:path';
 import { readText } from '#platform/system';
 import { fail } from '#protocol/base';
@@ -46,20 +55,33 @@ export function generate(deployment: Deployment, history: History, release: Rele
     ...sites.map((site) =>
       within(`${HOSTS}/${site.name}`, hostFiles(deployment, history, site, { ...release, note })),
     ),
+    ...sites.map((site) => {
+      const spare = history.tpmCustodyOf(history.tokensOf(site.name).spare ?? '');
+      return spare
+        ? within(`${HOSTS}/${spare.token}`, hostFiles(deployment, history, site, { ...release, note }, spare))
+        : {};
+    }),
   );
   for (const { name } of sites) clearHost(at(`${HOSTS}/${name}`), files[`${HOSTS}/${name}/tls.csr`]);
-  rmSync(at(SHEETS), { recursive: true, force: true });
+  for (const folder of [SHEETS, ...globSync(`${HOSTS}/*-spare-+([0-9])`, { cwd: at('.') })])
+    rmSync(at(folder), { recursive: true, force: true });
   for (const [path, content] of Object.entries(files)) write(at(path), content);
 }
 
-function clientFiles(deployment: Deployment, { entry }: History): Files {
+function clientFiles(deployment: Deployment, { entry, tpmCustody }: History): Files {
   const { at, tls, login } = deployment;
   const isSimulated = entry.fleets.some(({ nodes }) => nodes.some(({ token }) => token.simulated));
   // An HSM that counts as simulated by mistake must not make clients accept simulated ones.
-  const isTrial = deployment.sites.some(({ token }) => 'softhsm' in token.token);
+  const isTrial =
+    deployment.sites.some(({ token, custody }) => 'softhsm' in token.token && custody === 'cards') ||
+    tpmCustody.some(({ published }) => published.host.simulated);
   const root = signedRoots(deployment).at(-1);
+  const allowTpmOnly = tpmCustody.some(({ published }) => published.storage === 'disk');
+  const profile = { ...(root?.custody && { custody: 'tpm', allowTpmOnly }), ...deployment.profile };
   return {
-    'profile.json': jsonText(clientProfile(deployment, isSimulated && isTrial, root !== undefined)),
+    'profile.json': jsonText(
+      clientProfile({ ...deployment, profile }, isSimulated && isTrial, root !== undefined),
+    ),
     ...(root && { [ROOT_FILE]: root.text }),
     [ENTRY_FILE]: `${entry.line}\n`,
     ...(tls.caFile !== undefined && { 'ca.pem': readAuthority(at(tls.caFile), 'tls.caFile') }),
@@ -68,7 +90,8 @@ function clientFiles(deployment: Deployment, { entry }: History): Files {
 }
 
 /** @throws `configuration` naming what changed in the file, although the fleet entry has it for good */
-export function requireSameFleet({ file, name, sites }: Deployment, { entry }: History): void {
+export function requireSameFleet({ file, name, sites }: Deployment, history: History): void {
+  const { entry } = history;
   const nodes = entry.fleets[0]?.nodes ?? [];
   const names = (all: readonly { readonly name: string }[]) =>
     all
@@ -84,6 +107,11 @@ export function requireSameFleet({ file, name, sites }: Deployment, { entry }: H
         site[key],
         nodes.find((node) => node.name === site.name)?.[key],
       ]),
+    ),
+    ...sites.flatMap((site, i) =>
+      history.tpmCustodyOf(history.tokensOf(site.name).inForce)
+        ? [[`sites.${i}.custody`, site.custody, 'tpm']]
+        : [],
     ),
   ];
   const [key, , made] = pairs.find(([, wanted, found]) => wanted !== found) ?? [];

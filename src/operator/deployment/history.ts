@@ -14,6 +14,7 @@ import type { Facts } from '../ceremony/plan.ts';
 import { kindOf } from '../ceremony/plans/kinds.ts';
 import { TRANSCRIPT_FILE } from '../ceremony/run/run.ts';
 import { successionIn } from '../ceremony/steps/existing-fleet.ts';
+import type { TpmCustody } from '../ceremony/steps/tpm-custody.ts';
 import { END, parseTranscript, SIGNATURE } from '../ceremony/transcript/transcript.ts';
 import { type VerifiedTranscript, verifyTranscript } from '../ceremony/transcript/verify.ts';
 import type { Deployment } from './deployment.ts';
@@ -78,6 +79,15 @@ export class History {
     const spares = successionIn(this.entry, succession).succession.steps.length;
     const inForce = spares === 1 ? node : `${node}-spare-${spares - 1}`;
     return { inForce, spare: `${node}-spare-${spares}`, succession, replaced: spares - 1 };
+  }
+
+  /** The tokens whose PINs only TPMs have, oldest first. */
+  get tpmCustody(): TpmCustody[] {
+    return this.#finished.reverse().flatMap(({ verified }) => verified?.custody ?? []);
+  }
+
+  tpmCustodyOf(token: string): TpmCustody | undefined {
+    return this.tpmCustody.find((one) => one.token === token);
   }
 
   /** Where the ceremony that made a token found it. @throws `missing` */

@@ -7,6 +7,7 @@ import { successionFileName } from '#protocol/formats';
 import { shareFileName } from '../ceremony/cards/share-files.ts';
 import { ENTRY_FILE } from '../ceremony/steps/fleet-entry.ts';
 import { ROOT_FILE } from '../ceremony/steps/sign-root.ts';
+import type { TpmCustody } from '../ceremony/steps/tpm-custody.ts';
 import { applianceFiles } from './appliance.ts';
 import { nodeConfig, tokenConfig } from './configs.ts';
 import { composeFiles, kubernetesFiles } from './containers.ts';
@@ -20,17 +21,20 @@ export interface SignedRelease extends Release {
   readonly note: string;
 }
 
+/** @param spare for the folder by which the operator reaches the appliance of the site's spare */
 export function hostFiles(
   deployment: Deployment,
   history: History,
   site: Site,
   release: SignedRelease,
+  spare?: TpmCustody,
 ): Files {
   const { inForce, replaced } = history.tokensOf(site.name);
   const made = history.locationOf(inForce);
   const custody = history.custodyOf(inForce);
   const request = history.files(`${inForce}/tls.csr`)[0] ?? '';
-  const token = { name: inForce, token: site.token.token };
+  const held = history.tpmCustodyOf(inForce);
+  const token = { name: inForce, token: held ? made : site.token.token };
   const { caFile } = deployment.login;
   const [root] = signedRoots(deployment);
   const etc: Files = {
@@ -60,12 +64,21 @@ export function hostFiles(
     'tls.csr': request,
     ...within('etc', etc),
     ...('softhsm' in made &&
+      !held &&
       existsSync(made.softhsm) && { 'softhsm/tokens': { copyOf: join(made.softhsm, 'tokens') } }),
   };
   if (deployment.runtime === 'appliance')
     return {
       ...common,
-      ...applianceFiles(deployment, site, custody, replaced, { ...release, key: releaseKeyOf(history) }),
+      ...applianceFiles(
+        deployment,
+        site,
+        custody,
+        replaced,
+        { ...release, key: releaseKeyOf(history) },
+        spare ?? held,
+        spare !== undefined,
+      ),
     };
   if (deployment.runtime === 'compose') return { ...common, ...composeFiles(deployment, site, environment) };
   if (deployment.runtime === 'kubernetes')

@@ -4,9 +4,9 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { adoptedPinFile, type TokenLocation } from '#hsm/config';
 import { PAGES_DEFAULT } from '#hsm/provisioning';
-import { fail } from '#protocol/base';
+import { fail, toBase64url } from '#protocol/base';
 import type { AttendedParameters } from '../ceremony/participants.ts';
-import { hostOf } from './appliance.ts';
+import { applianceFor, hostOf, signedImages, withCustody } from './appliance.ts';
 import { type Deployment, LOGGED_ROLES, RELEASE_ROLE, type Site } from './deployment.ts';
 import { attendedOf, keyNameOf } from './first-ceremony.ts';
 import type { History } from './history.ts';
@@ -15,6 +15,7 @@ import { type Release, releaseKeyOf } from './release.ts';
 export interface Context {
   readonly deployment: Deployment;
   readonly history: History;
+  readonly release: Release;
   /** For a node on SoftHSM, by its name: the folder with the softhsm2.conf of the token that it uses. */
   readonly softHsms: ReadonlyMap<string, string>;
 }
@@ -28,16 +29,20 @@ function siteNamed({ deployment: { sites } }: Context, name: string): Site {
 }
 
 /** A token of an earlier ceremony. It has its label now, and may be in another slot. */
-export function existing({ history }: Context, name: string) {
+export function existing({ history, release }: Context, name: string) {
   const made = history.locationOf(name);
-  const token: TokenLocation = 'module' in made ? { ...made, slot: undefined, adopt: undefined } : made;
+  const held = history.tpmCustodyOf(name)?.appliance;
+  const token: TokenLocation = {
+    ...('module' in made ? { ...made, slot: undefined, adopt: undefined } : made),
+    ...(held && { appliance: { ...held, images: signedImages(history, release) } }),
+  };
   return { name, ceremony: history.custodyOf(name).ceremony, token };
 }
 
 /** A node runs on a copy of its SoftHSM, so the one in the ceremony's folder is outdated. */
 function inForce(context: Context, node: string) {
   const found = existing(context, context.history.tokensOf(node).inForce);
-  if ('module' in found.token) return found;
+  if ('module' in found.token || found.token.appliance) return found;
   const softhsm = context.softHsms.get(node);
   if (softhsm !== undefined && existsSync(join(softhsm, 'softhsm2.conf')))
     return { ...found, token: { softhsm } };
@@ -47,11 +52,12 @@ function inForce(context: Context, node: string) {
   );
 }
 
-function newSpare(site: Site, number: number) {
+function newSpare({ deployment, history, release }: Context, site: Site, number: number) {
   const name = `${site.name}-spare-${number}`;
   const { token } =
     site.spare ?? fail('configuration', `give ${site.name} a blank token as "spare" in the file`);
-  return { name, token: 'softhsm' in token ? { softhsm: name } : token };
+  const spare = { name, token: 'softhsm' in token ? { softhsm: name } : token };
+  return withCustody(site, spare, () => applianceFor(deployment, site.spareHost, release, history));
 }
 
 /** The people who hold the first of these tokens now. They keep their cards, also for a new token. */
@@ -73,7 +79,7 @@ export function spareParameters(context: Context, name: string): object {
   const site = siteNamed(context, name);
   if (context.history.tokensOf(name).spare !== undefined)
     fail('not-allowed', `${name} has a spare, and a token certifies no second one`);
-  const spare = newSpare(site, 1);
+  const spare = newSpare(context, site, 1);
   return {
     ...attendedByHolders(context, [name, spare.name]),
     entry: context.history.entry.line,
@@ -89,7 +95,12 @@ export function replaceParameters(context: Context, name: string, isDead: boolea
   const { spare: successor, succession, replaced } = context.history.tokensOf(name);
   if (successor === undefined)
     return fail('not-allowed', `${name} has no spare: "holdfast deploy spare" makes one`);
-  const spare = newSpare(site, replaced + 2);
+  const spare = newSpare(context, site, replaced + 2);
+  if (!isDead && context.history.tpmCustodyOf(successor))
+    fail(
+      'not-allowed',
+      `no ceremony can destroy a token on an appliance: switch the host off, and give --dead`,
+    );
   const old = isDead ? undefined : inForce(context, name);
   return {
     ...attendedByHolders(context, [successor, spare.name, ...(old ? [old.name] : [])]),
@@ -105,8 +116,51 @@ export function replaceParameters(context: Context, name: string, isDead: boolea
 export function enrolParameters(context: Context, name: string, { measurement }: Release): object {
   const { deployment, history } = context;
   if (deployment.runtime !== 'appliance') fail('configuration', 'only the runtime appliance enrols hosts');
+  if (history.tpmCustodyOf(history.tokensOf(name).inForce))
+    fail(
+      'not-allowed',
+      `only the old host has the PIN of ${name}: "holdfast deploy replace" puts its spare in force`,
+    );
   const node = { name, host: hostOf(deployment, siteNamed(context, name), measurement) };
   return { ...attendedByHolders(context, [history.tokensOf(name).inForce]), entry: history.entry.line, node };
+}
+
+const officerOf = (history: History, token: string) =>
+  adoptedPinFile(history.locationOf(token)) === undefined ? 'cards' : 'elsewhere';
+
+/** For those of the site's tokens that custodians still hold. */
+export function handOverParameters(context: Context, name: string): object {
+  const { deployment, history, release } = context;
+  const site = siteNamed(context, name);
+  if (site.custody !== 'tpm') fail('configuration', `give ${name} "custody: tpm" in the file`);
+  const { inForce: own, spare, succession } = history.tokensOf(name);
+  const [first, ...rest] = [own, ...(spare ? [spare] : [])].filter((token) => !history.tpmCustodyOf(token));
+  if (first === undefined)
+    return fail('not-allowed', `no card opens a token of ${name}: there is nothing to hand over`);
+  const enrolled = history.entry.fleets[0]?.nodes.find((node) => node.name === name)?.host?.attestationKey;
+  const tokens = [first, ...rest].map((token) => {
+    const [found, isSpare] = [existing(context, token), token === spare];
+    if ('softhsm' in found.token)
+      fail(
+        'not-allowed',
+        `${token} is a SoftHSM, of which copies exist: only a new fleet takes them out of use`,
+      );
+    const appliance = applianceFor(deployment, isSpare ? site.spareHost : site, release, history);
+    const attestationKey = isSpare ? undefined : enrolled && toBase64url(enrolled);
+    return {
+      ...found,
+      isSpare,
+      securityOfficer: officerOf(history, token),
+      appliance: { ...appliance, attestationKey },
+    };
+  });
+  return {
+    ...attendedByHolders(context, [first, ...rest]),
+    entry: history.entry.line,
+    node: name,
+    succession,
+    tokens,
+  };
 }
 
 export function signParameters(context: Context, { version, platform, measurement }: Release): object {
@@ -180,7 +234,7 @@ export function custodyParameters(
     tokens: tokens.map((token) => ({
       ...token,
       ...(token.name === LOGGED_ROLES.publishing[1] && { machine }),
-      securityOfficer: adoptedPinFile(history.locationOf(token.name)) === undefined ? 'cards' : 'elsewhere',
+      securityOfficer: officerOf(history, token.name),
     })),
   };
 }

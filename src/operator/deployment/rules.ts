@@ -3,7 +3,7 @@
 import { configSchema } from '#node/config';
 import { publishedSchema } from '#platform/deployment';
 import * as v from '#protocol/schema';
-import { spreadViolation } from '#protocol/trust';
+import { providerViolation, spreadViolation } from '#protocol/trust';
 import { clientProfile, innerPorts, nodeConfig, tokenConfig } from './configs.ts';
 import {
   type Deployment,
@@ -26,6 +26,7 @@ export function problemsOf(file: DeploymentFile, deployment: Deployment): Proble
   return [
     ...siteProblems(file, deployment),
     ...tokenProblems(file),
+    ...custodyProblems(deployment),
     ...peopleProblems(file, deployment),
     ...loggedProblems(file, deployment),
     ...generatedProblems(deployment),
@@ -145,6 +146,35 @@ function loggedProblems({ signing, logged }: DeploymentFile, { level, sites }: D
     ),
     ...sites.flatMap(({ name }, i) =>
       when(names.includes(name), ['sites', i, 'name'], "this name is kept for the operator's keys"),
+    ),
+  ];
+}
+
+function custodyProblems({ sites, runtime, level, logged }: Deployment): Problem[] {
+  const held = sites.flatMap((site, i) => (site.custody === 'tpm' ? [{ ...site, path: ['sites', i] }] : []));
+  const providers = held.map(({ provider, spareHost }) => [provider, spareHost.provider]);
+  const crowded = providerViolation(providers, Math.floor(sites.length / 2) + 1)?.evidence['provider'];
+  const needs = (path: Path, isMissing: boolean, what: string) =>
+    when(isMissing, [...path, 'custody'], `tpm needs ${what}`);
+  return [
+    ...held.flatMap(({ path, sealPin, spare, spareHost }) => [
+      ...needs(path, runtime !== 'appliance', 'the runtime appliance'),
+      ...needs(
+        path,
+        level !== 'logged' || !logged,
+        '"level: logged" and "logged": a new image must wait in a log',
+      ),
+      ...needs(path, !sealPin, '"sealPin": nobody else has the PIN'),
+      ...needs(
+        path,
+        spare !== undefined && spareHost.agent === undefined,
+        'a host for the spare, in "spare.agent"',
+      ),
+    ]),
+    ...when(
+      crowded !== undefined,
+      ['sites'],
+      `${crowded} runs the TPMs of a majority of the sites, and so owns them`,
     ),
   ];
 }

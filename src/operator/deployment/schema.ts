@@ -6,6 +6,7 @@
 import { hsmLocation } from '#hsm/config';
 import { word } from '#platform/system';
 import * as v from '#protocol/schema';
+import { WAIT_SECONDS } from '#protocol/trust';
 import { ageRecipient, personName, signer } from '../ceremony/participants.ts';
 
 /** Adds the text that editors show from the JSON Schema. */
@@ -43,6 +44,23 @@ const token = v.strictObject({
   adopt: described(adopt, "For a token that its maker's tool has initialised."),
 });
 
+/** Of an appliance: that of a site, or with `custody: tpm` that of its spare. */
+const hostKeys = {
+  agent: described(
+    v.optional(v.httpsUrl(255)),
+    "Of an appliance: its agent's address. Default for a site: the host of `url`, port 8445.",
+  ),
+  endorsement: described(
+    v.optional(path),
+    "PEM: the endorsement certificate of an appliance's TPM, if that does not hold it.",
+  ),
+  provider: described(v.optional(word), 'With `custody: tpm`: who runs the TPM, if it is a virtual one.'),
+  uncloneable: described(
+    v.optional(v.nonEmptyText(1000)),
+    'With `custody: tpm` and an HSM: how you know that nobody can clone or restore the token.',
+  ),
+};
+
 const site = v.strictObject({
   name: described(
     // A token's label has 32 bytes, and a spare's ends in "-spare-14".
@@ -54,19 +72,16 @@ const site = v.strictObject({
   url: described(v.httpsUrl(255), 'Where clients reach the node. For a port below 1024, it listens on 8443.'),
   peer: described(v.optional(address), 'Where other nodes reach it. Default: the host of `url`, port 8444.'),
   metrics: described(v.optional(address), 'Where it serves /metrics and /ready. Default: 127.0.0.1:9464.'),
-  agent: described(
-    v.optional(v.httpsUrl(255)),
-    "Of an appliance: its agent's address. Default: the host of `url`, port 8445.",
-  ),
-  endorsement: described(
-    v.optional(path),
-    "PEM: the endorsement certificate of an appliance's TPM, if that does not hold it.",
+  ...hostKeys,
+  custody: described(
+    v.optional(v.picklist(['cards', 'tpm']), 'cards'),
+    "Who has the PINs of the site's tokens: custodians, or only the TPMs of their appliances. Permanent once `tpm`.",
   ),
   sealPin: described(v.optional(v.boolean(), true), 'Whether an appliance keeps its PIN across restarts.'),
   custodians: described(v.optional(custodians), "Who keeps the cards of this site's tokens."),
   token: described(token, "The node's token."),
   spare: described(
-    v.optional(token),
+    v.optional(v.strictObject({ ...token.entries, ...hostKeys })),
     'A second token, kept offline. Without one, a site cannot be repaired.',
   ),
   node: extraKeys("this site's node.json"),
@@ -120,6 +135,10 @@ export const deploymentSchema = v.strictObject({
       timeServers: described(
         v.optional(v.list(matching(/^\w[\w.:-]*$/, 'expected a host'), 0, 8), ['2.debian.pool.ntp.org']),
         'The NTP servers of the hosts.',
+      ),
+      waitSeconds: described(
+        v.optional(v.int(0), WAIT_SECONDS),
+        'With `custody: tpm`: how long a new image waits in the log. Permanent. Less than a week is for trials.',
       ),
     }),
   ),

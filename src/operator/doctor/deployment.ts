@@ -19,7 +19,8 @@ export async function checkPlanned(report: Report, deployment: Deployment): Prom
   const spread = organisation === undefined ? 'regions-and-operators' : 'regions';
   checkSpread(report, sites, spread, level === 'logged' ? 'error' : 'warning');
   checkCustodians(report, deployment);
-  for (const token of [signing, ...sites.flatMap(({ token, spare }) => (spare ? [token, spare] : [token]))])
+  const inReach = sites.filter(({ custody }) => custody === 'cards');
+  for (const token of [signing, ...inReach.flatMap(({ token, spare }) => (spare ? [token, spare] : [token]))])
     await report.check(`token ${token.name}`, () => lookForBlank(token));
   for (const { name, spare } of sites) if (spare === undefined) spareDuty(report, name, 'none');
   if (tls.caFile !== undefined) await checkAuthorities(report, 'nodes', at(tls.caFile));

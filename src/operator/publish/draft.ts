@@ -110,6 +110,10 @@ export function nextEntry(last: FleetEntry | undefined, options: DraftOptions): 
     ...(all.some(({ weight }) => weight !== undefined) ? [WEIGHT] : []),
     ...(all.some(({ successions }) => successions !== undefined) ? [SUCCESSIONS] : []),
     ...(all.some(({ nodes }) => nodes.some(({ host }) => host)) ? [HOST_MEMBER] : []),
+    // A client that ignores these trusts the fleet no more than it would without them.
+    ...(['custody', 'waiting'] as const).flatMap((name) =>
+      all.some((one) => one[name]) ? `fleets.${name}` : [],
+    ),
   ];
   return makeEntry({
     namespace,

@@ -21,6 +21,8 @@ import type { OperatorContext, Progress, Roots } from './context.ts';
 import { fleetsOf, mergeSuccessions, type PlannedFleet } from './draft.ts';
 import { OperatorState } from './state.ts';
 
+type FleetConfig = OperatorConfig['fleets'][number];
+
 export interface ContextDependencies {
   readonly report: (progress: Progress) => void;
   /** Receives reports while the command waits for PINs. */
@@ -88,7 +90,9 @@ export function plannedOf({
   weight,
   successions,
   hosts,
-}: OperatorConfig['fleets'][number]): PlannedFleet[] {
+  custody = [],
+  waiting = [],
+}: Omit<FleetConfig, 'custody' | 'waiting'> & Partial<FleetConfig>): PlannedFleet[] {
   const { entry, successions: first = [] } = verifyTranscript(
     readConfiguredFile(transcript, 'fleets.transcript'),
   );
@@ -111,6 +115,11 @@ export function plannedOf({
     hosts === undefined ? entry : verifyTranscript(readConfiguredFile(hosts, 'fleets.hosts')).entry;
   if (enrolled === undefined || withoutHosts(enrolled) !== withoutHosts(entry))
     return fail('configuration', 'fleets.hosts: this ceremony enrolled no host of this fleet');
+  const held = custody.flatMap(
+    (file) =>
+      verifyTranscript(readConfiguredFile(file, 'fleets.custody')).custody ??
+      fail('configuration', 'fleets.custody: this ceremony gave no token to a TPM', { file }),
+  );
   return fleetsOf(enrolled).map(({ state: _, since: __, ...fleet }) =>
     withAttestations(
       {
@@ -119,6 +128,8 @@ export function plannedOf({
         evidence: published,
         ...share,
         ...mergeSuccessions(fleet, [...first, ...spares]),
+        ...(held.length > 0 && { custody: held.map((one) => one.published) }),
+        ...(waiting.length > 0 && { waiting }),
       },
       attested,
     ),

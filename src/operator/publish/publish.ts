@@ -9,6 +9,7 @@
 import { EXPIRIES, fail, HoldfastError, type Id, REMEDIES } from '#protocol/base';
 import type { EntryFleet, FleetEntry } from '#protocol/formats';
 import {
+  checkCustody,
   checkPresent,
   checkPrevious,
   checkSequence,
@@ -202,6 +203,7 @@ function requireAdmissible(entry: FleetEntry, last: FleetEntry | undefined, root
     ...signingFleets(entry).map(checkPresent),
     ...signingFleets(entry).map((fleet) => checkSpreadUnder(root, fleet)),
     ...signingFleets(entry).map(checkAttested),
+    ...entry.fleets.map((fleet) => (fleet.state === 'active' ? checkCustody(fleet, root) : undefined)),
   ];
   const first = violations.find((violation) => violation !== undefined);
   if (first !== undefined)
@@ -226,6 +228,7 @@ async function distribute(
   requireNotEnded('root', roots.latest.expires, clock());
   requireNotEnded('entry', validUntil, clock());
   const { bundle, missing } = await countersignAndBundle(context, checked);
+  if (entry.fleets.some(({ waiting }) => waiting)) context.state.saveWaiting(sequence, bundle.line);
   return {
     sequence,
     entry: digest,

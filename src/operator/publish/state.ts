@@ -7,9 +7,10 @@
  *   seen-<key id>.checkpoint       for each key of the log: the largest tree seen, with only own entries
  *   candidate.json                 an unfinished entry, with the signatures collected so far
  *   bundle.json                    the last bundle
+ *   waiting/<sequence>.json        the first and the last bundle of an entry with a waiting image
  *   evidence/<what>-<time>/        what was refused, for the people who investigate it
  */
-import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, globSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeAtomically } from '#platform/system';
 import { toHex, utf8 } from '#protocol/base';
@@ -58,6 +59,18 @@ export class OperatorState {
 
   saveBundle(text: string): void {
     this.#write('bundle.json', text);
+  }
+
+  saveWaiting(sequence: number, last: string): void {
+    const name = join('waiting', `${sequence}.json`);
+    this.#write(name, JSON.stringify({ first: JSON.parse(this.#read(name) ?? '{}').first ?? last, last }));
+  }
+
+  /** The newest entry first. */
+  get waiting(): { readonly first: string; readonly last: string }[] {
+    return globSync('*.json', { cwd: join(this.folder, 'waiting') })
+      .sort((a, b) => Number.parseInt(b, 10) - Number.parseInt(a, 10))
+      .map((name) => JSON.parse(this.#read(join('waiting', name)) ?? ''));
   }
 
   /** @returns the path of the evidence folder */

@@ -45,6 +45,8 @@ const overTheAir = v.strictObject({
    * could publish keys that nobody else sees.
    */
   thirdParties: v.exactOptional(v.int(0, 32)),
+  allowTpmOnly: v.exactOptional(v.boolean()),
+  custody: v.exactOptional(v.literal('tpm')),
   ...commonFields,
 });
 /** Chooses the form by a member, so that an error can name what is wrong with that form. */

@@ -67,6 +67,7 @@ export {
 } from '../codec/values.ts';
 export {
   activeFleet,
+  type EntryCustody,
   type EntryFleet,
   type EntryNode,
   type FleetEntry,
@@ -75,10 +76,12 @@ export {
   fleetsBeside,
   makeEntry,
   nodeText,
+  type PublishedCustody,
   type PublishedSuccession,
   parseEntry,
   pinTokens,
   requireKnown,
+  simulatedNodes,
 } from '../fleet/entry.ts';
 export {
   type Fleet,
@@ -91,6 +94,7 @@ export {
 } from '../fleet/fleet.ts';
 export type { Spare, Spares } from '../fleet/spares.ts';
 export {
+  custodyOf,
   destroyedStatement,
   isAbsent,
   namedTokensOf,
@@ -122,6 +126,7 @@ export {
   GUESSES_LEFT,
   isExhausted,
   NEW_COUNTERS,
+  UNPROVEN,
   withVote,
 } from '../quorum/counters.ts';
 export { registrationOf, verifyProvenRegistration } from '../quorum/proofs.ts';

@@ -76,6 +76,7 @@ export { BUNDLE_BYTES_MAX, type Bundle, makeBundle, parseBundle } from '../trust
 export { isNewer, type Rank, rankOf } from '../trust/bundle-rank.ts';
 export { type Check, Checklist, type CheckName, type CheckResult, checkNames } from '../trust/check.ts';
 export { CHECK_SUMMARIES } from '../trust/check-summaries.ts';
+export { checkCustody, checkTpmCustody, custodiesOf, WAIT_SECONDS } from '../trust/custody.ts';
 export { checkFleetSpread, checkSimulated, type Purpose } from '../trust/entry-checks.ts';
 export {
   checkAbsent,
@@ -120,6 +121,7 @@ export {
 export {
   checkSpread,
   describeSpread,
+  providerViolation,
   type Site,
   SPREADS,
   type Spread,

@@ -99,3 +99,25 @@ export const succession = v.strictObject({
    */
   readmitted: v.optional(v.int(1)),
 });
+
+/**
+ * How somebody may still use a token that an image has taken: with a PIN that could not be changed or is short, as
+ * its security officer, or through a copy or clone.
+ */
+export const waysBack = v.array(v.picklist(['pin', 'officer', 'copies']));
+
+/** `disk`: SoftHSM on a disk whose key only the TPM releases. */
+export const tokenStorage = v.picklist(['hsm', 'disk']);
+
+/** A token whose PIN only the TPM of an appliance keeps (trust/custody.ts). */
+export const custody = v.strictObject({
+  sealingKey: point,
+  host,
+  /** Who runs the TPM, if it is a virtual one. */
+  provider: v.optional(word),
+  storage: tokenStorage,
+  waysBack,
+  /** The TUF key id of the root key of the witness in whose log the next image must wait, and for how long. */
+  witness: id,
+  waitSeconds: v.int(0),
+});

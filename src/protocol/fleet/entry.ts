@@ -16,8 +16,9 @@ import { fail } from '../base/errors.ts';
 import * as v from '../base/schema.ts';
 import { pinSuccessors } from '../statements/chain.ts';
 import { hash } from '../statements/signed.ts';
-import { attestation, host, id, point, succession, time, tokenKind, word } from './entry-fields.ts';
+import { attestation, custody, host, id, point, succession, time, tokenKind, word } from './entry-fields.ts';
 import { type Fleet, makeFleet, SEALING_SUITES, type SealingSuite } from './fleet.ts';
+import { custodyOf, tokensOf } from './tokens.ts';
 import { readIgnoring } from './unknown-members.ts';
 
 const ENTRY_TYPE = 'holdfast/fleet-bundle/v1';
@@ -89,6 +90,10 @@ const fleet = v.strictObject({
   weight: v.optional(v.int(0, 100)),
   /** The nodes that have a spare, and their replacements (tokens.ts). A replaced node is also in `absent`. */
   successions: v.optional(v.pipe(v.array(succession), v.minLength(1), v.maxLength(7))),
+  /** The tokens and spares that are in the custody of a TPM. */
+  custody: v.optional(v.list(custody, 1)),
+  /** Images to which those TPMs may pass their PINs, once this entry has been the newest for long enough. */
+  waiting: v.optional(v.list(id, 1, 16)),
 });
 
 const entry = v.strictObject({
@@ -116,6 +121,9 @@ const entry = v.strictObject({
 /** A fleet as the JSON spells it. */
 export type FleetInput = v.Input<typeof fleet>;
 export type EntryNode = v.Output<typeof node>;
+export type EntryCustody = v.Output<typeof custody>;
+/** The same as the JSON spells it. */
+export type PublishedCustody = v.Input<typeof custody>;
 export type EntrySuccession = v.Output<typeof succession>;
 /** A succession as the JSON spells it. */
 export type PublishedSuccession = v.Input<typeof succession>;
@@ -330,10 +338,17 @@ export function fleetsBeside({ fleets }: Pick<FleetEntry, 'fleets'>, own: Id): r
   return fleets.filter(({ state, fleet: { id: other } }) => state !== 'retired' && other !== own);
 }
 
-/** The nodes that have or had a simulated token, also as a spare. */
-export function simulatedNodes({ nodes, successions = [] }: EntryFleet): readonly EntryNode[] {
-  const later = successions.filter(({ tokens }) => tokens.some(({ token }) => token.simulated));
-  return nodes.filter((one) => one.token.simulated || later.some(({ node: member }) => member === one.id));
+/**
+ * The nodes that have or had a simulated token or TPM, also as a spare.
+ * @param allowTpmOnly whether a real TPM is enough to protect a software token
+ */
+export function simulatedNodes(listed: EntryFleet, allowTpmOnly = false): readonly EntryNode[] {
+  return listed.nodes.filter((member) =>
+    tokensOf(listed, member).some((one) => {
+      const held = custodyOf(listed, one);
+      return held?.host.simulated || (one.token.simulated && !(allowTpmOnly && held?.storage === 'disk'));
+    }),
+  );
 }
 
 function refuseSimulated(found: EntryFleet, { allowSimulated }: Tolerance): EntryFleet {

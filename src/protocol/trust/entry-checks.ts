@@ -3,17 +3,20 @@
  * whose message says what does not hold.
  */
 import type { Id } from '../base/bytes.ts';
+import { sentence } from '../base/text/sentence.ts';
 import { activeFleet, type EntryFleet, type FleetEntry, fleetById, simulatedNodes } from '../fleet/entry.ts';
 import { isAbsent } from '../fleet/tokens.ts';
 import type { Verify } from '../statements/signed.ts';
 import type { Algorithms } from '../tlog/cosignature-format.ts';
 import { isSignedByWith } from '../tlog/note.ts';
 import { failCheck, type Passed } from './check.ts';
+import { checkCustody } from './custody.ts';
 import { checkPresent, isoTime } from './entry-rules.ts';
 import type { Root } from './root.ts';
 import type { Seen } from './seen.ts';
 import { isSignedByNode, parseSignedEntry, type SignedEntry, signingFleets } from './signed-entry.ts';
 import { checkSpread, describeSpread } from './spread.ts';
+import type { Policy } from './verdict.ts';
 
 /**
  * What the client is about to do: seal new shares, or open those of the fleet that its backup names. Without
@@ -118,7 +121,13 @@ export function checkValidNow({ validFrom, validUntil }: FleetEntry, nowMs: numb
   return { value: true, words: `The entry is valid until ${evidence.validUntil}.`, evidence };
 }
 
-export function checkFleet(entry: FleetEntry, purpose: Purpose): Passed<EntryFleet> {
+/** @param root undefined if the roots were refused, which fails the bundle anyway */
+export function checkFleet(
+  entry: FleetEntry,
+  purpose: Purpose,
+  root: Root | undefined,
+  { custody }: Policy,
+): Passed<EntryFleet> {
   // Another check handles simulated tokens.
   const tolerance = { allowSimulated: true };
   const value =
@@ -126,6 +135,8 @@ export function checkFleet(entry: FleetEntry, purpose: Purpose): Passed<EntryFle
   const evidence = { fleet: value.fleet.id, state: value.state };
   if (purpose.kind === 'register' && value.state !== 'active')
     failCheck('the fleet takes no registrations any more', evidence);
+  const violation = purpose.kind === 'register' && root && checkCustody(value, root, custody === 'tpm');
+  if (violation) failCheck(violation.words, violation.evidence);
   if (purpose.kind === 'register')
     return { value, words: 'The entry names a fleet that takes registrations.', evidence };
   return {
@@ -142,11 +153,22 @@ export function checkFleetSpread(fleet: EntryFleet, root: Root | undefined): Pas
   return { value: true, words: describeSpread(fleet.nodes, fleet.fleet.threshold) };
 }
 
-export function checkSimulated(fleet: EntryFleet, allowSimulated: boolean): Passed<true> {
+export function checkSimulated(
+  fleet: EntryFleet,
+  root: Root | undefined,
+  { allowSimulated, allowTpmOnly }: Policy,
+): Passed<true> {
   const names = simulatedNodes(fleet).map((one) => one.name);
   if (names.length === 0)
     return { value: true, words: 'No node of the fleet keeps its keys in a simulated token.' };
   const evidence = { nodes: names.join(', ') };
+  // No maker attests such a token. Only the witness, by its signature under the root, says that the hosts are real.
+  if (root?.custody?.includes(fleet.fleet.id) && simulatedNodes(fleet, true).length === 0) {
+    const words = `there is no HSM at ${evidence.nodes}: the keys are in software, on disks that only a TPM unlocks`;
+    if (!allowTpmOnly && !allowSimulated)
+      failCheck(`${words}. A profile accepts that with "allowTpmOnly"`, evidence);
+    return { value: true, words: sentence(words), evidence: { tpmOnly: evidence.nodes }, warning: true };
+  }
   if (!allowSimulated)
     failCheck('nodes of this fleet keep keys in simulated tokens, which protect nothing', evidence);
   return {

@@ -30,6 +30,8 @@ export interface RootPlan {
   readonly thirdParties: readonly string[];
   /** By default `regions-and-operators`. */
   readonly spread?: Spread | undefined;
+  /** See `Root.custody`. */
+  readonly custody?: readonly string[] | undefined;
 }
 
 /**
@@ -68,6 +70,7 @@ export function makeRoot(plan: RootPlan): Uint8Array {
       thirdParties: plan.thirdParties,
     },
     ...(plan.spread === 'regions' && { holdfast_spread: plan.spread }),
+    ...(plan.custody && { holdfast_custody: plan.custody }),
   };
   return parseRoot(canonicalize({ signatures: [], signed })).signedBytes;
 }

@@ -6,7 +6,7 @@ import { concatBytes, equalBytes, fromBase64url, type Id, idToBytes, utf8 } from
 import { fail } from '../base/errors.ts';
 import * as v from '../base/schema.ts';
 import type { EntryNode } from '../fleet/entry.ts';
-import { id } from '../fleet/entry-fields.ts';
+import { id, tokenStorage, waysBack } from '../fleet/entry-fields.ts';
 import { type Quote, quoteSchema } from '../fleet/quote-format.ts';
 import { hash, type Verify } from '../statements/signed.ts';
 
@@ -28,16 +28,35 @@ export function pcrSelection(pcrs: readonly number[]): Uint8Array {
   return Uint8Array.of(0, 0, 0, 1, 0x00, 0x0b, 3, bits & 0xff, (bits >> 8) & 0xff, bits >> 16);
 }
 
+/** What an agent says of the token whose PIN only its TPM keeps (node/appliance/custody.ts). */
+export const heldToken = v.object({
+  storage: tokenStorage,
+  waysBack,
+  /** Whether people had the PIN before. */
+  isHandedOver: v.boolean(),
+  /** Whether the running image made the PIN. Anybody can seal one for an image. */
+  isOwn: v.boolean(),
+  /** Once the token belongs to a fleet. `terms` is their digest, and the keys are in base64url. */
+  bound: v.optional(
+    v.object({ terms: id, waitSeconds: v.int(0), identityKey: v.string(), sealingKey: v.string() }),
+  ),
+  /** How often its counters went on without proof that they were current, and the last times by its own clock. */
+  unverifiedStarts: v.int(0),
+  unverifiedAt: v.array(v.isoTime()),
+});
+export type HeldToken = v.Output<typeof heldToken>;
+
 const statement = v.object({
   type: v.literal(STATEMENT_TYPE),
   nonces: v.list(id, 1, NONCES_MAX),
   /** PEM: the TLS certificate of the agent. Its key is made at each boot, and never leaves the memory. */
   certificate: v.string(),
-  /** `running`: the core has opened the token with the identity key of `node`. */
-  state: v.picklist(['unconfigured', 'custodians', 'starting', 'running']),
+  /** `lost`: the TPM does not release the only PIN. `running`: the core has opened the token with the identity key of `node`. */
+  state: v.picklist(['unconfigured', 'custodians', 'lost', 'starting', 'running']),
   node: v.optional(id),
   /** The digest of the settings that custodians agree to. */
   terms: v.optional(id),
+  custody: v.optional(heldToken),
 });
 export type Statement = v.Output<typeof statement>;
 
@@ -59,13 +78,19 @@ export function parseQuote(text: string): Quote {
   return decode(quoteSchema, text, 'the quote');
 }
 
+export const isSignedByHost = (
+  quote: Quote,
+  host: { readonly attestationKey: Uint8Array },
+  verify: Verify,
+): boolean => verify(host.attestationKey, fromBase64url(quote.attest), fromBase64url(quote.signature));
+
 /**
  * @param attestationKey a key that signs only what its TPM has made
  * @throws `not-signed` for another TPM, another nonce, or values that the TPM did not sign; `malformed`
  */
 export function verifyQuote(quote: Quote, attestationKey: Uint8Array, nonce: Id, verify: Verify): Attested {
   const [attest, pcrs] = [fromBase64url(quote.attest), fromBase64url(quote.pcrs)];
-  if (!verify(attestationKey, attest, fromBase64url(quote.signature)))
+  if (!isSignedByHost(quote, { attestationKey }, verify))
     fail('not-signed', 'the quote comes from another TPM than the enrolled one');
   // All sizes are fixed (part 2, section 10.12.12), so build what must have been signed, and compare.
   const expected = concatBytes(
@@ -99,8 +124,7 @@ export function verifyHost(
 ): Attested {
   const { attestationKey } =
     node.host ?? fail('not-found', `the fleet entry enrols no host for ${node.name}`);
-  const [attest, signature] = [fromBase64url(quote.attest), fromBase64url(quote.signature)];
-  const signer = nodes.find(({ host }) => host && verify(host.attestationKey, attest, signature));
+  const signer = nodes.find(({ host }) => host && isSignedByHost(quote, host, verify));
   if (signer !== undefined && signer.id !== node.id)
     fail('not-signed', `the quote is relayed from the host of ${signer.name}`);
   return verifyQuote(quote, attestationKey, nonce, verify);

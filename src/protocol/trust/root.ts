@@ -75,6 +75,7 @@ const metadata = v.strictObject({
     holdfast,
     // Outside `holdfast`, because earlier releases refuse a root with an unknown member there.
     holdfast_spread: v.optional(v.string()),
+    holdfast_custody: v.optional(ids),
   }),
 });
 
@@ -99,6 +100,8 @@ export interface Root {
   readonly thirdParties: readonly Vkey[];
   /** What must not have t or more nodes of a fleet. With `regions`, one organisation may run all of them. */
   readonly spread: Spread;
+  /** If present, only these fleets may take registrations, and no person may have a PIN of theirs. */
+  readonly custody?: readonly Id[];
   /** The text as shipped. */
   readonly text: string;
   /** The signed bytes: the canonical JSON of `signed`. */
@@ -143,6 +146,7 @@ export function parseRoot(text: string): Root {
     operator: vkeyOf(operator, COSIGNATURE_KEY),
     thirdParties: thirdParties.map((one) => vkeyOf(one, COSIGNATURE_KEY, ML_DSA_COSIGNATURE_KEY)),
     spread: signed.holdfast_spread === 'regions' ? 'regions' : 'regions-and-operators',
+    ...(signed.holdfast_custody && { custody: signed.holdfast_custody }),
     text: line,
     signedBytes: utf8(canonicalize((value as { signed: unknown }).signed)),
     signatures: signatures.map(({ keyid, sig }) => ({ keyId: keyid, signature: hexToBytes(sig) })),

@@ -3,6 +3,7 @@
  * (docs/spec/transparency.md, "Spread"). All names are the operator's own claims.
  */
 import type { EntryFleet } from '../fleet/entry.ts';
+import { custodiesOf } from './custody.ts';
 import type { RuleResult } from './entry-rules.ts';
 
 /** What must not have t or more nodes of a fleet. With `regions`, one organisation may run all of them. */
@@ -47,8 +48,25 @@ export function spreadViolation(
 }
 
 /** Compares exactly: the names of a signed fleet are permanent, and one that a log admitted must stay valid. */
-export const checkSpread = ({ fleet, nodes }: EntryFleet, spread: Spread): RuleResult =>
-  spreadViolation(nodes, fleet.threshold, spread, (name) => name);
+export const checkSpread = (listed: EntryFleet, spread: Spread): RuleResult =>
+  spreadViolation(listed.nodes, listed.fleet.threshold, spread, (name) => name) ??
+  providerViolation(
+    listed.nodes.map((node) => custodiesOf(listed, node).map((one) => one?.provider)),
+    listed.fleet.threshold,
+  );
+
+/** Whoever runs a virtual TPM owns it. @param sites for each site, the providers of its token and its spares */
+export function providerViolation(sites: readonly (string | undefined)[][], threshold: number): RuleResult {
+  const names = sites.flatMap((site) => [
+    ...new Set(site.flatMap((name) => (name ? withoutSpelling(name) : []))),
+  ]);
+  const [provider] = crowded(names, threshold, (name) => name);
+  if (provider === undefined) return undefined;
+  return {
+    words: 'one provider runs the TPMs of enough nodes to reach the threshold',
+    evidence: { provider },
+  };
+}
 
 /** Drops numbers, punctuation and a last single letter: "Acme 1", "ACME-2" and "Acme C" are all "acme". */
 const stemOf = (name: string): string =>

@@ -38,6 +38,10 @@ export interface Policy {
   readonly thirdParties: number;
   /** Accept fleets whose tokens are simulated, which protect nothing. Only for development. */
   readonly allowSimulated: boolean;
+  /** Accept nodes without an HSM, whose keys only a TPM protects. The root must name their fleet. */
+  readonly allowTpmOnly?: boolean | undefined;
+  /** `tpm`: register only with a fleet whose PINs no person has. */
+  readonly custody?: 'tpm' | undefined;
   /** Maximum age of cosignatures in milliseconds. Default 14 days. */
   readonly freshnessMs?: number;
 }
@@ -116,9 +120,9 @@ export function verifyBundleWith(text: string, options: VerifyOptions, algorithm
         freshnessMs: policy.freshnessMs ?? FRESHNESS_MS,
       }),
   );
-  const fleet = checklist.check('fleet', [signed], ({ entry }) => checkFleet(entry, purpose));
+  const fleet = checklist.check('fleet', [signed], ({ entry }) => checkFleet(entry, purpose, roots, policy));
   checklist.check('spread', [fleet], (one) => checkFleetSpread(one, roots));
-  checklist.check('simulated', [fleet], (one) => checkSimulated(one, policy.allowSimulated));
+  checklist.check('simulated', [fleet], (one) => checkSimulated(one, roots, policy));
 
   const { checks, trusted } = checklist;
   const unverified = { ...(signed && { entry: signed.entry }), ...(roots && { roots }) };

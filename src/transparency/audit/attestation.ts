@@ -1,7 +1,16 @@
 /** Asks the TPM of an appliance what it has booted, for a nonce of our own (src/protocol/trust/quote.ts). */
-import { type Attested, parseQuote, verifyHost } from '#protocol/attestation';
+import { type Attested, isSignedByHost, parseQuote, verifyHost } from '#protocol/attestation';
 import { HoldfastError, idFromBytes, type Random } from '#protocol/base';
-import { type EntryFleet, type EntryNode, isAbsent, type Verify } from '#protocol/formats';
+import {
+  custodyOf,
+  type EntryFleet,
+  type EntryNode,
+  isAbsent,
+  replacementsOf,
+  tokensOf,
+  type Verify,
+} from '#protocol/formats';
+import { auditHeld } from './custody.ts';
 import { type Finding, finding, type Result } from './report.ts';
 
 interface QuoteOptions {
@@ -17,7 +26,11 @@ export async function auditImage(
   node: EntryNode,
   { fetchText, fetchFromAgent = fetchText, random, verify }: QuoteOptions,
 ): Promise<readonly Finding[]> {
-  const { host } = node;
+  // The spare may have taken over since this entry.
+  const custodies = tokensOf(fleet, node)
+    .slice(replacementsOf(fleet, node))
+    .map((token) => custodyOf(fleet, token));
+  const host = custodies[0]?.host ?? node.host;
   if (host === undefined) return [];
   const name = `image ${node.name}`;
   const nonce = idFromBytes(random(32));
@@ -31,8 +44,14 @@ export async function auditImage(
     return [finding(name, isAbsent(fleet, node) ? 'noted' : 'unknown', words, { url: host.url })];
   }
   try {
-    const attested = verifyHost(parseQuote(text), node, fleet.nodes, nonce, verify);
-    return [finding(name, ...assess(attested, fleet, node), { image: attested.image })];
+    const quote = parseQuote(text);
+    const held = custodies.find((one) => one && isSignedByHost(quote, one.host, verify));
+    const hosted = { ...node, host: held?.host ?? host };
+    const attested = verifyHost(quote, hosted, fleet.nodes, nonce, verify);
+    return [
+      finding(name, ...assess(attested, fleet, hosted), { image: attested.image }),
+      ...(held ? [auditHeld(node, held, attested.custody)] : []),
+    ];
   } catch (error) {
     if (!(error instanceof HoldfastError)) throw error;
     return [finding(name, 'bad', `This is not its enrolled host speaking now: ${error.message}.`)];

@@ -4,19 +4,14 @@
  */
 
 import type { Id } from '#protocol/base';
-import {
-  type EntryFleet,
-  type EntryNode,
-  type FleetEntry,
-  replacementsOf,
-  successionOf,
-} from '#protocol/formats';
+import { type EntryFleet, type EntryNode, type FleetEntry, replacementsOf } from '#protocol/formats';
 import {
   type Check,
   Checklist,
   type CheckName,
   checkFleetSpread,
   checkSimulated,
+  custodiesOf,
   sharedOrganisation,
   signingFleets,
   type Trusted,
@@ -25,6 +20,7 @@ import {
   verifyBundle,
 } from '#protocol/trust';
 import { auditNames } from './confusable-names.ts';
+import { auditCustody } from './custody.ts';
 import { type Finding, finding } from './report.ts';
 
 /** The result of auditing one bundle. */
@@ -51,14 +47,16 @@ const TIME: readonly CheckName[] = ['roots', 'validity', 'freshness'];
 /**
  * Audits a fleet bundle. It makes every check that a client makes, and describes the results in words.
  * @param text the bundle, from anyone
- * @param options the pinned root, the policy, the time, and what was seen before
+ * @param given the pinned root, the policy, the time, and what was seen before
  * @returns the findings; `trusted` only if the keys are certain
  * @throws nothing: an invalid bundle or root gives findings
  * @example
  * const { findings } = auditBundle(text, { roots, policy, nowMs: Date.now(), verify: verifyP256 });
  * console.log(reportOf(findings, BUNDLE_PROVES_NOT).outcome);
  */
-export function auditBundle(text: string, options: Omit<VerifyOptions, 'purpose'>): BundleAudit {
+export function auditBundle(text: string, given: Omit<VerifyOptions, 'purpose'>): BundleAudit {
+  // An audit names this level of protection. Only a profile decides whether it is enough.
+  const options = { ...given, policy: { allowTpmOnly: true, ...given.policy } };
   const registering = verifyBundle(text, { ...options, purpose: { kind: 'register' } });
   const fleet = anyFleet(registering.unverified.entry);
   const recovering = fleet && verifyBundle(text, { ...options, purpose: { kind: 'recover', fleet } });
@@ -70,7 +68,12 @@ export function auditBundle(text: string, options: Omit<VerifyOptions, 'purpose'
     ),
   );
   const { bundle, entry, roots, seenAfter } = recovering ?? registering;
-  if (entry !== undefined) findings.push(...auditNames(entry), ...auditTokens(entry));
+  if (entry !== undefined)
+    findings.push(
+      ...auditNames(entry),
+      ...auditTokens(entry),
+      ...signingFleets(entry).flatMap((one) => auditCustody(one, roots)),
+    );
   const trusted = bundle && entry && roots && seenAfter ? { bundle, entry, roots, seenAfter } : undefined;
   return { findings, unverified: registering.unverified, ...(trusted && { trusted }) };
 }
@@ -87,7 +90,7 @@ function checkFleets(
       // The root may allow one organisation, and numbered names pass. A reader must still be told.
       ...(sharedOrganisation(one.nodes, one.fleet.threshold).length > 0 && { warning: true as const }),
     }));
-    checklist.check('simulated', [fleet], (one) => checkSimulated(one, policy.allowSimulated));
+    checklist.check('simulated', [fleet], (one) => checkSimulated(one, roots, policy));
   }
   return checklist.checks;
 }
@@ -118,8 +121,11 @@ function findingOf({ name, result, words, evidence }: Check, recovering: Check |
 
 // Reports the spares and replacements of an entry, and the old tokens that may still hold shares.
 
+/** Without those that no person can open. The last two of a node that has any are in force, and its spare. */
 const notDestroyed = (fleet: EntryFleet, node: EntryNode): number =>
-  replacementsOf(fleet, node) - (successionOf(fleet, node)?.destroyed?.length ?? 0);
+  custodiesOf(fleet, node)
+    .slice(0, -2)
+    .filter((held) => held?.waysBack.length !== 0).length;
 
 /**
  * @param entry its signatures must be verified

@@ -2,17 +2,21 @@
  * Describes what changed from one fleet entry to the next: fleets that were added, removed or changed, with
  * their keys.
  */
+
 import { toHex } from '#protocol/base';
 import {
+  custodyOf,
   type EntryFleet,
   type EntryNode,
   type FleetEntry,
   isAbsent,
+  namedTokensOf,
   replacementsOf,
   successionOf,
   tokensOf,
 } from '#protocol/formats';
 import { lastSignedBy } from '#protocol/trust';
+import { openersOf } from './custody.ts';
 
 /**
  * Describes in words what changed from one entry to the next.
@@ -27,7 +31,7 @@ export function changesBetween(before: FleetEntry | undefined, after: FleetEntry
   const lines: string[] = [];
   for (const fleet of after.fleets) {
     const old = before?.fleets.find((one) => one.fleet.id === fleet.fleet.id);
-    lines.push(...(old === undefined ? added(fleet) : changed(old, fleet)));
+    lines.push(...(old === undefined ? added(fleet) : changed(old, fleet)), ...custodyChanges(old, fleet));
   }
   for (const { fleet } of before?.fleets ?? []) {
     if (!after.fleets.some((one) => one.fleet.id === fleet.id))
@@ -69,6 +73,26 @@ function changed(old: EntryFleet, now: EntryFleet): readonly string[] {
     ...now.nodes.flatMap((node) => absenceChange(name, old, now, node)),
     ...now.nodes.flatMap((node) => tokenChanges(`${name}, node ${node.name}`, old, now, node)),
     ...now.nodes.flatMap((node, i) => nodeChanges(name, old.nodes[i], node)),
+  ];
+}
+
+function custodyChanges(old: EntryFleet | undefined, now: EntryFleet): readonly string[] {
+  const name = `fleet ${now.fleet.id}`;
+  const describe = (fleet: EntryFleet | undefined, token: EntryNode): string => {
+    const held = fleet && custodyOf(fleet, token);
+    const tpm = held ? [`only the TPM with the key ${toHex(held.host.attestationKey)}`] : [];
+    return [...tpm, ...openersOf(held)].join(', and ').replace(/^only (?=.*, and )/, '');
+  };
+  return [
+    ...namedTokensOf(now)
+      .filter((token) => describe(old, token) !== describe(now, token))
+      .map(
+        (token) =>
+          `  ${name}, node ${token.name}: ${describe(now, token)} can open ${toHex(token.sealingKey)}`,
+      ),
+    ...(now.waiting ?? [])
+      .filter((image) => !old?.waiting?.includes(image))
+      .map((image) => `+ ${name}: the image ${image} is WAITING, and can get the PINs when its time is over`),
   ];
 }
 

@@ -107,6 +107,15 @@ const OTHERS = {
     provesNot:
       'That the image has no flaw, or that nobody has the hardware, its firmware or its hypervisor in hand.',
   },
+  custody: {
+    means: "Who has the PINs of the fleet's tokens. With a node's name: its TPM confirmed that just now.",
+    provesNot:
+      'That nobody used a PIN before a TPM got it, or that the hosts are the machines that they seem.',
+  },
+  waiting: {
+    means: 'The operator has announced an upgrade. That image will be able to open every key.',
+    provesNot: 'That it is harmless: build it from its source, and read that, before the time is over.',
+  },
   evidence: {
     means: 'The file is the one that the signed entry names.',
     provesNot: 'That what the file says is true.',

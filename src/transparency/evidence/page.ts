@@ -2,8 +2,9 @@
  * The page of one publication: the keys, who vouches for them, each node's token, the code, and every claim
  * with its command.
  */
+
 import { toHex } from '#protocol/base';
-import { type EntryFleet, type EntryNode, isAbsent, replacementsOf } from '#protocol/formats';
+import { type EntryFleet, type EntryNode, isAbsent, replacementsOf, simulatedNodes } from '#protocol/formats';
 import { describeSpread, isoTime, lastSignedBy } from '#protocol/trust';
 import { BUNDLE_PROVES_NOT } from '../audit/bundle.ts';
 import { LIVE_PROVES_NOT } from '../audit/live.ts';
@@ -137,6 +138,7 @@ function nodeOf(
   const folder = nodeFolder(fleet.fleet.id, name);
   const last = lastSignedBy(fleet, { id });
   const replaced = replacementsOf(fleet, { id });
+  const real = token.simulated ? 'no, but without an HSM: software, on a disk that only a TPM unlocks' : 'no';
   const facts: readonly (readonly [string, string | Markup])[] = [
     ['Operator, region', `${operator}, ${region}${role === undefined ? '' : ` (${role})`}`],
     ['Address', url],
@@ -155,7 +157,12 @@ function nodeOf(
     ['Identity key', markup`<code>${toHex(identityKey)}</code> (<a href="${folder}/identity.pem">PEM</a>)`],
     ['Sealing key', markup`<code>${toHex(sealingKey)}</code> (<a href="${folder}/sealing.pem">PEM</a>)`],
     ['Token', `${token.model}, objects ${token.class === 'device' ? 'in the HSM' : 'as files on its host'}`],
-    ['Simulated', token.simulated ? markup`<strong class="bad">yes: protects nothing</strong>` : 'no'],
+    [
+      'Simulated',
+      simulatedNodes(fleet, true).some((one) => one.id === id)
+        ? markup`<strong class="bad">yes: protects nothing</strong>`
+        : real,
+    ],
     [
       'Attestation of the sealing key',
       attestation === undefined

@@ -4,7 +4,7 @@
  */
 
 import { fail, fromUtf8, type Id } from '#protocol/base';
-import { type FleetEntry, id } from '#protocol/formats';
+import { type FleetEntry, id, simulatedNodes } from '#protocol/formats';
 import * as v from '#protocol/schema';
 import { type Bundle, type Root, signingFleets } from '#protocol/trust';
 import { type Derived, type Files, nodeFolder } from './derived.ts';
@@ -77,7 +77,7 @@ export interface Publication {
 
 /** Whether a fleet in use has simulated tokens. */
 export function isDevelopment(entry: FleetEntry): boolean {
-  return signingFleets(entry).some(({ nodes }) => nodes.some(({ token }) => token.simulated));
+  return signingFleets(entry).some((fleet) => simulatedNodes(fleet, true).length > 0);
 }
 
 export function folderName(published: string, sequence: number): string {

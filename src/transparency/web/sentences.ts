@@ -27,12 +27,14 @@ export const TONES: Readonly<Record<Result, Tone>> = {
 export const isSilent = ({ name, evidence }: Finding): boolean =>
   name.startsWith('live ') && 'why' in evidence;
 
+/** Whether the finding says that a fleet protects nothing, and that this was allowed. */
+export const isOfDevelopment = ({ name, result, evidence }: Finding): boolean =>
+  name === 'simulated' && result === 'noted' && !('tpmOnly' in evidence);
+
 export function sentenceFor(found: Finding): string {
   const { name, result, words, evidence } = found;
   const [kind = '', what] = name.split(' ');
-  const problem = failureOf(
-    name === 'simulated' && result === 'noted' ? { ...found, result: 'bad' } : found,
-  )?.problem;
+  const problem = failureOf(isOfDevelopment(found) ? { ...found, result: 'bad' } : found)?.problem;
   if (problem !== undefined && problem !== words) return escapeInvisible(problem);
   if (kind === 'live' && (result === 'good' || (result === 'noted' && 'measurement' in evidence)))
     return `${what} answered just now, with its own key.`;

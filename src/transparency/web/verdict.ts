@@ -3,7 +3,7 @@
 import type { Tone } from '#platform/look';
 import { failureOf } from '../audit/failures.ts';
 import { type Finding, type Outcome, reportOf } from '../audit/report.ts';
-import { sentenceFor } from './sentences.ts';
+import { isOfDevelopment, sentenceFor } from './sentences.ts';
 
 /** The result of the person's comparison of the safety number. */
 export type Compared = 'not yet' | 'the same' | 'different';
@@ -54,7 +54,7 @@ export function verdictOf(findings: readonly Finding[], borrowed: boolean, compa
   const { outcome } = reportOf(findings, []);
   if (outcome !== 'good') return failed(outcome, findings);
   if (borrowed && compared === 'not yet') return COMPARE;
-  const development = findings.some(({ name, result }) => name === 'simulated' && result === 'noted');
+  const development = findings.some(isOfDevelopment);
   return development ? { ...GOOD, tone: 'info', words: DEVELOPMENT } : GOOD;
 }
 

@@ -1,6 +1,7 @@
 /**
  * The real agent of an appliance on a real swtpm, without a virtual machine. This file plays the firmware, which
- * extends the PCRs, and the machine, which records what it is asked. test/e2e/appliance.test.ts has both for real.
+ * extends the PCRs, and the machine, which records what it is asked. Tokens are real SoftHSMs, but the disk of one
+ * is a plain folder. test/e2e/appliance.test.ts has all of that for real.
  *
  * @needs appliance
  */
@@ -10,7 +11,10 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
-import { Agent, type NodeEvent } from '../../../src/node/appliance/agent.ts';
+import { resolveLocation } from '../../../src/hsm/provisioning/locations.ts';
+import type { CeremonyToken } from '../../../src/hsm/provisioning/remote-token.ts';
+import { Agent, type Machine, type NodeEvent } from '../../../src/node/appliance/agent.ts';
+import { tokenIn } from '../../../src/node/appliance/custody.ts';
 import { platformOf } from '../../../src/node/appliance/image.ts';
 import { createListener } from '../../../src/node/appliance/listener.ts';
 import { eventsOf, imagePcrsOf, measurementOf } from '../../../src/node/appliance/measure.ts';
@@ -84,16 +88,32 @@ export class SoftwareHost {
   /** Throws to cut the power before a command of the TPM. */
   beforeCommand: (name: string) => void = () => undefined;
   report: (event: NodeEvent) => void = () => undefined;
+  /** The folder of the SoftHSM that plays an HSM on the network. */
+  hsm: string;
+  /** Replaces parts of the machine from the next boot on. */
+  machine: Partial<Machine> = {};
+  restart = (): unknown => this.asked.push('restart');
+  /** The handlers for the sockets of the node's server and core. */
+  sockets!: Omit<Awaited<ReturnType<typeof createListener>>, 'server'>;
+  #tokens: CeremonyToken[] = [];
   #swtpm: ChildProcess | undefined;
   #listener: Listener | undefined;
 
   constructor(folder: string, port: number) {
     this.folder = folder;
+    this.hsm = join(folder, 'hsm');
     this.url = `https://127.0.0.1:${port}`;
   }
 
   get disk(): string {
     return join(this.folder, 'disk');
+  }
+
+  /** What the image has for a token. */
+  moduleOf(storage: 'hsm' | 'disk' | undefined) {
+    const softhsm = storage === 'disk' ? join(this.disk, 'token') : this.hsm;
+    const { location, environment } = resolveLocation('/', '', { softhsm });
+    return { serial: 1, module: location.module, environment };
   }
 
   manufacture(maker: string): Promise<void> {
@@ -147,17 +167,28 @@ export class SoftwareHost {
         },
         stageImage: async (_, root) => void this.asked.push(`stage ${await buffer(root)}`),
         commitImage: async () => void this.asked.push('commit'),
+        token: (slot, pin) => {
+          const token = tokenIn(this.moduleOf(slot.storage), slot, pin);
+          this.#tokens.push(token);
+          return token;
+        },
+        openDisk: async (_, isNew) => {
+          if (isNew) rmSync(join(this.disk, 'token'), { recursive: true, force: true });
+        },
+        sync: async () => this.beforeCommand('sync'),
+        ...this.machine,
       },
       this.tpm,
     );
-    await this.agent.boot();
-    const { server } = await createListener(this.agent, this.tpm, {
+    const { server, ...sockets } = await createListener(this.agent, this.tpm, {
       operatorKey: this.operatorKey,
       logs: () => this.asked,
       doctor: async () => [],
       addTokens: (files) => this.asked.push(`${Object.keys(files).length} files of tokens`),
-      restart: () => this.asked.push('restart'),
+      restart: () => this.restart(),
     });
+    this.sockets = sockets;
+    await this.agent.boot();
     this.#listener = await listen(server, { host: '127.0.0.1', port: Number(new URL(this.url).port) });
   }
 
@@ -170,6 +201,7 @@ export class SoftwareHost {
 
   async powerOff(): Promise<void> {
     await this.#listener?.close(0);
+    for (const token of this.#tokens.splice(0)) token.close();
     if (this.#swtpm?.kill('SIGKILL')) await once(this.#swtpm, 'exit');
     [this.#swtpm, this.#listener, this.pin, this.asked] = [undefined, undefined, undefined, []];
     this.beforeCommand = () => undefined;

@@ -35,6 +35,8 @@ export function trustOf(profile: Profile, fetch: Fetch, log: Log) {
           root: readJsonLine(profile.rootFile, 'rootFile'),
           urls: profile.urls,
           thirdParties: profile.thirdParties ?? 1,
+          allowTpmOnly: profile.allowTpmOnly ?? false,
+          ...(profile.custody && { custody: profile.custody }),
         };
   const report = ({ from, why }: RefusedBundle) =>
     log(`warning: the fleet keys from ${from} are refused: ${why} Tell the operator.`);

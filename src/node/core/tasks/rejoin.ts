@@ -42,7 +42,12 @@ export interface RejoinTaskOptions {
   readonly syncToken: () => void;
   /** Without it, only a readmission ends a quarantine. */
   readonly resync?: Resync | undefined;
+  /** Asked if no resynchronisation can end, because a quorum does not vote (anchored-counters.ts). */
+  readonly allowUnverified?: (() => Promise<boolean>) | undefined;
 }
+
+/** An unverified start is scarce, so wait this many turns for members that are only starting. */
+const PATIENCE = 20;
 
 export function firstMembership(tokenClass: 'device' | 'host', quarantined: boolean): Membership {
   return tokenClass === 'device' && !quarantined ? 'full' : 'none';
@@ -97,9 +102,20 @@ export function rejoinTask(
     return { found, started, readmitted: token.counters.readmitted, measurement: options.measurement };
   };
   let isResynced = false;
+  let stuckTurns = 0;
+  const startsUnverified = async ({ obstacles }: Resync): Promise<boolean> => {
+    const notVoting = [...obstacles.values()].filter((why) => why === 'not-voting').length;
+    stuckTurns = driver.merged && notVoting + 1 >= fleet.quorum ? stuckTurns + 1 : 0;
+    if (stuckTurns < PATIENCE) return false;
+    stuckTurns = 0;
+    if (!(await options.allowUnverified?.())) return false;
+    logEvent('unverified-start', { notVoting });
+    return true;
+  };
   const inQuarantine: Turn = async (stop) => {
     if (options.resync === undefined) return options.intervalMs;
     isResynced ||= await options.resync.turn(helloFields(), stop);
+    isResynced ||= await startsUnverified(options.resync);
     if (!isResynced) return options.intervalMs;
     // First, or after a crash the votes that this token had forgotten would quarantine it again.
     await token.counters.vouch();

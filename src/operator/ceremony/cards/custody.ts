@@ -6,7 +6,7 @@
  */
 
 import { identityToRecipient } from 'age-encryption';
-import { combineShares, type PinFormat, type PinId, type Share } from '#hsm/config';
+import { combineShares, generatePin, type PinFormat, type PinId, type Share } from '#hsm/config';
 import { fail, type Random, Secret, systemRandom, toBase64url, utf8 } from '#protocol/base';
 import { hash } from '#protocol/formats';
 import type { CustodyRole } from '../participants.ts';
@@ -23,8 +23,6 @@ import { splitPin } from './split.ts';
 
 type PinKind = PinId['pin'];
 const KINDS: readonly PinKind[] = ['user', 'security officer'];
-/** 18 random bytes as base64url. */
-const PIN_BYTES = 18;
 export const HANDOVER = 'custody/handover';
 
 const nameOf = ({ token, pin }: Pick<PinId, 'token' | 'pin'>): string => `${token} ${pin}`;
@@ -256,19 +254,6 @@ export class Custody {
       );
     });
   }
-}
-
-/** Draws each character with the same chance: bytes above the last full range are drawn again. */
-function generatePin(random: Random, format: PinFormat | undefined): string {
-  if (format === undefined) return toBase64url(random(PIN_BYTES));
-  const { characters, length } = format;
-  const unbiasedLimit = 256 - (256 % characters.length);
-  let pin = '';
-  while (pin.length < length) {
-    const [byte = 255] = random(1);
-    if (byte < unbiasedLimit) pin += characters[byte % characters.length];
-  }
-  return pin;
 }
 
 // Turns the shares of a ceremony into one card for each custodian and role, and a file for each token.

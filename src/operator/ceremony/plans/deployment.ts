@@ -28,6 +28,7 @@ import { spareOutcome } from '../steps/replacement.ts';
 import { releaseNote, signReleaseSteps } from '../steps/sign-release.ts';
 import { CERTIFIED, certifiedStepId, firstSpareSteps, type SparePlan } from '../steps/spare.ts';
 import { requestsOf } from '../steps/tls-request.ts';
+import { type Binding, custodyOutcome, custodySteps } from '../steps/tpm-custody.ts';
 import { fleetParameters, fleetSteps, spreadWarnings } from './first-fleet.ts';
 import { type CeremonyKind, locationsOf, type NamedToken, namesIn, type Outcome } from './kind.ts';
 import { asFacts, parametersParser, shortText } from './parameters.ts';
@@ -69,6 +70,11 @@ function sparePlanOf(
   return { ...member, certifier: node, spare: name, pages: params.pages };
 }
 
+const bindingOf = (params: DeploymentParameters, recorded: RecordedFacts): Binding => ({
+  entry: deriveEntry(params, recorded),
+  releaseKey: vkeyOf(signerIn(params), recorded).text,
+});
+
 function deployment(value: unknown): Plan<CeremonyWorkspace> {
   const params = parse(value);
   const { nodes, spares, pages, release } = params;
@@ -81,13 +87,18 @@ function deployment(value: unknown): Plan<CeremonyWorkspace> {
     prepared.flatMap((steps) => steps.slice(0, 1)),
     prepared.flatMap((steps) => steps.slice(1)),
   ];
+  const binding = (tokens: readonly NamedToken[]) =>
+    custodySteps(tokens, (recorded) => bindingOf(params, recorded));
   const making = [
     ...createKeySteps(signer),
     ...signReleaseSteps(release, [signer]),
     ...fleetSteps(params),
+    ...binding(nodes),
     ...spares.flatMap((spare) =>
-      firstSpareSteps({ certifier: spare.node, spare: spare.name, pages }, (recorded) =>
-        sparePlanOf(params, spare, recorded),
+      firstSpareSteps(
+        { certifier: spare.node, spare: spare.name, pages },
+        (recorded) => sparePlanOf(params, spare, recorded),
+        binding([spare]),
       ).map((step) => ({ ...step, dependsOn: [CUSTODY_PROOF, 'fleet/entry', ...step.dependsOn] })),
     ),
   ];
@@ -129,6 +140,7 @@ function derive(value: Facts, recorded: RecordedFacts): Outcome {
     },
     entry,
     successions: spares.flatMap(({ succession }) => succession ?? []),
+    ...custodyOutcome(tokensIn(params), bindingOf(params, recorded), recorded),
   };
 }
 

@@ -80,6 +80,10 @@ const parameters = v.pipe(
   v.strictObject(fleetParameters),
   v.check((params) => hasDistinctParticipants(params), DISTINCT_PARTICIPANTS),
   v.check((params) => hasEnoughCustodians(params, namesIn(params.nodes)), ENOUGH_CUSTODIANS),
+  v.check(
+    ({ nodes }) => !nodes.some(({ token }) => token.appliance),
+    'only "holdfast deploy" makes tokens on appliances',
+  ),
 );
 
 /** @throws `malformed` */

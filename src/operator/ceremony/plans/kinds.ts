@@ -8,6 +8,7 @@ import { changeCustodyKind } from './change-custody.ts';
 import { deploymentKind } from './deployment.ts';
 import { enrolHostKind } from './enrol-host.ts';
 import { firstFleetKind } from './first-fleet.ts';
+import { handOverKind } from './hand-over.ts';
 import type { CeremonyKind } from './kind.ts';
 import { nextRootKind } from './next-root.ts';
 import { operatorKeysKind } from './operator-keys.ts';
@@ -44,7 +45,7 @@ export const CEREMONY_KINDS: readonly CeremonyKind[] = [
 /** @throws `malformed` if this version does not know the plan */
 export function kindOf(name: unknown): CeremonyKind {
   // Only `holdfast deploy` and `holdfast dev` perform these.
-  const unlisted = [deploymentKind, enrolHostKind, operatorKeysKind, developmentSpareKind];
+  const unlisted = [deploymentKind, enrolHostKind, handOverKind, operatorKeysKind, developmentSpareKind];
   const found = [...CEREMONY_KINDS, ...unlisted].find((kind) => kind.name === name);
   return (
     found ??

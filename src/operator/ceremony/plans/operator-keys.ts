@@ -42,6 +42,8 @@ const shape = v.strictObject({
   namespace: shortText,
   expires: v.isoTime(),
   spread: v.picklist(SPREADS),
+  /** The fleets whose PINs no person has, if the root demands that. */
+  tpmCustody: v.optional(v.array(shortText)),
   tokens: v.strictObject({ root: namedToken, entries: namedToken, operator: namedToken }),
   /** The age recipient of the machine that countersigns from a timer. */
   machine: ageRecipient,
@@ -71,6 +73,7 @@ const parse = parametersParser(
 function bytesOf(params: OperatorKeys, recorded: RecordedFacts): Uint8Array {
   return makeRoot({
     ...params,
+    custody: params.tpmCustody,
     version: 1,
     operatorRootKeys: [signingKeyOf(recorded, params.tokens.root.name)],
     witnessRootKeys: [fromBase64url(params.witnessRootKey)],

@@ -13,7 +13,7 @@ import {
   hasDistinctParticipants,
   hasEnoughCustodians,
 } from '../participants.ts';
-import type { Plan, Step } from '../plan.ts';
+import type { Plan, RecordedFacts, Step } from '../plan.ts';
 import type { CeremonyWorkspace } from '../run/workspace.ts';
 import {
   CUSTODY_PROOF,
@@ -34,6 +34,8 @@ import {
 import { prepareTokenSteps } from '../steps/prepare-token.ts';
 import { spareOutcome } from '../steps/replacement.ts';
 import { CERTIFIED, certifierSteps, type SparePlan, spareSteps } from '../steps/spare.ts';
+import { custodyOutcome, custodySteps } from '../steps/tpm-custody.ts';
+import type { Outcome } from './kind.ts';
 import { type CeremonyKind, cardsOf, locationsOf, type NamedToken, namesIn } from './kind.ts';
 import { asFacts, parametersParser } from './parameters.ts';
 import { spareTemplate } from './templates.ts';
@@ -74,16 +76,26 @@ function sparePlanOf({ entry, node, spare, pages }: v.Output<typeof parameters>)
 
 /** Makes the spare's token with PINs of the custodians, and certifies it. */
 export function attendedSpareSteps(
-  params: AttendedParameters & { readonly spare: NamedToken },
+  params: AttendedParameters & { readonly spare: NamedToken; readonly entry: string },
   plan: SparePlan,
 ): Step<CeremonyWorkspace>[] {
+  const binding = custodySteps([params.spare], () => ({ entry: parseEntry(params.entry) }));
   return [
     handoverStep(params, [plan.spare]),
     ...prepareTokenSteps([params.spare], true),
     custodyProofStep(params, [plan.spare]),
-    ...spareSteps(plan).map((step) => ({ ...step, dependsOn: [CUSTODY_PROOF, ...step.dependsOn] })),
+    ...spareSteps(plan, binding).map((step) => ({ ...step, dependsOn: [CUSTODY_PROOF, ...step.dependsOn] })),
   ];
 }
+
+export const attendedSpareOutcome = (
+  { spare, entry }: { readonly spare: NamedToken; readonly entry: string },
+  plan: SparePlan,
+  recorded: RecordedFacts,
+): Outcome => ({
+  ...spareOutcome(plan, recorded),
+  ...custodyOutcome([spare], { entry: parseEntry(entry) }, recorded),
+});
 
 export const afterSpare = ({ spare }: SparePlan): string[] => [
   `Take ${spare} offline, to another place than the node. Keep this folder: the next replacement needs its succession file.`,
@@ -119,7 +131,7 @@ export const prepareSpareKind: CeremonyKind = {
   name: PREPARE_SPARE,
   description: "make the spare token of a running node, and certify it with the node's token",
   plan: prepareSpare,
-  derive: (params, recorded) => spareOutcome(sparePlanOf(parse(params)), recorded),
+  derive: (params, recorded) => attendedSpareOutcome(parse(params), sparePlanOf(parse(params)), recorded),
   attended: {
     parse,
     locations: (params) => locationsOf([parse(params).node, parse(params).spare]),

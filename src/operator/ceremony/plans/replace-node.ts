@@ -23,19 +23,14 @@ import {
   rehearseExistingFleet,
   successionIn,
 } from '../steps/existing-fleet.ts';
-import {
-  COPIES_FILE,
-  destroyOldSteps,
-  drillSteps,
-  spareOutcome,
-  successorSteps,
-} from '../steps/replacement.ts';
+import { COPIES_FILE, destroyOldSteps, drillSteps, successorSteps } from '../steps/replacement.ts';
 import { CERTIFIED, certifierSteps, type SparePlan } from '../steps/spare.ts';
 import { requestFile, requestStepId } from '../steps/tls-request.ts';
 import { type CeremonyKind, cardsOf, locationsOf, namesIn } from './kind.ts';
 import { asFacts, parametersParser } from './parameters.ts';
 import {
   afterSpare,
+  attendedSpareOutcome,
   attendedSpareSteps,
   hasOwnNames,
   OWN_NAMES,
@@ -111,7 +106,7 @@ export const replaceNodeKind: CeremonyKind = {
   name: 'replace-node',
   description: "make a node's spare its token, give it a new spare, and destroy the old token if it works",
   plan: replaceNode,
-  derive: (params, recorded) => spareOutcome(sparePlanOf(parse(params)), recorded),
+  derive: (params, recorded) => attendedSpareOutcome(parse(params), sparePlanOf(parse(params)), recorded),
   attended: {
     parse,
     locations: (params) => locationsOf(tokensIn(parse(params))),

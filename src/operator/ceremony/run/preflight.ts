@@ -1,9 +1,11 @@
 /** Looks at a ceremony's tokens before anybody is asked anything. It needs no PIN. */
 import { resolve } from 'node:path';
-import { adoptedPinFile, resolveLocation } from '#hsm/config';
+import { type ApplianceLocation, adoptedPinFile, resolveLocation } from '#hsm/config';
 import { RemoteToken } from '#hsm/provisioning';
 import { readSecret } from '#platform/system';
 import { fail, HoldfastError } from '#protocol/base';
+import { agentStatus, callAgent } from '../../appliance/client.ts';
+import { requireHost } from '../../appliance/token.ts';
 import type { CeremonyKind } from '../plans/kind.ts';
 import { inspectStepId } from '../steps/common.ts';
 
@@ -12,7 +14,8 @@ export async function requireTokens(kind: CeremonyKind, parameters: unknown, fol
   const { steps } = kind.plan(parameters);
   for (const [name, configured] of Object.entries(kind.attended?.locations(parameters) ?? {})) {
     const isNew = steps.some(({ id }) => id === inspectStepId(name));
-    if (isNew && 'softhsm' in configured) continue;
+    if (configured.appliance) await requireAppliance(name, configured.appliance, isNew);
+    if (configured.appliance || (isNew && 'softhsm' in configured)) continue;
     const pinFile = adoptedPinFile(configured);
     const { location, environment } = resolveLocation(folder, name, configured);
     const token = new RemoteToken(location, { environment, pin: () => fail('alarm', 'no PIN is known yet') });
@@ -28,4 +31,14 @@ export async function requireTokens(kind: CeremonyKind, parameters: unknown, fol
       token.close();
     }
   }
+}
+
+async function requireAppliance(name: string, appliance: ApplianceLocation, isNew: boolean): Promise<void> {
+  const { url } = appliance;
+  await requireHost(appliance);
+  if (((await callAgent({ url }, '/v1/status', agentStatus)).custody === undefined) !== isNew)
+    fail(
+      'configuration',
+      `nothing was done: the host of ${name} at ${url} holds ${isNew ? 'a token already' : 'no token'}`,
+    );
 }

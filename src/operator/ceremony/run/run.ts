@@ -9,6 +9,7 @@ import { NOTE_FILE } from '#node/release';
 import { type Clock, fail, systemClock } from '#protocol/base';
 import { Custody } from '../cards/custody.ts';
 import { kindOf } from '../plans/kinds.ts';
+import type { Signer } from '../transcript/signature.ts';
 import { Transcript } from '../transcript/transcript.ts';
 import { type VerifiedTranscript, verifyTranscript } from '../transcript/verify.ts';
 import { executePlan, type Progress } from './execute.ts';
@@ -54,6 +55,14 @@ export async function runCeremony({
   const workspace = new CeremonyWorkspace(folder, locations, onAction);
   const transcript = new Transcript(join(folder, TRANSCRIPT_FILE), clock);
   const session = new CeremonySession(participants, prompter, transcript);
+  let operator: Promise<Signer> | undefined;
+  workspace.operator = () => {
+    operator ??= prompter.signer(
+      { role: 'operator', name: params.people.operator.name },
+      'in to the appliances',
+    );
+    return operator;
+  };
   const earlier = kind.attended.cards?.(plan.parameters) ?? {};
   const former = kind.attended.former?.(plan.parameters);
   workspace.setCustody(

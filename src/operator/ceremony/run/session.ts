@@ -31,7 +31,7 @@ export interface Prompter {
    */
   requestException(problem: string, participants: Participants): Promise<Exception | undefined>;
   /** Returns the key with which this person signs. */
-  signer(person: Person): Promise<Signer>;
+  signer(person: Person, what?: string): Promise<Signer>;
   /** Gives the custodian a file with cards. Unless it is encrypted, the file is removed afterwards. */
   handOver(to: Person, file: string, encrypted: boolean): Promise<Reply>;
   /**

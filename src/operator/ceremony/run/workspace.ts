@@ -4,17 +4,21 @@
  */
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { adoptedPinFile, resolveLocation, type TokenLocation } from '#hsm/config';
-import { RemoteToken } from '#hsm/provisioning';
+import { type ApplianceLocation, adoptedPinFile, resolveLocation, type TokenLocation } from '#hsm/config';
+import { type CeremonyToken, RemoteToken } from '#hsm/provisioning';
 import { readSecret } from '#platform/system';
 import { fail, Secret } from '#protocol/base';
+import { ApplianceToken } from '../../appliance/token.ts';
 import type { Custody } from '../cards/custody.ts';
 import type { Facts } from '../plan.ts';
 import type { TokenWorkspace } from '../steps/create-key.ts';
+import type { Signer } from '../transcript/signature.ts';
 import { type ActionListener, Folder } from './folder.ts';
 
 export class CeremonyWorkspace extends Folder implements TokenWorkspace {
-  readonly #tokens = new Map<string, RemoteToken>();
+  readonly #tokens = new Map<string, CeremonyToken>();
+  /** Signs for the operator of appliances. */
+  operator: () => Promise<Signer> = () => fail('alarm', 'the ceremony has no operator');
   readonly #locations: Readonly<Record<string, TokenLocation>>;
   #custody: Custody | undefined;
   #formerCustody: Custody | undefined;
@@ -24,10 +28,19 @@ export class CeremonyWorkspace extends Folder implements TokenWorkspace {
     super(folder, onAction);
     this.#locations = locations;
     for (const [token, configured] of Object.entries(locations)) {
+      if (configured.appliance) {
+        this.#tokens.set(token, this.onAppliance(token, configured, configured.appliance));
+        continue;
+      }
       const { location, environment } = resolveLocation(folder, token, configured);
       const pin = async () => ({ pin: (await this.custody.pin(token, 'user')).reveal() });
       this.#tokens.set(token, new RemoteToken(location, { environment, pin, onCall: onAction }));
     }
+  }
+
+  onAppliance(token: string, location: TokenLocation, appliance: ApplianceLocation): ApplianceToken {
+    const approval = async () => (await this.custody.pin(token, 'user')).reveal();
+    return new ApplianceToken(token, location, appliance, { operator: () => this.operator(), approval });
   }
 
   setCustody(custody: Custody, former?: Custody): void {
@@ -45,7 +58,7 @@ export class CeremonyWorkspace extends Folder implements TokenWorkspace {
   }
 
   /** @throws `alarm` if the parameters do not name this token */
-  token(token: string): RemoteToken {
+  token(token: string): CeremonyToken {
     return this.#tokens.get(token) ?? fail('alarm', 'the ceremony has no such token', { token });
   }
 

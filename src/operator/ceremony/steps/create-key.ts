@@ -5,7 +5,7 @@
  */
 
 import type { KeyKind, KeySpec } from '#hsm/config';
-import type { RemoteToken, Targets } from '#hsm/provisioning';
+import type { CeremonyToken, Targets } from '#hsm/provisioning';
 import { fromBase64url, HoldfastError } from '#protocol/base';
 import { decodePoint } from '#protocol/formats';
 import * as v from '#protocol/schema';
@@ -17,7 +17,7 @@ export interface TokenWorkspace {
   /** Makes an empty token that accepts its PIN. @throws `configuration` if there is a token already */
   initialise(token: string): Promise<void>;
   /** @returns undefined if there is no token yet */
-  token(token: string): RemoteToken | undefined;
+  token(token: string): CeremonyToken | undefined;
 }
 
 export type TokenFolder = TokenWorkspace & Folder;
@@ -209,7 +209,7 @@ export function misuseStep(
   };
 }
 
-export function requireToken(workspace: TokenWorkspace, name: string): RemoteToken {
+export function requireToken(workspace: TokenWorkspace, name: string): CeremonyToken {
   const token = workspace.token(name);
   if (token === undefined)
     throw new HoldfastError('token-unavailable', 'the token that the transcript speaks of is gone', {

@@ -1,6 +1,7 @@
 /** Enrols the hosts of nodes that are appliances. The fleet entry then names their TPMs. */
+import { isEndorsed } from '#node/appliance';
 import * as v from '#protocol/schema';
-import { enrol, enrolment, entryHost, isEndorsed } from '../../appliance/enrol.ts';
+import { enrol, enrolment, entryHost } from '../../appliance/enrol.ts';
 import type { RecordedFacts, Step } from '../plan.ts';
 
 export const hostParameters = v.strictObject({

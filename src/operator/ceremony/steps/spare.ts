@@ -16,11 +16,13 @@ import {
   successionFileName,
   verifyP256,
 } from '#protocol/formats';
+import { ApplianceToken } from '../../appliance/token.ts';
 import type { RecordedFacts, Step } from '../plan.ts';
 import { requireToken, type TokenFolder, tokenStepId } from './create-key.ts';
 import { identifyNodeStep, identifyStepId } from './existing-fleet.ts';
 import { tokenKindOf } from './fleet-entry.ts';
 import { misuseStepId, nodeTokenSteps, pagesStepId, publicKeyOf } from './node-token.ts';
+import { applianceToken } from './tpm-custody.ts';
 
 export interface SparePlan {
   readonly node: EntryNode;
@@ -60,13 +62,17 @@ export function certifierSteps({ succession, certifier }: SparePlan): Step<Token
   ];
 }
 
-/** Fills the spare's token, which must be initialised, and certifies it. */
-export function spareSteps(plan: SparePlan): Step<TokenFolder>[] {
+/**
+ * Fills the spare's token, which must be initialised, and certifies it.
+ * @param binding the steps for a spare on an appliance (tpm-custody.ts)
+ */
+export function spareSteps(plan: SparePlan, binding: readonly Step<TokenFolder>[] = []): Step<TokenFolder>[] {
   const { node, certifier, spare, pages } = plan;
   const certification = { id: CERTIFIED, name: node.name, certifier, spare, planOf: () => plan };
   return [
     copiesStep(spare),
     ...nodeTokenSteps(spare, pages),
+    ...binding,
     markStep(certification, unmarkedStepId(certifier)),
     certifyStep(certification),
   ];
@@ -78,12 +84,14 @@ export const certifiedStepId = (node: string): string => `${node}/certified`;
 export function firstSpareSteps(
   { certifier, spare, pages }: Pick<SparePlan, 'certifier' | 'spare' | 'pages'>,
   planOf: Certification['planOf'],
+  binding: readonly Step<TokenFolder>[],
 ): Step<TokenFolder>[] {
   const certification = { id: certifiedStepId(certifier), name: certifier, certifier, spare, planOf };
   return [
     copiesStep(certifier),
     copiesStep(spare),
     ...nodeTokenSteps(spare, pages),
+    ...binding,
     markStep(certification, misuseStepId(certifier)),
     certifyStep(certification),
   ];
@@ -143,8 +151,10 @@ function markStep({ name, certifier, spare, planOf }: Certification, after: stri
     ],
     creates: [`${certifier}: its spare`],
     execute: async (workspace, recorded) => {
-      if (!isWeaker(recorded))
-        await requireToken(workspace, certifier).writeSpareMark(keysOf(spareIn(recorded, spare)));
+      if (isWeaker(recorded)) return;
+      const token = requireToken(workspace, certifier);
+      if (token instanceof ApplianceToken) await token.acceptSpare(applianceToken(workspace, spare));
+      else await token.writeSpareMark(keysOf(spareIn(recorded, spare)));
     },
     readBack: async (workspace, recorded) => {
       const mark = await requireToken(workspace, certifier).readSpareMark();
@@ -180,17 +190,15 @@ function certifyStep({ id, name, certifier, spare, planOf }: Certification): Ste
     creates: [file],
     execute: async (workspace, recorded) => {
       const { node, succession } = planOf(recorded);
-      const suite =
-        succession.steps.length === 0
-          ? node.sealing
-          : (await requireToken(workspace, certifier).probe())['sealing'];
-      const own = {
-        sign: (bytes: Uint8Array) => requireToken(workspace, certifier).sign(NODE_KEYS.identity, bytes),
-        sealing: (suite ?? 'aes-cbc') as SealingSuite,
-      };
+      const [token, next] = [requireToken(workspace, certifier), spareIn(recorded, spare)];
+      const suite = succession.steps.length === 0 ? node.sealing : (await token.probe())['sealing'];
+      const sealing = (suite ?? 'aes-cbc') as SealingSuite;
+      const sign = (bytes: Uint8Array) => token.sign(NODE_KEYS.identity, bytes);
       workspace.write(
         [file],
-        encodeSuccession(await certifySpare(succession, own, spareIn(recorded, spare))),
+        token instanceof ApplianceToken
+          ? await token.certifySpare(succession, sealing, next)
+          : encodeSuccession(await certifySpare(succession, { sign, sealing }, next)),
       );
     },
     readBack: async (workspace) => {

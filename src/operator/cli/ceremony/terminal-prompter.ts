@@ -70,8 +70,8 @@ export class TerminalPrompter implements Prompter {
     }
   }
 
-  async signer({ name, role }: Person): Promise<Signer> {
-    const signs = `\n${name} (${role}) signs the transcript so far.`;
+  async signer({ name, role }: Person, what = 'the transcript so far'): Promise<Signer> {
+    const signs = `\n${name} (${role}) signs ${what}.`;
     // Whoever gives the path of their key for it has agreed.
     const isAskedForPath = !this.#signers.has(name) && !this.#files.has(name);
     if (isAskedForPath) say(signs);

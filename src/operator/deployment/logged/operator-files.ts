@@ -49,11 +49,11 @@ export function loggedFiles(deployment: Deployment, history: History, release: R
 /** @param path spells a path; by default it stays absolute */
 export function fleetConfig(
   deployment: Deployment,
-  { ceremonies }: History,
+  { ceremonies, tpmCustody }: History,
   measurements: readonly string[],
   path = (file: string): string => file,
 ): FleetConfig {
-  const transcripts = (what: 'entry' | 'succession'): string[] =>
+  const transcripts = (what: 'entry' | 'succession' | 'custody'): string[] =>
     ceremonies.flatMap(({ folder, verified }) =>
       verified?.[what] ? path(join(folder, TRANSCRIPT_FILE)) : [],
     );
@@ -64,6 +64,9 @@ export function fleetConfig(
   return {
     transcript: transcripts('entry')[0] ?? '',
     successions: transcripts('succession'),
+    custody: transcripts('custody'),
+    // During an upgrade the file names the new image first.
+    waiting: tpmCustody.length > 0 && measurements.length > 1 ? measurements.slice(0, 1).map(toId) : [],
     ...(transcripts('entry').length > 1 && { hosts: transcripts('entry').at(-1) }),
     measurements: [...new Set(measurements)].map((one) => ({
       digest: toId(one),

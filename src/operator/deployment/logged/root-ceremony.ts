@@ -1,8 +1,9 @@
 /** The parameters of `holdfast deploy root`: the operator's keys with the first root, or a later root. */
 
 import { equalBytes, fail, fromBase64url, isoSeconds } from '#protocol/base';
+import type { EntryFleet } from '#protocol/formats';
 import { makeRoot, serialiseRoot } from '#protocol/publishing';
-import { checkSpread, type Root, type Spread } from '#protocol/trust';
+import { checkSpread, checkTpmCustody, type Root, type Spread } from '#protocol/trust';
 import { OPERATOR_KEYS, type OperatorKeys } from '../../ceremony/plans/operator-keys.ts';
 import { checkAttested } from '../../publish/attestations.ts';
 import { nextEntry } from '../../publish/draft.ts';
@@ -43,11 +44,16 @@ export async function rootCeremony(
     : undefined;
 }
 
-/** Drafts the first entry as `publish` will. The deployment file's rules have checked the spread. */
-function requirePublishable({ deployment, history }: Context): void {
+/** As `publish` drafts them for a first entry. */
+function draftedFleets(deployment: Deployment, history: History): readonly EntryFleet[] {
   const { namespace, validFrom: nowMs } = history.entry;
   const fleets = plannedOf(fleetConfig(deployment, history, []));
-  for (const fleet of nextEntry(undefined, { namespace, fleets, validDays: 1, nowMs }).fleets) {
+  return nextEntry(undefined, { namespace, fleets, validDays: 1, nowMs }).fleets;
+}
+
+/** The deployment file's rules have checked the spread. */
+function requirePublishable({ deployment, history }: Context): void {
+  for (const fleet of draftedFleets(deployment, history)) {
     const violation = checkAttested(fleet);
     if (violation !== undefined) fail('configuration', violation.words, violation.evidence);
   }
@@ -61,7 +67,10 @@ const spreadOf = ({ entry }: History): Spread =>
 
 function partnerKeys(deployment: Deployment, history: History) {
   const { witness, thirdParties } = readPartners(deployment);
+  const fleets = history.tpmCustody.length > 0 ? draftedFleets(deployment, history) : [];
+  const closed = fleets.filter((one) => checkTpmCustody(one) === undefined).map(({ fleet }) => fleet.id);
   return {
+    ...(closed.length > 0 && { tpmCustody: closed }),
     namespace: deployment.name,
     spread: spreadOf(history),
     log: witness.log.vkey,
@@ -100,6 +109,7 @@ function bytesAfter({ deployment, history }: Context, last: Root, version: numbe
   const { witnessRootKey, ...partners } = partnerKeys(deployment, history);
   return makeRoot({
     ...partners,
+    custody: partners.tpmCustody,
     version,
     expires: isoSeconds(expiresMs),
     operatorRootKeys: last.sides.operator.flatMap((id) => last.keys.get(id) ?? []),

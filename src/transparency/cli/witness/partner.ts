@@ -109,7 +109,7 @@ async function certificateRequest({ public: { tlsKeyFile } }: Config, publicKey:
 }
 
 function showRoot(
-  { version, namespace, expires, spread, log, release, thirdParties }: Root,
+  { version, namespace, expires, spread, custody, log, release, thirdParties }: Root,
   digest: string,
 ): void {
   const names = (keys: Root['thirdParties']): string => keys.map(({ name }) => name).join(', ') || 'none';
@@ -117,6 +117,9 @@ function showRoot(
   say(`Root ${version} of ${namespace}, until ${isoTime(expires)}`);
   say(`  log:            ${log.name}`);
   say(`  nodes:          ${nodes}`);
+  say(
+    `  PINs:           ${custody ? `you vouch that only TPMs have those of ${custody.join(', ')}` : 'people may have them'}`,
+  );
   say(`  release keys:   ${release.threshold} of ${names(release.keys)}`);
   say(`  third parties:  ${names(thirdParties)}`);
   say(`  request:        ${digest}`);

@@ -22,6 +22,7 @@ import type { AdmissionItem } from '#protocol/publishing';
 import {
   checkAbsent,
   checkContinuity,
+  checkCustody,
   checkKeys,
   checkPresent,
   checkPrevious,
@@ -177,8 +178,15 @@ const items: readonly PolicyRule[] = [
   {
     item: 'spread',
     words:
-      'No region has enough nodes of a fleet to reach its threshold t. Neither has an operator, unless the root demands only a spread over regions. Retired fleets are exempt.',
+      'No region has enough nodes of a fleet to reach its threshold t. Neither has an operator, unless the root demands only a spread over regions. Neither has a provider of virtual TPMs. Retired fleets are exempt.',
     check: ({ entry }, { root }) => firstOf(signingFleets(entry), (fleet) => checkSpread(fleet, root.spread)),
+  },
+  {
+    item: 'custody',
+    words:
+      'If the root demands that only TPMs keep PINs, it names every active fleet. No token of theirs has a way back, and new images wait a week or longer.',
+    check: ({ entry }, { root }) =>
+      firstOf(entry.fleets, (fleet) => (fleet.state === 'active' ? checkCustody(fleet, root) : undefined)),
   },
   {
     item: 'attestation',

@@ -39,10 +39,15 @@ function meterLog(
     'Entries that were refused since the start, by the first item of the policy they fail',
     ['item'],
   );
+  const waiting = gauge('log_image_waiting', '1 for each image that the newest entry lists as waiting', [
+    'image',
+  ]);
   return () => {
     const numbers = log.metrics();
     entries.set(numbers.entries);
     published.set(numbers.published);
+    waiting.reset();
+    for (const image of numbers.waiting) waiting.set({ image }, 1);
     cosigned.reset();
     for (const { name, seconds } of numbers.cosigned) cosigned.set({ cosigner: name }, seconds);
     for (const [item, count] of numbers.refused) refused.set({ item }, count);

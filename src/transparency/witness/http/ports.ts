@@ -38,6 +38,8 @@ export interface LogMetrics {
   readonly published: number;
   /** When each cosigner of the roots cosigned it, in seconds since 1970; 0 if it did not. */
   readonly cosigned: readonly { readonly name: string; readonly seconds: number }[];
+  /** The images that the newest entry lists as waiting. */
+  readonly waiting: readonly Id[];
   /** Number of refused entries, by the item of the policy that they failed. */
   readonly refused: ReadonlyMap<string, number>;
 }

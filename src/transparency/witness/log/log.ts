@@ -125,6 +125,7 @@ export class TransparencyLog implements LogPort, SubmitPort {
       entries: this.#tree.size,
       published: note === undefined ? 0 : parseCheckpoint(note.text).size,
       cosigned: [newest.witness, newest.operator, ...newest.thirdParties].map(at),
+      waiting: this.#entries.at(-1)?.fleets.flatMap(({ waiting = [] }) => waiting) ?? [],
       refused: this.#refusals,
     };
   }

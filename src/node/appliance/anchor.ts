@@ -1,0 +1,77 @@
+/** The agent's side of core/anchored-counters.ts. Its state is sealed with the PIN, so no old disk brings it back. */
+import { type Clock, fail, isoSeconds } from '#protocol/base';
+import type { AnchorPort } from '../core/anchored-counters.ts';
+
+export interface AnchorState {
+  readonly anchor: string;
+  readonly stopped?: string | undefined;
+  /** For how long the agent has run, over all boots. Nobody can set this clock. */
+  readonly ranMs: number;
+  readonly unverifiedStarts: number;
+  /** The last of them. */
+  readonly unverified: readonly { readonly ranMs: number; readonly at: string }[];
+}
+
+export const NO_ANCHOR: AnchorState = { anchor: '0', ranMs: 0, unverifiedStarts: 0, unverified: [] };
+
+const DAY_MS = 86_400_000;
+export const [STARTS_MAX, MONTH_MS] = [2, 30 * DAY_MS];
+const LISTED_MAX = 48;
+
+export class Anchor implements AnchorPort {
+  readonly #update: (change: (state: AnchorState) => AnchorState) => Promise<unknown>;
+  readonly #monotonicMs: () => number;
+  readonly #clock: Clock;
+  #offsetMs: number | undefined;
+
+  /** @param update stores the result durably, unless it is the same object */
+  constructor(
+    update: (change: (state: AnchorState) => AnchorState) => Promise<unknown>,
+    monotonicMs: () => number,
+    clock: Clock,
+  ) {
+    this.#update = update;
+    this.#monotonicMs = monotonicMs;
+    this.#clock = clock;
+  }
+
+  async start(): ReturnType<AnchorPort['start']> {
+    let found = NO_ANCHOR;
+    await this.#change((state) => {
+      found = state;
+      return state.stopped === undefined ? undefined : { stopped: undefined };
+    });
+    return { anchor: found.anchor, stopped: found.stopped };
+  }
+
+  /** Call it daily too, with 0: a power cut loses the running time since the last write. */
+  raise(sequence: string): Promise<unknown> {
+    return this.#change(({ anchor }) => ({ anchor: BigInt(sequence) > BigInt(anchor) ? sequence : anchor }));
+  }
+
+  stop(sequence: string): Promise<unknown> {
+    return this.#change(() => ({ stopped: sequence }));
+  }
+
+  allowUnverified(): Promise<unknown> {
+    return this.#change(({ unverified, unverifiedStarts }, ranMs) => {
+      const days = Math.ceil(((unverified.at(-STARTS_MAX)?.ranMs ?? -MONTH_MS) + MONTH_MS - ranMs) / DAY_MS);
+      if (days > 0)
+        fail(
+          'rate-limited',
+          `this host has had ${STARTS_MAX} unverified starts in 30 days: the next is in ${days}`,
+        );
+      const latest = [...unverified, { ranMs, at: isoSeconds(this.#clock()) }];
+      return { unverifiedStarts: unverifiedStarts + 1, unverified: latest.slice(-LISTED_MAX) };
+    });
+  }
+
+  #change(change: (state: AnchorState, ranMs: number) => Partial<AnchorState> | undefined): Promise<unknown> {
+    return this.#update((state) => {
+      this.#offsetMs ??= state.ranMs - this.#monotonicMs();
+      const ranMs = this.#offsetMs + this.#monotonicMs();
+      const changed = change(state, ranMs);
+      return changed ? { ...state, ...changed, ranMs } : state;
+    });
+  }
+}

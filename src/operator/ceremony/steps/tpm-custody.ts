@@ -1,0 +1,150 @@
+/** The step that binds a token on an appliance to its fleet, and records what the host's TPM says of it. */
+import { isDeepStrictEqual } from 'node:util';
+import type { ApplianceLocation } from '#hsm/config';
+import { digestOf, isEndorsed, type Terms, withoutHosts } from '#node/appliance';
+import { heldToken } from '#protocol/attestation';
+import { fail, fromBase64url, toBase64url } from '#protocol/base';
+import type { EntryNode, FleetEntry, PublishedCustody } from '#protocol/formats';
+import * as v from '#protocol/schema';
+import { tufKeyId } from '#protocol/trust';
+import { enrolment, entryHost } from '../../appliance/enrol.ts';
+import { ApplianceToken } from '../../appliance/token.ts';
+import type { RecordedFacts, Step } from '../plan.ts';
+import type { NamedToken } from '../plans/kind.ts';
+import { asFacts } from '../plans/parameters.ts';
+import { requireToken, type TokenWorkspace } from './create-key.ts';
+import { publicKeyOf } from './node-token.ts';
+
+/** A token that a ceremony gave into the custody of a TPM. */
+export interface TpmCustody {
+  readonly token: string;
+  /** For later ceremonies. */
+  readonly appliance: ApplianceLocation;
+  /** For the next entry. */
+  readonly published: PublishedCustody;
+}
+
+/** What may be known only once other steps are on record. */
+export interface Binding {
+  readonly entry: FleetEntry;
+  readonly releaseKey?: string;
+  /** By default those that this ceremony made. */
+  readonly keys?: Pick<EntryNode, 'identityKey' | 'sealingKey'>;
+}
+type BindingOf = (recorded: RecordedFacts) => Binding;
+
+export const custodyStepId = (token: string): string => `${token}/custody`;
+const recordedSchema = v.object({ host: enrolment, held: heldToken });
+
+export function termsOf(
+  { terms }: ApplianceLocation,
+  { entry, releaseKey = terms.releaseKey }: Binding,
+): Terms {
+  return {
+    ...terms,
+    entry: withoutHosts(entry),
+    releaseKey: releaseKey ?? fail('malformed', 'terms: no releaseKey'),
+  };
+}
+
+/** @throws `configuration` if the token is on no appliance */
+export function applianceToken(workspace: TokenWorkspace, name: string): ApplianceToken {
+  const token = requireToken(workspace, name);
+  return token instanceof ApplianceToken ? token : fail('configuration', `${name} must be on an appliance`);
+}
+
+/** @param tokenIn finds the token's appliance */
+export function custodyStep<Workspace extends TokenWorkspace>(
+  name: string,
+  appliance: ApplianceLocation,
+  bindingOf: BindingOf,
+  tokenIn: (workspace: Workspace) => ApplianceToken = (workspace) => applianceToken(workspace, name),
+): Step<Workspace> {
+  const read = (facts: unknown) => v.decodeJson(recordedSchema, facts, custodyStepId(name));
+  const days = appliance.terms.waitSeconds / 86_400;
+  return {
+    id: custodyStepId(name),
+    role: 'operator',
+    title: `bind ${name} to its fleet and its witness, and record what the TPM at ${appliance.url} says of it`,
+    dependsOn: [],
+    confirm: [
+      {
+        by: 'custodian',
+        statement: `only that host will have the PIN of ${name}, and an image that was in the log for ${+days.toFixed(2)} days. If the host is lost, so is the token`,
+      },
+      {
+        by: 'observer',
+        statement: `I know that this host is a real machine with its maker's firmware${appliance.uncloneable ? `, and that nobody can clone the token, because: ${appliance.uncloneable}` : ''}`,
+      },
+    ],
+    execute: (workspace, recorded) => tokenIn(workspace).bind(termsOf(appliance, bindingOf(recorded))),
+    readBack: async (workspace) => {
+      const { host, attested } = await tokenIn(workspace).attest();
+      return attested.custody?.bound && asFacts({ host, held: attested.custody });
+    },
+    postconditions: [
+      {
+        must: 'a named maker has certified the TPM, and it has measured a signed image',
+        holds: (facts) => {
+          const { certificate, image } = read(facts).host;
+          return isEndorsed(certificate, appliance.makers) && appliance.images.includes(image);
+        },
+      },
+      { must: 'that image has made the PIN', holds: (facts) => read(facts).held.isOwn },
+      {
+        must: 'it holds the keys that were read back, and is bound to this fleet, witness, release key and waiting time',
+        holds: (facts, recorded) => {
+          const binding = bindingOf(recorded);
+          const keyOf = (role: 'identity' | 'sealing') =>
+            toBase64url(binding.keys?.[`${role}Key`] ?? publicKeyOf(recorded, name, role));
+          return isDeepStrictEqual(read(facts).held.bound, {
+            terms: digestOf(termsOf(appliance, binding)),
+            waitSeconds: appliance.terms.waitSeconds,
+            identityKey: keyOf('identity'),
+            sealingKey: keyOf('sealing'),
+          });
+        },
+      },
+    ],
+  };
+}
+
+/** One for each of these tokens that is on an appliance. */
+export const custodySteps = (tokens: readonly NamedToken[], bindingOf: BindingOf): Step<TokenWorkspace>[] =>
+  tokens.flatMap(({ name, token: { appliance } }) =>
+    appliance ? custodyStep(name, appliance, bindingOf) : [],
+  );
+
+export function custodyOutcome(
+  tokens: readonly {
+    readonly name: string;
+    readonly token: { readonly appliance?: ApplianceLocation | undefined };
+  }[],
+  binding: Binding,
+  recorded: RecordedFacts,
+): { readonly custody?: readonly TpmCustody[] } {
+  const custody = tokens.flatMap(({ name, token: { appliance } }): TpmCustody[] => {
+    if (appliance === undefined) return [];
+    const { host, held } = v.decodeJson(
+      recordedSchema,
+      recorded.get(custodyStepId(name)),
+      custodyStepId(name),
+    );
+    const { entry: _, ...terms } = termsOf(appliance, binding);
+    // No call of PKCS#11 tells whether an HSM's administrators can clone a token.
+    const mayBeCopied = held.storage === 'hsm' && appliance.uncloneable === undefined;
+    const published: PublishedCustody = {
+      sealingKey: held.bound?.sealingKey ?? '',
+      host: entryHost(appliance.url, host),
+      ...(appliance.provider !== undefined && { provider: appliance.provider }),
+      storage: held.storage,
+      waysBack: [...new Set([...held.waysBack, ...(mayBeCopied ? (['copies'] as const) : [])])],
+      witness: tufKeyId(fromBase64url(terms.witnessRootKey)),
+      waitSeconds: terms.waitSeconds,
+    };
+    return [
+      { token: name, appliance: { ...appliance, attestationKey: host.attestationKey, terms }, published },
+    ];
+  });
+  return custody.length > 0 ? { custody } : {};
+}

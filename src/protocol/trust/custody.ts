@@ -1,0 +1,38 @@
+/** What it takes for a fleet that no person can open (docs/spec/transparency.md, "Custody"). */
+import type { EntryFleet, EntryNode } from '../fleet/entry.ts';
+import { custodyOf, successionOf, tokensOf } from '../fleet/tokens.ts';
+import type { RuleResult } from './entry-rules.ts';
+import type { Root } from './root.ts';
+
+/** How long an image waits by default, and at least if the custody is demanded. */
+export const WAIT_SECONDS = 7 * 86_400;
+
+/** The custody of each token of a node that is not destroyed; undefined where people have the PIN. */
+export function custodiesOf(fleet: EntryFleet, node: EntryNode) {
+  const destroyed = successionOf(fleet, node)?.destroyed ?? [];
+  return tokensOf(fleet, node)
+    .filter((_, i) => !destroyed.some(({ incarnation }) => incarnation === i))
+    .map((token) => custodyOf(fleet, token));
+}
+
+/** Finds a node whose shares people can open, without an image that was public for a week. */
+export function checkTpmCustody(fleet: EntryFleet): RuleResult {
+  const open = fleet.nodes.find((node) =>
+    custodiesOf(fleet, node).some((one) => !one || one.waysBack.length > 0 || one.waitSeconds < WAIT_SECONDS),
+  );
+  return open && { words: 'people can open a token of the fleet', evidence: { node: open.name } };
+}
+
+/**
+ * For a fleet that takes registrations. Anybody can write a custody into an entry, so a root that demands it names
+ * the fleets. (Attack: the operator publishes a new fleet with false hosts, and retires the old one.)
+ * @param isDemanded whether the client demands it, whatever the root does
+ */
+export function checkCustody(fleet: EntryFleet, { custody }: Root, isDemanded = false): RuleResult {
+  if (custody === undefined && !isDemanded) return undefined;
+  if (custody?.includes(fleet.fleet.id)) return checkTpmCustody(fleet);
+  return {
+    words: 'the root does not name this fleet as one whose PINs only TPMs keep',
+    evidence: { fleet: fleet.fleet.id },
+  };
+}

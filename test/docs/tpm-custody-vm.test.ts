@@ -1,0 +1,8 @@
+/**
+ * With five machines in QEMU.
+ * @suite vm
+ */
+import { typeTpmCustody } from './tpm-custody.ts';
+import { VIRTUAL_MACHINES } from './tpm-hosts.ts';
+
+await typeTpmCustody(VIRTUAL_MACHINES, 1_200_000);

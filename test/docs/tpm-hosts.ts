@@ -1,0 +1,220 @@
+/**
+ * The hosts of tpm-custody.ts: virtual machines, or the real agent on swtpm with a real node as a process.
+ *
+ * @needs appliance
+ */
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer, type Server } from 'node:http';
+import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import type { NodeEvent } from '../../src/node/appliance/agent.ts';
+import { confinedConfig, type Settings } from '../../src/node/appliance/settings.ts';
+import { manufactureTpm, OUTSIDE } from '../../src/operator/dev/fleet/vm.ts';
+import type { Secret } from '../../src/protocol/base/secret.ts';
+import { MAIN } from '../cli/holdfast.ts';
+import { type SmallImage, SoftwareHost, smallImage } from '../node/appliance/software-host.ts';
+import type { Machine } from './machines.ts';
+
+/** Where a site's node is reached. */
+export interface Address {
+  readonly clients: number;
+  readonly peer: number;
+  readonly metrics: number;
+}
+
+export interface Host {
+  /** A file or a folder. */
+  readonly disk: string;
+  /** @param site none for a spare @param peers the ports of the other nodes */
+  powerOn(site: Address | undefined, peers: readonly number[]): Promise<void>;
+  powerOff(): Promise<void>;
+  log(): string;
+}
+
+export interface Hosts {
+  /** The address under which nodes reach each other. */
+  readonly network: string;
+  /** Makes `image-SERIAL` in the operator's folder. */
+  build(operator: Machine, vault: string, serial: number, operatorKey: string): Promise<void>;
+  /** With a new TPM, and `image-1` on its disk. */
+  make(folder: string, agentPort: number, vault: string, maker: string): Promise<Host>;
+}
+
+export const copyDisk = (from: string, to: string): void => {
+  rmSync(to, { recursive: true, force: true });
+  execFileSync('cp', ['-a', '--sparse=always', from, to]);
+};
+
+export const VIRTUAL_MACHINES: Hosts = {
+  network: OUTSIDE,
+  async build(operator, _, serial, key) {
+    const script = join(import.meta.dirname, '../../scripts/release/main.ts');
+    process.env['HOLDFAST_BUILT_RELEASE'] ??= JSON.parse(
+      String(execFileSync(process.execPath, [script, '--out', join(operator.home, 'release')])),
+    ).file;
+    const cache = `--cache ${process.env['HOME']}/.cache/holdfast/debian`;
+    const more = serial === 1 ? `--operator '${key}'` : `--serial ${serial} --lock image-1/packages.lock`;
+    await operator.type(
+      `holdfast appliance build ${process.env['HOLDFAST_BUILT_RELEASE']} --out image-${serial} ${cache} ${more}`,
+    );
+  },
+  async make(folder, agentPort, vault, maker) {
+    const [disk, file] = [join(folder, 'disk.raw'), join(folder, 'vm.json')];
+    await manufactureTpm(join(folder, 'tpm'), maker);
+    copyDisk(join(vault, 'image-1/disk.raw'), disk);
+    let machine: ChildProcess | undefined;
+    let log = '';
+    return {
+      disk,
+      async powerOn(site, outward) {
+        const node = site
+          ? [
+              [site.clients, 8443],
+              [site.peer, 8444],
+              [site.metrics, 9464],
+            ]
+          : [];
+        writeFileSync(file, JSON.stringify({ inward: [...node, [agentPort, 8445]], outward }));
+        machine = spawn(process.execPath, [MAIN, 'dev', 'vm', file], { stdio: ['ignore', 'pipe', 'ignore'] });
+        machine.stdout?.on('data', (text) => {
+          log += text;
+        });
+      },
+      async powerOff() {
+        if (machine?.kill()) await once(machine, 'exit');
+        machine = undefined;
+      },
+      log: () => log,
+    };
+  },
+};
+
+const images: SmallImage[] = [];
+
+export const PROCESSES: Hosts = {
+  network: '127.0.0.1',
+  async build(_, vault, serial) {
+    images[serial] = smallImage(join(vault, `image-${serial}`), serial);
+  },
+  async make(folder, agentPort, vault, maker) {
+    const host = new ProcessHost(folder, agentPort);
+    host.software.operatorKey = String(
+      execFileSync('openssl', ['pkey', '-in', join(vault, 'ada.key'), '-pubout']),
+    );
+    await host.software.manufacture(maker);
+    return host;
+  },
+};
+
+class ProcessHost implements Host {
+  readonly software: SoftwareHost;
+  readonly disk: string;
+  #log = '';
+  #site: Address | undefined;
+  #serial = { current: 1, next: 0, running: 1 };
+  #environment = {};
+  #node: ChildProcess | undefined;
+  #sockets: Server[] = [];
+
+  constructor(folder: string, agentPort: number) {
+    this.software = new SoftwareHost(folder, agentPort);
+    this.disk = this.software.disk;
+    this.software.machine = {
+      log: (line) => {
+        this.#log += `agent: ${line}\n`;
+      },
+      apply: (settings, storage) => this.#apply(settings, storage),
+      startNode: (pin, report) => this.#startNode(pin, report),
+      stopNode: () => this.#stopNode('SIGTERM'),
+      stageImage: async (_, root) => {
+        for await (const chunk of root) this.#serial.next = Number(chunk);
+      },
+      commitImage: async () => {
+        this.#serial.current = this.#serial.running;
+      },
+    };
+    this.software.restart = async () => {
+      await pause(200);
+      await this.#stopNode('SIGTERM');
+      await this.powerOff();
+      await this.powerOn(this.#site);
+    };
+  }
+
+  #at = (name: string): string => join(this.software.folder, name);
+
+  async powerOn(site: Address | undefined): Promise<void> {
+    this.#site = site;
+    this.#serial = { ...this.#serial, running: this.#serial.next || this.#serial.current, next: 0 };
+    this.#sockets = (['anchor', 'quotes'] as const).map((name) =>
+      createServer((request, response) => this.software.sockets[name](request, response)).listen(
+        this.#at(name),
+      ),
+    );
+    await this.software.boot(images[this.#serial.running]!);
+  }
+
+  async powerOff(): Promise<void> {
+    await this.#stopNode('SIGKILL');
+    for (const socket of this.#sockets.splice(0)) socket.close();
+    await this.software.powerOff();
+  }
+
+  log(): string {
+    return this.#log;
+  }
+
+  #apply(settings: Settings, storage: 'hsm' | 'disk' | undefined): void {
+    const image = this.software.moduleOf(storage);
+    const config = confinedConfig(settings, image);
+    const { clients, peer, metrics } = this.#site!;
+    const own = {
+      ...config,
+      core: { socket: this.#at('core'), dataDir: join(this.disk, 'core') },
+      dataDir: join(this.disk, 'store'),
+      public: { ...config.public, host: '127.0.0.1', port: clients },
+      peer: { ...config.peer, host: '127.0.0.1', port: peer },
+      metrics: { host: '127.0.0.1', port: metrics },
+    };
+    mkdirSync(this.#at('settings'), { recursive: true });
+    for (const [name, text] of Object.entries({ ...settings.files, 'node.json': JSON.stringify(own) }))
+      writeFileSync(this.#at(`settings/${name}`), text);
+    this.#environment = { ...image.environment, ...(storage && { HOLDFAST_ANCHOR: this.#at('anchor') }) };
+  }
+
+  #startNode(pin: Secret<string>, report: (event: NodeEvent) => void): void {
+    const env = {
+      ...process.env,
+      ...this.#environment,
+      HOLDFAST_QUOTES: this.#at('quotes'),
+      HOLDFAST_MEASUREMENT: images[this.#serial.running]!.measurement,
+    };
+    const args = [MAIN, 'node', 'start', '--config', this.#at('settings/node.json')];
+    const node = spawn(process.execPath, args, { env, detached: true });
+    this.#node = node;
+    node.stdin.end(`${pin.reveal()}\n`);
+    for (const output of [node.stdout, node.stderr])
+      output.on('data', (text) => {
+        this.#log += text;
+        if (String(text).includes('the token is open')) report('open');
+      });
+    const watch = async () => {
+      while (this.#node === node) {
+        const answer = await fetch(`http://127.0.0.1:${this.#site?.metrics}/ready`).catch(() => undefined);
+        if (answer?.ok) return report('ready');
+        await pause(1_000);
+      }
+    };
+    void watch();
+  }
+
+  async #stopNode(signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
+    const node = this.#node;
+    this.#node = undefined;
+    if (node?.pid === undefined || node.exitCode !== null) return;
+    process.kill(signal === 'SIGKILL' ? -node.pid : node.pid, signal);
+    await once(node, 'exit');
+  }
+}
