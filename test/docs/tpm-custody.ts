@@ -2,9 +2,10 @@
  * Types docs/operate/tpm-custody.md: three appliances without an HSM under one organisation, whose operator has all
  * disks and cards and the release key. Images wait for seconds, and not for a week.
  */
-import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { readImage } from '../../src/operator/appliance/build.ts';
@@ -26,11 +27,9 @@ export async function typeTpmCustody(kind: Hosts, timeout: number): Promise<void
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-tpm-'));
   const vault = (...parts: string[]) => join(folder, 'operator/vault', ...parts);
   mkdirSync(vault(), { recursive: true });
-  const operator = new Machine(
-    join(folder, 'operator'),
-    vault(),
-    `${join(ROOT, 'bin')}:${process.env['PATH']}`,
-  );
+  const [operator, desk] = ['operator', 'desk'].map(
+    (name) => new Machine(join(folder, name), vault(), `${join(ROOT, 'bin')}:${process.env['PATH']}`),
+  ) as [Machine, Machine];
   const [witness, third] = ['witness', 'third'].map((name) => new Partner(join(folder, name), vault())) as [
     Partner,
     Partner,
@@ -90,16 +89,32 @@ export async function typeTpmCustody(kind: Hosts, timeout: number): Promise<void
   }
 
   /** Code that an emulated node runs for the first time may miss a deadline. */
-  async function eventually(line: string, person: () => Person | undefined, wanted: object = { code: 0 }) {
-    await expect.poll(() => operator.try(line, person()), PATIENT).toMatchObject(wanted);
+  async function eventually<T>(work: () => Promise<T>, attempts = 6): Promise<T> {
+    for (let left = attempts; ; left -= 1)
+      try {
+        return await work();
+      } catch (error) {
+        if (left === 1) throw error;
+        await pause(PATIENT.interval * 3);
+      }
   }
 
-  async function publish(): Promise<void> {
-    const give = 'holdfast custodian give --all --socket operator/desk/custodians';
-    const wait = 'while kill -0 $! 2>/dev/null && [ ! -S operator/desk/custodians ]; do sleep 1; done';
-    const line = `(${PUBLISH} </dev/null & ${wait}; [ ! -S operator/desk/custodians ] || ${give}; wait $!)`;
-    await eventually(line, () => room.inTurn(['Carl', 'Eve'], 'publishing'));
-  }
+  const publish = () =>
+    eventually(async () => {
+      const socket = 'operator/desk/custodians';
+      let isOver = false;
+      const publishing = operator.try(PUBLISH).finally(() => {
+        isOver = true;
+      });
+      await expect.poll(() => isOver || existsSync(vault(socket)), PATIENT).toBe(true);
+      for (const name of isOver ? [] : ['Carl', 'Dora'])
+        await desk.type(
+          `holdfast custodian give --socket ${socket} --shares ceremonies`,
+          room.custodian(name, 'publishing'),
+        );
+      const { code, screen } = await publishing;
+      expect(code, screen).toBe(0);
+    }, 3);
 
   async function verified(): Promise<string> {
     const trust = '--root clients/root.json --ca ca.pem --allow-simulated';
@@ -115,8 +130,8 @@ export async function typeTpmCustody(kind: Hosts, timeout: number): Promise<void
   /** On a new device. @returns the screen */
   async function restore(passcode: string): Promise<string> {
     const home = `--home ~/device-${++devices}`;
-    await eventually(`${commandsUnder(GUIDE, '6.')[0]} ${home}`, user);
-    await eventually(`holdfast status ${home}`, user);
+    await eventually(() => operator.type(`${commandsUnder(GUIDE, '6.')[0]} ${home}`, user()));
+    await eventually(() => operator.type(`holdfast status ${home}`, user()));
     const person: Person = (shown) => (shown.endsWith('Passcode: ') ? passcode : undefined);
     return (await operator.try(`holdfast restore ~/backups --to ~/restored ${home}`, person)).screen;
   }
@@ -129,7 +144,7 @@ export async function typeTpmCustody(kind: Hosts, timeout: number): Promise<void
     onTestFailed(() => {
       hasFailed = true;
       for (const [i, host] of hosts.entries())
-        process.stderr.write(`host ${i}:\n${host.log().slice(-6000)}\n`);
+        process.stderr.write(`host ${i}:\n${host.log().slice(-4000)}\n`);
     });
   });
   afterAll(async () => {
@@ -207,10 +222,10 @@ export async function typeTpmCustody(kind: Hosts, timeout: number): Promise<void
     );
     await allVote();
     await publish();
-    await expect.poll(verified, PATIENT).toMatch(/(custody node-\d is good[^]*){3}/);
+    await expect.poll(verified, PATIENT).toMatch(/(custody node-\d is good.*){3}/s);
     mkdirSync(join(operator.home, 'Documents'));
     writeFileSync(join(operator.home, 'Documents/letter.txt'), 'Dear Bob');
-    for (const line of commandsUnder(GUIDE, '6.')) await eventually(line, user);
+    for (const line of commandsUnder(GUIDE, '6.')) await eventually(() => operator.type(line, user()));
   });
 
   test('an old disk opens nothing, and a power cut at one site costs nothing', LONG, async () => {
@@ -259,7 +274,7 @@ export async function typeTpmCustody(kind: Hosts, timeout: number): Promise<void
     await install(0);
     await allVote();
     await publish();
-    await expect.poll(verified, PATIENT).toMatch(/tokens is good[^]*image node-1 is good/);
+    await expect.poll(verified, PATIENT).toMatch(/tokens is good.*image node-1 is good/s);
   });
 
   test(
@@ -281,9 +296,8 @@ export async function typeTpmCustody(kind: Hosts, timeout: number): Promise<void
         await operator.type(`curl -s --cacert ca.pem https://localhost:${witnessPort}/waiting`),
       ).toContain(second);
       const before = await unverifiedStarts();
-      await eventually(
-        `${typed('Upgrade', 'holdfast operator refresh')} && ${upgrade('node-1-spare-2')}`,
-        () => undefined,
+      await eventually(() =>
+        operator.type(`${typed('Upgrade', 'holdfast operator refresh')} && ${upgrade('node-1-spare-2')}`),
       );
       for (const node of ['node-1', 'node-2', 'node-3']) await operator.type(upgrade(node));
       for (const host of [...serving, 4]) await until(host, { image: second, settled: true });

@@ -3,7 +3,7 @@
  * time, so none may load code, name a file outside of them, or change whom the PIN is entrusted to.
  */
 import { join } from 'node:path';
-import { hostSchema } from '#protocol/attestation';
+import { host } from '#protocol/attestation';
 import { fail, type Id, parseJsonText, utf8 } from '#protocol/base';
 import { type EntryFleet, type EntryNode, type FleetEntry, hash, parseEntry } from '#protocol/formats';
 import * as v from '#protocol/schema';
@@ -24,7 +24,7 @@ const applianceSchema = v.strictObject({
   /** How often the node's token was replaced. */
   replaced: v.int(0),
   /** If only the TPM of this host has the token's PIN. A spare's host gets no settings until it takes over. */
-  custody: v.optional(v.strictObject({ host: hostSchema, isSpare: v.boolean() })),
+  custody: v.optional(v.strictObject({ host, isSpare: v.boolean() })),
   timeServers: v.list(v.pipe(v.string(), v.regex(/^\w[\w.:-]*$/)), 0, 8),
 });
 export type ApplianceFile = v.Input<typeof applianceSchema>;

@@ -1,5 +1,5 @@
 /** Quotes of appliances. */
 
-export { host as hostSchema, tokenKind } from '../fleet/entry-fields.ts';
+export { host, tokenKind } from '../fleet/entry-fields.ts';
 export type { Quote } from '../fleet/quote-format.ts';
 export * from '../trust/quote.ts';

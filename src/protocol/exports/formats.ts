@@ -67,6 +67,7 @@ export {
 } from '../codec/values.ts';
 export {
   activeFleet,
+  custodyOf,
   type EntryCustody,
   type EntryFleet,
   type EntryNode,
@@ -94,7 +95,6 @@ export {
 } from '../fleet/fleet.ts';
 export type { Spare, Spares } from '../fleet/spares.ts';
 export {
-  custodyOf,
   destroyedStatement,
   isAbsent,
   namedTokensOf,

@@ -11,14 +11,13 @@
  * number or string, and white space.
  */
 
-import { type Id, NO_ID, utf8 } from '../base/bytes.ts';
+import { equalBytes, type Id, NO_ID, utf8 } from '../base/bytes.ts';
 import { fail } from '../base/errors.ts';
 import * as v from '../base/schema.ts';
 import { pinSuccessors } from '../statements/chain.ts';
 import { hash } from '../statements/signed.ts';
 import { attestation, custody, host, id, point, succession, time, tokenKind, word } from './entry-fields.ts';
 import { type Fleet, makeFleet, SEALING_SUITES, type SealingSuite } from './fleet.ts';
-import { custodyOf, tokensOf } from './tokens.ts';
 import { readIgnoring } from './unknown-members.ts';
 
 const ENTRY_TYPE = 'holdfast/fleet-bundle/v1';
@@ -338,16 +337,26 @@ export function fleetsBeside({ fleets }: Pick<FleetEntry, 'fleets'>, own: Id): r
   return fleets.filter(({ state, fleet: { id: other } }) => state !== 'retired' && other !== own);
 }
 
+/** @returns undefined if people have the token's PIN */
+export function custodyOf(
+  { custody }: Pick<EntryFleet, 'custody'>,
+  { sealingKey }: Pick<EntryNode, 'sealingKey'>,
+): EntryCustody | undefined {
+  return custody?.find((one) => equalBytes(one.sealingKey, sealingKey));
+}
+
 /**
  * The nodes that have or had a simulated token or TPM, also as a spare.
  * @param allowTpmOnly whether a real TPM is enough to protect a software token
  */
 export function simulatedNodes(listed: EntryFleet, allowTpmOnly = false): readonly EntryNode[] {
-  return listed.nodes.filter((member) =>
-    tokensOf(listed, member).some((one) => {
-      const held = custodyOf(listed, one);
-      return held?.host.simulated || (one.token.simulated && !(allowTpmOnly && held?.storage === 'disk'));
-    }),
+  const isSimulated = (one: Pick<EntryNode, 'sealingKey' | 'token'>): boolean => {
+    const held = custodyOf(listed, one);
+    return held?.host.simulated || (one.token.simulated && !(allowTpmOnly && held?.storage === 'disk'));
+  };
+  const later = (listed.successions ?? []).filter(({ tokens }) => tokens.some(isSimulated));
+  return listed.nodes.filter(
+    (one) => isSimulated(one) || later.some(({ node: member }) => member === one.id),
   );
 }
 

@@ -2,9 +2,9 @@
  * What an entry says of the tokens that its nodes have had, have, and keep as spares (docs/spec/formats.md,
  * "Fleet entry"). A node's own keys in the entry are those of its first token.
  */
-import { equalBytes, type Id } from '../base/bytes.ts';
+import type { Id } from '../base/bytes.ts';
 import { encodeMessage } from '../statements/message.ts';
-import type { EntryCustody, EntryFleet, EntryNode, EntrySuccession } from './entry.ts';
+import type { EntryFleet, EntryNode, EntrySuccession } from './entry.ts';
 
 type EntryToken = Pick<EntryNode, 'identityKey' | 'sealingKey' | 'token' | 'attestation'>;
 
@@ -18,14 +18,6 @@ export function successionOf(
 /** All tokens of a node, by incarnation. If there are several, the last one is the spare. */
 export function tokensOf(fleet: EntryFleet, node: EntryNode): readonly EntryToken[] {
   return [node, ...(successionOf(fleet, node)?.tokens ?? [])];
-}
-
-/** @returns undefined if people have the token's PIN */
-export function custodyOf(
-  { custody }: Pick<EntryFleet, 'custody'>,
-  { sealingKey }: Pick<EntryNode, 'sealingKey'>,
-): EntryCustody | undefined {
-  return custody?.find((one) => equalBytes(one.sealingKey, sealingKey));
 }
 
 /** All tokens of a fleet, each as its node with that token's keys. */

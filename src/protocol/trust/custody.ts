@@ -1,8 +1,8 @@
 /** What it takes for a fleet that no person can open (docs/spec/transparency.md, "Custody"). */
-import type { EntryFleet, EntryNode } from '../fleet/entry.ts';
-import { custodyOf, successionOf, tokensOf } from '../fleet/tokens.ts';
+import type { Id } from '../base/bytes.ts';
+import { custodyOf, type EntryFleet, type EntryNode } from '../fleet/entry.ts';
+import { successionOf, tokensOf } from '../fleet/tokens.ts';
 import type { RuleResult } from './entry-rules.ts';
-import type { Root } from './root.ts';
 
 /** How long an image waits by default, and at least if the custody is demanded. */
 export const WAIT_SECONDS = 7 * 86_400;
@@ -28,7 +28,11 @@ export function checkTpmCustody(fleet: EntryFleet): RuleResult {
  * the fleets. (Attack: the operator publishes a new fleet with false hosts, and retires the old one.)
  * @param isDemanded whether the client demands it, whatever the root does
  */
-export function checkCustody(fleet: EntryFleet, { custody }: Root, isDemanded = false): RuleResult {
+export function checkCustody(
+  fleet: EntryFleet,
+  { custody }: { readonly custody?: readonly Id[] | undefined },
+  isDemanded = false,
+): RuleResult {
   if (custody === undefined && !isDemanded) return undefined;
   if (custody?.includes(fleet.fleet.id)) return checkTpmCustody(fleet);
   return {

@@ -16,7 +16,6 @@ import type { Root } from './root.ts';
 import type { Seen } from './seen.ts';
 import { isSignedByNode, parseSignedEntry, type SignedEntry, signingFleets } from './signed-entry.ts';
 import { checkSpread, describeSpread } from './spread.ts';
-import type { Policy } from './verdict.ts';
 
 /**
  * What the client is about to do: seal new shares, or open those of the fleet that its backup names. Without
@@ -126,7 +125,7 @@ export function checkFleet(
   entry: FleetEntry,
   purpose: Purpose,
   root: Root | undefined,
-  { custody }: Policy,
+  isCustodyDemanded: boolean,
 ): Passed<EntryFleet> {
   // Another check handles simulated tokens.
   const tolerance = { allowSimulated: true };
@@ -135,7 +134,7 @@ export function checkFleet(
   const evidence = { fleet: value.fleet.id, state: value.state };
   if (purpose.kind === 'register' && value.state !== 'active')
     failCheck('the fleet takes no registrations any more', evidence);
-  const violation = purpose.kind === 'register' && root && checkCustody(value, root, custody === 'tpm');
+  const violation = purpose.kind === 'register' && root && checkCustody(value, root, isCustodyDemanded);
   if (violation) failCheck(violation.words, violation.evidence);
   if (purpose.kind === 'register')
     return { value, words: 'The entry names a fleet that takes registrations.', evidence };
@@ -156,7 +155,10 @@ export function checkFleetSpread(fleet: EntryFleet, root: Root | undefined): Pas
 export function checkSimulated(
   fleet: EntryFleet,
   root: Root | undefined,
-  { allowSimulated, allowTpmOnly }: Policy,
+  {
+    allowSimulated,
+    allowTpmOnly,
+  }: { readonly allowSimulated: boolean; readonly allowTpmOnly?: boolean | undefined },
 ): Passed<true> {
   const names = simulatedNodes(fleet).map((one) => one.name);
   if (names.length === 0)

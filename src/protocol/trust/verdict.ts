@@ -120,7 +120,9 @@ export function verifyBundleWith(text: string, options: VerifyOptions, algorithm
         freshnessMs: policy.freshnessMs ?? FRESHNESS_MS,
       }),
   );
-  const fleet = checklist.check('fleet', [signed], ({ entry }) => checkFleet(entry, purpose, roots, policy));
+  const fleet = checklist.check('fleet', [signed], ({ entry }) =>
+    checkFleet(entry, purpose, roots, policy.custody === 'tpm'),
+  );
   checklist.check('spread', [fleet], (one) => checkFleetSpread(one, roots));
   checklist.check('simulated', [fleet], (one) => checkSimulated(one, roots, policy));
 

@@ -13,7 +13,7 @@ import { formerCustodians } from '../../../src/operator/deployment/former-custod
 import { History } from '../../../src/operator/deployment/history.ts';
 import { custodyParameters } from '../../../src/operator/deployment/later-ceremonies.ts';
 import { readDeployment } from '../../../src/operator/deployment/read.ts';
-import { readRelease } from '../../../src/operator/deployment/release.ts';
+import { type Release, readRelease } from '../../../src/operator/deployment/release.ts';
 import { FACTS, layOut } from '../../node/release/small.ts';
 import { ScriptedPrompter } from '../ceremony/prompter.ts';
 import { example, save } from './example.ts';
@@ -46,10 +46,12 @@ const file = { ...example((name) => prompter.keyOf(name)), organisation: 'Acme' 
 for (const site of file.sites)
   Object.assign(site, { operator: undefined, custodians: undefined, spare: undefined });
 
+let release: Release;
+
 function load() {
   const deployment = readDeployment(save(folder, file));
   const softHsms = new Map(NODES.map((name) => [name, join(ceremonies, '1-deployment', name)]));
-  return { deployment, history: new History(deployment), softHsms };
+  return { deployment, history: new History(deployment), release, softHsms };
 }
 
 function hold(kind: string, parameters: unknown): Promise<void> {
@@ -82,7 +84,8 @@ beforeAll(async () => {
   const root = layOut(folder);
   await pipeline(packRelease(root, collect(root, FACTS)), createWriteStream(join(folder, 'release.tar')));
   const { deployment } = load();
-  await hold('deployment', firstParameters(deployment, await readRelease(deployment), Date.now()));
+  release = await readRelease(deployment);
+  await hold('deployment', firstParameters(deployment, release, Date.now()));
 });
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 

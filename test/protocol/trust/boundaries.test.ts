@@ -71,8 +71,8 @@ test('an entry is valid from its first millisecond until before its last', () =>
 test.each(['retiring', 'retired'] as const)('a %s fleet gives keys back and takes none', (state) => {
   const entry = world.entry({ fleets: [{ ...goodFleet(), state }, goodFleet(3, 21)] });
   const fleet = entry.fleets[0]!.fleet.id;
-  expect(checkFleet(entry, { kind: 'recover', fleet }).value.state).toBe(state);
-  expect(() => checkFleet(entry, { kind: 'register', fleet })).toThrow(/no registrations/);
+  expect(checkFleet(entry, { kind: 'recover', fleet }, undefined, false).value.state).toBe(state);
+  expect(() => checkFleet(entry, { kind: 'register', fleet }, undefined, false)).toThrow(/no registrations/);
 });
 
 test('the oldest required cosignature decides freshness, and the latest may be an hour ahead', () => {

@@ -10,7 +10,6 @@ import { tufKeyId } from '#protocol/trust';
 import { enrolment, entryHost } from '../../appliance/enrol.ts';
 import { ApplianceToken } from '../../appliance/token.ts';
 import type { RecordedFacts, Step } from '../plan.ts';
-import type { NamedToken } from '../plans/kind.ts';
 import { asFacts } from '../plans/parameters.ts';
 import { requireToken, type TokenWorkspace } from './create-key.ts';
 import { publicKeyOf } from './node-token.ts';
@@ -30,6 +29,10 @@ export interface Binding {
   readonly releaseKey?: string;
   /** By default those that this ceremony made. */
   readonly keys?: Pick<EntryNode, 'identityKey' | 'sealingKey'>;
+}
+interface Located {
+  readonly name: string;
+  readonly token: { readonly appliance?: ApplianceLocation | undefined };
 }
 type BindingOf = (recorded: RecordedFacts) => Binding;
 
@@ -110,16 +113,13 @@ export function custodyStep<Workspace extends TokenWorkspace>(
 }
 
 /** One for each of these tokens that is on an appliance. */
-export const custodySteps = (tokens: readonly NamedToken[], bindingOf: BindingOf): Step<TokenWorkspace>[] =>
+export const custodySteps = (tokens: readonly Located[], bindingOf: BindingOf): Step<TokenWorkspace>[] =>
   tokens.flatMap(({ name, token: { appliance } }) =>
     appliance ? custodyStep(name, appliance, bindingOf) : [],
   );
 
 export function custodyOutcome(
-  tokens: readonly {
-    readonly name: string;
-    readonly token: { readonly appliance?: ApplianceLocation | undefined };
-  }[],
+  tokens: readonly Located[],
   binding: Binding,
   recorded: RecordedFacts,
 ): { readonly custody?: readonly TpmCustody[] } {
