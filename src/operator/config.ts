@@ -153,6 +153,7 @@ export function readOperatorConfig(file: string): OperatorConfig {
       ...one,
       transcript: at(one.transcript),
       successions: one.successions.map(at),
+      custody: one.custody.map(at),
       ...(one.hosts && { hosts: at(one.hosts) }),
       attestations: one.attestations.map((item) => ({ ...item, file: at(item.file) })),
       evidence: one.evidence.map((item) => ({ ...item, file: at(item.file) })),
