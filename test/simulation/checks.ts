@@ -30,6 +30,8 @@ export interface Trust {
   readonly rolledBack: ReadonlySet<Id>;
   /** Whether stores are put back to older states. */
   readonly forgets: boolean;
+  /** Of appliances, so far. Each may give three guesses. */
+  unverifiedStarts(): number;
 }
 
 interface Guess {
@@ -66,6 +68,8 @@ export class Checks {
   #order = 0;
   /** How often the operator readmitted members. */
   acts = 0;
+  /** The most guesses at one registration that were answered under a number that had been used. */
+  extraGuesses = 0;
 
   constructor(
     world: World,
@@ -192,12 +196,15 @@ export class Checks {
         `attempt ${beyond.attempt} of ${this.#nameOf(digest)} was answered, the last success was ${last}`,
       );
     }
-    const most = Math.floor(((nodes.length - tampered) * budget) / (threshold - tampered));
+    const extra = 3 * this.#trust.unverifiedStarts();
+    const most = Math.floor(((nodes.length - tampered) * budget) / (threshold - tampered)) + extra;
     if (tampered === 0 && isGuessable(budget)) {
       // The budget holds because each number serves one guess. A second guess under a number shows the fault
       // before the budget is exceeded.
       const numbers = complete.map((guess) => guess.attempt);
-      const twice = numbers.find((attempt, i) => numbers.indexOf(attempt) !== i);
+      const repeated = numbers.filter((attempt, i) => numbers.indexOf(attempt) !== i);
+      this.extraGuesses = Math.max(this.extraGuesses, repeated.length);
+      const twice = repeated[extra];
       if (twice !== undefined)
         throw new LawBroken(
           'law 1',

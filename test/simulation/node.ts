@@ -4,6 +4,8 @@
  * token, store, peers and time are simulated.
  */
 
+import { Anchor, type AnchorState, NO_ANCHOR } from '../../src/node/appliance/anchor.ts';
+import { type AnchoredCounters, anchorCounters } from '../../src/node/core/anchored-counters.ts';
 import type { Core } from '../../src/node/core/core.ts';
 import type { LogEvent } from '../../src/node/core/log.ts';
 import { proofOf } from '../../src/node/core/store/row.ts';
@@ -63,6 +65,9 @@ export class Node {
   healing = false;
   /** The code that it runs from its next start on. */
   measurement: Id = RELEASES[0];
+  /** What the TPM of an appliance keeps. Nobody can put it back. */
+  tpm: AnchorState = NO_ANCHOR;
+  #anchored: AnchoredCounters | undefined;
   #life: Life | undefined;
   #process: JoinedNode | undefined;
   #rejoined = false;
@@ -94,7 +99,7 @@ export class Node {
 
   /** The life of the running process. Whatever belongs to an earlier one is dropped. */
   get life(): Life | undefined {
-    return this.#life;
+    return this.#process && this.#life;
   }
 
   get #running(): JoinedNode {
@@ -125,18 +130,40 @@ export class Node {
 
   start(): void {
     if (this.#isRetired) return;
-    const { keys, world, plan, fleet, machines } = this.#simulation;
     const life = new Life(this.#simulation, this);
     this.#life = life;
     this.#rejoined = false;
     this.#beforeStart = this.token.copy();
-    const { hostileServers } = this.#simulation;
+    const { anchor, world } = this.#simulation;
+    const token = tokenPort(this.#simulation, this, life);
+    if (anchor === undefined) return this.#run(life, token);
+    const seal = (change: (state: AnchorState) => AnchorState) =>
+      life.port('seal', () => {
+        this.tpm = change(this.tpm);
+      });
+    const now = () => world.now;
+    const agent = anchor(new Anchor(seal, now, () => this.clocks.read(world.now).wallMs));
+    void anchorCounters(token.counters, agent, () => undefined, now).then((counters) => {
+      if (life.over) return;
+      this.#anchored = counters;
+      this.#run(life, { ...token, counters });
+    });
+  }
+
+  /** What the core of an appliance does before it ends. */
+  async stop(): Promise<void> {
+    if (this.life !== undefined) await this.#anchored?.stop();
+  }
+
+  #run(life: Life, token: NodeParts['token']): void {
+    const { keys, world, plan, fleet, machines, hostileServers } = this.#simulation;
     const store = storePort(this.#simulation, this, life);
     const parts: NodeParts = {
       fleet,
       self: this.id,
       chain: this.chain,
-      token: tokenPort(this.#simulation, this, life),
+      token,
+      allowUnverified: this.#anchored?.allowUnverified,
       store: hostileServers?.store(this, store) ?? store,
       peers: peersPort(this.#simulation, this),
       tokenClass: plan.tokenClass,
@@ -239,8 +266,10 @@ export class Node {
     if (what === 'rejoined' || what === 'readmitted' || what === 'resynced') this.#rejoined = true;
     // Nothing in the simulation makes a task fail, or a peer unreachable in another way. So this is a bug.
     const unexpected =
-      // Except that the others refuse the requests of a second chain.
-      (what === 'task-failed' && !String(fields['why']).includes('second successor')) ||
+      // Except that the others refuse the requests of a second chain, a TPM a third unverified start, and a
+      // stopping appliance each commit.
+      (what === 'task-failed' &&
+        !/second successor|unverified starts|counts no guess/.test(String(fields['why']))) ||
       what === 'peer-runs-other-code' ||
       (what === 'peer-unreachable' && fields['why'] !== SILENT);
     if (unexpected) world.fail(new Error(`${this.name}: ${what} ${JSON.stringify(fields)}`));

@@ -3,6 +3,7 @@
  * everything, and checks the result.
  */
 
+import type { AnchorPort } from '../../src/node/core/anchored-counters.ts';
 import type { Readmission } from '../../src/node/core/readmission.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import { HoldfastError } from '../../src/protocol/base/errors.ts';
@@ -49,6 +50,8 @@ export interface Options {
   readonly hostileServers?: boolean;
   /** Tokens in quarantine resynchronise. With a function, tokens are also replaced now and then. */
   readonly resyncs?: Replace | 'only after rollbacks';
+  /** Nodes are appliances in the custody of TPMs. The function may plant a fault in their agents. */
+  readonly anchor?: (agent: AnchorPort) => AnchorPort;
 }
 
 export class Simulation {
@@ -56,6 +59,7 @@ export class Simulation {
   readonly machines: Machines;
   readonly hostileServers: HostileServers | undefined;
   readonly resyncs: Options['resyncs'];
+  readonly anchor: Options['anchor'];
   readonly world: World;
   readonly story: Story;
   readonly faults: Faults;
@@ -83,7 +87,11 @@ export class Simulation {
   readonly #compromised: Compromised;
   readonly #liar: Liar;
 
-  constructor(plan: Plan, { told = false, machines = REAL, hostileServers = false, resyncs }: Options) {
+  constructor(
+    plan: Plan,
+    { told = false, machines = REAL, hostileServers = false, resyncs, anchor }: Options,
+  ) {
+    this.anchor = anchor;
     this.resyncs = resyncs;
     this.hostileServers = hostileServers ? new HostileServers(this) : undefined;
     this.plan = plan;
@@ -107,11 +115,12 @@ export class Simulation {
     const idsAt = (positions: readonly number[]) =>
       new Set(positions.map((position) => (this.fleet.nodes[position] as { id: Id }).id));
     const victims = plan.victim === undefined ? [] : [plan.victim];
-    const rolledBack = idsAt(typeof resyncs === 'function' ? identities.map((_, i) => i) : victims);
+    const rolledBack = idsAt(typeof resyncs === 'function' || anchor ? identities.map((_, i) => i) : victims);
     const trust = {
       compromised: idsAt(plan.compromised),
       rolledBack,
       forgets: plan.restores || resyncs !== undefined,
+      unverifiedStarts: () => this.nodes.reduce((sum, { tpm }) => sum + tpm.unverifiedStarts, 0),
     };
     this.checks = new Checks(this.world, this.fleet, trust, plan.guessDelaysMs, this.vault);
     this.passkeys = new Passkeys(this.world, this.keys, this.fleet.id, trust);

@@ -59,7 +59,7 @@ export class Anchor implements AnchorPort {
       if (days > 0)
         fail(
           'rate-limited',
-          `this host has had ${STARTS_MAX} unverified starts in 30 days: the next is in ${days}`,
+          `this host has had ${STARTS_MAX} unverified starts in 30 days. Days until the next: ${days}`,
         );
       const latest = [...unverified, { ranMs, at: isoSeconds(this.#clock()) }];
       return { unverifiedStarts: unverifiedStarts + 1, unverified: latest.slice(-LISTED_MAX) };

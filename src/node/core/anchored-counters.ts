@@ -31,17 +31,16 @@ export interface AnchoredCounters extends TokenCounters {
 const [WRITE_MS, WRITES_MAX] = [20 * 60_000, 72];
 const SLOTS_MAX = 100_000;
 
-interface AnchorParts {
-  readonly port: AnchorPort;
-  readonly started: Awaited<ReturnType<AnchorPort['start']>>;
-  readonly syncToken: () => void;
-  readonly monotonicMs: () => number;
-}
-
-/** @param counters they must have begun a later epoch than the anchor's, or two copies could both be above it */
-export function anchorCounters(counters: TokenCounters, parts: AnchorParts): AnchoredCounters {
-  const { port, started, syncToken, monotonicMs } = parts;
+export async function anchorCounters(
+  counters: TokenCounters,
+  port: AnchorPort,
+  syncToken: () => void,
+  monotonicMs: () => number,
+): Promise<AnchoredCounters> {
+  const started = await port.start();
   let anchor = BigInt(started.anchor);
+  // Otherwise two copies could both be above the anchor.
+  if (epochOf(counters.sequence) <= epochOf(anchor)) await counters.restart(anchor);
   // The token's own mark means that it lost counts in another way, so this quarantine is only kept in memory.
   const isRecent = anchor > 0n && counters.vouchedSequence >= anchor && !counters.quarantined;
   let isUnverified = anchor > 0n && `${counters.foundSequence}` !== started.stopped;
@@ -115,8 +114,8 @@ export function anchorCounters(counters: TokenCounters, parts: AnchorParts): Anc
   return Object.setPrototypeOf(own, counters);
 }
 
-/** @throws what the agent refuses; errors of its socket */
-export async function anchorToAgent(counters: TokenCounters, socketPath: string, syncToken: () => void) {
+/** Its calls throw what the agent refuses, and errors of its socket. */
+export function agentAt(socketPath: string): AnchorPort {
   const ask = (name: keyof AnchorPort) => async (sequence?: string) => {
     const answer = await new Promise<unknown>((resolve, reject) =>
       request({ socketPath, method: 'POST', path: `/${name}?${sequence}`, agent: false }, (it) =>
@@ -125,19 +124,13 @@ export async function anchorToAgent(counters: TokenCounters, socketPath: string,
         .on('error', reject)
         .end(),
     );
-    const { error, ...value } = answer as AnchorParts['started'] & {
-      error?: { code: Code; message: string };
-    };
+    const { error, ...value } = answer as { anchor: string; error?: { code: Code; message: string } };
     return error === undefined ? value : fail(error.code, error.message);
   };
-  const port = {
+  return {
     start: ask('start'),
     raise: ask('raise'),
     stop: ask('stop'),
     allowUnverified: ask('allowUnverified'),
   };
-  const started = await port.start();
-  if (epochOf(counters.sequence) <= epochOf(BigInt(started.anchor)))
-    await counters.restart(BigInt(started.anchor));
-  return anchorCounters(counters, { port, started, syncToken, monotonicMs: () => performance.now() });
 }

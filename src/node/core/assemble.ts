@@ -9,7 +9,7 @@ import { type Closers, writeAtomically } from '#platform/system';
 import { type Clock, type Id, NO_ID, type Secret } from '#protocol/base';
 import { type FleetEntry, fleetsBeside, keyId } from '#protocol/formats';
 import { verifyEvidence } from '#protocol/member';
-import { anchorToAgent } from './anchored-counters.ts';
+import { agentAt, anchorCounters } from './anchored-counters.ts';
 import type { PublicationPolicy } from './bundle-check.ts';
 import type { Config } from './config.ts';
 import { Core } from './core.ts';
@@ -84,8 +84,14 @@ export async function takeToken({ config, entry, pin, clock, logEvent, parts }: 
   const anchored =
     socket === undefined
       ? undefined
-      : parts.add(await anchorToAgent(token.counters, socket, () => syncTokens(process.env)), (it) =>
-          it.stop(),
+      : parts.add(
+          await anchorCounters(
+            token.counters,
+            agentAt(socket),
+            () => syncTokens(process.env),
+            () => performance.now(),
+          ),
+          (it) => it.stop(),
         );
   return { token, tokenClass, anchored, services, own, succession, entryFleet };
 }

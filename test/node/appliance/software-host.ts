@@ -185,7 +185,7 @@ export class SoftwareHost {
       logs: () => this.asked,
       doctor: async () => [],
       addTokens: (files) => this.asked.push(`${Object.keys(files).length} files of tokens`),
-      restart: () => this.restart(),
+      restart: () => void this.restart(),
     });
     this.sockets = sockets;
     await this.agent.boot();
