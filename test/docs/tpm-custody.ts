@@ -1,202 +1,23 @@
-/**
- * Types docs/operate/tpm-custody.md: three appliances without an HSM under one organisation, whose operator has all
- * disks and cards and the release key. Images wait for seconds, and not for a week.
- */
-import { existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+/** Types docs/operate/tpm-custody.md without an HSM. The operator has all disks and cards, and the release key. */
+import { globSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
-import { parse, stringify } from 'yaml';
+import { expect, test } from 'vitest';
 import { readImage } from '../../src/operator/appliance/build.ts';
-import { agentStatus, callAgent } from '../../src/operator/appliance/client.ts';
-import { freePorts } from '../../src/operator/ceremony/development/ports.ts';
-import { startProvider, WITH_DPOP } from '../e2e/web/provider.ts';
-import { makersIn } from '../node/appliance/software-host.ts';
-import { Machine, type Person, Room, user } from './machines.ts';
-import { codeBlocks, commandsUnder, ROOT } from './pages.ts';
-import { Partner } from './partner.ts';
-import { type Address, copyDisk, type Host, type Hosts } from './tpm-hosts.ts';
-
-const [GUIDE, PAGE] = ['docs/operate/production.md', 'docs/operate/tpm-custody.md'];
-const PUBLISH = 'holdfast operator publish --config operator/operator.json';
+import { tpmFleet } from './tpm-fleet.ts';
+import { copyDisk, type Hosts } from './tpm-hosts.ts';
 
 export async function typeTpmCustody(kind: Hosts, timeout: number): Promise<void> {
-  const PATIENT = { timeout, interval: timeout / 300 };
-  const LONG = { timeout: 3 * timeout };
-  const folder = mkdtempSync(join(tmpdir(), 'holdfast-tpm-'));
-  const vault = (...parts: string[]) => join(folder, 'operator/vault', ...parts);
-  mkdirSync(vault(), { recursive: true });
-  const [operator, desk] = ['operator', 'desk'].map(
-    (name) => new Machine(join(folder, name), vault(), `${join(ROOT, 'bin')}:${process.env['PATH']}`),
-  ) as [Machine, Machine];
-  const [witness, third] = ['witness', 'third'].map((name) => new Partner(join(folder, name), vault())) as [
-    Partner,
-    Partner,
-  ];
-  const room = new Room();
-  const ports = await freePorts(17);
-  const sites = [0, 1, 2].map(
-    (i): Address => ({ clients: ports[3 * i]!, peer: ports[3 * i + 1]!, metrics: ports[3 * i + 2]! }),
-  );
-  const [witnessPort, operatorPort, thirdPort, ...agentPorts] = ports.slice(9) as [
-    number,
-    number,
-    number,
-    ...number[],
-  ];
-  const agent = (host: number) => `https://127.0.0.1:${agentPorts[host]}`;
-  /** The three sites, the spare of the first, and the spare after that. */
-  const hosts: Host[] = [];
-  /** The host of each site. */
-  const serving = [0, 1, 2];
-  const file = parse(codeBlocks(GUIDE, 'yaml')[0]!);
-  let provider: Awaited<ReturnType<typeof startProvider>>;
-  let [key, devices, hasFailed] = ['', 0, false];
-
-  const status = (host: number) =>
-    callAgent({ url: agent(host), silenceMs: 20_000 }, '/v1/status', agentStatus);
-  const until = (host: number, wanted: object) =>
-    expect.poll(() => status(host), PATIENT).toMatchObject(wanted);
-  const powerOn = (host: number) => {
-    const site = sites[serving.indexOf(host)];
-    return hosts[host]!.powerOn(
-      site,
-      sites.filter((other) => other !== site).map(({ peer }) => peer),
-    );
-  };
-  const allVote = async () => {
-    for (const { metrics } of sites)
-      await expect
-        .poll(async () => (await fetch(`http://127.0.0.1:${metrics}/ready`)).text(), PATIENT)
-        .toMatch(/^\{"ready":true.*"membership":"voting"/);
-  };
-  const unverifiedStarts = () =>
-    Promise.all(serving.map(async (host) => (await status(host)).custody?.unverifiedStarts));
-  const save = () => writeFileSync(vault('holdfast.yaml'), stringify(file));
-  const typed = (heading: string, start: string) =>
-    commandsUnder(PAGE, heading).find((line) => line.startsWith(start)) ?? 'false';
-
-  async function install(site: number): Promise<void> {
-    // Virtual machines cannot reach the provider.
-    writeFileSync(
-      vault(`hosts/node-${site + 1}/etc/jwks.json`),
-      await (await fetch(`${provider.issuer}/jwks`)).text(),
-    );
-    await operator.type(
-      typed('Start a fleet', 'holdfast appliance install').replace('node-1', `node-${site + 1}`),
-    );
-  }
-
-  /** Code that an emulated node runs for the first time may miss a deadline. */
-  async function eventually<T>(work: () => Promise<T>, attempts = 6): Promise<T> {
-    for (let left = attempts; ; left -= 1)
-      try {
-        return await work();
-      } catch (error) {
-        if (left === 1) throw error;
-        await pause(PATIENT.interval * 3);
-      }
-  }
-
-  const publish = () =>
-    eventually(async () => {
-      const socket = 'operator/desk/custodians';
-      let isOver = false;
-      const publishing = operator.try(PUBLISH).finally(() => {
-        isOver = true;
-      });
-      await expect.poll(() => isOver || existsSync(vault(socket)), PATIENT).toBe(true);
-      for (const name of isOver ? [] : ['Carl', 'Dora'])
-        await desk.type(
-          `holdfast custodian give --socket ${socket} --shares ceremonies`,
-          room.custodian(name, 'publishing'),
-        );
-      const { code, screen } = await publishing;
-      expect(code, screen).toBe(0);
-    }, 3);
-
-  async function verified(): Promise<string> {
-    const trust = '--root clients/root.json --ca ca.pem --allow-simulated';
-    const { screen } = await operator.try(
-      `holdfast verify https://localhost:${sites[2]!.clients} --live ${trust} --json`,
-    );
-    const { findings } = JSON.parse(screen) as {
-      findings: { name: string; result: string; words: string }[];
-    };
-    return findings.map(({ name, result, words }) => `${name} is ${result}: ${words}`).join('\n');
-  }
-
-  /** On a new device. @returns the screen */
-  async function restore(passcode: string): Promise<string> {
-    const home = `--home ~/device-${++devices}`;
-    await eventually(() => operator.type(`${commandsUnder(GUIDE, '6.')[0]} ${home}`, user()));
-    await eventually(() => operator.type(`holdfast status ${home}`, user()));
-    const person: Person = (shown) => (shown.endsWith('Passcode: ') ? passcode : undefined);
-    return (await operator.try(`holdfast restore ~/backups --to ~/restored ${home}`, person)).screen;
-  }
-
-  beforeAll(async () => {
-    provider = await startProvider({ ...WITH_DPOP, deviceFlow: { enabled: true } });
-  });
-  beforeEach(({ skip, onTestFailed }) => {
-    skip(hasFailed, 'an earlier step failed');
-    onTestFailed(() => {
-      hasFailed = true;
-      for (const [i, host] of hosts.entries())
-        process.stderr.write(`host ${i}:\n${host.log().slice(-4000)}\n`);
-    });
-  });
-  afterAll(async () => {
-    await Promise.all([...hosts.map((host) => host.powerOff()), witness.stop(), third.stop()]);
-    provider?.close();
-    rmSync(folder, { recursive: true, force: true });
-  });
+  const fleet = await tpmFleet(kind, timeout);
+  const { PATIENT, LONG, folder, vault, operator, room, hosts, serving, file, witnessPort, agent } = fleet;
+  const { typed, save, until, powerOn, allVote, unverifiedStarts, eventually } = fleet;
+  const { prepare, signRoot, install, publish, verified, backUp, restore } = fleet;
+  let key = '';
 
   test(
     'the images make their own tokens in the ceremony, and the first certifies its spare',
     LONG,
     async () => {
-      key = (await operator.type('holdfast ceremony key --out ada.key')).trim();
-      const observerKey = (await operator.type('holdfast ceremony key --out bea.key')).trim();
-      await kind.build(operator, vault(), 1, key);
-      for (const [i, port] of agentPorts.entries())
-        hosts.push(await kind.make(join(folder, `host-${i}`), port, vault(), join(folder, 'maker')));
-      for (const host of [0, 1, 2, 3]) await powerOn(host);
-      writeFileSync(vault('tpm-makers.pem'), makersIn(join(folder, 'maker')));
-      await operator.type(
-        'openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=trial -keyout ca-key.pem -out ca.pem',
-      );
-      await witness.offer('witness.json', witnessPort, operatorPort);
-      await third.offer('third.json', thirdPort);
-      const config = join(witness.home, 'witness.json');
-      writeFileSync(
-        config,
-        readFileSync(config, 'utf8').replace('"origin"', '"cosignIntervalMs": 5000, "origin"'),
-      );
-
-      const {
-        sites: [example],
-        ...changes
-      } = parse(codeBlocks(PAGE, 'yaml')[0]!);
-      Object.assign(file, changes, { logged: { witness: 'witness.json', thirdParties: ['third.json'] } });
-      Object.assign(file.appliance, { timeServers: [], waitSeconds: 10 });
-      [file.people.operator.key, file.people.observers[0].key] = [key, observerKey];
-      file.login = { ...file.login, issuer: provider.issuer, node: { jwksFile: 'jwks.json' } };
-      file.node = {
-        tokenSessions: 1,
-        timing: { rejoinIntervalMs: 1000 },
-        public: { latencyTargetMs: 120_000 },
-      };
-      file.pages = 1;
-      for (const [i, { clients, peer }] of sites.entries())
-        Object.assign(file.sites[i], {
-          ...{ url: `https://localhost:${clients}`, peer: `${kind.network}:${peer}`, agent: agent(i) },
-          ...{ custody: example.custody, token: example.token },
-          spare: i === 0 ? { ...example.spare, agent: agent(3) } : undefined,
-        });
-      save();
-      for (const host of [0, 1, 2, 3]) await until(host, { state: 'unconfigured' });
+      key = await prepare();
       await operator.type(typed('Start a fleet', 'holdfast deploy ceremony'), room.person);
       expect(globSync('**/token.object', { cwd: vault() }).filter((path) => path.includes('node-'))).toEqual(
         [],
@@ -212,10 +33,7 @@ export async function typeTpmCustody(kind: Hosts, timeout: number): Promise<void
     expect((await operator.try(typed('Start a fleet', 'holdfast appliance install'))).screen).toContain(
       'needs a logged fleet',
     );
-    await operator.type(typed('Start a fleet', 'holdfast deploy root'), room.person);
-    await third.join();
-    await witness.join();
-    await operator.type('holdfast deploy generate');
+    await signRoot();
     for (const site of [0, 1, 2]) await install(site);
     expect((await operator.try('holdfast custodian give --node node-1')).screen).toContain(
       'needs no custodian',
@@ -223,9 +41,7 @@ export async function typeTpmCustody(kind: Hosts, timeout: number): Promise<void
     await allVote();
     await publish();
     await expect.poll(verified, PATIENT).toMatch(/(custody node-\d is good.*){3}/s);
-    mkdirSync(join(operator.home, 'Documents'));
-    writeFileSync(join(operator.home, 'Documents/letter.txt'), 'Dear Bob');
-    for (const line of commandsUnder(GUIDE, '6.')) await eventually(() => operator.type(line, user()));
+    await backUp();
   });
 
   test('an old disk opens nothing, and a power cut at one site costs nothing', LONG, async () => {

@@ -18,8 +18,8 @@ const INTENT = { passcode: 'right', tombstone: false, authorised: false };
 /** Longer than a member waits before an unverified start. */
 const SETTLE_MS = 60_000;
 
-const plans = (count: number): Plan[] =>
-  plansOf(['crashes'], (plan) => ({
+function plans(count: number): Plan[] {
+  const all = plansOf(['crashes'], (plan) => ({
     ...plan,
     size: plan.size === 7 ? 3 : plan.size,
     quorum: plan.size === 5 ? 3 : 2,
@@ -27,9 +27,9 @@ const plans = (count: number): Plan[] =>
     policy: { ...plan.policy, guesses: 10 },
     guessDelaysMs: [],
     rates: { ...plan.rates, lost: 0, slow: 0, held: 0, killed: 0, deviceKilled: 0, partitioned: 0 },
-  }))
-    .take(count)
-    .toArray();
+  }));
+  return Array.from({ length: count }, () => all.next().value);
+}
 
 /** A fleet with one deposit, and what its operator can do. */
 async function operate(plan: Plan, anchor = (agent: AnchorPort) => agent) {

@@ -1,0 +1,68 @@
+/**
+ * Types "Hand over a token in an HSM" of docs/operate/tpm-custody.md. SoftHSM's module, outside the appliance, plays
+ * the HSMs of the first site.
+ * @suite costly
+ */
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { resolveLocation } from '../../src/hsm/provisioning/locations.ts';
+import { tpmFleet } from './tpm-fleet.ts';
+import { PROCESSES } from './tpm-hosts.ts';
+
+const fleet = await tpmFleet(PROCESSES, 300_000);
+const { LONG, PATIENT, folder, operator, room, hosts, file, typed, save, powerOn, until, allVote } = fleet;
+const handOver = typed('Hand over', 'holdfast deploy handover');
+const [site] = file.sites;
+
+test('a site with an HSM runs on the cards of its custodians', LONG, async () => {
+  await fleet.prepare();
+  const moduleAt = (host: number) => {
+    const { location, environment } = resolveLocation('/', '', { softhsm: join(folder, `host-${host}/hsm`) });
+    return { path: location.module, environment };
+  };
+  file.modules = { first: moduleAt(0), second: moduleAt(3), third: moduleAt(4) };
+  Object.assign(site, { custody: undefined, token: { module: 'first' }, spare: { module: 'second' } });
+  save();
+  await operator.type(typed('Start a fleet', 'holdfast deploy ceremony'), room.person);
+  await fleet.signRoot();
+  for (const i of [0, 1, 2]) await fleet.install(i);
+  for (const name of ['Carl', 'Dora'])
+    await operator.type('holdfast custodian give --node node-1', room.custodian(name, 'nodes'));
+  await allVote();
+  await fleet.publish();
+  await fleet.backUp();
+  expect(await fleet.restore('111222')).toContain('9 guesses are left');
+  expect(await fleet.verified()).toContain('these can be opened: node-1 by custodians');
+});
+
+test('the ceremony shows that the cards open neither token any more', LONG, async () => {
+  expect((await operator.try(handOver)).screen).toContain('give node-1 "custody: tpm"');
+  Object.assign(site, { custody: 'tpm', spare: { module: 'second', agent: fleet.agent(3) } });
+  save();
+  await operator.type(handOver, room.person);
+  const results = await operator.type('grep -h -o "accepted[^]]*]" ceremonies/*-hand-over/transcript.jsonl');
+  expect(new Set(results.match(/\[.*\]/g))).toEqual(new Set(['[]']));
+  expect((await operator.try(handOver)).screen).toContain('nothing to hand over');
+  await fleet.install(0);
+  await hosts[0]!.powerOff();
+  await powerOn(0);
+  await allVote();
+  await fleet.publish();
+  await expect.poll(fleet.verified, PATIENT).toMatch(/node-1 by copies or clones.*custody node-1 is good/s);
+});
+
+test('its spare takes over, and the key opens with the guesses that it had', LONG, async () => {
+  for (const host of [0, 3]) await hosts[host]!.powerOff();
+  fleet.serving[0] = 3;
+  await Promise.all([3, 4].map(powerOn));
+  for (const host of [3, 4]) await until(host, { state: 'unconfigured' });
+  site.spare = { module: 'third', agent: fleet.agent(4) };
+  save();
+  await operator.type(typed('Replace a host', 'holdfast deploy replace'), room.person);
+  await fleet.install(0);
+  await allVote();
+  await fleet.publish();
+  await hosts[2]!.powerOff();
+  expect(await fleet.restore('222333')).toContain('8 guesses are left');
+  expect(await fleet.restore('830947')).toContain('Restored');
+});
