@@ -65,7 +65,8 @@ function redirect(text: string, path: string, base: string): string {
 async function bundle(sources: ReadonlyMap<string, string>, folder: string): Promise<void> {
   mkdirSync(BUNDLES, { recursive: true });
   for (const old of readdirSync(BUNDLES).map((name) => join(BUNDLES, name)))
-    if (Date.now() - statSync(old).mtimeMs > KEEP_MS) rmSync(old, { recursive: true, force: true });
+    if (Date.now() - (statSync(old, { throwIfNoEntry: false })?.mtimeMs ?? Infinity) > KEEP_MS)
+      rmSync(old, { recursive: true, force: true });
   const entries = [...sources].flatMap(([path, text]) =>
     [...text.matchAll(ENTRY_URL)].map(([, name]) => join(dirname(path), `${name}.ts`)),
   );
