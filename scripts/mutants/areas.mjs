@@ -16,7 +16,7 @@ const AREAS = {
     mutate: ['src/hsm/counters/**/*.ts'],
     tests: [
       'test/hsm/counters/{cache,contract,counter-store,damage,digest,faults,laws,objects,owner,proof,rules,slot-keys,status}.test.ts',
-      'test/hsm/counters/tree/{attacks,full,owner,tree}.test.ts',
+      'test/hsm/counters/tree/{attacks,full,open-tree,owner,tree}.test.ts',
     ],
   },
   'client-state': {

@@ -15,6 +15,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { writeVersion } from '../../src/backup/create/archive.ts';
 import { pack } from '../../src/backup/create/pack.ts';
@@ -121,6 +122,30 @@ describe.each([false, true])('of an archive with compression %s,', (compress) =>
     const counted = Number(/(\d+) more file/.exec(lost.map(({ why }) => why).join())?.[1] ?? 0);
     expect([named.length + counted, areNamed ? counted : 0]).toEqual([gone.length, 0]);
     if (lostMax === 0) expect(lost).toEqual([]);
+  });
+
+  it('zeros at any place cost no file that lies a chunk away, and no loss goes unreported', async () => {
+    // Small files share chunks, and the last ones lie just before the end of the archive.
+    const sizes = [0, 90_000, 1, 300, 140_000, 511, 512, 513, 70_000, 20, 130_000, 70_000, 5, 0];
+    const mixed = Object.fromEntries(sizes.map((size, i) => [`f${10 + i}`, randomBytes(size)]));
+    const { source, file, whole } = await backUp(write(`mixed-${compress}`, mixed), compress);
+    const REACH = 65_536 + 2048 * sizes.length;
+    await fc.assert(
+      fc.asyncProperty(fc.nat(whole.length - 1), fc.integer({ min: 1, max: 100_000 }), async (at, length) => {
+        const end = Math.min(whole.length, at + length);
+        writeFileSync(file, Buffer.from(whole).fill(0, at, end));
+        const { names, lost, isSame } = await runRestore(source, { salvage: true });
+        expect(isSame(mixed)).toBe(true);
+        let start = 0;
+        for (const [name, bytes] of Object.entries(mixed)) {
+          if (start + bytes.length + REACH < at || start > end + REACH) expect(names).toContain(name);
+          start += bytes.length;
+        }
+        const counted = Number(/(\d+) more file/.exec(lost.map(({ why }) => why).join())?.[1] ?? 0);
+        expect(names.length + lost.filter(({ path }) => path in mixed).length + counted).toBe(sizes.length);
+      }),
+      { numRuns: 20, examples: [[whole.length - 1, 1]] },
+    );
   });
 
   it('damage is refused as a whole by default, and a salvage needs no record', async () => {

@@ -13,7 +13,7 @@ import { linkedCopy } from '../../scripts/packages/link.ts';
 import { coreFiles, linesIn, packageOf } from '../../scripts/release/core.ts';
 
 /** With comments and blank lines. Lower it when the core shrinks. */
-const LINES_MAX = 28_150;
+const LINES_MAX = 28_160;
 
 const PACKAGES = [
   '@noble/curves',

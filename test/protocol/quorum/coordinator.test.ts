@@ -204,6 +204,25 @@ it('a coordinator asks for the status again after it updated a member that was b
   expect(tried.every((count) => count === 1)).toBe(true);
 });
 
+it('a coordinator sends its proof to no member that is level, ahead, or in another generation', () => {
+  bench.guess(deal, 1, element(1), [a, b, c]);
+  const record = a.records.get(deal.registration.slot);
+  const authorised = bench.request('status', deal.registration, 0, deal.registration.digest);
+  const asked = () => {
+    let count = 0;
+    converse(coordinateStatus(bench.fleet, bench.keys.verify, authorised, record, patience), {
+      instead: () => void count++,
+    });
+    return count;
+  };
+  expect(asked()).toBe(3);
+  bench.guess(deal, 2, element(2), [a, b, c]);
+  expect(asked()).toBe(3);
+  const next = bench.deal(2);
+  bench.activateEverywhere(next, bench.replacing(next, deal));
+  expect(asked()).toBe(3);
+});
+
 it('a coordinator brings a success that a quorum accepted to a member that stated a lock alone', () => {
   for (const attempt of [1, 2]) bench.guess(deal, attempt, element(attempt), [a, b]);
   const votes = bench.guess(deal, 3, element(3), [a, b]);

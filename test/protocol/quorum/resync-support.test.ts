@@ -11,6 +11,7 @@ import {
   unsupportedFences,
   withSupport,
 } from '../../../src/protocol/quorum/resync/merge.ts';
+import { startsId } from '../../../src/protocol/quorum/rollback-evidence.ts';
 import { UNLIMITED_GUESSES } from '../../../src/protocol/registration/policy.ts';
 import { RECOVERY_CODE } from '../../../src/protocol/registration/slot.ts';
 import type { Deal } from '../../simulation/cryptography.ts';
@@ -122,4 +123,16 @@ it('only reports that reach the target are blamed for it, and a list may be twic
   const lists = (pages: number) =>
     [4, 4, pages].map((one) => ({ head: { pages: one, floor: 0, fences: [], readmitted: 0 } }));
   expect([9, 10].map((pages) => plausible(bench.fleet, lists(pages)).length)).toEqual([3, 2]);
+});
+
+it('a fence has the support of a start that this member has seen, up to that epoch', () => {
+  const heads = [a, c].map(({ key }, i) => ({
+    ...{ signer: key.id, pages: 1, floor: 0, readmitted: 0 },
+    fences: [0, i === 0 ? 5 : 0, 0],
+  }));
+  const blamed = (epoch: bigint) => {
+    c.seen.set(startsId(b.key.id), epoch << 32n);
+    return c.run(unsupportedFences(c.member, heads));
+  };
+  expect([4n, 5n].map(blamed)).toEqual([[a.key.id], []]);
 });

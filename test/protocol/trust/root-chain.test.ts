@@ -276,6 +276,15 @@ describe('a root is refused', () => {
       'format characters',
       (v) => (v.signed.holdfast.witness = twoKeys('a\u202ez')[0]),
     ],
+    [
+      'with two release keys of one name and id',
+      'one name and id',
+      // These seeds were found by a birthday search.
+      (v) =>
+        v.signed.holdfast.release.keys.push(
+          ...['115016', '122340'].map((seed) => noteKey('same.example', seed).vkey.text),
+        ),
+    ],
     ['whose log key is a release key', 'listed twice', (v) => (v.signed.holdfast.log = releaseKey(v))],
     ['with a time in another zone', 'expires', (v) => (v.signed.expires = '2028-01-01T00:00:00+01:00')],
     ['with a signature in capitals', 'sig', (v) => (v.signatures[0].sig = v.signatures[0].sig.toUpperCase())],

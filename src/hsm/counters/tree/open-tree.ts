@@ -25,7 +25,7 @@ import { type Proven, storeIdIn } from '../pages/proof.ts';
 import { type Found as Held, type TokenStorage, verifiedIn } from '../token-objects.ts';
 import type { Disk, Row } from './disk.ts';
 import { EMPTY_HASH } from './node.ts';
-import { emptyTree, Tree } from './tree.ts';
+import { emptyTree, Tree, type TreeUpdate } from './tree.ts';
 import { keyOfPaged, type MerkleRoot, TreeBackend } from './tree-store.ts';
 
 export const EMPTY_ROOT: MerkleRoot = {
@@ -187,22 +187,31 @@ function read(disk: Disk, storage: TokenStorage, storeId: Uint8Array): OnDisk | 
   const [base, latest] = [unseal(storage, disk.base()), unseal(storage, last?.before ?? disk.base())];
   if (base === undefined || latest === undefined || !equalBytes(latest.storeId, storeId)) return undefined;
   const tree = new Tree(disk.node, base.body.rootHash);
-  try {
-    for (const { entries } of journal) tree.applyUpdate(tree.prepareUpdate(entries));
-  } catch (error) {
-    if (error instanceof HoldfastError) return undefined;
-    throw error;
+  for (const { entries } of journal) {
+    const update = tryUpdate(tree, entries);
+    if (update === undefined) return undefined;
+    tree.applyUpdate(update);
   }
   return equalBytes(tree.rootHash, latest.body.rootHash)
     ? { tree, merkleRoot: latest.body, last }
     : undefined;
 }
 
+/** Only the resulting hash vouches for the journal, so a row may be any bytes. */
+function tryUpdate(tree: Tree, entries: Uint8Array): TreeUpdate | undefined {
+  try {
+    return tree.prepareUpdate(entries);
+  } catch (error) {
+    if (error instanceof HoldfastError || error instanceof RangeError) return undefined;
+    throw error;
+  }
+}
+
 /** Compares the disk with the Merkle root in the token to find out whether either was rolled back. */
 function compare({ tree, merkleRoot, last }: OnDisk, inToken: MerkleRoot | undefined): Chosen {
   if (inToken === undefined || inToken.sequence <= merkleRoot.sequence) return { tree, merkleRoot };
-  const update = tree.prepareUpdate(last?.entries ?? new Uint8Array());
-  if (!equalBytes(update.rootHash, inToken.rootHash)) {
+  const update = tryUpdate(tree, last?.entries ?? new Uint8Array());
+  if (update === undefined || !equalBytes(update.rootHash, inToken.rootHash)) {
     return {
       tree,
       merkleRoot: {
