@@ -1,4 +1,4 @@
-/** Counts the PKCS#11 calls of a registration and a recovery in a module in front of all tokens. Load does not change it. */
+/** Counts the PKCS#11 calls of a registration and a recovery in a module in front of all tokens. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Child } from './child.ts';
@@ -10,6 +10,7 @@ import { countingModule } from './slow-hsm.ts';
 
 /** Long enough for catch-up, which belongs to the recoveries before. */
 const SETTLE_MS = 3_000;
+const CROWD_ROUNDS = 4;
 
 /** @param count recoveries, one at a time, so that no two share a write to the token */
 export async function hsmCalls(options: FleetLoad, count: number): Promise<void> {
@@ -23,25 +24,26 @@ export async function hsmCalls(options: FleetLoad, count: number): Promise<void>
     }
     await at.up();
     const clients = Child.start(new URL('./clients-process.ts', import.meta.url));
-    await clients.call('prepare', clientSetupOf(at, options));
+    const crowd = CROWD_ROUNDS * options.inFlight;
+    await clients.call('prepare', clientSetupOf(at, { ...options, accounts: 2 * options.accounts + crowd }));
     const countsAfter = async (call: string, argument: object) => {
       requireAllDone(await clients.call<LoadResult>(call, argument));
       await sleep(SETTLE_MS);
       return module.counts();
     };
     // The first registrations open the connections, whose handshakes the tokens sign.
-    const register = { inFlight: 1, count: options.accounts / 2 };
-    const [connected, registered] = [
-      await countsAfter('register', register),
-      await countsAfter('register', register),
-    ];
+    const connected = await countsAfter('register', { inFlight: 1, count: options.accounts });
+    const alone = await countsAfter('register', { inFlight: 1, count: options.accounts });
     logProgress(`${count} recoveries, one at a time`);
     const recover = { inFlight: 1, durationMs: Number.POSITIVE_INFINITY };
     const before = await countsAfter('recover', { ...recover, count: options.accounts });
     const after = await countsAfter('recover', { ...recover, count });
+    // Registrations that come together share their writes to the token.
+    const together = await countsAfter('register', { inFlight: options.inFlight });
     report('hsm-calls', {
       nodes: options.nodes,
-      registrationCallsAtNode: round((registered.calls - connected.calls) / register.count / options.nodes),
+      registrationCallsAtNode: round((together.calls - after.calls) / crowd / options.nodes),
+      loneRegistrationCallsAtNode: round((alone.calls - connected.calls) / options.accounts / options.nodes),
       recoveries: count,
       callsEach: round((after.calls - before.calls) / count),
       deviceCallsEach: round((after.deviceCalls - before.deviceCalls) / count),

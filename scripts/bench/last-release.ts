@@ -41,12 +41,13 @@ async function costsOf(options: FleetLoad, restMs: number): Promise<Costs> {
   await sleep(restMs);
   const idleMiB = Math.max(...at.residentMiB());
   await at.remove();
-  await hsmCalls({ ...options, accounts: 20 }, 20);
+  await hsmCalls({ ...options, accounts: 10 }, 20);
   await fleetRecoveries(options);
   return {
     startCpuSeconds,
     idleMiB,
     registrationCalls: latest('hsm-calls', 'registrationCallsAtNode'),
+    loneRegistrationCalls: latest('hsm-calls', 'loneRegistrationCallsAtNode'),
     registrationCpuMs: latest('fleet-registrations', 'nodeCpuMsEach'),
     recoveryCpuMs: latest('fleet-recoveries', 'nodeCpuMsEach'),
   };

@@ -3,7 +3,7 @@
  * on stdout and progress on stderr. docs/understand/performance.md explains each result.
  *
  *   npm run bench -- [--quick] [--long] [--only NAME,NAME] [--goals] [--raw-clients] [--nodes N,N] [--slots N,N] [--seconds S]
- *     [--device-ms MS] [--cpu-prof FOLDER]
+ *     [--postgres] [--device-ms MS] [--cpu-prof FOLDER]
  *
  * --goals measures only what goals.ts lists, except what needs `--only` with overload, last-release or node.
  */
@@ -21,6 +21,7 @@ import { DevelopmentFleet } from './development-fleet.ts';
 import { distance } from './distance.ts';
 import { fleetRecoveries } from './fleet-recoveries.ts';
 import { compare } from './goals.ts';
+import { heal } from './heal.ts';
 import { hsmCalls } from './hsm-calls.ts';
 import { lastRelease } from './last-release.ts';
 import { networkHsm } from './network-hsm.ts';
@@ -36,6 +37,7 @@ const { values } = parseArgs({
   options: {
     quick: { type: 'boolean', default: false },
     long: { type: 'boolean', default: false },
+    postgres: { type: 'boolean', default: false },
     only: { type: 'string' },
     goals: { type: 'boolean', default: false },
     'raw-clients': { type: 'boolean', default: false },
@@ -88,20 +90,21 @@ const benches: Readonly<Record<string, () => Promise<unknown>>> = {
   'token-ceiling': ceilings,
   'fleet-recoveries': fleets,
   argon2id: () => argon2id(quick ? 1 : 5),
-  'hsm-calls': () => hsmCalls({ ...usual, nodes: 5, accounts: quick ? 2 : 10 }, quick ? 4 : 60),
+  'hsm-calls': () => hsmCalls({ ...usual, nodes: 5, accounts: quick ? 1 : 5 }, quick ? 4 : 60),
   'network-hsm': () => networkHsm(usual),
   devices: () => fleetRecoveries({ ...usual, deviceMs: 2 }),
   node: () => built(usual, quick ? 1_000 : 60_000),
   distance: () => distance({ ...usual, accounts: 4, inFlight: 1, durationMs: durationMs / 3 }, [0, 80]),
   overload: () => overload({ ...usual, accounts: deviceMs > 0 ? 256 : 768 }),
   'last-release': () => lastRelease(usual, quick ? 1_000 : 60_000),
-  slots: () => slots(counts, durationMs),
+  slots: () => slots(counts, durationMs, values.postgres),
+  heal: () => heal(usual, counts),
   counters: () => counters(outside, durationMs),
   backup: () => backup(quick ? 32 : 512),
 };
 
 /** Benches with a fleet measure the ceiling themselves. The others say nothing in a short run. */
-const ON_REQUEST = ['token-ceiling', 'overload', 'last-release'];
+const ON_REQUEST = ['token-ceiling', 'overload', 'last-release', 'heal'];
 
 /** How many cores other programs may keep busy before a measurement. */
 const QUIET = 0.2;

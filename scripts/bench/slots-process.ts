@@ -5,12 +5,15 @@
 
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { Client } from 'pg';
 import { PASSCODE } from '../../src/client/index.ts';
 import { openToken, type Token } from '../../src/hsm/pkcs11/token.ts';
 import { createNodeKeys } from '../../src/hsm/provisioning/creation.ts';
 import { SOFTHSM_MODULE } from '../../src/hsm/provisioning/locations.ts';
 import { openRecords } from '../../src/node/core/store/records.ts';
 import type { Store } from '../../src/node/core/store/store.ts';
+import type { DatabaseAddress } from '../../src/node/server/store/postgres/database.ts';
+import { postgresTables } from '../../src/node/server/store/postgres/postgres.ts';
 import { sqliteTables } from '../../src/node/server/store/sqlite.ts';
 import { concatBytes, utf8 } from '../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
@@ -31,6 +34,8 @@ export interface Filling {
   readonly folder: string;
   readonly slots: number;
   readonly pages: number;
+  /** By default the store is SQLite. */
+  readonly database: DatabaseAddress | undefined;
 }
 
 export interface Filled {
@@ -68,9 +73,22 @@ async function fill(): Promise<void> {
   }
 }
 
-async function open(folder: string): Promise<void> {
+async function open({ folder, database }: Filling): Promise<void> {
   token = await openToken({ module: SOFTHSM_MODULE, label: 'bench', pin: new Secret(PIN) });
-  store = await openRecords(await sqliteTables(join(folder, 'data')), token.tag, () => undefined);
+  const lease = { standby: false, stop: new AbortController().signal, waits: () => undefined };
+  const tables = await (database ? postgresTables(database, lease) : sqliteTables(join(folder, 'data')));
+  store = await openRecords(tables, token.tag, () => undefined);
+}
+
+async function databaseBytes({ folder, database }: Filling): Promise<number> {
+  const data = join(folder, 'data');
+  if (database === undefined)
+    return readdirSync(data).reduce((sum, name) => sum + statSync(join(data, name)).size, 0);
+  const client = new Client({ ...database, database: database.name });
+  await client.connect();
+  const { rows } = await client.query('SELECT pg_database_size(current_database()) AS bytes');
+  await client.end();
+  return Number(rows[0].bytes);
 }
 
 function makeToken(folder: string, pages: number): void {
@@ -116,25 +134,21 @@ async function close(): Promise<void> {
 }
 
 serve({
-  fill: async ({ folder, slots: wanted, pages }: Filling): Promise<Filled> => {
-    slots = wanted;
-    makeToken(folder, pages);
-    await open(folder);
+  fill: async (filling: Filling): Promise<Filled> => {
+    slots = filling.slots;
+    makeToken(filling.folder, filling.pages);
+    await open(filling);
     const beganMs = performance.now();
     await fill();
     const fillSeconds = (performance.now() - beganMs) / 1000;
     await close();
-    const bytes = readdirSync(join(folder, 'data')).reduce(
-      (sum, name) => sum + statSync(join(folder, 'data', name)).size,
-      0,
-    );
-    return { fillSeconds, databaseMiB: bytes / 2 ** 20 };
+    return { fillSeconds, databaseMiB: (await databaseBytes(filling)) / 2 ** 20 };
   },
   /** @returns the seconds to prove the counters and to open the store, as when a node starts */
-  open: async ({ folder, slots: filled }: Filling): Promise<number> => {
-    slots = filled;
+  open: async (filling: Filling): Promise<number> => {
+    slots = filling.slots;
     const beganMs = performance.now();
-    await open(folder);
+    await open(filling);
     const seconds = (performance.now() - beganMs) / 1000;
     share = dealShare(token);
     return seconds;

@@ -2,8 +2,9 @@
  * Measures whether a node becomes slower with more slots: votes and answers per second on one token and
  * store, at several sizes, which take turns.
  */
+import { PostgresServer } from '../../test/node/server/store/postgres-server.ts';
 import { Child } from './child.ts';
-import { temporaryFolder } from './cleanup.ts';
+import { closing, temporaryFolder } from './cleanup.ts';
 import { IN_FLIGHT, inTurn, interleave, rateOf } from './interleave.ts';
 import type { LoadResult } from './load.ts';
 import { logProgress, percentile, report, round } from './report.ts';
@@ -17,12 +18,20 @@ const [PAGES, PAGES_OF_MANY, SLOTS_BY_DEFAULT] = [16, 80, 200_000];
  * @param sizes numbers of slots; the first is the reference for the others, and all use the same number of
  * pages
  */
-export async function slots(sizes: readonly number[], durationMs: number): Promise<void> {
+export async function slots(
+  sizes: readonly number[],
+  durationMs: number,
+  onPostgres: boolean,
+): Promise<void> {
   const pages = Math.max(...sizes) > SLOTS_BY_DEFAULT ? PAGES_OF_MANY : PAGES;
   const folders = sizes.map(() => temporaryFolder());
   const start = ({ folder }: Filling) =>
     Child.start(new URL('./slots-process.ts', import.meta.url), { SOFTHSM2_CONF: confIn(folder) });
-  const fillings = folders.map(({ folder }, at): Filling => ({ folder, slots: sizes[at] ?? 0, pages }));
+  const postgres = onPostgres ? await PostgresServer.start() : undefined;
+  const endPostgres = closing(() => postgres?.end());
+  const fillings: Filling[] = [];
+  for (const [at, { folder }] of folders.entries())
+    fillings.push({ folder, slots: sizes[at] ?? 0, pages, database: await postgres?.database(`size_${at}`) });
   const filled: Filled[] = [];
   for (const filling of fillings) {
     logProgress(`filling ${filling.slots} slots`);
@@ -42,6 +51,7 @@ export async function slots(sizes: readonly number[], durationMs: number): Promi
     report('slots', {
       slots: sizes[at],
       pages,
+      store: onPostgres ? 'postgres' : 'sqlite',
       votesAndAnswersPerSecond: round(perSecond),
       ofSmallest: round(perSecond / (rates[0]?.perSecond ?? 0)),
       p50Ms: percentile(latenciesMs, 0.5),
@@ -55,4 +65,5 @@ export async function slots(sizes: readonly number[], durationMs: number): Promi
   }
   for (const child of children) await child.end();
   for (const { remove } of folders) await remove();
+  await endPostgres();
 }
