@@ -17,7 +17,7 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { fileStorage } from '#client/node';
 import { type PublishedProfile, parseAs, publishedSchema } from '#platform/deployment';
-import { fail } from '#protocol/base';
+import { fail, jsonText } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { withLock } from './lock.ts';
 import { isInV1Fleet } from './move/v1-fleet.ts';
@@ -148,7 +148,7 @@ export class DeviceHome {
   }
 
   async #write(name: string, value: object): Promise<void> {
-    await fileStorage(this.path).setItem(name, `${JSON.stringify(value, undefined, 2)}\n`);
+    await fileStorage(this.path).setItem(name, jsonText(value));
   }
 }
 

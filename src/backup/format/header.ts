@@ -7,7 +7,7 @@
  * and recipient. `fleetFormat` is 1 if the fleet runs release 0.1. The entry of the fleet to which the
  * key moves cannot name it.
  */
-import { fail, type Id, isId } from '#protocol/base';
+import { fail, type Id, isId, jsonText } from '#protocol/base';
 import * as v from '#protocol/schema';
 
 /** The backup itself. */
@@ -64,7 +64,7 @@ export function headerFor(
 export const isHybrid = (recipient: string): boolean => recipient.startsWith('age1pq1');
 
 export function serializeHeader(value: BackupHeader): string {
-  return `${JSON.stringify({ type: HEADER_TYPE, ...value }, undefined, 2)}\n`;
+  return jsonText({ type: HEADER_TYPE, ...value });
 }
 
 /** @throws `malformed` */

@@ -7,15 +7,16 @@
 import { equalBytes, fail, Secret, utf8 } from '#protocol/base';
 import { readValues, writeValue } from '../pkcs11/data-objects.ts';
 import { asRefusal } from '../pkcs11/failure.ts';
-import { findToken, type OpenConfig } from '../pkcs11/find.ts';
-import { Module, type Session } from '../pkcs11/pkcs11.ts';
+import type { OpenConfig } from '../pkcs11/find.ts';
+import type { Session } from '../pkcs11/pkcs11.ts';
+import { inSession } from './in-session.ts';
 
 /**
  * Keeps each text under its name, in place of an earlier one, and reads it back.
  * @throws `configuration`, `token-unavailable`, `pin-refused`, `token-full`, `token-unsuitable`
  */
 export function writeSmartCard(config: OpenConfig, texts: ReadonlyMap<string, Secret<string>>): void {
-  inSession(config, (session) => {
+  onCard(config, (session) => {
     for (const [name, text] of texts) {
       const bytes = utf8(text.reveal());
       writeValue(session, name, bytes);
@@ -27,20 +28,14 @@ export function writeSmartCard(config: OpenConfig, texts: ReadonlyMap<string, Se
 
 /** @returns all texts, in no order @throws as `writeSmartCard` */
 export function readSmartCard(config: OpenConfig): Secret<string>[] {
-  return inSession(config, (session) =>
+  return onCard(config, (session) =>
     readValues(session).map((value) => new Secret(Buffer.from(value).toString('utf8'))),
   );
 }
 
-function inSession<T>(config: OpenConfig, use: (session: Session) => T): T {
+function onCard<T>(config: OpenConfig, use: (session: Session) => T): T {
   try {
-    const module = new Module(config.module, config.initString);
-    const session = module.openSession(findToken(module, config), config.pin);
-    try {
-      return use(session);
-    } finally {
-      session.close();
-    }
+    return inSession(config, use);
   } catch (error) {
     throw asRefusal(error);
   }

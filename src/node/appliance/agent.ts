@@ -5,7 +5,7 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { ShareCollector } from '#hsm/config';
-import { writeAtomically } from '#platform/system';
+import { oneAtATime, writeAtomically } from '#platform/system';
 import type { Statement } from '#protocol/attestation';
 import { fail, type Id, Secret, systemClock } from '#protocol/base';
 import * as v from '#protocol/schema';
@@ -13,7 +13,6 @@ import { Anchor } from './anchor.ts';
 import { Custody, type Slot, slotSchema, type TokenMachine, takingSchema } from './custody.ts';
 import { signedImage } from './image.ts';
 import { imagePcrsOf, measurementOf } from './measure.ts';
-import { oneAtATime } from './one-at-a-time.ts';
 import { type HeldPin, SealedPin } from './sealed-pin.ts';
 import { filesSchema, parseSettings, type Settings, type SettingsFiles } from './settings.ts';
 import { requireWaited, requireWithin, type Terms } from './terms.ts';

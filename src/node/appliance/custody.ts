@@ -2,15 +2,16 @@
  * A token whose PIN only this appliance has (docs/spec/node.md, "Custody"). All state is in one seal, and each change
  * ends the earlier seals before anybody hears of it. So no old disk undoes one.
  */
+
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { generatePin, hsmLocation, NODE_KEYS, resolveLocation } from '#hsm/config';
 import { type CeremonyToken, RemoteToken } from '#hsm/provisioning';
+import { oneAtATime } from '#platform/system';
 import type { HeldToken } from '#protocol/attestation';
 import { fail, Secret, systemRandom, toBase64url } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { type AnchorState, NO_ANCHOR } from './anchor.ts';
 import type { Image } from './image.ts';
-import { oneAtATime } from './one-at-a-time.ts';
 import type { SealedPin } from './sealed-pin.ts';
 import { digestOf, type Terms, termsSchema } from './terms.ts';
 import { sha256, type Tpm } from './tpm.ts';

@@ -1,8 +1,9 @@
 /** Answers all nonces that have arrived with one quote, and then lets the TPM rest. So strangers cannot keep it busy. */
+
 import { setTimeout as pause } from 'node:timers/promises';
+import { oneAtATime } from '#platform/system';
 import { NONCES_MAX, type Quote, STATEMENT_TYPE, type Statement } from '#protocol/attestation';
 import { fail, type Id, toBase64url } from '#protocol/base';
-import { oneAtATime } from './one-at-a-time.ts';
 import { sha256, type Tpm } from './tpm.ts';
 
 const REST_MS = 500;

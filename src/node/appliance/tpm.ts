@@ -2,12 +2,13 @@
  * The TPM of an appliance, through tpm2-tools. Section numbers are those of the TPM 2.0 Library. Every key has
  * `noda`: otherwise a few power cuts lock the TPM out.
  */
+
 import { createHash } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { oneAtATime } from '#platform/system';
 import { FIRMWARE_PCRS, IMAGE_PCRS, pcrSelection } from '#protocol/attestation';
 import { fail } from '#protocol/base';
-import { oneAtATime } from './one-at-a-time.ts';
 
 /** Runs `tpm2` with these arguments in the TPM's folder, and returns its standard output. */
 export type Tpm2 = (args: readonly string[], input?: Uint8Array) => Promise<Buffer>;

@@ -21,9 +21,8 @@ import { SOFTHSM_MODULE } from '#hsm/config';
 import { imagePcrsOf, measurementOf, moduleSchema, platformOf, runTool, SECTIONS } from '#node/appliance';
 import { checkEntries, measure, parseManifest, readArchive } from '#node/release';
 import { readConfiguration, writeAtomically } from '#platform/system';
-import { fail } from '#protocol/base';
+import { fail, jsonText } from '#protocol/base';
 import * as v from '#protocol/schema';
-import { jsonText } from '../deployment/layout.ts';
 import { lockPackages, unpackPackages } from './packages.ts';
 import { finishRoot, makeInitrd, normalise } from './root.ts';
 

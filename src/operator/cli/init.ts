@@ -3,10 +3,9 @@ import { existsSync, globSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { Command, Option } from 'commander';
 import { print } from '#platform/output';
-import { fail } from '#protocol/base';
+import { fail, jsonText } from '#protocol/base';
 import { makeAuthority } from '../authority.ts';
 import { validFor } from '../deployment/certificates.ts';
-import { jsonText } from '../deployment/layout.ts';
 import { DEPLOYMENT_FILE } from '../deployment/read.ts';
 import {
   CA_FILE,

@@ -2,14 +2,14 @@
 import type { ApplianceLocation } from '#hsm/config';
 import { APPLIANCE_FILE, type ApplianceFile, rootsOf } from '#node/appliance';
 import { NOTE_FILE } from '#node/release';
-import { fail, utf8 } from '#protocol/base';
+import { fail, jsonText, utf8 } from '#protocol/base';
 import { hash } from '#protocol/formats';
 import type { ShareFile } from '../ceremony/cards/share-files.ts';
 import type { NamedToken } from '../ceremony/plans/kind.ts';
 import type { TpmCustody } from '../ceremony/steps/tpm-custody.ts';
 import type { Deployment, HostKeys, Site } from './deployment.ts';
 import type { History } from './history.ts';
-import { type Files, jsonText, RELEASE_KEYS, readAuthority } from './layout.ts';
+import { type Files, RELEASE_KEYS, readAuthority } from './layout.ts';
 import { readPartners } from './logged/partners.ts';
 import { type Release, releaseKeyOf } from './release.ts';
 

@@ -11,7 +11,7 @@ import {
 } from 'node:fs';
 import { dirname } from 'node:path';
 import { readText } from '#platform/system';
-import { fail } from '#protocol/base';
+import { fail, jsonText } from '#protocol/base';
 import { ENTRY_FILE } from '../ceremony/steps/fleet-entry.ts';
 import { ROOT_FILE } from '../ceremony/steps/sign-root.ts';
 import { clientProfile } from './configs.ts';
@@ -22,7 +22,6 @@ import {
   CLIENTS,
   type Files,
   HOSTS,
-  jsonText,
   LOGIN_CA,
   RELEASE_KEYS,
   readAuthority,

@@ -6,7 +6,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { TokenLocation } from '#hsm/config';
 import { readText } from '#platform/system';
-import { fail, HoldfastError, utf8 } from '#protocol/base';
+import { fail, HoldfastError, jsonText, utf8 } from '#protocol/base';
 import { type FleetEntry, hash, successionFileName } from '#protocol/formats';
 import { HANDOVER } from '../ceremony/cards/custody.ts';
 import { readShareFiles, type ShareFile, shareFileName } from '../ceremony/cards/share-files.ts';
@@ -18,7 +18,7 @@ import type { TpmCustody } from '../ceremony/steps/tpm-custody.ts';
 import { END, parseTranscript, SIGNATURE } from '../ceremony/transcript/transcript.ts';
 import { type VerifiedTranscript, verifyTranscript } from '../ceremony/transcript/verify.ts';
 import type { Deployment } from './deployment.ts';
-import { CEREMONIES, jsonText } from './layout.ts';
+import { CEREMONIES } from './layout.ts';
 
 export interface Ceremony {
   readonly folder: string;

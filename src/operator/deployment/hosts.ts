@@ -1,8 +1,10 @@
 /** The folder that is brought to a node's host: its configuration, and what runs it. */
+
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { NOTE_FILE } from '#node/release';
 import { readText } from '#platform/system';
+import { jsonText } from '#protocol/base';
 import { successionFileName } from '#protocol/formats';
 import { shareFileName } from '../ceremony/cards/share-files.ts';
 import { ENTRY_FILE } from '../ceremony/steps/fleet-entry.ts';
@@ -13,7 +15,7 @@ import { nodeConfig, tokenConfig } from './configs.ts';
 import { composeFiles, kubernetesFiles } from './containers.ts';
 import type { Deployment, Site } from './deployment.ts';
 import type { History } from './history.ts';
-import { type Files, jsonText, LOGIN_CA, PROJECT, RELEASE_KEYS, readAuthority, within } from './layout.ts';
+import { type Files, LOGIN_CA, PROJECT, RELEASE_KEYS, readAuthority, within } from './layout.ts';
 import { signedRoots } from './logged/roots.ts';
 import { type Release, releaseKeyOf } from './release.ts';
 

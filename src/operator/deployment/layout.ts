@@ -38,5 +38,3 @@ export function readAuthority(file: string, key: string): string {
     );
   return text;
 }
-
-export const jsonText = (value: unknown): string => `${JSON.stringify(value, undefined, 2)}\n`;

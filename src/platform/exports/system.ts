@@ -37,6 +37,7 @@ export {
   signerOf,
 } from '../http/message-signatures.ts';
 export { type Loop, startLoop } from '../loop.ts';
+export { oneAtATime } from '../one-at-a-time.ts';
 export {
   type ErrorData,
   fromErrorData,

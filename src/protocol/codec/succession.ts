@@ -3,9 +3,11 @@
  * a step. The file holds no secret and is the same for the token in force and for its spare, because a token
  * finds its own incarnation by its identity key (docs/spec/formats.md, "Succession file").
  */
+
 import { concatBytes, equalBytes, type Id } from '../base/bytes.ts';
 import { fail } from '../base/errors.ts';
 import * as v from '../base/schema.ts';
+import { jsonText } from '../base/text/json.ts';
 import { decodeText, encodeJson } from '../codec/json.ts';
 import { binary, id, signedStatement } from '../codec/values.ts';
 import { tokenKind } from '../fleet/entry-fields.ts';
@@ -117,7 +119,7 @@ export function parseSuccession(text: string, fleets: readonly Fleet[], verify: 
 
 export function encodeSuccession({ fleet, node, steps }: Succession): string {
   const json = encodeJson(file, { type: TYPE, fleet: fleet.id, node, steps: [...steps] });
-  return `${JSON.stringify(json, undefined, 2)}\n`;
+  return jsonText(json);
 }
 
 export function incarnationWith(succession: Succession, identityKey: Uint8Array): Incarnation | undefined {

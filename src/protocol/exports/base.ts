@@ -43,5 +43,5 @@ export {
   withoutInvisible,
 } from '../base/text/decode.ts';
 export { escapeInvisible, escapeInvisibleJson } from '../base/text/escape.ts';
-export { jsonLineOf, parseJsonFile, parseJsonText } from '../base/text/json.ts';
+export { jsonLineOf, jsonText, parseJsonFile, parseJsonText } from '../base/text/json.ts';
 export { capitalised, sentence } from '../base/text/sentence.ts';

@@ -3,7 +3,7 @@
  * are generated from this. `publication.json` holds what does not follow from the bundle.
  */
 
-import { fail, fromUtf8, type Id } from '#protocol/base';
+import { fail, fromUtf8, type Id, jsonText } from '#protocol/base';
 import { type FleetEntry, id, simulatedNodes } from '#protocol/formats';
 import * as v from '#protocol/schema';
 import { type Bundle, type Root, signingFleets } from '#protocol/trust';
@@ -47,7 +47,7 @@ const about = v.strictObject({
 export type About = Omit<v.Output<typeof about>, 'type'>;
 
 export function formatAbout(value: About): string {
-  return `${JSON.stringify({ type: 'holdfast/evidence/v1', ...value }, undefined, 2)}\n`;
+  return jsonText({ type: 'holdfast/evidence/v1', ...value });
 }
 
 /** @throws `malformed` */

@@ -4,7 +4,7 @@
  * said about earlier publications.
  */
 
-import { fail, type Id, utf8 } from '#protocol/base';
+import { fail, type Id, jsonText, utf8 } from '#protocol/base';
 import { hash, id } from '#protocol/formats';
 import * as v from '#protocol/schema';
 import { BRAND, htmlPage, lines, markup } from './html.ts';
@@ -52,7 +52,7 @@ export function indexFiles(
   const publications = listedWithChanges.map(({ changes: _, ...listed }) => listed);
   const [page, atom] = [indexPage(publications, look), feed(listedWithChanges)];
   const files: Index['files'] = { 'index.html': hash(utf8(page)), 'feed.xml': hash(utf8(atom)) };
-  const json = `${JSON.stringify({ type: 'holdfast/evidence-index/v1', publications, files }, undefined, 2)}\n`;
+  const json = jsonText({ type: 'holdfast/evidence-index/v1', publications, files });
   return new Map([
     ['index.html', page],
     ['feed.xml', atom],

@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import type { PinOptions } from '#hsm/config';
 import { newestOf, type Request, readRoots } from '#platform/deployment';
 import { Files, readJson, writeAtomically } from '#platform/system';
-import { equalBytes, fail } from '#protocol/base';
+import { equalBytes, fail, jsonText } from '#protocol/base';
 import { serialiseRoot } from '#protocol/publishing';
 import {
   openRoot,
@@ -55,7 +55,7 @@ export async function joinDeployment(file: string, request: Request, options: Jo
 }
 
 function save(file: string, config: ConfigFile): void {
-  writeAtomically(file, `${JSON.stringify(config, undefined, 2)}\n`, { isPublic: true });
+  writeAtomically(file, jsonText(config), { isPublic: true });
 }
 
 async function requireNamed({ dataDir, log }: Config, root: Root): Promise<void> {

@@ -4,11 +4,11 @@
  */
 
 import { fail } from '#protocol/base';
-import { findToken } from '../../pkcs11/find.ts';
-import { type Handle, Module, P11, type Session } from '../../pkcs11/pkcs11.ts';
+import { type Handle, P11, type Session } from '../../pkcs11/pkcs11.ts';
 import { NODE_KEYS } from '../../pkcs11/roles.ts';
 import type { TokenConfig } from '../../pkcs11/token.ts';
 import { createNodeKeys } from '../creation.ts';
+import { inSession } from '../in-session.ts';
 import { type Contents, inspectToken } from '../inspect.ts';
 
 const TEST_ID_PREFIX = 'check of ';
@@ -51,13 +51,3 @@ export async function withTestNode<T>(config: TokenConfig, use: () => T | Promis
 /** For a report on an untested HSM: shows which attributes it gives to keys, and which misuse it allows. */
 export const inspectTestNode = (config: TokenConfig): Promise<Contents> =>
   withTestNode(config, () => inspectToken(config));
-
-function inSession<T>(config: TokenConfig, use: (session: Session) => T): T {
-  const module = new Module(config.module, config.initString);
-  const session = module.openSession(findToken(module, config), config.pin);
-  try {
-    return use(session);
-  } finally {
-    session.close();
-  }
-}

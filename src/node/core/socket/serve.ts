@@ -2,7 +2,9 @@
  * The core's side of the socket: everything that a server can make the core do. The channel has parsed each
  * body. A caller exists only if the core itself has checked the pass, and the member checks the rest.
  */
+
 import type { Duplex } from 'node:stream';
+import { oneAtATime } from '#platform/system';
 import { fail } from '#protocol/base';
 import type { Fleet } from '#protocol/formats';
 import type { Core } from '../core.ts';
@@ -137,14 +139,5 @@ function handlersOf(current: () => OpenCore): Omit<Handlers<CoreOperations>, 'wa
     notices: ({ tenant, limit }) => current().notices.next(tenant, limit),
     removeNotices: ({ tenant, numbers, isLost }) => current().notices.remove(tenant, numbers, isLost),
     support: (request) => current().support(request),
-  };
-}
-
-function oneAtATime(): <T>(work: () => Promise<T>) => Promise<T> {
-  let last: Promise<unknown> = Promise.resolve();
-  return (work) => {
-    const result = last.then(work);
-    last = result.catch(() => undefined);
-    return result;
   };
 }

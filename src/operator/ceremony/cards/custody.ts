@@ -7,7 +7,7 @@
 
 import { identityToRecipient } from 'age-encryption';
 import { combineShares, generatePin, type PinFormat, type PinId, type Share } from '#hsm/config';
-import { fail, type Random, Secret, systemRandom, toBase64url, utf8 } from '#protocol/base';
+import { fail, jsonText, type Random, Secret, systemRandom, toBase64url, utf8 } from '#protocol/base';
 import { hash } from '#protocol/formats';
 import type { CustodyRole } from '../participants.ts';
 import { type AttendedParameters, type Custodian, custodiansOf } from '../participants.ts';
@@ -177,7 +177,7 @@ export class Custody {
     const made = await Promise.all(roles.map((role) => custodyOfRole(role, shares, this.#random)));
     const digests: Record<string, string> = {};
     for (const file of made.flatMap(({ files }) => files)) {
-      const text = `${JSON.stringify(file, undefined, 2)}\n`;
+      const text = jsonText(file);
       this.#folder.write([shareFileName(file.token)], text);
       digests[file.token] = hash(utf8(text));
     }

@@ -3,7 +3,7 @@
  * clients.
  */
 
-import { utf8 } from '#protocol/base';
+import { jsonText, utf8 } from '#protocol/base';
 import { hash } from '#protocol/formats';
 import { clientProfile, nodeConfig } from '../../deployment/configs.ts';
 import type { Step } from '../plan.ts';
@@ -84,8 +84,7 @@ function fileStep(
   path: readonly string[],
   content: (workspace: DevelopmentWorkspace) => unknown,
 ): Step<DevelopmentWorkspace> {
-  const text = (workspace: DevelopmentWorkspace): string =>
-    `${JSON.stringify(content(workspace), undefined, 2)}\n`;
+  const text = (workspace: DevelopmentWorkspace): string => jsonText(content(workspace));
   return {
     id,
     role: 'operator',

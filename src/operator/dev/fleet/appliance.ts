@@ -22,7 +22,7 @@ import { APPLIANCE_FILE, type ApplianceFile, PORTS, runTool } from '#node/applia
 import { NOTE_FILE, noteText } from '#node/release';
 import { HttpClient } from '#platform/http';
 import { readJson, readText, writeAtomically } from '#platform/system';
-import { fail, systemRandom } from '#protocol/base';
+import { fail, jsonText, systemRandom } from '#protocol/base';
 import { formatNote, makeVkey, NOTE_KEY, signNote } from '#protocol/trust';
 import { buildImage, IMAGE, type ImageFacts, readImage } from '../../appliance/build.ts';
 import { type AgentStatus, agentStatus, callAgent } from '../../appliance/client.ts';
@@ -44,7 +44,7 @@ import { freePorts } from '../../ceremony/development/ports.ts';
 import { FLEET_FILES } from '../../ceremony/development/workspace.ts';
 import { Folder } from '../../ceremony/run/folder.ts';
 import { nodeConfig, tokenConfig } from '../../deployment/configs.ts';
-import { HOSTS, jsonText, RELEASE_KEYS } from '../../deployment/layout.ts';
+import { HOSTS, RELEASE_KEYS } from '../../deployment/layout.ts';
 import { logTail, pidOf, start, stop } from './processes.ts';
 import { MAKER_FILES, manufactureTpm, OUTSIDE, requireQemu, type VmFile } from './vm.ts';
 

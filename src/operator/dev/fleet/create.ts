@@ -13,7 +13,7 @@
  */
 
 import type { RemoteToken } from '#hsm/provisioning';
-import { fail, fromBase64url } from '#protocol/base';
+import { fail, fromBase64url, jsonText } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { parseVkey, type Vkey } from '#protocol/trust';
 import { makeKeyFile } from '#transparency/witness';
@@ -27,7 +27,6 @@ import {
 } from '../../ceremony/development/run.ts';
 import { type DevelopmentWorkspace, FLEET_FILES } from '../../ceremony/development/workspace.ts';
 import type { Progress } from '../../ceremony/run/execute.ts';
-import { jsonText } from '../../deployment/layout.ts';
 import { runHoldfast } from './publish.ts';
 import { signRoot, type WitnessVkeys } from './root.ts';
 import { operatorConfig, TLS_KEY, witnessConfigs } from './transparency-configs.ts';

@@ -5,7 +5,7 @@ import { join, relative } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { withFolderLock } from '#platform/deployment';
 import { writeAtomically } from '#platform/system';
-import { fail } from '#protocol/base';
+import { fail, jsonText } from '#protocol/base';
 import {
   type FleetLayout,
   type Member,
@@ -19,7 +19,6 @@ import type { Progress } from '../../ceremony/run/execute.ts';
 import { COPIES_FILE } from '../../ceremony/steps/replacement.ts';
 import { fetchCounts } from '../../clients/shares.ts';
 import type { OperatorConfigFile } from '../../config.ts';
-import { jsonText } from '../../deployment/layout.ts';
 import { logFile, logTail, pidOf, start, stop } from './processes.ts';
 import { runHoldfast, runOperator } from './publish.ts';
 import { Site } from './spare-ceremony.ts';

@@ -10,7 +10,7 @@
 
 import { existsSync, renameSync, rmSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { systemClock } from '#protocol/base';
+import { jsonText, systemClock } from '#protocol/base';
 import { parseEntry, successionFileName } from '#protocol/formats';
 import { makeTlsCertificates } from '../../ceremony/development/certificates.ts';
 import { developmentModule } from '../../ceremony/development/modules.ts';
@@ -27,7 +27,6 @@ import { Folder } from '../../ceremony/run/folder.ts';
 import { successionIn } from '../../ceremony/steps/existing-fleet.ts';
 import { publicKeyOf } from '../../ceremony/steps/node-token.ts';
 import { Transcript } from '../../ceremony/transcript/transcript.ts';
-import { jsonText } from '../../deployment/layout.ts';
 
 export class Site {
   readonly #fleet: Folder;

@@ -98,3 +98,6 @@ export function jsonLineOf(text: string, file: string): string {
     return text.endsWith('\n') ? `${line}\n` : line;
   });
 }
+
+/** The text of a JSON file that people may read. */
+export const jsonText = (value: unknown): string => `${JSON.stringify(value, undefined, 2)}\n`;

@@ -9,7 +9,7 @@ import { OFFER, type Offer, readRequest, requestDigest } from '#platform/deploym
 import { print, say, stderrLogger } from '#platform/output';
 import { confirmed, Stopped } from '#platform/prompts';
 import { readConfiguredFile } from '#platform/system';
-import { fail, toBase64url } from '#protocol/base';
+import { fail, jsonText, toBase64url } from '#protocol/base';
 import { isoTime, type Root } from '#protocol/trust';
 import { type Config, readConfig } from '../../witness/config.ts';
 import { firstConfig, type InitOptions, makeTrialTokens, parseAddress } from '../../witness/init.ts';
@@ -20,7 +20,6 @@ import { setUpWitness } from '../../witness/setup.ts';
 const configOption = (): Option =>
   new Option('--config <file>', 'its configuration; the other files are beside it').default('witness.json');
 const pinOptions = () => ({ trace: stderrLogger(), stop: new AbortController().signal });
-const formatJson = (value: object): string => `${JSON.stringify(value, undefined, 2)}\n`;
 
 export function partnerCommands(): Command[] {
   const init = new Command('init')
@@ -69,7 +68,7 @@ async function initialise(options: InitOptions & { config: string; softhsm?: tru
     const first = firstConfig(options);
     mkdirSync(folder, { recursive: true });
     if (softhsm) await makeTrialTokens(resolve(folder), options);
-    writeFileSync(file, formatJson(first));
+    writeFileSync(file, jsonText(first));
   } else say(`${file} exists, and is used as it is.`);
   useFilesBeside(file);
   const config = readConfig(file);
@@ -91,7 +90,7 @@ async function initialise(options: InitOptions & { config: string; softhsm?: tru
       }),
   };
   const [offerFile, csrFile] = [join(folder, 'offer.json'), join(folder, 'tls.csr')];
-  writeFileSync(offerFile, formatJson(offer));
+  writeFileSync(offerFile, jsonText(offer));
   const csr = await certificateRequest(config, tls, address.origin);
   if (csr !== undefined) writeFileSync(csrFile, csr);
   say(

@@ -1,0 +1,13 @@
+import { findToken, type OpenConfig } from '../pkcs11/find.ts';
+import { Module, type Session } from '../pkcs11/pkcs11.ts';
+
+/** Logs in for the time of `use`. */
+export function inSession<T>(config: OpenConfig, use: (session: Session) => T): T {
+  const module = new Module(config.module, config.initString);
+  const session = module.openSession(findToken(module, config), config.pin);
+  try {
+    return use(session);
+  } finally {
+    session.close();
+  }
+}
