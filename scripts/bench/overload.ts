@@ -41,6 +41,7 @@ export async function overload(options: FleetLoad): Promise<void> {
       offeredOfCapacity: round((crowd.done + crowd.refusalsMs.length) / (durationMs / 1000) / capacity),
       servedOfCapacity: round(rateOf(crowd) / capacity),
       servedP99Ms: percentile(crowd.latenciesMs, 0.99),
+      refusalP50Ms: percentile(crowd.refusalsMs, 0.5),
       refusalP99Ms: percentile(crowd.refusalsMs, 0.99),
       afterwardsOfCapacity: round(rateOf(afterwards) / capacity),
     });

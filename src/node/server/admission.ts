@@ -32,12 +32,15 @@ const SHARE: Readonly<Record<Stage, number>> = {
 /** A first request costs a token one signature. Later ones make it write and compute, and may take longer. */
 const LATER_REQUESTS_FACTOR = 3;
 const LIMIT_MIN = 4;
+const SHORT_WAIT = 0.2;
 const [INCREASE, DECREASE] = [0.5, 0.75];
 
 /** One shared object, because a refusal must cost little. */
 const OVERLOADED = new HoldfastError('overloaded', 'the fleet has more requests than it can serve', {
   secondsLeft: 2,
 });
+
+const isFirst = ({ stage }: Work): boolean => stage === 'recovering' || stage === 'registering';
 
 interface Waiter extends Work {
   readonly admit: () => void;
@@ -46,22 +49,24 @@ interface Waiter extends Work {
 export class Admission {
   /** How many requests of each stage were refused. */
   readonly refused = new Map<Stage, number>(STAGES.map((stage) => [stage, 0]));
-  readonly #targetMs: number;
+  readonly #halfMs: number;
   readonly #now: () => number;
   readonly #timer: Timer;
   /** Running requests by account, and accounts by tenant. */
   readonly #accounts = new Map<Id, number>();
   readonly #tenants = new Map<string, number>();
   readonly #waiting = new Set<Waiter>();
+  /** The last refusal, by stage and tenant. */
+  readonly #refusedMs = new Map<string, number>();
   #limit = LIMIT_MIN;
   #decreasedMs = Number.NEGATIVE_INFINITY;
 
   /**
-   * @param targetMs how long a first request may take. A request waits half as long for a place
+   * @param targetMs how long a first request may take: half of it to wait for a place, and half for the work
    * @param now a monotonic clock
    */
   constructor(targetMs: number, now: () => number = () => performance.now(), timer: Timer = systemTimer) {
-    this.#targetMs = targetMs;
+    this.#halfMs = targetMs / 2;
     this.#now = now;
     this.#timer = timer;
   }
@@ -89,13 +94,12 @@ export class Admission {
     if (this.#fits(work)) this.#count(work, 1);
     else await this.#wait(work, onLeft);
     const beganMs = this.#now();
-    const isFirst = work.stage === 'recovering' || work.stage === 'registering';
     try {
       const result = await perform();
-      const allowedMs = this.#targetMs * (isFirst ? 1 : LATER_REQUESTS_FACTOR);
+      const allowedMs = this.#halfMs * (isFirst(work) ? 1 : LATER_REQUESTS_FACTOR);
       if (isCongested(result) || this.#now() - beganMs > allowedMs) this.#decrease(beganMs);
       // A limit that is not in use is not known to be safe.
-      else if (isFirst && 2 * this.#accounts.size >= this.#limit) this.#limit += INCREASE;
+      else if (isFirst(work) && 2 * this.#accounts.size >= this.#limit) this.#limit += INCREASE;
       return result;
     } finally {
       this.#count(work, -1);
@@ -112,6 +116,7 @@ export class Admission {
   }
 
   #wait(work: Work, onLeft: (giveUp: () => void) => void): Promise<void> {
+    const queue = `${work.stage} ${work.tenant}`;
     return new Promise((resolve, reject) => {
       const admit = (): void => {
         this.#waiting.delete(waiter);
@@ -123,9 +128,13 @@ export class Admission {
       const giveUp = (): void => {
         if (!this.#waiting.delete(waiter)) return;
         this.refused.set(work.stage, (this.refused.get(work.stage) ?? 0) + 1);
+        this.#refusedMs.set(queue, this.#now());
         reject(OVERLOADED);
       };
-      const cancelTimer = this.#timer(this.#targetMs / 2, giveUp);
+      // A queue absorbs a burst. In lasting overload it would only delay each refusal, as in CoDel.
+      const isHopeless =
+        isFirst(work) && this.#now() - this.#halfMs < (this.#refusedMs.get(queue) ?? -Infinity);
+      const cancelTimer = this.#timer(this.#halfMs * (isHopeless ? SHORT_WAIT : 1), giveUp);
       this.#waiting.add(waiter);
       onLeft(giveUp);
     });

@@ -158,3 +158,24 @@ test('a request that fails gives its place back', async () => {
     ).rejects.toThrow('failed');
   expect(admission.isBusy).toBe(false);
 });
+
+test('in lasting overload new people are refused sooner, but no other tenant is', async () => {
+  const admission = newAdmission();
+  const run = (one: Work) =>
+    admission.run(
+      one,
+      stays,
+      () => sleep(60_000),
+      () => false,
+    );
+  for (let i = 0; i < 8; i += 1) void run({ ...work(i), tenant: 'ab'[i % 2]!, stage: 'continuing' });
+  const waitOf = async (one: Work) => {
+    const beganMs = Date.now();
+    const waited = run(one).catch(() => Date.now() - beganMs);
+    await vi.advanceTimersToNextTimerAsync();
+    return waited;
+  };
+  expect([await waitOf(work(8)), await waitOf(work(9))]).toEqual([TARGET_MS / 2, TARGET_MS / 10]);
+  expect(await waitOf({ ...work(10), tenant: 'b' })).toBe(TARGET_MS / 2);
+  expect(await waitOf(work(11))).toBe(TARGET_MS / 2);
+});
