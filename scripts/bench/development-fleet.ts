@@ -81,7 +81,7 @@ export class DevelopmentFleet {
     if (main === undefined) await createFleet(folder, size, () => undefined);
     else {
       const down = closing(() => stopFleet(folder));
-      devUp(main, folder, '--nodes', `${size}`);
+      devUp(main, folder, '--pinned', '--nodes', `${size}`);
       await down();
     }
     const fleet = new DevelopmentFleet(folder, module, remove, main);
