@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { bundledProgram } from './test/build-program.ts';
+import { QUICK_START } from './test/quick-start.ts';
 import { ALL_TESTS, filesOf, isSlow } from './test/suites.ts';
 
 const long = process.env['HOLDFAST_LONG'] === '1';
@@ -26,16 +27,10 @@ export default defineConfig({
     include: suite === undefined ? [ALL_TESTS] : filesOf(suite, shard ? Number(shard) : undefined),
     globalSetup: 'test/global-setup.ts',
     setupFiles: ['test/ports.ts', 'test/seed.ts', 'test/tmpfs.ts'],
-    env: long ? {} : { HOLDFAST_LEAN: '0' },
     // Worker threads of one process share one loaded PKCS#11 module, and with it SoftHSM's one configuration:
     // every test file needs a process of its own.
     pool: 'forks',
-    execArgv: [
-      '--min-semi-space-size=32',
-      '--max-semi-space-size=32',
-      '--single-threaded-gc',
-      '--no-memory-reducer',
-    ],
+    execArgv: [...QUICK_START],
     isolate: true,
     fileParallelism: true,
     // The longest tests wait half of their time, for programs that they started or for a delay to pass.

@@ -6,7 +6,7 @@
  */
 import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
-import { type BuildOptions, buildSync } from 'esbuild';
+import { type BuildOptions, buildSync, transformSync } from 'esbuild';
 
 /** What every command but a node's core loads first. */
 const PROGRAM = 'src/cli/program.ts';
@@ -20,6 +20,7 @@ const THREADS = ['src/hsm/pkcs11/worker.ts', 'src/platform/tls/worker.ts', 'src/
 const NATIVE = ['pkcs11js', 'graphene-pk11', 'pg-native'];
 /** Packages in CommonJS call `require` for Node's own modules. */
 const REQUIRE = 'const require = process.getBuiltinModule;';
+const BUILTIN_IMPORT = /^import (?:\{([^}]*)\}|(\w+)) from ("node:[\w/]+");$/gm;
 
 /**
  * @param project a temporary folder with the linked `src` (link.ts), which this changes, and its packages
@@ -103,11 +104,20 @@ function bundle(project: string, folder: string, options: BuildOptions & { outdi
   const { outputFiles } = build(project, { ...options, splitting: true, banner: { js: REQUIRE } });
   mkdirSync(join(folder, options.outdir), { recursive: true });
   for (const { path, text } of outputFiles)
-    writeFileSync(
-      join(folder, options.outdir, basename(path)),
-      text.replace(/^((?:import|\}).*"\.\.\/[^"]+)\.ts";$/gm, '$1.js";'),
-    );
+    writeFileSync(join(folder, options.outdir, basename(path)), finished(text));
   return outputFiles;
+}
+
+function finished(text: string): string {
+  const linked = text
+    .replace(/^((?:import|\}).*"\.\.\/[^"]+)\.ts";$/gm, '$1.js";')
+    // An import reads all exports of Node's module, and so loads its lazy ones: `node:http` brings all of `fetch`.
+    .replace(BUILTIN_IMPORT, (_, names: string | undefined, whole: string, from: string) => {
+      const binding = names === undefined ? whole : `{${names.replaceAll(' as ', ': ')}}`;
+      return `const ${binding} = process.getBuiltinModule(${from});`;
+    });
+  // Each thread keeps the source, with two bytes for each letter if a comment has one that is not ASCII.
+  return transformSync(linked, { minifyWhitespace: true, lineLimit: 120 }).code;
 }
 
 function build(project: string, options: BuildOptions) {

@@ -1,7 +1,7 @@
 /** Runs the command line as a person does. */
 import { execFile } from 'node:child_process';
 import { MAIN } from '../../src/operator/ceremony/development/layout.ts';
-import { QUICK_START } from '../../src/operator/dev/fleet/processes.ts';
+import { QUICK_START } from '../quick-start.ts';
 import { canReuseProcess, type Ran, runInReusedProcess } from './runner.ts';
 
 export { MAIN, type Ran };

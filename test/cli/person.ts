@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { Readable, Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { QUICK_START } from '../../src/operator/dev/fleet/processes.ts';
+import { QUICK_START } from '../quick-start.ts';
 import { MAIN, type Ran } from './holdfast.ts';
 import { canReuseProcess, runInReusedProcess } from './runner.ts';
 

@@ -7,7 +7,7 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { fileURLToPath } from 'node:url';
-import { QUICK_START } from '../../src/operator/dev/fleet/processes.ts';
+import { QUICK_START } from '../quick-start.ts';
 
 export interface Ran {
   readonly code: number;

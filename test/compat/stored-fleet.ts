@@ -15,11 +15,11 @@ import {
   requireLayout,
 } from '../../src/operator/ceremony/development/layout.ts';
 import { freePorts } from '../../src/operator/ceremony/development/ports.ts';
-import { QUICK_START } from '../../src/operator/dev/fleet/processes.ts';
 import type { Ran } from '../cli/holdfast.ts';
 import { canReuseProcess, runInReusedProcess } from '../cli/runner.ts';
 import { ownClock } from '../e2e/clock.ts';
 import { end } from '../end.ts';
+import { QUICK_START } from '../quick-start.ts';
 import { unpack } from './stored-fixtures.ts';
 
 export const NODES = ['node-1', 'node-2', 'node-3'];

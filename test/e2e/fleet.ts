@@ -71,7 +71,7 @@ function economical(config: Config): Config {
   const timing = { ...(config['timing'] as Config), catchUpIntervalMs: 5000 };
   return {
     ...config,
-    ...('token' in config && process.env['HOLDFAST_LEAN'] === '0' && { tokenSessions: 1, timing }),
+    ...('token' in config && process.env['HOLDFAST_LONG'] !== '1' && { tokenSessions: 1, timing }),
     ...(transparency && { transparency: { ...transparency, intervalMs: 5000 } }),
   };
 }

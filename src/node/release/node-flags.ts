@@ -1,18 +1,16 @@
 /**
- * Options and environment of Node for programs that run for months: a bit slower to start, and half as large
- * under load. The launcher and `holdfast dev` start nodes with them. docs/understand/performance.md has the figures.
+ * Options and environment of Node for programs that run for months: half as large under load. The launcher and
+ * `holdfast dev` start nodes with them. docs/understand/performance.md has the figures.
+ *
+ * Any other flag of V8 voids Node's own code cache, and each thread then compiles Node's modules at its start.
  */
 export const LOW_MEMORY_FLAGS: readonly string[] = [
-  // Each thread would unpack the whole snapshot of Node's own code, and a node uses only part of it.
-  '--no-node-snapshot',
   // Threads that help the collector and the compiler. By default there are four, whatever the machine has.
   '--v8-pool-size=1',
-  // Each thread would map its own 2 MiB of V8's built-in functions, to reach them by shorter jumps.
-  '--no-short-builtin-calls',
   // The size of each thread's young generation, in MiB. By default it fills 16 MiB before a collection.
   '--max-semi-space-size=4',
-  // Collect old objects when the heap has grown by half. By default it may grow to four times the live data.
-  '--heap-growing-percent=50',
+  // With a limit below 2 GiB, V8 lets a heap grow to twice its live data, and not to four times.
+  '--max-old-space-size=2000',
 ];
 
 /**

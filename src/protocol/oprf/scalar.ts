@@ -5,15 +5,13 @@
  *
  * A scalar as `bigint` is a secret in clear. Only a client has one, and only during one call.
  */
-import { invertCt } from '@noble/curves/abstract/modular.js';
-import { p256 } from '@noble/curves/nist.js';
+import { invert, invertCt, mod } from '@noble/curves/abstract/modular.js';
 import { bytesToNumberBE, numberToBytesBE } from '@noble/curves/utils.js';
 import { fail } from '../base/errors.ts';
 import type { Random } from '../base/ports.ts';
 
-const { Fn } = p256.Point;
-
-export const ORDER: bigint = Fn.ORDER;
+/** Written out, so that the threads of a token need not load the curve. */
+export const ORDER: bigint = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551n;
 const SCALAR_BYTES = 32;
 
 /** 128 bits more than n, where FIPS 186-5 asks for 64. So the bias of the reduction is below 2^-128. */
@@ -52,11 +50,11 @@ export function randomScalar(random: Random): bigint {
 }
 
 export function addScalars(a: bigint, b: bigint): bigint {
-  return Fn.add(a, b);
+  return mod(a + b, ORDER);
 }
 
 export function multiplyScalars(a: bigint, b: bigint): bigint {
-  return Fn.mul(a, b);
+  return mod(a * b, ORDER);
 }
 
 /** Inverts a secret scalar, in time that does not depend on it. */
@@ -66,5 +64,5 @@ export function invertSecret(a: bigint): bigint {
 
 /** Runs in variable time, so use it for public values such as share numbers only. */
 export function invertScalar(a: bigint): bigint {
-  return Fn.inv(a);
+  return invert(a, ORDER);
 }

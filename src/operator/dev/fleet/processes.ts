@@ -14,23 +14,6 @@ const POLL_MS = 50;
 /** Time that a node has to finish its running requests after SIGTERM. Then it is killed. */
 const STOP_MS = 30_000;
 
-/**
- * Options of Node that trade memory for a start without garbage collections. Unlike most flags of V8, these
- * do not void Node's own code cache.
- */
-export const QUICK_START: readonly string[] = [
-  '--min-semi-space-size=32',
-  '--max-semi-space-size=32',
-  '--single-threaded-gc',
-  // Each thread would collect all of its heap several times, once it is idle.
-  '--no-memory-reducer',
-  '--v8-pool-size=1',
-];
-
-/** Members run as in production, unless HOLDFAST_LEAN=0. */
-const [NODE_FLAGS, NODE_ENVIRONMENT] =
-  process.env['HOLDFAST_LEAN'] === '0' ? [QUICK_START, {}] : [LOW_MEMORY_FLAGS, LOW_MEMORY_ENVIRONMENT];
-
 const pidFile = ({ folder }: Member): string => join(folder, 'pid');
 export const logFile = ({ folder }: Member): string => join(folder, 'trace.log');
 
@@ -67,9 +50,9 @@ export function start(member: Member, ...more: readonly string[]): boolean {
   const trace = openSync(logFile(member), 'a', 0o600);
   try {
     const [program, ...before] = [...(member.launcher ?? []), process.execPath];
-    const child = spawn(program, [...before, ...NODE_FLAGS, MAIN, ...member.command, ...more], {
+    const child = spawn(program, [...before, ...LOW_MEMORY_FLAGS, MAIN, ...member.command, ...more], {
       cwd: PROJECT,
-      env: { ...inheritedEnvironment(), ...NODE_ENVIRONMENT, ...member.environment },
+      env: { ...inheritedEnvironment(), ...LOW_MEMORY_ENVIRONMENT, ...member.environment },
       stdio: ['ignore', trace, trace],
       detached: true,
     });
