@@ -168,7 +168,7 @@ function emit(
     tsBuildInfoFile: null,
     declaration,
     // `npm run check` checks the types. Doing it again in each pass would take most of the build.
-    noCheck: !declaration,
+    noCheck: true,
     rewriteRelativeImportExtensions: true,
     newLine: 'lf',
     rootDir: join(sources, 'src'),
