@@ -50,7 +50,7 @@ export function developmentDeployment(
       peer: { host: LOOPBACK },
       tenants: [{ eventsUrl: `${issuer}/events`, guessDelaysMs: [] }],
       // An operator who publishes waits for all nodes.
-      ...(overTheAir && { transparency: { rootFile: `../${FLEET_FILES.root}`, intervalMs: 500 } }),
+      ...(overTheAir && { transparency: { rootFile: `../${FLEET_FILES.root}`, intervalMs: 5000 } }),
       // All nodes start at the same time, and should be ready soon. No slow phone needs a long lock delay
       // here, and people who watch want to see a lock happen.
       timing: { rejoinIntervalMs: 500, lockDelayMs: 3000, lockRetryMs: 3000 },
