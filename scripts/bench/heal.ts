@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { memberOf } from '../../src/operator/ceremony/development/layout.ts';
-import { start, stop } from '../../src/operator/dev/fleet/processes.ts';
+import { logTail, pidOf, start, stop } from '../../src/operator/dev/fleet/processes.ts';
 import { prepareSpares, replaceNode } from '../../src/operator/dev/fleet/replace.ts';
 import { fleetStatus } from '../../src/operator/dev/fleet/status.ts';
 import { HoldfastError } from '../../src/protocol/base/errors.ts';
@@ -54,7 +54,10 @@ export async function heal(options: FleetLoad, sizes: readonly number[]): Promis
       rmSync(join(member.folder, 'data'), { recursive: true });
       const healSeconds = await secondsOf(async () => {
         start(member, '--heal');
-        while (!(await isReady())) await sleep(POLL_MS);
+        while (!(await isReady())) {
+          if (pidOf(member) === undefined) throw new Error(`${NODE} ended:\n${logTail(member)}`);
+          await sleep(POLL_MS);
+        }
       });
       const replaceSeconds = await secondsOf(() =>
         toItsEnd(() => replaceNode(folder, NODE, { dead: true }, QUIET)),
