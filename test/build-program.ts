@@ -89,8 +89,8 @@ async function bundle(sources: ReadonlyMap<string, string>, folder: string): Pro
         name: 'paths-of-the-checkout',
         setup(on) {
           on.onLoad({ filter: /\.ts$/ }, ({ path }) => ({ loader: 'ts', contents: contentsOf(path) }));
-          // An import of the real module reads all of its exports, and WebSocket loads Node's whole `fetch`.
-          on.onResolve({ filter: /^node:http$/ }, ({ path }) => ({ path, namespace: 'builtin' }));
+          // An import of the real module reads all of its exports, and so loads its lazy ones.
+          on.onResolve({ filter: /^node:/ }, ({ path }) => ({ path, namespace: 'builtin' }));
           on.onLoad({ filter: /./, namespace: 'builtin' }, ({ path }) => ({
             contents: `module.exports = process.getBuiltinModule('${path}');`,
           }));

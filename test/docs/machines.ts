@@ -6,10 +6,20 @@ import { spawn } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
+import { MAIN } from '../../src/operator/ceremony/development/layout.ts';
 import { visit } from '../e2e/web/provider.ts';
+import { QUICK_START } from '../quick-start.ts';
 
 /** Gets what was shown since the last answer. @returns the next one, if that ends with a question */
 export type Person = (shown: string) => string | undefined;
+
+/** @returns a PATH whose `holdfast` starts the bundled program (build-program.ts), from a file in `folder` */
+export function pathWithCommand(folder: string): string {
+  mkdirSync(join(folder, 'bin'), { recursive: true });
+  const command = `#!/bin/sh\nexec '${process.execPath}' ${QUICK_START.join(' ')} '${MAIN}' "$@"\n`;
+  writeFileSync(join(folder, 'bin/holdfast'), command, { mode: 0o755 });
+  return `${join(folder, 'bin')}:${process.env['PATH']}`;
+}
 
 export class Machine {
   readonly home: string;

@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { Machine } from './machines.ts';
-import { ROOT, readPage } from './pages.ts';
+import { Machine, pathWithCommand } from './machines.ts';
+import { readPage } from './pages.ts';
 
 const typed = (verb: string): string =>
   new RegExp(`^ +(holdfast witness ${verb}.*)$`, 'm').exec(readPage('docs/operate/witness.md'))?.[1] ??
@@ -17,7 +17,7 @@ export class Partner extends Machine {
 
   /** @param vault the operator's folder, which also has the trial's authority */
   constructor(home: string, vault: string) {
-    super(home, home, `${join(ROOT, 'bin')}:${process.env['PATH']}`);
+    super(home, home, pathWithCommand(home));
     this.#vault = vault;
   }
 
@@ -43,7 +43,7 @@ export class Partner extends Machine {
     await this.stop();
     const { SOFTHSM2_CONF: _, ...env } = process.env;
     const [, ...words] = typed('start').split(' ');
-    this.#running = spawn(join(ROOT, 'bin/holdfast'), words, { cwd: this.home, env });
+    this.#running = spawn(join(this.home, 'bin/holdfast'), words, { cwd: this.home, env });
     let log = '';
     this.#running.stderr?.on('data', (text) => {
       log += text;

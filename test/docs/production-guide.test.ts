@@ -11,7 +11,7 @@ import { parse, stringify } from 'yaml';
 import { freePorts } from '../../src/operator/ceremony/development/ports.ts';
 import { startProvider, WITH_DPOP } from '../e2e/web/provider.ts';
 import { Host } from './host.ts';
-import { Machine, Room, user } from './machines.ts';
+import { Machine, pathWithCommand, Room, user } from './machines.ts';
 import { codeBlocks, commandsUnder, ROOT, readPage } from './pages.ts';
 import { Partner } from './partner.ts';
 import { whyNoSandbox } from './sandbox.ts';
@@ -263,7 +263,7 @@ describe('the production guide', () => {
       publishing,
       expect.poll(() => existsSync(vault('operator/desk/custodians')), { timeout: 120_000 }).toBe(true),
     ]);
-    const desk = new Machine(join(folder, 'desk'), vault(), `${join(ROOT, 'bin')}:${process.env['PATH']}`);
+    const desk = new Machine(join(folder, 'desk'), vault(), pathWithCommand(folder));
     for (const name of ['Carl', 'Dora']) await desk.type(give, room.custodian(name, 'publishing'));
     expect(await publishing).toContain('Served by node-1, node-2, node-3');
     await hosts[1]!.type(`cd ${vault()} && ${timer} && cd`);

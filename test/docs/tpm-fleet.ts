@@ -12,8 +12,8 @@ import { agentStatus, callAgent } from '../../src/operator/appliance/client.ts';
 import { freePorts } from '../../src/operator/ceremony/development/ports.ts';
 import { startProvider, WITH_DPOP } from '../e2e/web/provider.ts';
 import { makersIn } from '../node/appliance/software-host.ts';
-import { Machine, type Person, Room, user } from './machines.ts';
-import { codeBlocks, commandsUnder, ROOT } from './pages.ts';
+import { Machine, type Person, pathWithCommand, Room, user } from './machines.ts';
+import { codeBlocks, commandsUnder } from './pages.ts';
 import { Partner } from './partner.ts';
 import type { Address, Host, Hosts } from './tpm-hosts.ts';
 
@@ -27,7 +27,7 @@ export async function tpmFleet(kind: Hosts, timeout: number) {
   const vault = (...parts: string[]) => join(folder, 'operator/vault', ...parts);
   mkdirSync(vault(), { recursive: true });
   const [operator, desk] = ['operator', 'desk'].map(
-    (name) => new Machine(join(folder, name), vault(), `${join(ROOT, 'bin')}:${process.env['PATH']}`),
+    (name) => new Machine(join(folder, name), vault(), pathWithCommand(folder)),
   ) as [Machine, Machine];
   const [witness, third] = ['witness', 'third'].map((name) => new Partner(join(folder, name), vault())) as [
     Partner,

@@ -62,17 +62,13 @@ export function waitingForAll(config: Config): Config {
   };
 }
 
-/**
- * Saves CPU time. In a development fleet, each node asks all others for their bundle twice a second and for
- * changes every two seconds, and each session with the token has a thread.
- */
+/** Saves CPU time. A node asks the others for changes every two seconds, and each session has a thread. */
 function economical(config: Config): Config {
-  const transparency = config['transparency'] as Config | undefined;
-  const timing = { ...(config['timing'] as Config), catchUpIntervalMs: 5000 };
+  if (!('token' in config && process.env['VITEST']) || process.env['HOLDFAST_LONG'] === '1') return config;
   return {
     ...config,
-    ...('token' in config && process.env['HOLDFAST_LONG'] !== '1' && { tokenSessions: 1, timing }),
-    ...(transparency && { transparency: { ...transparency, intervalMs: 5000 } }),
+    tokenSessions: 1,
+    timing: { ...(config['timing'] as Config), catchUpIntervalMs: 5000 },
   };
 }
 
