@@ -6,8 +6,8 @@
  * - The quick suite has the files that need no such tool and start no program, and those marked `@suite
  *   quick`.
  * - The full suite has all others, and those marked `@suite full`.
- * - It also has those marked `@suite costly`, which take from half a minute to four minutes of CPU. CI has
- *   time for one shard of them, and the commit says which.
+ * - It also has those marked `@suite costly`, which take from half a minute to four minutes of CPU. On a
+ *   slow machine, CI runs only one shard of them (.ci/run).
  * - A file marked `@suite vm` is in neither. A virtual machine needs a core of its own (.ci/run).
  *
  * `node test/suites.ts FILE...` prints the flags of scripts/setup.sh that these files need.
