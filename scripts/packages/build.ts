@@ -144,9 +144,10 @@ function compile(
   const files = new Set(
     program === undefined ? [] : [program.main, ...others].map((name) => join(sources, name)),
   );
-  for (let before = -1; before < files.size; ) {
-    before = files.size;
-    if (before > 0) emit([...files], folder, sources, base, false);
+  for (let done = -1; done < files.size; ) {
+    const added = [...files].slice(Math.max(done, 0));
+    done = files.size;
+    if (added.length > 0) emit(added, folder, sources, base, false);
     for (const { path, text } of emitted(folder))
       for (const [, name] of text.matchAll(ON_ITS_OWN))
         files.add(join(sources, 'src', dirname(path), `${name}.ts`));
