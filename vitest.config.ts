@@ -4,11 +4,11 @@ import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { bundledProgram } from './test/build-program.ts';
 import { QUICK_START } from './test/quick-start.ts';
-import { ALL_TESTS, filesOf, isSlow } from './test/suites.ts';
+import { ALL_TESTS, filesOf, lengthOf } from './test/suites.ts';
 
 const long = process.env['HOLDFAST_LONG'] === '1';
 const suite = process.env['HOLDFAST_SUITE'];
-const shard = process.env['HOLDFAST_SHARD'];
+const shards = process.env['HOLDFAST_SHARDS'];
 
 // Tests start hundreds of programs, which would spend half of their start compiling.
 process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, 'node_modules/.cache/node');
@@ -17,14 +17,14 @@ process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, 'node_modules/.c
 class SlowFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const sorted = await super.sort(files);
-    return [true, false].flatMap((slow) => sorted.filter(({ moduleId }) => isSlow(moduleId) === slow));
+    return sorted.sort((a, b) => lengthOf(b.moduleId) - lengthOf(a.moduleId));
   }
 }
 
 export default defineConfig({
   plugins: await bundledProgram(),
   test: {
-    include: suite === undefined ? [ALL_TESTS] : filesOf(suite, shard ? Number(shard) : undefined),
+    include: suite === undefined ? [ALL_TESTS] : filesOf(suite, shards ? Number(shards) : undefined),
     globalSetup: 'test/global-setup.ts',
     setupFiles: ['test/ports.ts', 'test/seed.ts', 'test/tmpfs.ts'],
     // Worker threads of one process share one loaded PKCS#11 module, and with it SoftHSM's one configuration:

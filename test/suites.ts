@@ -7,13 +7,14 @@
  *   quick`.
  * - The full suite has all others, and those marked `@suite full`.
  * - It also has those marked `@suite costly`, which take from half a minute to four minutes of CPU. On a
- *   slow machine, CI runs only one shard of them (.ci/run).
+ *   slow machine, CI runs only some of them (.ci/run).
  * - A file marked `@suite vm` is in neither. A virtual machine needs a core of its own (.ci/run).
  *
  * `node test/suites.ts FILE...` prints the flags of scripts/setup.sh that these files need.
  */
 import { globSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { commitSeed } from '../scripts/commit-seed.ts';
 import { linker } from '../scripts/packages/link.ts';
 
 const ROOT = join(import.meta.dirname, '..');
@@ -63,20 +64,22 @@ function suiteOf(file: string): string {
   return all[0]!.suite ?? (isHeavy ? 'full' : 'quick');
 }
 
-/** Whether a file is likely to run for minutes: it starts a fleet, or builds packages or models. */
-export const isSlow = (file: string): boolean =>
-  /test\/(e2e|packages|model|compat|docs)\//.test(file) || sourcesOf(file).some(({ isFleet }) => isFleet);
+/** Estimates how long a file runs: 2 if it follows a guide or installs packages, 1 if it is slow, and else 0. */
+export function lengthOf(file: string): number {
+  if (/test\/(packages|docs)\//.test(file)) return 2;
+  const hasFleet = sourcesOf(file).some(({ isFleet }) => isFleet);
+  return Number(hasFleet || /test\/(e2e|model|compat|simulation)\//.test(file));
+}
 
 const SHARDS = 8;
 
-/** @param shard any whole number, to get only one shard of the costly files */
-export function filesOf(suite: string, shard?: number): string[] {
+/** @param shards how many of the eight shards of the costly files to include. The commit says which. */
+export function filesOf(suite: string, shards = SHARDS): string[] {
   const bySuite = Map.groupBy(globSync(ALL_TESTS, { cwd: ROOT }).sort(), suiteOf);
-  const costly = suite === 'full' ? (bySuite.get('costly') ?? []) : [];
-  return [
-    ...(bySuite.get(suite) ?? []),
-    ...costly.filter((_, index) => shard === undefined || index % SHARDS === shard % SHARDS),
-  ];
+  const seed = commitSeed();
+  const costly = (bySuite.get('costly') ?? []).filter((_, i) => (i + seed) % SHARDS < shards);
+  if (suite === 'costly') return costly;
+  return [...(bySuite.get(suite) ?? []), ...(suite === 'full' ? costly : [])];
 }
 
 if (import.meta.main) {
