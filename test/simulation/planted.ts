@@ -46,7 +46,7 @@ export const PLANTED: Readonly<Record<string, Planted>> = {
     profiles: hostile,
     breaks: ['law 1', 'liveness'],
     machines: replying(attempt.answersUncertified),
-    from: 159,
+    from: 397,
   },
   'answers to votes from before a restart': {
     profiles: ['rolled back'],
@@ -114,6 +114,7 @@ export const PLANTED: Readonly<Record<string, Planted>> = {
     profiles: hostile,
     breaks: ['passkey'],
     machines: replying(passkey.takesOldNonces),
+    from: 43,
   },
   'believes every assertion': {
     profiles: hostile,
@@ -134,6 +135,7 @@ export const PLANTED: Readonly<Record<string, Planted>> = {
     profiles: ['bad days'],
     breaks: ['law 2', 'liveness', 'convergence'],
     machines: { ...REAL, learn: record.learnsNothing },
+    from: 108,
   },
   'wants more members than live': {
     profiles: ['bad days'],
@@ -154,6 +156,6 @@ export const PLANTED: Readonly<Record<string, Planted>> = {
     profiles: ['liars without login'],
     breaks: ['liveness'],
     machines: { ...REAL, fleetOfClients: (fleet) => ({ ...fleet, quorum: fleet.nodes.length }) },
-    from: 70,
+    from: 387,
   },
 };
