@@ -76,7 +76,7 @@ const SHARDS = 8;
 /** @param shards how many of the eight shards of the costly files to include. The commit says which. */
 export function filesOf(suite: string, shards = SHARDS): string[] {
   const bySuite = Map.groupBy(globSync(ALL_TESTS, { cwd: ROOT }).sort(), suiteOf);
-  const seed = commitSeed();
+  const seed = shards < SHARDS ? commitSeed() : 0;
   const costly = (bySuite.get('costly') ?? []).filter((_, i) => (i + seed) % SHARDS < shards);
   if (suite === 'costly') return costly;
   return [...(bySuite.get(suite) ?? []), ...(suite === 'full' ? costly : [])];
