@@ -19,7 +19,7 @@ import { launchBrowsers } from '../../scripts/pages/browser.ts';
 import { freePorts } from '../../src/operator/ceremony/development/ports.ts';
 import { codeBlocks } from '../docs/pages.ts';
 import { TestFleet } from '../e2e/fleet.ts';
-import { BIN, DENO, install, NODE_22, PROJECT, tarball } from './installed.ts';
+import { BIN, DENO, INSTALL_MS, install, NODE_22, PROJECT, tarball } from './installed.ts';
 import { clientDocument, extrasDocument, firstSample, vaultDocument } from './readme.ts';
 
 const run = promisify(execFile);
@@ -45,7 +45,7 @@ beforeAll(async () => {
   writeFileSync(join(project, 'verify.ts'), VERIFYING);
   fleet = await TestFleet.up(3);
   symlinkSync(fleet.folder, join(project, '.holdfast'));
-});
+}, INSTALL_MS);
 
 afterAll(async () => {
   await fleet?.down();

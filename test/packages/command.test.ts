@@ -21,7 +21,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { requireLayout } from '../../src/operator/ceremony/development/layout.ts';
 import type { FleetStatus } from '../../src/operator/dev/fleet/status.ts';
-import { install, tarball } from './installed.ts';
+import { INSTALL_MS, install, tarball } from './installed.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-command-'));
 const project = join(folder, 'project');
@@ -54,7 +54,7 @@ function onDevice(words: readonly string[], typed = '') {
   return { status, stdout, stderr, loaded, packages: [...packages].sort() };
 }
 
-beforeAll(() => install([tarball('holdfast')], project));
+beforeAll(() => install([tarball('holdfast')], project), INSTALL_MS);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 it('the package runs as a command', () => {

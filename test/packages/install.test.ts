@@ -20,7 +20,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { BIN, NODE_22, npmEnvironment, PROJECT, SOURCES, tarball } from './installed.ts';
+import { BIN, INSTALL_MS, NODE_22, npmEnvironment, PROJECT, SOURCES, tarball } from './installed.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-install-'));
 const programs = join(folder, 'programs');
@@ -51,7 +51,10 @@ function expectBackupAndRestore(holdfast: string): void {
 
 describe('installed globally from its tarball, the command', () => {
   const holdfast = join(folder, 'global/bin/holdfast');
-  beforeAll(() => void run(folder, 'npm', 'install', '--global', '--prefix', 'global', tarball('holdfast')));
+  beforeAll(
+    () => void run(folder, 'npm', 'install', '--global', '--prefix', 'global', tarball('holdfast')),
+    INSTALL_MS,
+  );
 
   it('backs up and restores', () => expectBackupAndRestore(holdfast));
 
@@ -94,27 +97,31 @@ describe('from a git URL', () => {
     );
   });
 
-  it('a project gets the command, and the client with its types', () => {
-    const project = mkdtempSync(join(folder, 'project-'));
-    writeFileSync(join(project, 'package.json'), '{"type":"module"}');
-    run(project, 'npm', 'install', url);
-    expectBackupAndRestore(join(project, 'node_modules/.bin/holdfast'));
-    writeFileSync(
-      join(project, 'app.ts'),
-      `import { VaultClient } from 'holdfast/client';
+  it(
+    'a project gets the command, and the client with its types',
+    () => {
+      const project = mkdtempSync(join(folder, 'project-'));
+      writeFileSync(join(project, 'package.json'), '{"type":"module"}');
+      run(project, 'npm', 'install', url);
+      expectBackupAndRestore(join(project, 'node_modules/.bin/holdfast'));
+      writeFileSync(
+        join(project, 'app.ts'),
+        `import { VaultClient } from 'holdfast/client';
        import { memoFiles } from 'holdfast/client/node';
        // @ts-expect-error A client needs options.
        export const wrong = () => new VaultClient();
        console.log(VaultClient.name, memoFiles.name);`,
-    );
-    run(project, join(BIN, 'tsc'), '--strict', '--module', 'nodenext', '--target', 'es2022', 'app.ts');
-    expect(run(project, 'node', 'app.js')).toBe('VaultClient memoFiles\n');
-    const unpacked = mkdtempSync(join(folder, 'unpacked-'));
-    run(unpacked, 'tar', '-xzf', tarball('holdfast'));
-    expect(
-      run(unpacked, 'diff', '-r', '-x', 'node_modules', 'package', join(project, 'node_modules/holdfast')),
-    ).toBe('');
-  }, 900_000);
+      );
+      run(project, join(BIN, 'tsc'), '--strict', '--module', 'nodenext', '--target', 'es2022', 'app.ts');
+      expect(run(project, 'node', 'app.js')).toBe('VaultClient memoFiles\n');
+      const unpacked = mkdtempSync(join(folder, 'unpacked-'));
+      run(unpacked, 'tar', '-xzf', tarball('holdfast'));
+      expect(
+        run(unpacked, 'diff', '-r', '-x', 'node_modules', 'package', join(project, 'node_modules/holdfast')),
+      ).toBe('');
+    },
+    INSTALL_MS,
+  );
 
   it.runIf(process.env['HOLDFAST_LONG'] === '1')('the command installs globally', () => {
     run(folder, 'npm', 'install', '--global', '--prefix', 'global-from-git', url);

@@ -9,6 +9,8 @@ export const BIN = join(PROJECT, 'node_modules/.bin');
 const TOOLS = join(PROJECT, 'node_modules/.package-tools/node_modules');
 export const NODE_22 = join(TOOLS, `node-linux-${process.arch}/bin/node`);
 export const DENO = join(TOOLS, `@deno/linux-${process.arch}-glibc/deno`);
+/** The first test that needs a package builds all of them, beside other tests. */
+export const INSTALL_MS = 900_000;
 
 interface Installed {
   readonly version: string;
