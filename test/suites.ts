@@ -7,7 +7,7 @@
  *   quick`.
  * - The full suite has all others, and those marked `@suite full`.
  * - It also has those marked `@suite costly`, which take from half a minute to four minutes of CPU. On a
- *   slow machine, CI runs only some of them (.ci/run).
+ *   slow machine, CI leaves them out in part or whole (.ci/run).
  * - A file marked `@suite vm` is in neither. A virtual machine needs a core of its own (.ci/run).
  *
  * `node test/suites.ts FILE...` prints the flags of scripts/setup.sh that these files need.

@@ -1,8 +1,8 @@
 /**
- * Options and environment of Node for programs that run for months: half as large under load. The launcher and
+ * Options and environment of Node for programs that run for months, to keep them small. The launcher and
  * `holdfast dev` start nodes with them. docs/understand/performance.md has the figures.
  *
- * Any other flag of V8 voids Node's own code cache, and each thread then compiles Node's modules at its start.
+ * Most other flags of V8 void Node's own code cache, and each thread then compiles Node's modules at its start.
  */
 export const LOW_MEMORY_FLAGS: readonly string[] = [
   // Threads that help the collector and the compiler. By default there are four, whatever the machine has.
