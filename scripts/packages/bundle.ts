@@ -6,7 +6,7 @@
  */
 import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
-import { type BuildOptions, buildSync, transformSync } from 'esbuild';
+import { type BuildOptions, buildSync } from 'esbuild';
 
 /** What every command but a node's core loads first. */
 const PROGRAM = 'src/cli/program.ts';
@@ -117,7 +117,8 @@ function finished(text: string): string {
       return `const ${binding} = process.getBuiltinModule(${from});`;
     });
   // Each thread keeps the source, with two bytes for each letter if a comment has one that is not ASCII.
-  return transformSync(linked, { minifyWhitespace: true, lineLimit: 120 }).code;
+  // Do not minify: scripts/release/core.ts finds threads and addons by their text.
+  return linked.replace(/[\u0080-\uffff]/g, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 
 function build(project: string, options: BuildOptions) {

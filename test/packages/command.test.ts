@@ -19,6 +19,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { coreFiles } from '../../scripts/release/core.ts';
 import { requireLayout } from '../../src/operator/ceremony/development/layout.ts';
 import type { FleetStatus } from '../../src/operator/dev/fleet/status.ts';
 import { INSTALL_MS, install, tarball } from './installed.ts';
@@ -96,6 +97,12 @@ describe('after `dev up` has compiled its addons, the package', () => {
     run('dev', 'up', '--nodes', '3');
   });
   afterAll(() => void run('dev', 'down'));
+
+  it("has the token's thread and the addon among the files of the core measurement", () => {
+    expect(coreFiles(installed, 'js')).toEqual(
+      expect.arrayContaining(['src/node/bundled/pkcs11-worker.js', 'src/platform/openssl/proven.node']),
+    );
+  });
 
   it('keeps a fleet in the current folder, where an upgrade leaves it alone', () => {
     expect(existsSync(join(project, '.holdfast/root.json'))).toBe(true);
