@@ -49,7 +49,7 @@ export function developmentDeployment(
       public: { host: LOOPBACK, requestsPerMinute: 1_000_000 },
       peer: { host: LOOPBACK },
       tenants: [{ eventsUrl: `${issuer}/events`, guessDelaysMs: [] }],
-      // An operator who publishes waits for all nodes.
+      // A node that missed a bundle gets it from the others within seconds.
       ...(overTheAir && { transparency: { rootFile: `../${FLEET_FILES.root}`, intervalMs: 5000 } }),
       // All nodes start at the same time, and should be ready soon. No slow phone needs a long lock delay
       // here, and people who watch want to see a lock happen.
