@@ -33,6 +33,8 @@ const SHARE: Readonly<Record<Stage, number>> = {
 const LATER_REQUESTS_FACTOR = 3;
 const LIMIT_MIN = 4;
 const SHORT_WAIT = 0.2;
+/** An overload lasts for this many waiting times after somebody has waited in vain. */
+const LASTING = 4;
 const [INCREASE, DECREASE] = [0.5, 0.75];
 
 /** One shared object, because a refusal must cost little. */
@@ -78,6 +80,18 @@ export class Admission {
   /** Whether a registration would have to wait. */
   get isBusy(): boolean {
     return this.#accounts.size >= SHARE.registering * this.limit;
+  }
+
+  /**
+   * While even recoveries of a tenant are refused, a few of its people suffice to fill each place that gets free.
+   * @param ahead how many of them have a first request here
+   * @throws `overloaded`
+   */
+  requireRoom(tenant: string, ahead: number): void {
+    if (ahead < Math.max(LIMIT_MIN, this.limit / 2)) return;
+    if (!this.#wasRefused(`recovering ${tenant}`)) return;
+    add(this.refused, 'recovering', 1);
+    throw OVERLOADED;
   }
 
   /**
@@ -127,17 +141,20 @@ export class Admission {
       const waiter = { ...work, admit };
       const giveUp = (): void => {
         if (!this.#waiting.delete(waiter)) return;
-        this.refused.set(work.stage, (this.refused.get(work.stage) ?? 0) + 1);
+        add(this.refused, work.stage, 1);
         this.#refusedMs.set(queue, this.#now());
         reject(OVERLOADED);
       };
       // A queue absorbs a burst. In lasting overload it would only delay each refusal, as in CoDel.
-      const isHopeless =
-        isFirst(work) && this.#now() - this.#halfMs < (this.#refusedMs.get(queue) ?? -Infinity);
+      const isHopeless = isFirst(work) && this.#wasRefused(queue);
       const cancelTimer = this.#timer(this.#halfMs * (isHopeless ? SHORT_WAIT : 1), giveUp);
       this.#waiting.add(waiter);
       onLeft(giveUp);
     });
+  }
+
+  #wasRefused(queue: string): boolean {
+    return this.#now() - LASTING * this.#halfMs < (this.#refusedMs.get(queue) ?? Number.NEGATIVE_INFINITY);
   }
 
   /** The most urgent waiter that fits, and among those the one that came first. */
@@ -164,7 +181,7 @@ export class Admission {
   }
 }
 
-function add<K>(counts: Map<K, number>, key: K, change: number): void {
+export function add<K>(counts: Map<K, number>, key: K, change: number): void {
   const count = (counts.get(key) ?? 0) + change;
   if (count === 0) counts.delete(key);
   else counts.set(key, count);

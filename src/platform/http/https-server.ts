@@ -4,16 +4,16 @@
  */
 import {
   createServer,
-  type IncomingMessage,
+  IncomingMessage,
   type RequestListener,
   type Server,
-  type ServerResponse,
+  type ServerOptions,
+  ServerResponse,
 } from 'node:http';
 import type { Express, RequestHandler } from 'express';
 import express from 'express';
 import { rateLimit } from 'express-rate-limit';
 import type { Logger } from 'pino';
-import { pinoHttp } from 'pino-http';
 import { HoldfastError } from '#protocol/base';
 import type { TlsCredentials } from '../tls/credentials.ts';
 import { serveTls } from '../tls/serve.ts';
@@ -63,29 +63,38 @@ export function createApp({ proxies, trace }: Pick<HttpsServerOptions, 'proxies'
   app.enable('case sensitive routing');
   app.enable('strict routing');
   app.use((request, _, next) => withRequestId(request, next));
-  app.use(
-    pinoHttp({
-      logger: trace,
-      genReqId: (_, response) => {
-        const id = requestId() ?? '';
-        response.setHeader('x-request-id', id);
-        return id;
-      },
-      // The log gets no headers, queries or bodies, so that no pass, PIN or key material can get into it.
-      serializers: {
-        req: ({ id, method, url }: { id: string; method: string; url: string }) => ({
-          id,
-          method,
-          path: url.split('?')[0]?.slice(0, 64),
-        }),
-        res: ({ statusCode }: { statusCode: number }) => ({ statusCode }),
-        err: ({ type }: { type: string }) => ({ type }),
-      },
-      customLogLevel: (_, response) => (response.statusCode >= 500 ? 'warn' : 'debug'),
-    }),
-  );
+  app.use(logRequests(trace));
   app.use(requireOneHost);
   return app;
+}
+
+/** The log gets no headers, queries or bodies, so that no pass, PIN or key material can get into it. */
+function logRequests(trace: Logger): RequestHandler {
+  return ({ method, url }, response, next) => {
+    const [id, beganMs] = [requestId() ?? '', Date.now()];
+    response.setHeader('x-request-id', id).once('close', () => {
+      const { statusCode, writableEnded } = response;
+      // Metrics count the refusals of an overload. A line for each would add to it.
+      const level = statusCode >= 500 && !response.hasHeader('retry-after') ? 'warn' : 'debug';
+      if (!trace.isLevelEnabled(level)) return;
+      const req = { id, method, path: url.split('?')[0]?.slice(0, 64) };
+      const outcome = statusCode >= 500 ? 'errored' : writableEnded ? 'completed' : 'aborted';
+      trace[level]({ req, res: { statusCode }, responseTime: Date.now() - beganMs }, `request ${outcome}`);
+    });
+    next();
+  };
+}
+
+/**
+ * Express changes the prototype of each request and response, and V8 then takes its slow paths for them.
+ * Objects of these classes have that prototype from the start.
+ */
+function classesOf(app: Express): ServerOptions {
+  class Request extends IncomingMessage {}
+  class Response<R extends IncomingMessage> extends ServerResponse<R> {}
+  app.request = Object.setPrototypeOf(Request.prototype, app.request);
+  app.response = Object.setPrototypeOf(Response.prototype, app.response);
+  return { IncomingMessage: Request, ServerResponse: Response };
 }
 
 /**
@@ -157,6 +166,7 @@ export function serveHttps(app: Express, options: HttpsServerOptions): Promise<L
   const { credentials, requestLimitMs, connectionsMax, connectionsPerAddressMax, proxies, address } = options;
   const server = createServer(
     {
+      ...classesOf(app),
       headersTimeout: requestLimitMs,
       requestTimeout: requestLimitMs,
       keepAliveTimeout: KEEP_ALIVE_MS,
@@ -168,7 +178,8 @@ export function serveHttps(app: Express, options: HttpsServerOptions): Promise<L
   return serveTls(server, {
     address,
     credentials,
-    context: { minVersion: 'TLSv1.2' },
+    // It verifies no client, and Node would parse all of its authorities.
+    context: { ca: [], minVersion: 'TLSv1.2' },
     clientCertificate: 'none',
     connectionsMax,
     perAddress: {

@@ -177,5 +177,6 @@ test('in lasting overload new people are refused sooner, but no other tenant is'
   };
   expect([await waitOf(work(8)), await waitOf(work(9))]).toEqual([TARGET_MS / 2, TARGET_MS / 10]);
   expect(await waitOf({ ...work(10), tenant: 'b' })).toBe(TARGET_MS / 2);
+  await vi.advanceTimersByTimeAsync(2 * TARGET_MS);
   expect(await waitOf(work(11))).toBe(TARGET_MS / 2);
 });

@@ -3,7 +3,7 @@
  * envelope.
  */
 
-import type { Express, Request, RequestHandler } from 'express';
+import type { Express, Request, RequestHandler, Response } from 'express';
 import { jsonBody } from '#platform/server';
 import { fail } from '#protocol/base';
 import { openApi } from '#protocol/coordinator';
@@ -28,6 +28,7 @@ import {
 import type { Caller, CoordinatorPort } from '#protocol/member';
 import type { Passes } from '../../core/login/pass.ts';
 import type { Admission, Stage } from '../admission.ts';
+import { LoadShedder } from './load-shedding.ts';
 import { withoutChains } from './old-clients.ts';
 import { refuseFormat1, withUpdateNotice } from './old-requests.ts';
 import type { PublicationPort, ServicePort } from './ports.ts';
@@ -106,13 +107,15 @@ function enveloped({ said, refused, votes, standing, lock }: Outcome): Envelope 
   };
 }
 
+const isFirst = (operation: PublicOperation): boolean => operation === 'status' || operation === 'events';
+
 async function stageOf(
   operation: PublicOperation,
   { place }: Caller,
   { admission, vault }: PublicParts,
 ): Promise<Stage> {
   if (operation === 'confirm' || operation === 'activate' || operation === 'cancel') return 'finishing';
-  if (operation !== 'status' && operation !== 'events') return 'continuing';
+  if (!isFirst(operation)) return 'continuing';
   // Both begin with a status. The difference matters only if somebody has to wait.
   const isEmpty = admission.isBusy && (await vault.member.proofOf(slotId(place)))?.standing === undefined;
   return isEmpty ? 'registering' : 'recovering';
@@ -132,8 +135,35 @@ export function addPublicRoutes(app: Express, parts: PublicParts, costly: Reques
   type Perform = Record<PublicOperation, (body: unknown, caller: Caller) => Promise<Envelope>>;
   const perform = operations(vault, vault.clients) as Perform;
   const performForEarlier = operations(vault, vault.earlierClients ?? vault.clients) as Perform;
-  const description = openApi();
+  const shedder = new LoadShedder(admission);
+  let description: object | undefined;
   for (const operation of publicOperations) {
+    const serve = async (request: Request, response: Response): Promise<void> => {
+      refuseFormat1(request.body);
+      const body = decodeJson<RequestOf<PublicOperation>>(requests[operation], request.body, 'the body');
+      const caller = await passes.check(passOf(request), body.way, body.clientKey);
+      if (isFirst(operation)) shedder.learn(passOf(request), caller.place.tenant);
+      limitTenant(caller.place.tenant);
+      const bundle = bundleFor(request.get(BUNDLE_HEADER), publication);
+      const { tenant, account } = caller.place;
+      const outcome = await admission.run(
+        { tenant, account, stage: await stageOf(operation, caller, parts) },
+        (giveUp) => (response.closed ? giveUp() : response.once('close', giveUp)),
+        async () =>
+          /;\s*chains=1\b/.test(request.get('accept') ?? '')
+            ? perform[operation](body, caller)
+            : withoutChains(await performForEarlier[operation](body, caller), vault.fleet.quorum),
+        ({ said, refused }) =>
+          said.length < vault.fleet.quorum &&
+          refused.some(({ refusal }) => refusal.evidence?.['tokenWaitMs'] !== undefined),
+      );
+      const answer = encodeText(envelope, { ...bundle, ...outcome });
+      // Our later clients all send this header.
+      const mayBeOld = outcome.standing !== undefined && request.get(REQUEST_ID_HEADER) === undefined;
+      response
+        .setHeader('content-type', 'application/json; charset=utf-8')
+        .end(mayBeOld ? withUpdateNotice(answer) : answer);
+    };
     app.post(
       `/v1/${operation}`,
       (request, _, next) => {
@@ -141,31 +171,9 @@ export function addPublicRoutes(app: Express, parts: PublicParts, costly: Reques
         next();
       },
       ...jsonBody(PUBLIC_BODY_BYTES_MAX),
-      async (request, response) => {
-        refuseFormat1(request.body);
-        const body = decodeJson<RequestOf<PublicOperation>>(requests[operation], request.body, 'the body');
-        const caller = await passes.check(passOf(request), body.way, body.clientKey);
-        limitTenant(caller.place.tenant);
-        const bundle = bundleFor(request.get(BUNDLE_HEADER), publication);
-        const { tenant, account } = caller.place;
-        const outcome = await admission.run(
-          { tenant, account, stage: await stageOf(operation, caller, parts) },
-          (giveUp) => (response.closed ? giveUp() : response.once('close', giveUp)),
-          async () =>
-            /;\s*chains=1\b/.test(request.get('accept') ?? '')
-              ? perform[operation](body, caller)
-              : withoutChains(await performForEarlier[operation](body, caller), vault.fleet.quorum),
-          ({ said, refused }) =>
-            said.length < vault.fleet.quorum &&
-            refused.some(({ refusal }) => refusal.evidence?.['tokenWaitMs'] !== undefined),
-        );
-        const answer = encodeText(envelope, { ...bundle, ...outcome });
-        // Our later clients all send this header.
-        const mayBeOld = outcome.standing !== undefined && request.get(REQUEST_ID_HEADER) === undefined;
-        response
-          .setHeader('content-type', 'application/json; charset=utf-8')
-          .end(mayBeOld ? withUpdateNotice(answer) : answer);
-      },
+      isFirst(operation)
+        ? (request, response) => shedder.run(passOf(request), () => serve(request, response))
+        : serve,
     );
   }
   app.get('/v1/fleet', (_, response) => void response.type('application/json').send(entryLine));
@@ -180,5 +188,8 @@ export function addPublicRoutes(app: Express, parts: PublicParts, costly: Reques
     const troubles = state.troubles && { troubles: troublesIn(state) };
     response.status(state.ready ? 200 : 503).json({ ...withStanding(state), ...troubles });
   });
-  app.get('/openapi.json', (_, response) => void response.json(description));
+  app.get('/openapi.json', (_, response) => {
+    description ??= openApi();
+    response.json(description);
+  });
 }

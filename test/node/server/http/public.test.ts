@@ -8,7 +8,7 @@ import { connect } from 'node:tls';
 import { gzipSync } from 'node:zlib';
 import { pino } from 'pino';
 import { Agent, request } from 'undici';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { Admission } from '../../../../src/node/server/admission.ts';
 import type { Health, TokenHealth } from '../../../../src/node/server/http/ports.ts';
 import { publicApp, startPublicListener } from '../../../../src/node/server/http/public-listener.ts';
@@ -225,6 +225,29 @@ test('beyond its limit the listener refuses a guess before the vault is asked, b
   expect(await post('/v1/attempt', spell('attempt'), {}, at)).toMatchObject({ status: 200 });
   calls.splice(before);
   limited.length = 0;
+});
+
+test('the listener sheds a status before its pass is checked, and logs no more than for any request', async () => {
+  const admission = new Admission(60_000);
+  const check = vi.fn(passes.check);
+  const meter = createMetrics(token, admission);
+  const listener = await startPublicListener(
+    { ...parts, admission, passes: { check } },
+    { ...options, meter },
+  );
+  open.push(listener);
+  const send = (operation: 'status' | 'attempt') =>
+    post(`/v1/${operation}`, spell(operation), {}, `https://127.0.0.1:${listener.address.port}`);
+  await send('status');
+  admission.requireRoom = () => {
+    throw new HoldfastError('overloaded', 'full', { secondsLeft: 2 });
+  };
+  const logged = trace.length;
+  expect(await send('status')).toMatchObject({ status: 503, headers: { 'retry-after': '2' } });
+  expect(check).toHaveBeenCalledTimes(1);
+  expect(await send('attempt')).toMatchObject({ status: 200 });
+  expect(new Set(trace.slice(logged).map((line) => JSON.parse(line).level))).toEqual(new Set([20]));
+  calls.length = limited.length = 0;
 });
 
 describe('the public listener passes on', () => {

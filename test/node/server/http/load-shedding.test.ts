@@ -1,0 +1,68 @@
+/** Who is refused before the core is asked, with real admission control in virtual time. */
+import fc from 'fast-check';
+import { UnsecuredJWT } from 'jose';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { Admission, type Stage } from '../../../../src/node/server/admission.ts';
+import { LoadShedder } from '../../../../src/node/server/http/load-shedding.ts';
+import type { Id } from '../../../../src/protocol/base/bytes.ts';
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+const TARGET_MS = 1000;
+const passOf = (iss: string, person: number) => new UnsecuredJWT({ iss, sub: `${person}` }).encode();
+const never = () => new Promise<void>(() => undefined);
+
+/** A node of the tenants a and b, at which requests of a, in this stage, have just waited in vain. */
+async function refusing(stage: Stage) {
+  const admission = new Admission(TARGET_MS, () => Date.now());
+  const shedder = new LoadShedder(admission);
+  for (const tenant of 'ab') shedder.learn(passOf(tenant, 0), tenant);
+  for (let i = 0; i <= admission.limit; i += 1)
+    admission.run({ tenant: 'a', account: `${i}` as Id, stage }, vi.fn(), never, () => false).catch(String);
+  await vi.advanceTimersByTimeAsync(TARGET_MS / 2);
+  const enters = (pass: string): boolean => {
+    const perform = vi.fn(never);
+    shedder.run(pass, perform).catch(String);
+    return perform.mock.calls.length > 0;
+  };
+  return { admission, shedder, enters };
+}
+
+const crowds = fc.array(fc.tuple(fc.constantFrom('a', 'b', 'unknown'), fc.nat(9)), { minLength: 30 });
+
+test('only new people of the overloaded tenant are shed, once four are here, and each is counted', () =>
+  fc.assert(
+    fc.asyncProperty(crowds, async (crowd) => {
+      const { admission, enters } = await refusing('recovering');
+      const ofA = crowd.filter(([iss]) => iss === 'a');
+      const first = [...new Set(ofA.map(([, person]) => person))].slice(0, 4);
+      const shed = crowd.filter((one) => !enters(passOf(...one)));
+      expect(shed).toEqual(ofA.filter(([, person]) => !first.includes(person)));
+      expect(admission.refused.get('recovering')).toBe(1 + shed.length);
+    }),
+  ));
+
+test('nobody is shed while only registrations are refused, because it might be a recovery', () =>
+  fc.assert(
+    fc.asyncProperty(crowds, async (crowd) => {
+      const { enters } = await refusing('registering');
+      expect(crowd.filter((one) => !enters(passOf(...one)))).toEqual([]);
+    }),
+  ));
+
+test('forged passes cannot keep the shedding up', async () => {
+  const { enters } = await refusing('recovering');
+  for (let i = 0; i < 20; i += 1) {
+    expect(enters(passOf('a', i))).toBe(i < 4);
+    await vi.advanceTimersByTimeAsync(TARGET_MS / 10);
+  }
+  expect(enters(passOf('a', 20))).toBe(true);
+});
+
+test('a request that fails gives its place back, and what is no pass goes on to be refused as such', async () => {
+  const { shedder, enters } = await refusing('recovering');
+  for (let i = 0; i < 9; i += 1)
+    await expect(shedder.run(passOf('a', i), () => Promise.reject('failed'))).rejects.toBe('failed');
+  expect(enters('no.pass')).toBe(true);
+});
