@@ -6,7 +6,7 @@
 import type { Id } from '../../base/bytes.ts';
 import type { Fleet } from '../../fleet/fleet.ts';
 import { decodeMessage } from '../../statements/message.ts';
-import type { Verify } from '../../statements/signed.ts';
+import { tryVerify, type Verify } from '../../statements/signed.ts';
 import { tryVerifyFrom } from '../certificate.ts';
 import { storedAttempt } from '../proofs.ts';
 import type { Proof } from '../record.ts';
@@ -27,11 +27,12 @@ export function* coordinateStatus(
   const { slot } = decodeMessage('client/request', signedRequest.request.bytes);
   const certified = storedAttempt(record);
   const isBehind = (reply: Reply, from: Id): boolean => {
-    const status = isRefusal(reply) ? undefined : tryVerifyFrom('node/status', reply, from, fleet, verify);
+    if (certified === undefined || isRefusal(reply)) return false;
+    const status = tryVerify(() => decodeMessage('node/status', reply.bytes));
     return (
-      certified !== undefined &&
       status?.generation === certified.generation &&
-      status.tried < certified.attempt
+      status.tried < certified.attempt &&
+      tryVerifyFrom('node/status', reply, from, fleet, verify) !== undefined
     );
   };
   return yield* gather(members, request, timeouts, {

@@ -1,6 +1,6 @@
 /** Signs a member's statements, and finds those that it has signed before. */
 import { withChain } from '../../statements/chain.ts';
-import { encodeMessage, type Message, type MessageType } from '../../statements/message.ts';
+import { decodeMessage, encodeMessage, type Message, type MessageType } from '../../statements/message.ts';
 import { matches, type Signed } from '../../statements/signed.ts';
 import { verifyNodeStatement } from '../certificate.ts';
 import { type Machine, perform } from '../effects.ts';
@@ -27,7 +27,7 @@ export function storedStatement<T extends MessageType>(
   stored: Signed | undefined,
   expected: Partial<Message<T>>,
 ): Signed | undefined {
-  if (stored === undefined) return undefined;
-  const statement = verifyNodeStatement(type, stored, member.fleet, member.verify);
-  return statement.signer === member.self && matches(statement, expected) ? stored : undefined;
+  if (stored === undefined || !matches(decodeMessage(type, stored.bytes), expected)) return undefined;
+  const { signer } = verifyNodeStatement(type, stored, member.fleet, member.verify);
+  return signer === member.self ? stored : undefined;
 }
