@@ -1,9 +1,19 @@
-/** Returns a function that runs its tasks in the order of their arrival. */
-export function oneAtATime(): <T>(task: () => Promise<T>) => Promise<T> {
+/** A mutex: runs async tasks in the order of their arrival. */
+export interface InTurn {
+  <T>(task: () => Promise<T>): Promise<T>;
+  /** Resolves when nothing is running or waiting. */
+  idle(): Promise<void>;
+}
+
+export function oneAtATime(): InTurn {
   let last: Promise<unknown> = Promise.resolve();
-  return (task) => {
+  const inTurn = <T>(task: () => Promise<T>): Promise<T> => {
     const result = last.then(task);
     last = result.catch(() => undefined);
     return result;
   };
+  inTurn.idle = async (): Promise<void> => {
+    for (let awaited: unknown; awaited !== last; await awaited) awaited = last;
+  };
+  return inTurn;
 }

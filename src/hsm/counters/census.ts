@@ -3,7 +3,7 @@
  * lists the slots that it knows, and then the census looks through all entries for the others. It works in
  * short steps, and commits go on between them.
  */
-import { decodeCounters, TAG_BYTES } from './entry.ts';
+import { decodeCounters, TAG_BYTES, tagOf } from './entry.ts';
 
 const ENTRIES_PER_STEP = 2048;
 
@@ -42,6 +42,3 @@ export class Census {
     return undefined;
   }
 }
-
-const tagOf = (bytes: Uint8Array): string =>
-  Buffer.from(bytes.buffer, bytes.byteOffset, TAG_BYTES).toString('latin1');

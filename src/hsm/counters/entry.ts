@@ -71,3 +71,7 @@ export function pageOf(key: Uint8Array, pages: number): number {
   const prefix = new DataView(key.buffer, key.byteOffset, 4).getUint32(0);
   return Math.floor((prefix * pages) / 2 ** 32);
 }
+
+/** Encodes a tag as a map key, one character per byte. */
+export const tagOf = (bytes: Uint8Array, at = 0): string =>
+  Buffer.from(bytes.buffer, bytes.byteOffset + at, TAG_BYTES).toString('latin1');

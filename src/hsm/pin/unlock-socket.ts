@@ -6,10 +6,10 @@
  * nobody else may write to the socket's folder. (Attack: somebody puts their own socket there, and custodians
  * give it their shares.)
  */
-import { chmodSync, existsSync, lstatSync, mkdirSync, rmSync } from 'node:fs';
-import { connect, createServer, type Server, type Socket } from 'node:net';
+import { existsSync, lstatSync, mkdirSync } from 'node:fs';
+import { createServer, type Socket } from 'node:net';
 import { dirname } from 'node:path';
-import { toErrorData } from '#platform/system';
+import { listenAtPath, oneAtATime, toErrorData } from '#platform/system';
 import { fail, HoldfastError, type Secret } from '#protocol/base';
 import { ShareCollector } from './share-collector.ts';
 import {
@@ -85,7 +85,6 @@ export async function openUnlockSocket(
   onShare: ShareListener,
 ): Promise<UnlockSocket> {
   requireOwnFolder(dirname(path));
-  await removeStale(path);
   const { promise: pin, resolve } = Promise.withResolvers<Secret<string>>();
   const state = (): UnlockState => ({
     type: CUSTODY_TYPE,
@@ -93,18 +92,13 @@ export async function openUnlockSocket(
     token: collector.entrusted.token,
     ...collector.progress,
   });
-  let previous: Promise<unknown> = Promise.resolve();
-  const take = (text: string): Promise<Secret<string> | undefined> => {
-    const taken = previous.then(() => collector.take(text));
-    previous = taken.catch(() => undefined);
-    return taken;
-  };
+  const inTurn = oneAtATime();
   const receive = async (client: Socket): Promise<void> => {
     client.write(formatLine(state()));
     const line = await linesOf(client)();
     if (line === undefined) return void client.end();
     try {
-      const found = await take(readLine(shareMessage, line).share);
+      const found = await inTurn(() => collector.take(readLine(shareMessage, line).share));
       onShare(state());
       client.end(formatLine(state()));
       if (found !== undefined) resolve(found);
@@ -123,14 +117,14 @@ export async function openUnlockSocket(
     receive(client).catch(() => client.destroy());
   });
   server.maxConnections = CLIENTS_MAX;
-  await listenAt(server, path);
+  await listenAtPath(server, path, 0o600, 'another program waits for custodians');
   return {
     pin,
     close: async () => {
       const closed = new Promise((resolve) => server.close(resolve));
       for (const client of clients) client.destroySoon();
       await closed;
-      await previous;
+      await inTurn.idle();
       collector.clear();
     },
   };
@@ -158,31 +152,4 @@ function requireOwnFolder(folder: string): void {
       mode: (mode & 0o7777).toString(8),
     },
   );
-}
-
-/** Removes the socket of a program that was killed. */
-async function removeStale(path: string): Promise<void> {
-  const found = lstatSync(path, { throwIfNoEntry: false });
-  if (found === undefined) return;
-  if (!found.isSocket()) fail('configuration', `${path} exists, and is not a socket`);
-  const answers = await new Promise<boolean>((resolve) => {
-    const client = connect(path);
-    client.once('connect', () => client.destroy() && resolve(true));
-    client.once('error', () => resolve(false));
-  });
-  if (answers) fail('configuration', `another program waits for custodians at ${path}`);
-  rmSync(path);
-}
-
-function listenAt(server: Server, path: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once('error', reject);
-    // The socket must be private from the moment it exists, so set the umask and not only the mode.
-    const before = process.umask(0o177);
-    server.listen(path, () => {
-      chmodSync(path, 0o600);
-      resolve();
-    });
-    process.umask(before);
-  });
 }

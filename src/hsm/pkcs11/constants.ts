@@ -33,16 +33,17 @@ export const P11 = Object.assign(Object.create(pkcs11js) as typeof pkcs11js, {
   CKR_ACTION_PROHIBITED: 0x1b,
 });
 
+/** A ceremony names every attribute of every call. */
+let namesByValue: Map<unknown, string[]> | undefined;
+
 /**
  * Returns the name of a constant, such as `CKA_LABEL` for 3, or the number in hex. Of several names it takes
  * the shortest, which later versions of the standard use.
  */
 export function constantName(prefix: string, value: number): string {
-  let best: string | undefined;
-  for (const name in P11) {
-    const matches = name.startsWith(prefix) && P11[name as keyof typeof P11] === value;
-    if (matches && (best === undefined || name.length < best.length)) best = name;
-  }
+  namesByValue ??= Map.groupBy([P11, pkcs11js].flatMap(Object.keys), (name) => P11[name as keyof typeof P11]);
+  const names = namesByValue.get(value)?.filter((name) => name.startsWith(prefix)) ?? [];
+  const [best] = names.sort((a, b) => a.length - b.length);
   return best ?? `${prefix}0x${value.toString(16)}`;
 }
 

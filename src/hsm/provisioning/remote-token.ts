@@ -5,7 +5,7 @@
  */
 
 import { type ChildProcess, fork } from 'node:child_process';
-import { Remote, type ResultOf } from '#platform/system';
+import { oneAtATime, Remote, type ResultOf } from '#platform/system';
 import { HoldfastError, type Secret } from '#protocol/base';
 import type { PinId } from '../pin/shares.ts';
 import type { KeySpec } from '../pkcs11/roles.ts';
@@ -36,7 +36,7 @@ export class RemoteToken {
   /** The PKCS#11 calls of the running operation. */
   readonly #calls: string[] = [];
   #opened = false;
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #inTurn = oneAtATime();
 
   constructor(slot: CreationSlot, options: RemoteTokenOptions) {
     this.#slot = slot;
@@ -139,13 +139,11 @@ export class RemoteToken {
   }
 
   #enqueue<T>(work: (remote: TokenProcess) => Promise<T>): Promise<T> {
-    const next = this.#last
-      .then(() => work(this.#child?.remote ?? this.#start()))
-      .finally(() => {
+    return this.#inTurn(() =>
+      work(this.#child?.remote ?? this.#start()).finally(() => {
         for (const call of this.#calls.splice(0)) this.#options.onCall?.(call);
-      });
-    this.#last = next.catch(() => undefined);
-    return next;
+      }),
+    );
   }
 
   #start(): TokenProcess {

@@ -116,11 +116,6 @@ export function openLog(node: string, least: keyof typeof LEVELS, names: NodeNam
   return log;
 }
 
-/** The stack without its first line, which may hold data. */
-export function stackOf(error: unknown): string {
-  return error instanceof Error ? `${error.name}\n${(error.stack ?? '').replace(/^.*\n/, '')}` : typeof error;
-}
-
 /** The names of the nodes, by id. */
 export type NodeNames = ReadonlyMap<unknown, string>;
 

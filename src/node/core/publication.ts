@@ -8,6 +8,7 @@
  */
 
 import type { Token } from '#hsm/token';
+import { oneAtATime } from '#platform/system';
 import { type Clock, fail, type Id, NO_ID } from '#protocol/base';
 import {
   type Candidate,
@@ -51,7 +52,7 @@ export class Publication {
    * Offers are checked one after the other, so that each is compared with the bundle that is served when it
    * is taken.
    */
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #inTurn = oneAtATime();
   #onTaken = (): void => undefined;
 
   private constructor(parts: PublicationParts) {
@@ -89,9 +90,7 @@ export class Publication {
 
   offer(text: string): Promise<boolean> {
     this.#requirePolicy();
-    const checked = this.#last.then(() => this.#check(text, this.#requirePolicy()));
-    this.#last = checked.catch(() => undefined);
-    return checked;
+    return this.#inTurn(() => this.#check(text, this.#requirePolicy()));
   }
 
   async #check(text: string, policy: PublicationPolicy): Promise<boolean> {

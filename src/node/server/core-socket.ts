@@ -2,9 +2,9 @@
 import { once } from 'node:events';
 import { connect, Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
+import { stackOf } from '#platform/output';
 import type { Diagnostics } from '#platform/server';
 import { fail, HoldfastError } from '#protocol/base';
-import { stackOf } from '../core/log.ts';
 import type { ServerPort } from '../core/ports.ts';
 import { Channel, type Handlers } from '../core/socket/channel.ts';
 import {

@@ -1,7 +1,6 @@
 /** Asks an OpenID provider for its metadata and its keys, as a node's core does. */
 import { fetcherFor, issuerKeys } from '#node/preflight';
 import type { FetchDocument } from '#platform/system';
-import { fail } from '#protocol/base';
 import { checkAuthorities } from './certificates.ts';
 import { checkClock, hostOf, isExample } from './network.ts';
 import { describe, type Report } from './report.ts';
@@ -32,13 +31,11 @@ export async function checkProvider(
   if (isExample(hostOf(jwksUrl ?? issuer)))
     return report.add('warning', SUBJECT, `${jwksUrl ?? issuer} is a name for examples, and was not asked`);
   const documents: Record<string, unknown>[] = [];
-  const fetcher: FetchDocument = async (url, init) => {
+  const fetcher: FetchDocument = async (url, signal) => {
     const askedMs = Date.now();
-    const response = await (fetcherFor(caFile) ?? fetch)(url, init);
-    if (documents.length === 0) checkClock(report, issuer, response.headers.get('date'), askedMs);
-    if (response.status !== 200) fail('unreachable', `${url} answers with status ${response.status}`);
-    const copy = response.clone();
-    documents.push(Object(await copy.json().catch(() => fail('malformed', `${url} answers with no JSON`))));
+    const response = await fetcherFor(caFile)(url, signal);
+    if (documents.length === 0) checkClock(report, issuer, response.date, askedMs);
+    documents.push(Object(response.json));
     return response;
   };
   const kept = { read: () => undefined, write: () => undefined };

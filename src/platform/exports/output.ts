@@ -15,6 +15,7 @@ export {
   printTable,
   progressLine,
   say,
+  stackOf,
   stderrLogger,
   watchOutput,
   withPriority,

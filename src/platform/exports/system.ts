@@ -2,7 +2,7 @@
 
 export { type Certificates, readAuthorities, readCertificates } from '../certificates.ts';
 export { Closers } from '../closers.ts';
-export { type FetchDocument, fetchTrusting } from '../fetch-trusting.ts';
+export { type FetchDocument, fetchTrusting } from '../fetch-document.ts';
 export { Files, sync, writeAtomically } from '../files/atomic-write.ts';
 export {
   count,
@@ -37,7 +37,7 @@ export {
   signerOf,
 } from '../http/message-signatures.ts';
 export { type Loop, startLoop } from '../loop.ts';
-export { oneAtATime } from '../one-at-a-time.ts';
+export { type InTurn, oneAtATime } from '../one-at-a-time.ts';
 export {
   type ErrorData,
   fromErrorData,
@@ -48,4 +48,5 @@ export {
   toErrorData,
 } from '../rpc.ts';
 export { systemTimer, type Timer, withTimeout } from '../timers.ts';
+export { listenAtPath } from '../unix-socket.ts';
 export { keyObject, NO_END_MS, spkiOf, writeCertificate } from '../x509.ts';

@@ -8,6 +8,7 @@ import express, { type ErrorRequestHandler, type RequestHandler } from 'express'
 import { codes, fromUtf8, HoldfastError } from '#protocol/base';
 import type { errorBody } from '#protocol/formats';
 import type { Input } from '#protocol/schema';
+import { stackOf } from '../terminal/report.ts';
 
 const TOO_LARGE = 'the body is larger than this path allows';
 
@@ -69,14 +70,16 @@ export const notFoundHandler: RequestHandler = (request) => {
   throw new HoldfastError('not-found', `there is no ${request.method} on this path`);
 };
 
-/** The error handler. Register it last. */
+/** The error handler. Register it last. Metrics count the refusals of an overload, so it does not log them. */
 export function errorHandler(trace: Diagnostics): ErrorRequestHandler {
   return (thrown: unknown, { method, path }, response, next) => {
-    const { http, body } = errorResponse(thrown, trace, method, path);
-    if (response.headersSent) return next(thrown);
     // In other errors it may be negative, or mean something else.
-    const seconds = body.error.code === 'overloaded' && body.error.evidence?.['secondsLeft'];
-    if (typeof seconds === 'number') response.setHeader('retry-after', seconds);
+    const seconds =
+      thrown instanceof HoldfastError && thrown.code === 'overloaded' && thrown.evidence['secondsLeft'];
+    const isShed = typeof seconds === 'number';
+    const { http, body } = errorResponse(thrown, isShed ? undefined : trace, method, path);
+    if (response.headersSent) return next(thrown);
+    if (isShed) response.setHeader('retry-after', seconds);
     response.status(http).json(body);
   };
 }
@@ -84,15 +87,15 @@ export function errorHandler(trace: Diagnostics): ErrorRequestHandler {
 /** Writes the error to the log, and returns the answer. */
 export function errorResponse(
   thrown: unknown,
-  trace: Diagnostics,
+  trace: Diagnostics | undefined,
   method: string,
   path: string,
 ): { readonly http: number; readonly body: Input<typeof errorBody> } {
   const error = toHoldfastError(thrown);
   const what = { code: error.code, operation: `${method} ${path.slice(0, 64)}`, evidence: error.evidence };
-  if (error.code !== 'alarm') trace.info(what, error.message);
+  if (error.code !== 'alarm') trace?.info(what, error.message);
   else
-    trace.error(
+    trace?.error(
       { ...what, bug: thrown instanceof HoldfastError ? undefined : stackOf(thrown) },
       error.message,
     );
@@ -125,11 +128,4 @@ function toHoldfastError(thrown: unknown): HoldfastError {
   if (typeof status === 'number' && status < 500)
     return new HoldfastError('malformed', 'the body is not JSON, or the path not well-formed');
   return new HoldfastError('alarm', 'an error of this program: the operator finds it in the trace');
-}
-
-/** The stack without its first line, which may hold data. */
-function stackOf(thrown: unknown): string {
-  return thrown instanceof Error
-    ? `${thrown.name}\n${(thrown.stack ?? '').split('\n').slice(1).join('\n')}`
-    : typeof thrown;
 }

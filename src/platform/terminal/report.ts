@@ -216,3 +216,8 @@ function detailsOf({ code, message, evidence }: HoldfastError): Evidence {
     Object.entries(evidence).filter(([name, value]) => !JSON_ONLY.has(name) && !isInMessage(name, value)),
   );
 }
+
+/** The stack without its first line, which may hold data. */
+export function stackOf(error: unknown): string {
+  return error instanceof Error ? `${error.name}\n${(error.stack ?? '').replace(/^.*\n/, '')}` : typeof error;
+}

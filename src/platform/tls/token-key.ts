@@ -4,7 +4,7 @@
  * outage.
  */
 import { Socket } from 'node:net';
-import { decodePoint, encodeUncompressed } from '#protocol/formats';
+import { uncompress } from '../openssl/curve.ts';
 import { channel } from './native.ts';
 
 /** A handshake that waits holds up all other TLS connections of the process. */
@@ -58,7 +58,7 @@ export function tokenKey(publicKey: Uint8Array, sign: (bytes: Uint8Array) => Pro
   };
   // `process.exit` waits for the TLS thread, which would wait for ever for a signature from this one.
   process.on('exit', close);
-  const point = Buffer.from(encodeUncompressed(decodePoint(publicKey))).toString('hex');
+  const point = Buffer.from(uncompress(publicKey)).toString('hex');
   return {
     key: `-----BEGIN HOLDFAST TOKEN KEY-----\n${theirs} ${point}\n-----END HOLDFAST TOKEN KEY-----\n`,
     close,

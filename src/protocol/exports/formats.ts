@@ -102,6 +102,7 @@ export {
   successionOf,
   tokensOf,
 } from '../fleet/tokens.ts';
+export { isShallow } from '../fleet/unknown-members.ts';
 export { addCheck, CHECKED_BYTES, isProven, type ProvenElement, verifiedAnswer } from '../oprf/checked.ts';
 export { type Ecdh, multiplyByEcdh } from '../oprf/ecdh.ts';
 export { checkIn, elementIn, POINT } from '../oprf/element.ts';

@@ -43,10 +43,7 @@ const node = v.strictObject({
   /** How clients seal shares to this node: a sealing suite. By default `aes-cbc`. */
   sealing: v.optional(word),
   /** The address for clients. */
-  url: v.pipe(
-    v.url(255),
-    v.check((url) => /^https:/i.test(url), 'Invalid URL: expected https'),
-  ),
+  url: v.httpsUrl(255),
 });
 
 const fleet = v.strictObject({
@@ -178,24 +175,15 @@ export function parseEntry(text: string): FleetEntry {
 }
 
 function readLine(line: string): v.Output<typeof entry> & Pick<FleetEntry, 'ignored'> {
-  const read = readIgnoring(entry, parseJson(line));
+  if (line.startsWith('\ufeff'))
+    fail('malformed', 'the fleet entry is not JSON: it begins with a byte order mark');
+  const read = readIgnoring(entry, v.parseJson(line, 'the fleet entry'));
   // JSON does not define which of two equal members counts (RFC 8259, section 4), but a signed text must have
   // one meaning. Compare only after the schema, because JSON.stringify overflows the stack on deeply nested
   // values.
-  if (JSON.stringify(parseJson(line)) !== line)
+  if (JSON.stringify(JSON.parse(line)) !== line)
     fail('malformed', 'the fleet entry is not in canonical form: no white space, no member twice');
   return read;
-}
-
-function parseJson(line: string): unknown {
-  try {
-    return JSON.parse(line);
-  } catch {
-    return fail(
-      'malformed',
-      `the fleet entry is not JSON${line.startsWith('\ufeff') ? ': it begins with a byte order mark' : ''}`,
-    );
-  }
 }
 
 function checkFleet(

@@ -58,7 +58,7 @@ function removeMember({ path }: Issue, key: string, ignorable: readonly string[]
   return member;
 }
 
-function isShallow(value: unknown, levels: number): boolean {
+export function isShallow(value: unknown, levels: number): boolean {
   if (typeof value !== 'object' || value === null) return true;
   return levels > 0 && Object.values(value).every((inner) => isShallow(inner, levels - 1));
 }

@@ -4,7 +4,15 @@
  */
 import { assert } from '#protocol/base';
 import { type Counters, NEW_COUNTERS } from '#protocol/formats';
-import { decodeCounters, ENTRY_BYTES, encodeCounters, KEY_BYTES, pageOf, TAG_BYTES } from '../entry.ts';
+import {
+  decodeCounters,
+  ENTRY_BYTES,
+  encodeCounters,
+  KEY_BYTES,
+  pageOf,
+  TAG_BYTES,
+  tagOf,
+} from '../entry.ts';
 import { PAGE_OVERHEAD_BYTES, type Page } from '../objects.ts';
 
 /**
@@ -134,11 +142,6 @@ export class Pages {
     assert(page !== undefined, 'the page exists');
     return page;
   }
-}
-
-/** Encodes a tag as a map key, one character per byte. */
-function tagOf(bytes: Uint8Array, at: number): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset + at, TAG_BYTES).toString('latin1');
 }
 
 function grown(bytes: Uint8Array, length: number): Uint8Array {

@@ -4,11 +4,12 @@
  */
 
 import type { Duplex } from 'node:stream';
+import { stackOf } from '#platform/output';
 import { oneAtATime } from '#platform/system';
 import { fail } from '#protocol/base';
 import type { Fleet } from '#protocol/formats';
 import type { Core } from '../core.ts';
-import { type Log, stackOf } from '../log.ts';
+import type { Log } from '../log.ts';
 import type { Passes } from '../login/pass.ts';
 import { authenticateCaller, authenticateRequest } from '../login/request-codec.ts';
 import type { NoticesPort } from '../ports.ts';

@@ -1,12 +1,13 @@
 /** Gives the core one server after the other: children that it starts, or those that connect to its socket. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, lstatSync, mkdirSync, rmSync } from 'node:fs';
-import { connect, createServer } from 'node:net';
+import { mkdirSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { dirname } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
-import { fail, HoldfastError } from '#protocol/base';
+import { listenAtPath } from '#platform/system';
+import { HoldfastError } from '#protocol/base';
 import { type Log, messageOf } from '../log.ts';
 import { SOCKET_VARIABLE } from './protocol.ts';
 import type { Session } from './serve.ts';
@@ -100,7 +101,6 @@ export async function acceptServers(
   log: Log,
 ): Promise<Servers> {
   mkdirSync(dirname(path), { recursive: true, mode: 0o750 });
-  await removeStale(path);
   let session: Session | undefined;
   let last: Promise<void> = Promise.resolve();
   const listener = createServer({ pauseOnConnect: true }, (socket) => {
@@ -114,12 +114,7 @@ export async function acceptServers(
     });
   });
   listener.maxConnections = 2;
-  // Nobody else may connect in the moment before chmod.
-  const umask = process.umask(0o117);
-  listener.listen(path);
-  process.umask(umask);
-  await once(listener, 'listening');
-  chmodSync(path, 0o660);
+  await listenAtPath(listener, path, 0o660, 'core.socket: another core listens');
   log.info({ socket: path }, 'waiting for the server: holdfast node server');
   const end = async (how: 'stop' | 'close') => {
     listener.close();
@@ -127,19 +122,4 @@ export async function acceptServers(
     await last;
   };
   return { failed: new Promise(() => undefined), stop: () => end('stop'), close: () => end('close') };
-}
-
-/** Removes the socket of a core that was killed. */
-async function removeStale(path: string): Promise<void> {
-  const found = lstatSync(path, { throwIfNoEntry: false });
-  if (found === undefined) return;
-  if (!found.isSocket()) fail('configuration', `core.socket: ${path} exists, and is not a socket`);
-  const probe = connect(path);
-  const answers = await once(probe, 'connect').then(
-    () => true,
-    () => false,
-  );
-  probe.destroy();
-  if (answers) fail('configuration', `core.socket: another core listens at ${path}`);
-  rmSync(path);
 }

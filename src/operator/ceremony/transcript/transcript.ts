@@ -14,7 +14,7 @@
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, truncateSync, writeSync } from 'node:fs';
 import { type Clock, fail, type Id, isId, NO_ID, toBase64url, utf8 } from '#protocol/base';
 import { fingerprintWords } from '#protocol/fingerprints';
-import { hash } from '#protocol/formats';
+import { hash, isShallow } from '#protocol/formats';
 import * as v from '#protocol/schema';
 import type { Person, Role } from '../participants.ts';
 import type { Fact, Facts } from '../plan.ts';
@@ -167,16 +167,11 @@ function memberOf(text: string, member: 'sequence' | 'previous'): unknown {
 
 const DEPTH_MAX = 32;
 
-function isShallow(value: unknown, depth = 0): boolean {
-  if (typeof value !== 'object' || value === null) return true;
-  return depth < DEPTH_MAX && Object.values(value).every((one) => isShallow(one, depth + 1));
-}
-
 function parseLine(text: string, number: number): Line {
   const value = v.parseJson(text, 'a line of the transcript', { line: number });
   if (number === 1) requireFormat(value);
   // Deeper values overflow the stack of functions that walk through them.
-  if (!isShallow(value))
+  if (!isShallow(value, DEPTH_MAX))
     return fail('malformed', `a line of the transcript is more than ${DEPTH_MAX} levels deep`, {
       line: number,
     });

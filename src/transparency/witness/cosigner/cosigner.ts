@@ -11,7 +11,7 @@
  *   cosigned/<SHA-256 of the origin, hex>/checkpoint    public: the checkpoint, signed by the log and cosigned by us
  */
 
-import type { Files } from '#platform/system';
+import { type Files, type InTurn, oneAtATime } from '#platform/system';
 import { alarm, type Clock, fail, fromBase64, type Id, toBase64, utf8 } from '#protocol/base';
 import { hash } from '#protocol/formats';
 import { cosign } from '#protocol/publishing';
@@ -26,7 +26,6 @@ import {
   wholeTree,
 } from '#protocol/trust';
 import type { MlDsaKey } from '../keys/ml-dsa.ts';
-import { Mutex } from '../mutex.ts';
 import {
   type AddCheckpoint,
   EMPTY_TREE,
@@ -64,12 +63,12 @@ const record = v.strictObject({ origin: v.string(), size: v.int(0), root: v.stri
 export class Cosigner {
   readonly vkey: Vkey;
   readonly #options: CosignerOptions;
-  readonly #logs: ReadonlyMap<string, { readonly log: WitnessedLog; readonly turns: Mutex }>;
+  readonly #logs: ReadonlyMap<string, { readonly log: WitnessedLog; readonly inTurn: InTurn }>;
 
   constructor(parts: CosignerOptions) {
     this.vkey = parts.vkey;
     this.#options = parts;
-    this.#logs = new Map(parts.logs.map((log) => [log.origin, { log, turns: new Mutex() }]));
+    this.#logs = new Map(parts.logs.map((log) => [log.origin, { log, inTurn: oneAtATime() }]));
   }
 
   /**
@@ -87,7 +86,7 @@ export class Cosigner {
   async cosign(request: AddCheckpoint): Promise<CosignResult> {
     const witnessed = this.#logs.get(request.checkpoint.origin);
     if (witnessed === undefined) return refusalOf(request, undefined, EMPTY_TREE) as Refusal;
-    return await witnessed.turns.run(async () => {
+    return await witnessed.inTurn(async () => {
       const { log } = witnessed;
       const latest = await this.latest(log.origin);
       const refusal = refusalOf(request, log, latest);
@@ -153,7 +152,7 @@ export class Cosigner {
 
   /** Resolves when no cosigning is running. */
   async idle(): Promise<void> {
-    await Promise.all([...this.#logs.values()].map(({ turns: mutex }) => mutex.idle()));
+    await Promise.all([...this.#logs.values()].map(({ inTurn }) => inTurn.idle()));
   }
 
   async #record({ checkpoint: { origin, size, root } }: AddCheckpoint): Promise<void> {

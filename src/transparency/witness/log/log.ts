@@ -9,7 +9,7 @@
  * no size two trees. The listeners call it through `LogPort` and `SubmitPort`.
  */
 
-import type { Files } from '#platform/system';
+import { type Files, oneAtATime } from '#platform/system';
 import { alarm, type Clock, equalBytes, HoldfastError, type Id, utf8 } from '#protocol/base';
 import type { FleetEntry, Verify } from '#protocol/formats';
 import { cosignatureTime } from '#protocol/publishing';
@@ -45,7 +45,6 @@ import {
 } from '../admission/policy.ts';
 import type { Cosigner } from '../cosigner/cosigner.ts';
 import type { LogMetrics, LogPort, SubmitPort, Submitted } from '../http/ports.ts';
-import { Mutex } from '../mutex.ts';
 import { countersignatureOf, withSignatures } from './checkpoint-file.ts';
 import { writeHead } from './head.ts';
 import { recoverLog } from './recover.ts';
@@ -79,7 +78,7 @@ export class TransparencyLog implements LogPort, SubmitPort {
   readonly #tree: MemoryTree;
   readonly #leaves: Uint8Array[];
   readonly #entries: FleetEntry[];
-  readonly #mutex = new Mutex();
+  readonly #inTurn = oneAtATime();
   /** Number of refused entries since the start, by the first item that they failed. */
   readonly #refusals = new Map<string, number>(publishedItems.map(({ item }) => [item, 0]));
   #published: Note | undefined;
@@ -195,7 +194,7 @@ export class TransparencyLog implements LogPort, SubmitPort {
   }
 
   async idle(): Promise<void> {
-    await this.#mutex.idle();
+    await this.#inTurn.idle();
   }
 
   /** Evaluates the policy twice, so that nothing is fetched for an entry that fails anyway. */
@@ -316,7 +315,7 @@ export class TransparencyLog implements LogPort, SubmitPort {
    * disk. Then it is unknown whether anything was decided, and only a new start can tell.
    */
   #exclusive<T>(run: () => Promise<T>): Promise<T> {
-    return this.#mutex.run(async () => {
+    return this.#inTurn(async () => {
       if (this.#failed !== undefined) return alarm('the disk of the log failed: restart this witness');
       try {
         this.#options.roots.follow();

@@ -1,0 +1,26 @@
+import { once } from 'node:events';
+import { chmodSync, lstatSync, rmSync } from 'node:fs';
+import { connect, type Server } from 'node:net';
+import { fail } from '#protocol/base';
+
+/**
+ * Listens at a Unix socket, in place of one that a killed program left.
+ * @throws `configuration` with the words `inUse` if another program listens there
+ */
+export async function listenAtPath(server: Server, path: string, mode: number, inUse: string): Promise<void> {
+  const found = lstatSync(path, { throwIfNoEntry: false });
+  if (found !== undefined) {
+    if (!found.isSocket()) fail('configuration', `${path} exists, and is not a socket`);
+    const probe = connect(path);
+    const answers = await once(probe, 'connect').catch(() => false);
+    probe.destroy();
+    if (answers) fail('configuration', `${inUse} at ${path}`);
+    rmSync(path);
+  }
+  // Nobody else may connect in the moment before chmod.
+  const umask = process.umask(0o777 & ~mode);
+  server.listen(path);
+  process.umask(umask);
+  await once(server, 'listening');
+  chmodSync(path, mode);
+}
