@@ -2,6 +2,7 @@
  * Runs the clients of many accounts in one process: they log in, register once each, and recover for a given
  * time.
  */
+import { multiplyWithOpenSsl } from '../../src/platform/openssl/multiply.ts';
 import { type BenchClient, logIn } from './accounts.ts';
 import { serve } from './child.ts';
 import { type FleetAccess, fullClients } from './full-client.ts';
@@ -14,6 +15,9 @@ export interface ClientSetup extends FleetAccess {
   readonly users: readonly string[];
   readonly raw: boolean;
 }
+
+// Otherwise preparing the accounts would take longer than most measurements.
+multiplyWithOpenSsl();
 
 const clients: BenchClient[] = [];
 const unregistered: BenchClient[] = [];

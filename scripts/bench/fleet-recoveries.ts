@@ -33,6 +33,9 @@ export interface FleetLoad {
   readonly main?: string | undefined;
 }
 
+/** For each account that recovers. With fewer, the registrations would end before they reach their rate. */
+const NEWCOMERS = 3;
+
 interface Phase {
   readonly loaded: LoadResult;
   readonly cpu: { readonly nodes: number; readonly clients: number; readonly accounts: number };
@@ -57,16 +60,17 @@ export async function fleetRecoveries(
     const before = await tokenCeiling(at, ceilingMs, sessions);
     await at.up(profileInto);
     const clients = Child.start(new URL('./clients-process.ts', import.meta.url));
-    logProgress(`${accounts} people prepare`);
-    await clients.call('prepare', clientSetupOf(at, options));
-    logProgress('half of them warm the nodes up');
-    requireAllDone(await clients.call('register', { inFlight, count: accounts / 2 }));
+    const people = (1 + NEWCOMERS) * accounts;
+    logProgress(`${people} people prepare`);
+    await clients.call('prepare', clientSetupOf(at, { ...options, accounts: people }));
+    logProgress(`${accounts} of them warm the nodes up`);
+    requireAllDone(await clients.call('register', { inFlight, count: accounts }));
     await clients.call('recover', { inFlight, durationMs: warmUpMs });
-    logProgress('the others register');
-    const registering = await measured(at, clients, 'register', { inFlight });
     logProgress(`they recover, ${durationMs / 1000} s`);
     const recovering = await measured(at, clients, 'recover', { inFlight, durationMs });
     const residentMiB = at.residentMiB();
+    logProgress('the others register');
+    const registering = await measured(at, clients, 'register', { inFlight });
     await clients.end();
     await at.down();
     const after = await tokenCeiling(at, ceilingMs, sessions);

@@ -73,7 +73,8 @@ export async function openLoad(
   const beganMs = performance.now();
   const tasks: Promise<unknown>[] = [];
   for (let dueMs = beganMs; dueMs < beganMs + durationMs; dueMs += 1000 / perSecond) {
-    if (dueMs > performance.now()) await sleep(dueMs - performance.now());
+    const leftMs = dueMs - performance.now();
+    if (leftMs > 0) await sleep(leftMs);
     tasks.push(
       task().then(
         () => latenciesMs.push(performance.now() - dueMs),

@@ -5,6 +5,7 @@
  * For each recovery it only makes two signatures with the client key and one with the unlock key.
  */
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Pool } from 'undici';
 import { KDF_MIN, PASSCODE, parseEntry, Secret } from '../../src/client/index.ts';
 import { dealRegistration } from '../../src/client/make-registration.ts';
@@ -37,6 +38,7 @@ const toJson = ({ bytes, signature }: Signed): SignedJson => ({
   signature: toBase64url(signature),
 });
 const LIFETIME_SECONDS = 120;
+const RETRY_MS = 100;
 
 /** @param issuer URL of the account service, which issued the passes */
 export function rawClients(
@@ -86,6 +88,8 @@ export function rawClients(
       const { code } = (answer as { error: { code: string } }).error;
       if (code !== 'overloaded') throw new Error(`${operation}: ${statusCode} ${code}`);
       if (givesUp) throw new Refused(performance.now() - beganMs);
+      // A client that asked again at once would keep the nodes busy with refusals.
+      await sleep(RETRY_MS * (1 + Math.random()));
       return post(operation, own);
     };
     const request = async (
@@ -109,8 +113,18 @@ export function rawClients(
       if (said.length >= fleet.quorum) return said;
       throw new Error(`${operation}: ${said.length} said, ${refused[0]?.refused ?? 'none refused'}`);
     };
-    const status = async () =>
-      enough('status', await post('status', { request: await request('status', {}, 0, NO_ID) }));
+    /** A refused request is sent again as it is, so that a crowd takes little of the nodes' cores. */
+    let unanswered: { readonly signed: SignedJson; readonly untilMs: number } | undefined;
+    const status = async () => {
+      if (unanswered === undefined || unanswered.untilMs < Date.now())
+        unanswered = {
+          signed: await request('status', {}, 0, NO_ID),
+          untilMs: Date.now() + 500 * LIFETIME_SECONDS,
+        };
+      const answer = await post('status', { request: unanswered.signed });
+      unanswered = undefined;
+      return enough('status', answer);
+    };
     const attempt = async () => {
       const asked = await request('attempt', { generation, digest }, tried + 1, elementHash);
       const attempted = await post('attempt', { request: asked, element: toBase64url(element) });
