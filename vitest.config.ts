@@ -34,7 +34,7 @@ export default defineConfig({
     isolate: true,
     fileParallelism: true,
     // The longest tests wait half of their time, for programs that they started or for a delay to pass.
-    maxWorkers: 3 * availableParallelism(),
+    maxWorkers: 2 * availableParallelism(),
     passWithNoTests: false,
     // For what hangs, not for what is slow: the machine may be busy with other work.
     testTimeout: long ? 1_800_000 : 300_000,

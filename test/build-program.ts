@@ -17,11 +17,13 @@ import {
   renameSync,
   rmSync,
   statSync,
+  writeFileSync,
 } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { type BuildOptions, build } from 'esbuild';
 import type { Plugin } from 'vitest/config';
+import { asAscii } from '../scripts/packages/bundle.ts';
 import { linker } from '../scripts/packages/link.ts';
 
 const ROOT = join(import.meta.dirname, '..');
@@ -82,7 +84,7 @@ async function bundle(sources: ReadonlyMap<string, string>, folder: string): Pro
     bundle: true,
     format: 'esm',
     platform: 'node',
-    external: ['pkcs11js', 'graphene-pk11', 'pg-native', 'vitest'],
+    external: ['pg-native', 'vitest'],
     banner: { js: "const require = process.getBuiltinModule('module').createRequire(import.meta.url);" },
     plugins: [
       {
@@ -94,6 +96,13 @@ async function bundle(sources: ReadonlyMap<string, string>, folder: string): Pro
           on.onLoad({ filter: /./, namespace: 'builtin' }, ({ path }) => ({
             contents: `module.exports = process.getBuiltinModule('${path}');`,
           }));
+          // An import would move to the top of the file, and every command would load the addon.
+          on.onResolve({ filter: /^(pkcs11js|graphene-pk11)$/ }, ({ path, namespace }) =>
+            namespace === 'addon' ? { external: true } : { path, namespace: 'addon' },
+          );
+          on.onLoad({ filter: /./, namespace: 'addon' }, ({ path }) => ({
+            contents: `module.exports = require('${path}');`,
+          }));
           // esbuild would hide the named exports of a CommonJS package that is loaded on demand.
           on.onResolve({ filter: /^[^./]/ }, ({ kind, importer }) =>
             kind === 'dynamic-import' && sources.has(importer) ? { external: true } : undefined,
@@ -102,14 +111,12 @@ async function bundle(sources: ReadonlyMap<string, string>, folder: string): Pro
       },
     ],
   };
-  // Apart, so that other programs do not split the command into more files. The runner shares its modules.
-  // Each thread is one file, because a node starts five, and Node takes a millisecond to find a file.
-  const kindOf = (path: string) => {
-    if (/\/(cli\/main|runner-program)\.ts$/.test(path)) return 'command';
-    return path.startsWith(join(ROOT, 'src')) ? 'thread' : 'test';
-  };
-  for (const [kind, entryPoints] of Map.groupBy(new Set(entries), kindOf))
-    await build({ ...options, entryPoints, splitting: kind !== 'thread' });
+  // Each program is one file, because Node takes a millisecond to find and link a file.
+  const { outputFiles } = await build({ ...options, entryPoints: [...new Set(entries)], write: false });
+  for (const { path, text } of outputFiles) {
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, asAscii(text));
+  }
   try {
     renameSync(join(unfinished, 'bundle'), folder);
   } catch (error) {

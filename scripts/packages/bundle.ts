@@ -116,9 +116,13 @@ function finished(text: string): string {
       const binding = names === undefined ? whole : `{${names.replaceAll(' as ', ': ')}}`;
       return `const ${binding} = process.getBuiltinModule(${from});`;
     });
-  // Each thread keeps the source, with two bytes for each letter if a comment has one that is not ASCII.
   // Do not minify: scripts/release/core.ts finds threads and addons by their text.
-  return linked.replace(/[\u0080-\uffff]/g, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`);
+  return asAscii(linked);
+}
+
+/** Each thread keeps the source, with two bytes for each letter if a comment has one that is not ASCII. */
+export function asAscii(text: string): string {
+  return text.replace(/[\u0080-\uffff]/g, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 
 function build(project: string, options: BuildOptions) {

@@ -23,14 +23,14 @@ export function linker(root: string): (text: string, file: string) => string {
     return join(root, path);
   }
 
+  const entries = new Map<string, ReturnType<typeof readEntry>>();
+
   /** @returns the entry point itself if it defines the name, or exports it under another */
   function sourceOf(specifier: string, name?: string): string {
     const entry = entryOf(specifier);
-    const text = readFileSync(entry, 'utf8');
-    const named = [...text.matchAll(NAMED)].find(([, , , list = '']) =>
-      itemsOf(list).some((item) => item.replace(/^type /, '') === name),
-    );
-    const from = named?.[4] ?? ALL.exec(text)?.[1];
+    const exported = entries.get(entry) ?? readEntry(entry);
+    entries.set(entry, exported);
+    const from = exported.named.get(name ?? '') ?? exported.others;
     if (from === undefined) return entry;
     return from.startsWith('#') ? sourceOf(from, name) : join(dirname(entry), from);
   }
@@ -55,6 +55,15 @@ export function linker(root: string): (text: string, file: string) => string {
       })
       .replace(/(?<=from '|import\(')#[\w/-]+/g, (specifier) => pathTo(specifier));
   };
+}
+
+/** @returns where each name of an entry point comes from, and where all others do */
+function readEntry(file: string): { named: ReadonlyMap<string, string>; others: string | undefined } {
+  const text = readFileSync(file, 'utf8');
+  const named = [...text.matchAll(NAMED)].flatMap(([, , , list = '', from = '']) =>
+    itemsOf(list).map((item) => [item.replace(/^type /, ''), from] as const),
+  );
+  return { named: new Map(named.reverse()), others: ALL.exec(text)?.[1] };
 }
 
 const itemsOf = (list: string): string[] => list.match(/[^,\s][^,]*?(?=\s*(,|$))/g) ?? [];

@@ -5,7 +5,9 @@ import { closeSync, openSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { runProgram } from '../../src/cli/program.ts';
 import { useCheapKdf } from '../cheap-kdf.ts';
+import { useNodeOptions } from '../quick-start.ts';
 import type { Request } from './runner.ts';
 
 const MAIN = new URL('../../src/cli/main.ts', import.meta.url);
@@ -35,8 +37,8 @@ async function run({ args, marker }: Request): Promise<void> {
   const restoreListeners = [process, process.stdout, process.stderr].map(saveListeners);
   process.argv = [process.execPath, fileURLToPath(MAIN), ...words.map(String)];
   let isSettled = false;
-  // The query makes Node evaluate this one module again. A rejection ends the process, as it should.
-  void import(`${MAIN}?${randomUUID()}`).then(() => {
+  // A rejection ends the process, as it should.
+  void runProgram().then(() => {
     isSettled = true;
   });
   // A command has ended when nothing keeps its process alive, so one that leaks a handle hangs here too.
@@ -51,5 +53,6 @@ async function run({ args, marker }: Request): Promise<void> {
 }
 
 useCheapKdf();
+useNodeOptions('quick');
 process.on('message', (request: Request) => void run(request));
 process.on('disconnect', () => process.exit());

@@ -3,6 +3,7 @@
  *
  * @needs appliance
  */
+
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -15,6 +16,7 @@ import { manufactureTpm, OUTSIDE } from '../../src/operator/dev/fleet/vm.ts';
 import type { Secret } from '../../src/protocol/base/secret.ts';
 import { MAIN } from '../cli/holdfast.ts';
 import { type SmallImage, SoftwareHost, smallImage } from '../node/appliance/software-host.ts';
+import { QUICK_START } from '../quick-start.ts';
 import type { Machine } from './machines.ts';
 
 /** Where a site's node is reached. */
@@ -191,7 +193,7 @@ class ProcessHost implements Host {
       HOLDFAST_QUOTES: this.#at('quotes'),
       HOLDFAST_MEASUREMENT: images[this.#serial.running]!.measurement,
     };
-    const args = [MAIN, 'node', 'start', '--config', this.#at('settings/node.json')];
+    const args = [...QUICK_START, MAIN, 'node', 'start', '--config', this.#at('settings/node.json')];
     const node = spawn(process.execPath, args, { env, detached: true });
     this.#node = node;
     node.stdin.end(`${pin.reveal()}\n`);

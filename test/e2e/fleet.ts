@@ -34,9 +34,11 @@ import { multiplyWithOpenSsl } from '../../src/platform/openssl/multiply.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import { clientKeyJwk } from '../../src/protocol/registration/client-key.ts';
 import { newFleet } from '../ceremonies.ts';
+import { useNodeOptions } from '../quick-start.ts';
 
 // As the command does.
 multiplyWithOpenSsl();
+useNodeOptions('quick');
 
 export interface Profile {
   readonly caFile: string;

@@ -3,6 +3,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { childrenOf } from '../../scripts/bench/proc.ts';
 import { inheritedEnvironment, MAIN, type Member } from '../../src/operator/ceremony/development/layout.ts';
+import { QUICK_START } from '../quick-start.ts';
 
 const running = new Set<Node>();
 
@@ -22,10 +23,14 @@ export class Node {
     more: { environment?: Readonly<Record<string, string>>; three?: number; verb?: 'core' | 'server' } = {},
   ) {
     const environment = { ...inheritedEnvironment(), ...member.environment, ...more.environment };
-    this.#process = spawn(process.execPath, [MAIN, 'node', more.verb ?? 'start', '--config', config], {
-      env: environment,
-      stdio: ['ignore', 'pipe', 'pipe', more.three ?? 'ignore'],
-    });
+    this.#process = spawn(
+      process.execPath,
+      [...QUICK_START, MAIN, 'node', more.verb ?? 'start', '--config', config],
+      {
+        env: environment,
+        stdio: ['ignore', 'pipe', 'pipe', more.three ?? 'ignore'],
+      },
+    );
     for (const stream of [this.#process.stdout, this.#process.stderr]) {
       stream?.on('data', (chunk) => {
         this.output += chunk;

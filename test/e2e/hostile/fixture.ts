@@ -2,6 +2,7 @@
  * Three nodes, two people with deposits and a stranger, for tests of hostile input. Law 5: nodes refuse it
  * with its code, nothing changes, and no secret is traced.
  */
+
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { normalisePasscode, PASSCODE, Secret, type VaultClient } from '../../../src/client/index.ts';
 import type { Id } from '../../../src/protocol/base/bytes.ts';
@@ -10,6 +11,7 @@ import { activeFleet } from '../../../src/protocol/fleet/entry.ts';
 import type { Recovered } from '../../../src/protocol/quorum/client/recover.ts';
 import type { Registration } from '../../../src/protocol/registration/registration.ts';
 import type { Sign } from '../../../src/protocol/statements/signed.ts';
+import { useNodeOptions } from '../../quick-start.ts';
 import { type Config, QUICK, TestFleet, waitingForAll } from '../fleet.ts';
 import { type Exchange, type Json, overheard, Raw, type Spelled, verdict } from '../raw.ts';
 
@@ -57,6 +59,7 @@ let observer: VaultClient;
  */
 export function setUpFleet(): void {
   beforeAll(async () => {
+    useNodeOptions('production');
     fleet = await TestFleet.up(3, configure);
     alice = await deposit('alice', [WRONG, RIGHT, WRONG]);
     bob = await deposit('bob', [RIGHT]);

@@ -16,13 +16,15 @@ const SEEN = [
 /** @returns "rule: element" for each thing that is wrong */
 export async function faultsOf(page: Page): Promise<string[]> {
   // Not as a script element: the page's content security policy would refuse it.
-  await page.evaluate(AXE);
+  if (!(await page.evaluate(() => 'axe' in globalThis))) await page.evaluate(AXE);
   const faults: string[] = [];
   for (const { width, colorScheme } of SEEN) {
     await page.setViewportSize({ width, height: 900 });
     await page.emulateMedia({ colorScheme, reducedMotion: 'reduce' });
     const { violations } = await page.evaluate(() =>
-      (globalThis as unknown as { axe: { run(): Promise<AxeResults> } }).axe.run(),
+      (globalThis as unknown as { axe: { run(options: object): Promise<AxeResults> } }).axe.run({
+        resultTypes: ['violations'],
+      }),
     );
     for (const { id, nodes } of violations)
       faults.push(...nodes.map(({ target }) => `${id}: ${target.join(' ')} (${colorScheme})`));

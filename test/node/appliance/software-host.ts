@@ -120,7 +120,7 @@ export class SoftwareHost {
     return manufactureTpm(join(this.folder, 'tpm'), maker);
   }
 
-  /** No kernel manages this TPM's few slots, so empty them after each command. */
+  /** No kernel manages this TPM's few slots, so empty them after each command that loads an object. */
   readonly tpm2: Tpm2 = async (args, input) => {
     this.beforeCommand(args[0] ?? '');
     const env = { PATH: process.env['PATH'], TPM2TOOLS_TCTI: 'swtpm:path=socket' };
@@ -128,7 +128,8 @@ export class SoftwareHost {
     try {
       return await runTool('tpm2', args, { ...options, input });
     } finally {
-      await runTool('tpm2', ['flushcontext', '-t'], options);
+      if (!/^(nv|pcr|policy|flush|startauth)/.test(args[0] ?? ''))
+        await runTool('tpm2', ['flushcontext', '-t'], options);
     }
   };
 

@@ -1,6 +1,7 @@
 /**
  * A witness's folder with a SoftHSM token, as an operator makes it. Every program is a process of its own.
  */
+
 import { execFileSync, spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,6 +12,7 @@ import { fromBase64url } from '../../../src/protocol/base/bytes.ts';
 import type { ConfigFile } from '../../../src/transparency/witness/config.ts';
 import { MAIN } from '../../cli/holdfast.ts';
 import { PIN, SOFTHSM } from '../../hsm/pkcs11/softhsm.ts';
+import { QUICK_START } from '../../quick-start.ts';
 
 const INIT_TOKEN = join(import.meta.dirname, '../../../softhsm/init-token.sh');
 
@@ -113,7 +115,7 @@ export interface Running {
 export async function start(site: WitnessFolder, member: string): Promise<Running> {
   const child = spawn(
     process.execPath,
-    [MAIN, 'witness', 'start', '--config', site.path(member, 'witness.json')],
+    [...QUICK_START, MAIN, 'witness', 'start', '--config', site.path(member, 'witness.json')],
     {
       env: environmentOf(site, member),
       stdio: ['ignore', 'ignore', 'pipe'],
