@@ -10,7 +10,7 @@ import { readBody } from './http/read-body.ts';
 export type FetchDocument = (
   url: string,
   signal: AbortSignal,
-) => Promise<{ readonly json: unknown; readonly date: string | undefined }>;
+) => Promise<{ json(): Promise<unknown>; readonly date: string | undefined }>;
 
 const BYTES_MAX = 4 * 1024 * 1024;
 const headers = {
@@ -33,7 +33,7 @@ export function fetchTrusting(ca?: string): FetchDocument {
       const [message] = (await once(request, 'response', { signal }).catch(failed)) as [IncomingMessage];
       if (message.statusCode !== 200) throw new Error(`${url} answers with status ${message.statusCode}`);
       const text = (await readBody(message, BYTES_MAX).catch(failed)).replace(/^\uFEFF/, '');
-      return { json: parseJson(text, `the answer of ${url}`), date: message.headers.date };
+      return { json: async () => parseJson(text, `the answer of ${url}`), date: message.headers.date };
     } finally {
       request.destroy();
     }

@@ -1,6 +1,7 @@
 /** Asks an OpenID provider for its metadata and its keys, as a node's core does. */
 import { fetcherFor, issuerKeys } from '#node/preflight';
 import type { FetchDocument } from '#platform/system';
+import { fail } from '#protocol/base';
 import { checkAuthorities } from './certificates.ts';
 import { checkClock, hostOf, isExample } from './network.ts';
 import { describe, type Report } from './report.ts';
@@ -35,7 +36,9 @@ export async function checkProvider(
     const askedMs = Date.now();
     const response = await fetcherFor(caFile)(url, signal);
     if (documents.length === 0) checkClock(report, issuer, response.date, askedMs);
-    documents.push(Object(response.json));
+    documents.push(
+      Object(await response.json().catch(() => fail('malformed', `${url} answers with no JSON`))),
+    );
     return response;
   };
   const kept = { read: () => undefined, write: () => undefined };

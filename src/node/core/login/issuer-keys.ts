@@ -73,7 +73,7 @@ async function discover(issuer: string, signal: AbortSignal, fetcher: FetchDocum
     token_endpoint: v.exactOptional(url),
   });
   const { json } = await fetcher(`${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`, signal);
-  return v.parse(metadata, json).jwks_uri;
+  return v.parse(metadata, await json()).jwks_uri;
 }
 
 /**
@@ -107,7 +107,7 @@ export function issuerKeys(
     try {
       const signal = AbortSignal.timeout(ANSWER_MS);
       const url = 'url' in from ? from.url : await discover(from.issuer, signal, fetcher);
-      const jwks = (await fetcher(url, signal)).json as JSONWebKeySet;
+      const jwks = (await (await fetcher(url, signal)).json()) as JSONWebKeySet;
       [keys, cache] = [createLocalJWKSet(jwks), { uat: Date.now(), jwks }];
     } catch (error) {
       const why = whyFetchFailed(error);
