@@ -36,7 +36,6 @@ const OURS = [
   'src/platform/',
   'src/platform/files/',
   'src/platform/http/message-signatures.ts',
-  'src/platform/http/read-body.ts',
   'src/platform/openssl/',
   'src/protocol/base/',
   'src/protocol/base/text/',

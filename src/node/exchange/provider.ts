@@ -66,6 +66,10 @@ function whyRefused(error: unknown): string | undefined {
   if (error instanceof errors.JWTExpired)
     return `it ${error.claim === 'iat' ? 'is too old' : 'has expired'}: ask the provider for a fresh one`;
   if (error instanceof errors.JWTClaimValidationFailed) return `its claim ${error.claim} is missing or wrong`;
-  const isAboutKeySet = !(error instanceof errors.JOSEError) || error instanceof errors.JWKSInvalid;
+  const isAboutKeySet =
+    !(error instanceof errors.JOSEError) ||
+    error instanceof errors.JWKSTimeout ||
+    error instanceof errors.JWKSInvalid ||
+    error.code === errors.JOSEError.code;
   return isAboutKeySet ? undefined : 'no public key of the provider signed it';
 }

@@ -32,13 +32,13 @@ export async function checkProvider(
   if (isExample(hostOf(jwksUrl ?? issuer)))
     return report.add('warning', SUBJECT, `${jwksUrl ?? issuer} is a name for examples, and was not asked`);
   const documents: Record<string, unknown>[] = [];
-  const fetcher: FetchDocument = async (url, signal) => {
+  const fetcher: FetchDocument = async (url, init) => {
     const askedMs = Date.now();
-    const response = await fetcherFor(caFile)(url, signal);
-    if (documents.length === 0) checkClock(report, issuer, response.date, askedMs);
-    documents.push(
-      Object(await response.json().catch(() => fail('malformed', `${url} answers with no JSON`))),
-    );
+    const response = await (fetcherFor(caFile) ?? fetch)(url, init);
+    if (documents.length === 0) checkClock(report, issuer, response.headers.get('date'), askedMs);
+    if (response.status !== 200) fail('unreachable', `${url} answers with status ${response.status}`);
+    const copy = response.clone();
+    documents.push(Object(await copy.json().catch(() => fail('malformed', `${url} answers with no JSON`))));
     return response;
   };
   const kept = { read: () => undefined, write: () => undefined };

@@ -2,7 +2,7 @@
 
 export { type Certificates, readAuthorities, readCertificates } from '../certificates.ts';
 export { Closers } from '../closers.ts';
-export { type FetchDocument, fetchTrusting } from '../fetch-document.ts';
+export { type FetchDocument, fetchTrusting } from '../fetch-trusting.ts';
 export { Files, sync, writeAtomically } from '../files/atomic-write.ts';
 export {
   count,

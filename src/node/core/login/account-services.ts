@@ -118,8 +118,8 @@ export function checkAccountService({ jwksFile, caFile }: AccountService): void 
 }
 
 /** @throws `configuration` */
-export function fetcherFor(caFile: string | undefined): FetchDocument {
-  return fetchTrusting(caFile === undefined ? undefined : readAuthorities(caFile, 'accountServices.caFile'));
+export function fetcherFor(caFile: string | undefined): FetchDocument | undefined {
+  return caFile === undefined ? undefined : fetchTrusting(readAuthorities(caFile, 'accountServices.caFile'));
 }
 
 function keysIn(jwksFile: string): IssuerKeys {

@@ -5,8 +5,16 @@
  * If the account service does not answer, the keys that were fetched stay valid for a configured time, even
  * after this node restarts. So an outage of the account service stops nobody who holds a pass.
  */
-import { createLocalJWKSet, errors, type JSONWebKeySet, type JWTVerifyGetKey } from 'jose';
-import { type FetchDocument, fetchTrusting } from '#platform/system';
+import {
+  createLocalJWKSet,
+  createRemoteJWKSet,
+  customFetch,
+  type ExportedJWKSCache,
+  type FetchImplementation,
+  type JWTVerifyGetKey,
+  jwksCache,
+} from 'jose';
+import type { FetchDocument } from '#platform/system';
 import { fail, whyFetchFailed } from '#protocol/base';
 import * as v from '#protocol/schema';
 
@@ -32,6 +40,7 @@ export interface IssuerKeysOptions {
   readonly keptMs: number;
   /** Called when the account service stops answering, with the reason, and when it answers again. */
   readonly onTrouble: (why: string | undefined) => void;
+  /** By default the global `fetch`. */
   readonly fetcher?: FetchDocument | undefined;
 }
 
@@ -59,8 +68,11 @@ export function staticIssuerKeys(text: string): IssuerKeys {
   };
 }
 
-/** @returns the URL of the keys in the issuer's metadata (OpenID Connect Discovery 1.0, section 4) */
-async function discover(issuer: string, signal: AbortSignal, fetcher: FetchDocument): Promise<string> {
+const metadataUrl = (issuer: string): string =>
+  `${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`;
+
+/** @returns the issuer's metadata (OpenID Connect Discovery 1.0, section 4) */
+async function metadataOf(issuer: string, options: RequestInit, fetcher: FetchDocument = fetch) {
   const { protocol } = new URL(issuer);
   const url = v.pipe(
     v.url(),
@@ -72,73 +84,75 @@ async function discover(issuer: string, signal: AbortSignal, fetcher: FetchDocum
     jwks_uri: url,
     token_endpoint: v.exactOptional(url),
   });
-  const { json } = await fetcher(`${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`, signal);
-  return v.parse(metadata, await json()).jwks_uri;
+  return v.parse(metadata, await (await fetcher(metadataUrl(issuer), options)).json());
 }
 
-/**
- * Does what `createRemoteJWKSet` of jose does, which would load Node's whole `fetch`.
- * @param from the URL of the keys, or the issuer whose metadata names it
- */
+/** Fetches the keys that the issuer's metadata names. */
+function keysOf(issuer: string, fetcher: FetchDocument = fetch): FetchImplementation {
+  return async (_, options) => fetcher((await metadataOf(issuer, options, fetcher)).jwks_uri, options);
+}
+
+/** @param from the URL of the keys, or the issuer whose metadata names it */
 export function issuerKeys(
   from: { readonly url: string } | { readonly issuer: string },
-  { kept, keptMs, onTrouble, fetcher = fetchTrusting() }: IssuerKeysOptions,
+  { kept, keptMs, onTrouble, fetcher }: IssuerKeysOptions,
 ): IssuerKeys {
-  // A cache in another format, perhaps from another release, counts as empty.
-  const read = v.examine(fetched, JSON.parse(kept.read() ?? '{}'));
-  let cache: { uat: number; jwks: JSONWebKeySet } | undefined = read.success ? read.output : undefined;
-  let saved = cache;
-  let keys = createLocalJWKSet(cache?.jwks ?? { keys: [] });
+  const cache = cacheIn(kept.read()) as ExportedJWKSCache | Record<string, never>;
+  const remote = createRemoteJWKSet(new URL('url' in from ? from.url : metadataUrl(from.issuer)), {
+    timeoutDuration: ANSWER_MS,
+    cooldownDuration: LOOK_MS,
+    cacheMaxAge: Number.POSITIVE_INFINITY,
+    [jwksCache]: cache,
+    ...('issuer' in from
+      ? { [customFetch]: keysOf(from.issuer, fetcher) }
+      : fetcher && { [customFetch]: fetcher }),
+  });
+  let savedMs = cache.uat;
   let trouble: string | undefined;
-  let fetching: Promise<void> | undefined;
-  // If the clock was ahead when the keys were fetched, nothing else would refresh them until that time.
-  const ageMs = (): number => Math.abs(Date.now() - (cache?.uat ?? Number.NEGATIVE_INFINITY));
 
-  function save(): void {
-    try {
-      if (saved !== cache) kept.write(JSON.stringify(cache));
-      saved = cache;
-    } catch {
-      // The disk is full. The keys are still valid, and the next use tries again to store them.
+  /** Awaits a use of `remote` that may have fetched keys. */
+  async function fetching<T>(work: Promise<T>): Promise<T> {
+    const found = await work;
+    if (cache.uat !== savedMs) {
+      if (trouble !== undefined) onTrouble(undefined);
+      trouble = undefined;
+      try {
+        kept.write(JSON.stringify(cache));
+        savedMs = cache.uat;
+      } catch {
+        // The disk is full. The keys are still valid, and the next use tries again to store them.
+      }
     }
+    return found;
   }
 
-  async function fetchKeys(): Promise<void> {
-    try {
-      const signal = AbortSignal.timeout(ANSWER_MS);
-      const url = 'url' in from ? from.url : await discover(from.issuer, signal, fetcher);
-      const jwks = (await (await fetcher(url, signal)).json()) as JSONWebKeySet;
-      [keys, cache] = [createLocalJWKSet(jwks), { uat: Date.now(), jwks }];
-    } catch (error) {
+  async function refresh(): Promise<void> {
+    await fetching(remote.reload()).catch((error: unknown) => {
       const why = whyFetchFailed(error);
       if (trouble === undefined) onTrouble(why);
       trouble = why;
       fail('account-service-away', 'this node has no valid keys for it', { why }, error);
-    }
-    if (trouble !== undefined) onTrouble(undefined);
-    trouble = undefined;
-    save();
-  }
-
-  function refresh(): Promise<void> {
-    fetching ??= fetchKeys().finally(() => {
-      fetching = undefined;
     });
-    return fetching;
   }
 
   return {
     refresh,
     trouble: () => trouble,
-    fetchedMs: () => cache?.uat,
+    fetchedMs: () => cache.uat,
     find: async (header, token) => {
-      if (ageMs() > keptMs) await refresh();
-      save();
-      return keys(header, token).catch(async (error: unknown) => {
-        if (!(error instanceof errors.JWKSNoMatchingKey) || ageMs() < LOOK_MS) throw error;
-        await refresh();
-        return keys(header, token);
-      });
+      // If the clock was ahead when the keys were fetched, their fetch time is in the future. Use the
+      // absolute difference as their age. Otherwise nothing would refresh them until that time.
+      if (Math.abs(Date.now() - (cache.uat ?? 0)) > keptMs) await refresh();
+      return fetching(remote(header, token));
     },
   };
+}
+
+/**
+ * Parses the cache. One in another format, perhaps from another release, counts as empty: the keys are
+ * fetched again.
+ */
+function cacheIn(text = '{}'): v.Output<typeof fetched> | Record<string, never> {
+  const read = v.examine(fetched, JSON.parse(text));
+  return read.success ? read.output : {};
 }

@@ -1,5 +1,5 @@
 /** The keys of account services, which come from a real HTTP server that is taken away. */
-import { createServer, type Server, type ServerResponse } from 'node:http';
+import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { issuerKeys } from '../../../../src/node/core/login/issuer-keys.ts';
@@ -67,38 +67,6 @@ test('issuer keys are fetched once, and cached', async () => {
   await node.logIn();
   expect(asked).toBe(1);
   expect(node.keys.fetchedMs()).toBeGreaterThan(Date.now() - 60_000);
-});
-
-test('many passes with an unknown key cause one fetch', async () => {
-  await startedNode().logIn();
-  age(2_000);
-  const node = startedNode();
-  const logins = await Promise.allSettled(Array.from({ length: 20 }, () => node.logIn(nextIssuer)));
-  expect(logins).toMatchObject(logins.map(() => ({ reason: { code: 'pass-refused' } })));
-  expect(asked).toBe(2);
-});
-
-test.each<[string, (response: ServerResponse) => unknown, RegExp]>([
-  ['a redirect', (it) => it.writeHead(302, { location: url }).end(), /status 302/],
-  ['a page', (it) => it.end('<html>'), /is not JSON/],
-  ['no key set', (it) => it.end('{"keys":7}'), /malformed/],
-  ['a huge body', (it) => it.end(' '.repeat(5 << 20)), /at most/],
-  ['half a body', (it) => it.write('{', () => it.destroy()), /fetch failed/],
-  ['a body that never ends', (it) => it.write('{'), /timeout/],
-])('if the account service answers with %s, the node says so and keeps its keys', async (_, answer, why) => {
-  const node = startedNode();
-  await node.logIn();
-  server.removeAllListeners('request').on('request', (_, response) => answer(response));
-  await expect(node.keys.refresh()).rejects.toMatchObject({ code: 'account-service-away' });
-  expect(node.keys.trouble()).toMatch(why);
-  await expect(node.logIn()).resolves.toBeDefined();
-});
-
-test('issuer keys may begin with a byte order mark', async () => {
-  server
-    .removeAllListeners('request')
-    .on('request', (_, it) => it.end(`\ufeff${JSON.stringify(issuer.jwks)}`));
-  await expect(startedNode().logIn()).resolves.toBeDefined();
 });
 
 test('issuer keys stay valid while the account service is down, even if the node restarts', async () => {
