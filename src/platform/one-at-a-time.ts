@@ -1,11 +1,11 @@
-/** A mutex: runs async tasks in the order of their arrival. */
-export interface InTurn {
+/** Runs async tasks in the order of their arrival. */
+export interface Mutex {
   <T>(task: () => Promise<T>): Promise<T>;
   /** Resolves when nothing is running or waiting. */
   idle(): Promise<void>;
 }
 
-export function oneAtATime(): InTurn {
+export function oneAtATime(): Mutex {
   let last: Promise<unknown> = Promise.resolve();
   const inTurn = <T>(task: () => Promise<T>): Promise<T> => {
     const result = last.then(task);

@@ -58,7 +58,7 @@ export class Admission {
   readonly #accounts = new Map<Id, number>();
   readonly #tenants = new Map<string, number>();
   readonly #waiting = new Set<Waiter>();
-  /** The last refusal, by stage and tenant. */
+  /** When somebody last waited in vain, by stage and tenant. */
   readonly #refusedMs = new Map<string, number>();
   #limit = LIMIT_MIN;
   #decreasedMs = Number.NEGATIVE_INFINITY;
@@ -142,12 +142,14 @@ export class Admission {
       const giveUp = (): void => {
         if (!this.#waiting.delete(waiter)) return;
         add(this.refused, work.stage, 1);
-        this.#refusedMs.set(queue, this.#now());
         reject(OVERLOADED);
       };
       // A queue absorbs a burst. In lasting overload it would only delay each refusal, as in CoDel.
       const isHopeless = isFirst(work) && this.#wasRefused(queue);
-      const cancelTimer = this.#timer(this.#halfMs * (isHopeless ? SHORT_WAIT : 1), giveUp);
+      const cancelTimer = this.#timer(this.#halfMs * (isHopeless ? SHORT_WAIT : 1), () => {
+        if (this.#waiting.has(waiter)) this.#refusedMs.set(queue, this.#now());
+        giveUp();
+      });
       this.#waiting.add(waiter);
       onLeft(giveUp);
     });

@@ -37,7 +37,7 @@ export {
   signerOf,
 } from '../http/message-signatures.ts';
 export { type Loop, startLoop } from '../loop.ts';
-export { type InTurn, oneAtATime } from '../one-at-a-time.ts';
+export { type Mutex, oneAtATime } from '../one-at-a-time.ts';
 export {
   type ErrorData,
   fromErrorData,

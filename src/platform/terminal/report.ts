@@ -219,5 +219,7 @@ function detailsOf({ code, message, evidence }: HoldfastError): Evidence {
 
 /** The stack without its first line, which may hold data. */
 export function stackOf(error: unknown): string {
-  return error instanceof Error ? `${error.name}\n${(error.stack ?? '').replace(/^.*\n/, '')}` : typeof error;
+  return error instanceof Error
+    ? `${error.name}\n${(error.stack ?? '').replace(/^[^\n]*\n?/, '')}`
+    : typeof error;
 }

@@ -180,3 +180,18 @@ test('in lasting overload new people are refused sooner, but no other tenant is'
   await vi.advanceTimersByTimeAsync(2 * TARGET_MS);
   expect(await waitOf(work(11))).toBe(TARGET_MS / 2);
 });
+
+test('a caller who leaves is no sign of overload', async () => {
+  const admission = newAdmission();
+  const leaves = (giveUp: () => void) => giveUp();
+  const run = (i: number) =>
+    admission.run(
+      { ...work(i), tenant: 'a', stage: 'recovering' },
+      leaves,
+      () => sleep(60_000),
+      () => false,
+    );
+  for (let i = 0; i < admission.limit; i += 1) void run(i);
+  await expect(run(9)).rejects.toMatchObject({ code: 'overloaded' });
+  expect(() => admission.requireRoom('a', 100)).not.toThrow();
+});

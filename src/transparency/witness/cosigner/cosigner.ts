@@ -11,7 +11,7 @@
  *   cosigned/<SHA-256 of the origin, hex>/checkpoint    public: the checkpoint, signed by the log and cosigned by us
  */
 
-import { type Files, type InTurn, oneAtATime } from '#platform/system';
+import { type Files, type Mutex, oneAtATime } from '#platform/system';
 import { alarm, type Clock, fail, fromBase64, type Id, toBase64, utf8 } from '#protocol/base';
 import { hash } from '#protocol/formats';
 import { cosign } from '#protocol/publishing';
@@ -63,7 +63,7 @@ const record = v.strictObject({ origin: v.string(), size: v.int(0), root: v.stri
 export class Cosigner {
   readonly vkey: Vkey;
   readonly #options: CosignerOptions;
-  readonly #logs: ReadonlyMap<string, { readonly log: WitnessedLog; readonly inTurn: InTurn }>;
+  readonly #logs: ReadonlyMap<string, { readonly log: WitnessedLog; readonly inTurn: Mutex }>;
 
   constructor(parts: CosignerOptions) {
     this.vkey = parts.vkey;
