@@ -13,7 +13,7 @@ import {
 import { destroyedStatement } from '../../src/protocol/fleet/tokens.ts';
 import { linkStatement } from '../../src/protocol/statements/chain.ts';
 import { checkNodeSignatures } from '../../src/protocol/trust/entry-checks.ts';
-import { checkAbsent, checkSuccessions } from '../../src/protocol/trust/entry-rules.ts';
+import { checkAbsent, checkSuccessions } from '../../src/protocol/trust/history-rules.ts';
 import { requireTrusted } from '../../src/protocol/trust/verdict.ts';
 import { verifyBundle } from '../../src/protocol/trust/verify.ts';
 import { auditBundle } from '../../src/transparency/audit/bundle.ts';

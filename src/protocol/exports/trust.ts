@@ -78,19 +78,16 @@ export { type Check, Checklist, type CheckName, type CheckResult, checkNames } f
 export { CHECK_SUMMARIES } from '../trust/check-summaries.ts';
 export { checkCustody, checkTpmCustody, custodiesOf, WAIT_SECONDS } from '../trust/custody.ts';
 export { checkFleetSpread, checkSimulated, type Purpose } from '../trust/entry-checks.ts';
+export { checkPresent, checkValidity, isoTime, type RuleResult } from '../trust/entry-rules.ts';
 export {
   checkAbsent,
   checkContinuity,
   checkKeys,
-  checkPresent,
   checkPrevious,
   checkReadmitted,
   checkSequence,
   checkSuccessions,
-  checkValidity,
-  isoTime,
-  type RuleResult,
-} from '../trust/entry-rules.ts';
+} from '../trust/history-rules.ts';
 export { FRESHNESS_MS } from '../trust/log-checks.ts';
 export { parseRoot, ROOT_BYTES_MAX, type Root, tufKeyId } from '../trust/root.ts';
 export { openRoot, openRoots, verifyNextRoot } from '../trust/root-chain.ts';

@@ -12,7 +12,8 @@ import {
   checkNotOlder,
   checkValidNow,
 } from '../../../src/protocol/trust/entry-checks.ts';
-import { checkAbsent, checkPresent } from '../../../src/protocol/trust/entry-rules.ts';
+import { checkPresent } from '../../../src/protocol/trust/entry-rules.ts';
+import { checkAbsent } from '../../../src/protocol/trust/history-rules.ts';
 import { checkFreshness, type Included } from '../../../src/protocol/trust/log-checks.ts';
 import { openRoots } from '../../../src/protocol/trust/root-chain.ts';
 import { findSplit, type Seen } from '../../../src/protocol/trust/seen.ts';

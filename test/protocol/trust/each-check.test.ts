@@ -6,7 +6,7 @@ import { ALGORITHMS } from '../../../src/protocol/tlog/cosignature.ts';
 import { consistencyProof, treeRoot } from '../../../src/protocol/tlog/merkle.ts';
 import { isNewer, rankOf } from '../../../src/protocol/trust/bundle-rank.ts';
 import { checkNodeSignatures } from '../../../src/protocol/trust/entry-checks.ts';
-import { checkReadmitted, checkSuccessions } from '../../../src/protocol/trust/entry-rules.ts';
+import { checkReadmitted, checkSuccessions } from '../../../src/protocol/trust/history-rules.ts';
 import {
   checkCosignature,
   checkInclusion,

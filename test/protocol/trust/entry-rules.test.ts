@@ -3,15 +3,14 @@ import { describe, expect, test } from 'vitest';
 import { fromBase64url, type Id, NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { type FleetEntry, makeEntry } from '../../../src/protocol/fleet/entry.ts';
 import { makeFleet } from '../../../src/protocol/fleet/fleet.ts';
+import { checkValidity, isoTime } from '../../../src/protocol/trust/entry-rules.ts';
 import {
   checkContinuity,
   checkKeys,
   checkPrevious,
   checkReadmitted,
   checkSequence,
-  checkValidity,
-  isoTime,
-} from '../../../src/protocol/trust/entry-rules.ts';
+} from '../../../src/protocol/trust/history-rules.ts';
 import { checkSpread } from '../../../src/protocol/trust/spread.ts';
 import { DAY_MS, goodFleet, NAMESPACE, NOW_MS } from './world.ts';
 
