@@ -3,8 +3,8 @@
  * and the TLS key that the witness knows. Release keys are open only while they sign.
  */
 
-import { type ConfiguredLocation, type KeySpec, NODE_KEYS, obtainPin, type PinOptions } from '#hsm/config';
-import { openSigner, type TokenConfig } from '#hsm/token';
+import { type KeySpec, NODE_KEYS, type PinOptions } from '#hsm/config';
+import { openSigner, withPin } from '#hsm/token';
 import { readConfiguredFile } from '#platform/system';
 import { tokenKey } from '#platform/tls';
 import { equalBytes, fail } from '#protocol/base';
@@ -17,12 +17,6 @@ export const OPERATOR_KEY: KeySpec = { label: 'holdfast-operator', kind: 'ed2551
 /** The default, if the configuration names no other key. */
 export const RELEASE_KEY: KeySpec = { label: 'holdfast-release', kind: 'ed25519' };
 
-async function tokenOf(location: ConfiguredLocation, pinOptions: PinOptions): Promise<TokenConfig> {
-  const { module, label, serial, profile, initString } = location;
-  const pin = await obtainPin(location, pinOptions);
-  return { module, label, serial, profile, initString, pin };
-}
-
 export interface CosigningKey {
   readonly sign: SignBytes;
   close(): Promise<void>;
@@ -34,7 +28,7 @@ export async function openCosigningKey(
   vkey: Vkey,
   pinOptions: PinOptions,
 ): Promise<CosigningKey> {
-  const signer = await openSigner(await tokenOf(token, pinOptions), OPERATOR_KEY);
+  const signer = await openSigner(await withPin(token, pinOptions), OPERATOR_KEY);
   if (equalBytes(signer.publicKey, vkey.key))
     return { sign: (bytes) => signer.sign(bytes), close: () => signer.close() };
   await signer.close();
@@ -58,7 +52,7 @@ export async function signWithReleaseKeys<T>(
   const signed = new Map<string, T>();
   for (const [i, { key, ...location }] of release.entries()) {
     if (signed.size === wanted.threshold) break;
-    const signer = await openSigner(await tokenOf(location, { ...pinOptions, key: `release.${i}` }), {
+    const signer = await openSigner(await withPin(location, { ...pinOptions, key: `release.${i}` }), {
       ...RELEASE_KEY,
       label: key,
     });
@@ -94,7 +88,7 @@ export async function openTls(
       credentials: { cert, key: readConfiguredFile(keyFile ?? '', 'tls.keyFile') },
       close: async () => undefined,
     };
-  const location = await tokenOf(token, { ...pinOptions, key: 'tls.token' });
+  const location = await withPin(token, { ...pinOptions, key: 'tls.token' });
   const opened = await openSigner(location, NODE_KEYS.tls);
   const { key, close } = tokenKey(opened.publicKey, opened.sign);
   return {

@@ -12,10 +12,9 @@
  */
 
 import { readFile } from 'node:fs/promises';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { fileStorage } from '#client/node';
+import { fileStorage, stateFolder } from '#client/node';
 import { type PublishedProfile, parseAs, publishedSchema } from '#platform/deployment';
 import { fail, jsonText } from '#protocol/base';
 import * as v from '#protocol/schema';
@@ -150,13 +149,6 @@ export class DeviceHome {
   async #write(name: string, value: object): Promise<void> {
     await fileStorage(this.path).setItem(name, jsonText(value));
   }
-}
-
-/** XDG Base Directory Specification; Apple's File System Programming Guide; Known Folders of Windows. */
-function stateFolder(): string {
-  if (process.platform === 'darwin') return join(homedir(), 'Library', 'Application Support');
-  if (process.platform === 'win32') return process.env['LOCALAPPDATA'] || join(homedir(), 'AppData', 'Local');
-  return process.env['XDG_STATE_HOME'] || join(homedir(), '.local', 'state');
 }
 
 /**

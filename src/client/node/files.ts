@@ -5,7 +5,13 @@ import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { TextStorage } from '../versioned-json.ts';
 
-/** XDG Base Directory Specification; Apple's File System Programming Guide; Known Folders of Windows. */
+/**
+ * Says where this system wants the state of a user's programs. It touches no file.
+ * @returns `XDG_STATE_HOME` or its default, `Application Support` on macOS, `LOCALAPPDATA` on Windows
+ * @throws if the user has no home folder
+ * @example
+ * const storage = fileStorage(`${stateFolder()}/my-app`);
+ */
 export function stateFolder(): string {
   switch (process.platform) {
     case 'darwin':

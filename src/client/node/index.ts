@@ -5,5 +5,5 @@
 export { nativeArgon2id } from './argon2id.ts';
 export { connect } from './connect.ts';
 export { fetchWith, type Web } from './fetch.ts';
-export { fileStorage } from './files.ts';
+export { fileStorage, stateFolder } from './files.ts';
 export { memoFiles } from './memo-files.ts';

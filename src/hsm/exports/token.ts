@@ -10,7 +10,7 @@ export { lookAtToken } from '../pkcs11/look.ts';
 export { Module } from '../pkcs11/pkcs11.ts';
 export { chooseProfile } from '../pkcs11/probe.ts';
 export type { OpenCall } from '../pkcs11/share.ts';
-export { openSigner, openSigners, type Signers } from '../pkcs11/signers.ts';
+export { openSigner, openSigners, type Signers, withPin } from '../pkcs11/signers.ts';
 export {
   openToken,
   type Token,

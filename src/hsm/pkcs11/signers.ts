@@ -1,8 +1,16 @@
 /** A token with signing keys and without counters: for releases, operators, witnesses and logs. */
 import { fail } from '#protocol/base';
+import { obtainPin, type PinOptions } from '../pin/pin.ts';
+import type { ConfiguredLocation } from '../pin/token-config.ts';
 import { Pool } from './pool.ts';
 import type { KeySpec } from './roles.ts';
 import { POOL_DEFAULTS, type Token, type TokenConfig } from './token.ts';
+
+/** @throws `configuration`; the reason if the wait for custodians was aborted */
+export async function withPin(location: ConfiguredLocation, options: PinOptions): Promise<TokenConfig> {
+  const { module, label, serial, profile, initString } = location;
+  return { module, label, serial, profile, initString, pin: await obtainPin(location, options) };
+}
 
 export interface Signers {
   /** 33-byte compressed P-256 points or 32-byte Ed25519 keys, in the order of the request. */

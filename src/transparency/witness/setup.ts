@@ -17,13 +17,14 @@
 
 import type { PinOptions } from '#hsm/config';
 import { openCreation } from '#hsm/provisioning';
+import { withPin } from '#hsm/token';
 import { Files } from '#platform/system';
 import { alarm, fail } from '#protocol/base';
 import * as v from '#protocol/schema';
 import type { Config } from './config.ts';
 import { EMPTY_TREE } from './cosigner/add-checkpoint.ts';
 import { makeTlsKey } from './keys/tls.ts';
-import { logKey, makeKeys, mlDsaSecret, tokenOf, type WitnessKeys, witnessKey } from './keys/token.ts';
+import { logKey, makeKeys, mlDsaSecret, type WitnessKeys, witnessKey } from './keys/token.ts';
 import { readHead, writeHead } from './log/head.ts';
 
 const BEGUN = 'begun';
@@ -71,7 +72,7 @@ export interface SetupResult extends WitnessKeys {
 /** @throws `configuration`; `alarm` if the token has a witness's keys whose record is missing here */
 export async function setUpWitness(config: Config, pinOptions: PinOptions): Promise<SetupResult> {
   const files = new Files(config.dataDir);
-  const creation = openCreation(await tokenOf(config, pinOptions));
+  const creation = openCreation(await withPin(config.token, pinOptions));
   try {
     if ((await files.read(BEGUN)) === undefined) {
       if ([witnessKey(config), mlDsaSecret(config)].some((spec) => spec && creation.has(spec)))

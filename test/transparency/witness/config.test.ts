@@ -1,8 +1,8 @@
 /** The configuration file. Each refusal names the key. */
 import { chmodSync } from 'node:fs';
 import { afterAll, describe, expect, test } from 'vitest';
+import { withPin } from '../../../src/hsm/pkcs11/signers.ts';
 import { type ConfigFile, readConfig } from '../../../src/transparency/witness/config.ts';
-import { tokenOf } from '../../../src/transparency/witness/keys/token.ts';
 import { refused } from '../../refusal.ts';
 import { makeWitnessFolder } from './witness-folder.ts';
 
@@ -81,12 +81,12 @@ describe('the configuration is refused, naming the key:', () => {
     const told = (_: object, words: string) => traced.push(words);
     const obtaining = { trace: { info: told, warn: told }, stop: new AbortController().signal };
     site.write('pin', '123456\n');
-    expect((await tokenOf(config, obtaining)).pin.reveal()).toBe('123456');
+    expect((await withPin(config.token, obtaining)).pin.reveal()).toBe('123456');
     expect(traced).toEqual([expect.stringContaining('DEVELOPMENT')]);
     chmodSync(site.path('pin'), 0o640);
-    await expect(tokenOf(config, obtaining)).rejects.toThrow(/token.pinFile: others may read/);
+    await expect(withPin(config.token, obtaining)).rejects.toThrow(/token.pinFile: others may read/);
     site.write('pin', '\n');
     chmodSync(site.path('pin'), 0o600);
-    await expect(tokenOf(config, obtaining)).rejects.toThrow(/token.pinFile: .* is empty/);
+    await expect(withPin(config.token, obtaining)).rejects.toThrow(/token.pinFile: .* is empty/);
   });
 });

@@ -2,9 +2,9 @@
 
 import type { KeySpec, PinOptions } from '#hsm/config';
 import { openCreation } from '#hsm/provisioning';
+import { withPin } from '#hsm/token';
 import { fail } from '#protocol/base';
 import type { LogConfig } from '../config.ts';
-import { tokenOf } from './token.ts';
 
 /** As in ceremonies, so that `next-root` can use this token too. */
 const ROOT_KEY: KeySpec = { label: 'holdfast-root', kind: 'ed25519' };
@@ -22,7 +22,7 @@ export async function withRootKey<T>(
 ): Promise<T> {
   const token =
     rootToken ?? fail('configuration', "log.rootToken: name the token of this witness's root key");
-  const creation = openCreation(await tokenOf({ token }, { ...pinOptions, key: 'log.rootToken' }));
+  const creation = openCreation(await withPin(token, { ...pinOptions, key: 'log.rootToken' }));
   try {
     if (!creation.has(ROOT_KEY)) creation.createKey(ROOT_KEY);
     const publicKey =

@@ -5,9 +5,9 @@
  * ml-dsa.ts.
  */
 
-import { type KeySpec, obtainPin, type PinOptions } from '#hsm/config';
+import type { KeySpec, PinOptions } from '#hsm/config';
 import type { Creation } from '#hsm/provisioning';
-import { openSigners, type Signers, type TokenConfig } from '#hsm/token';
+import { openSigners, type Signers, withPin } from '#hsm/token';
 import { fail } from '#protocol/base';
 import { COSIGNATURE_KEY, makeVkey, NOTE_KEY, type SignBytes, type Vkey } from '#protocol/trust';
 import type { Config } from '../config.ts';
@@ -25,16 +25,6 @@ export interface WitnessKeys {
   readonly log?: Vkey;
   /** Type 0x06. Only if the configuration has `keys.mlDsa`. */
   readonly mlDsa?: Vkey;
-}
-
-/** @throws `configuration`; the reason if the wait for custodians was aborted */
-export async function tokenOf(
-  { token: location }: Pick<Config, 'token'>,
-  pinOptions: PinOptions,
-): Promise<TokenConfig> {
-  const { module, label, serial, profile, initString } = location;
-  const pin = await obtainPin(location, pinOptions);
-  return { module, label, serial, profile, initString, pin };
 }
 
 const specsOf = (config: Config): KeySpec[] => [
@@ -81,7 +71,7 @@ export interface WitnessToken extends Pick<Signers, 'state' | 'died' | 'keep' | 
 
 /** @throws `token-unsuitable` naming a missing key; `token-unavailable`, `configuration` */
 export async function openWitnessToken(config: Config, pinOptions: PinOptions): Promise<WitnessToken> {
-  const signers = await openSigners(await tokenOf(config, pinOptions), specsOf(config));
+  const signers = await openSigners(await withPin(config.token, pinOptions), specsOf(config));
   try {
     const secret = mlDsaSecret(config);
     const mlDsa = secret && mlDsaKey(config.name, await signers.sign(secret, SEED_LABEL));
