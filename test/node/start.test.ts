@@ -9,7 +9,6 @@ import {
   existsSync,
   mkdtempSync,
   openSync,
-  readdirSync,
   readFileSync,
   renameSync,
   rmSync,
@@ -21,6 +20,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect, type PeerCertificate } from 'node:tls';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
+import { P11 } from '../../src/hsm/pkcs11/constants.ts';
 import { createNodeKeys } from '../../src/hsm/provisioning/creation.ts';
 import { SOFTHSM_MODULE } from '../../src/hsm/provisioning/locations.ts';
 import type { ConfigFile } from '../../src/node/core/config.ts';
@@ -33,6 +33,7 @@ import {
 import { Secret } from '../../src/protocol/base/secret.ts';
 import { parseEntry } from '../../src/protocol/fleet/entry.ts';
 import { newFleet } from '../ceremonies.ts';
+import { Shim } from '../hsm/pkcs11/faults/shim.ts';
 import { offline } from './offline.ts';
 import { endAll, Node, until } from './process.ts';
 
@@ -84,16 +85,18 @@ const status = (path: string, member = first, agent: Agent | false = false) =>
     asked.end();
   });
 
-test('a node starts a thread for each of its tokenSessions', async () => {
-  const threadsWith = async (tokenSessions: number): Promise<number> => {
-    const node = changed(() => ({ tokenSessions }));
-    await until(async () => (await status('/health')) === 200, node);
-    const tasks = `/proc/${node.pid}/task`;
-    const names = readdirSync(tasks).map((task) => readFileSync(join(tasks, task, 'comm'), 'utf8'));
-    await node.end('SIGTERM');
-    return names.filter((name) => name.startsWith('WorkerThread')).length;
+test('a node opens a session for each of its tokenSessions, and one each for TLS and the counters', async () => {
+  const shim = new Shim(folder);
+  const limitedTo = (sessions: number): Node => {
+    shim.set({ function: 'C_OpenSession', action: 'answer', after: sessions, value: P11.CKR_SESSION_COUNT });
+    return changed(({ token }) => ({ tokenSessions: 5, token: { ...token, module: shim.module } }));
   };
-  expect((await threadsWith(3)) - (await threadsWith(1))).toBe(2);
+  await until(async () => (await status('/health')) === 200, limitedTo(7));
+  expect(shim.hasFailed).toBe(false);
+  await endAll();
+  const refused = limitedTo(6);
+  expect(await refused.end()).toBeGreaterThan(0);
+  expect(refused.output).toContain('refused to open more sessions');
 });
 
 describe('a node refuses to start, naming the configuration key,', () => {

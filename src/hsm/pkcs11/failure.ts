@@ -93,5 +93,6 @@ export function asRefusal(error: unknown): unknown {
     return new HoldfastError('pin-refused', `the token refused its PIN${why}`, answerOf(error), error);
   }
   const code: Code = FULL.has(error.returned) ? 'token-full' : 'token-unavailable';
-  return new HoldfastError(code, 'the token refused a call', answerOf(error), error);
+  const what = error.returned === P11.CKR_SESSION_COUNT ? 'to open more sessions' : 'a call';
+  return new HoldfastError(code, `the token refused ${what}`, answerOf(error), error);
 }

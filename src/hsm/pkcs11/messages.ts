@@ -44,15 +44,13 @@ export type Value =
 
 export type CallOutcome = { readonly value: Value } | { readonly refused: ErrorData };
 
-/**
- * What the thread is for. `compute`: `suite` says whether it probes the HSM, uses the suite that another
- * thread found, or only signs. `counters`: it opens the counter store (`resumes`: as in counters/owner.ts).
- */
+/** What the thread is for. Without a probe it only signs. `resumes` is as in counters/owner.ts. */
 export type ThreadRole =
   | {
       readonly role: 'compute';
-      readonly suite: ShareSuite | 'probe' | 'none';
+      readonly probes: boolean;
       readonly keys: readonly KeySpec[];
+      readonly sessions: number;
     }
   | { readonly role: 'counters'; readonly outside: CountersFolder | undefined; readonly resumes: boolean };
 
@@ -68,7 +66,14 @@ export interface ConnectRequest {
   readonly reload: boolean;
 }
 
+/** A session that the first compute thread has opened for another one. */
+export interface IdleSession extends Pick<ConnectRequest, 'module' | 'initString'> {
+  readonly handle: Uint8Array;
+  readonly suite: ShareSuite | undefined;
+}
+
 export interface Connected {
+  readonly sessions?: readonly IdleSession[];
   readonly findings?: Omit<Findings, 'profile'> & { readonly profile: string };
   /** Public keys by label. */
   readonly publicKeys?: Readonly<Record<string, Uint8Array>>;

@@ -1,6 +1,5 @@
 /**
- * The worker threads of a token. The pool starts them together, checks that they see the same keys, and opens
- * the token again if the HSM went away.
+ * The worker threads of a token. The pool queues their calls, and opens the token again if the HSM went away.
  *
  * States: *up*: calls are served. *away*: the HSM failed, or its disk is full. Calls fail with
  * `token-unavailable`, while the pool tries to open new sessions with growing pauses. *dead*: something
@@ -12,7 +11,8 @@ import { fromErrorData } from '#platform/system';
 import { alarm, equalBytes, fail, HoldfastError, type Secret } from '#protocol/base';
 import { COMMITS_MAX, type CounterState } from '../counters/counter-store.ts';
 import type { CountersFolder } from '../counters/open-counters.ts';
-import type { Call, Connected, ConnectRequest, Value } from './messages.ts';
+import { ComputeThreads } from './compute-threads.ts';
+import type { Call, Connected, Ran, Value } from './messages.ts';
 import { profiles } from './profiles.ts';
 import { type Outcome, Queue, type QueueLimits } from './queue.ts';
 import {
@@ -86,9 +86,7 @@ const users = new Map<string, number>();
 export class Pool {
   readonly #options: PoolOptions;
   readonly #queue: Queue<LaneName, Call, Value>;
-  readonly #compute: readonly Thread[];
-  /** Signs for TLS only, so that no handshake waits behind share evaluations. */
-  readonly #tlsSigner: Thread | undefined;
+  readonly #compute: ComputeThreads;
   readonly #writer: Thread | undefined;
   #state: PoolState = 'away';
   #closed = false;
@@ -109,19 +107,19 @@ export class Pool {
     const onLost = (error: HoldfastError) => {
       if (!this.#isReloading) this.#markAway(error);
     };
-    this.#compute = Array.from({ length: options.workers }, () => new Thread(onEnded));
-    this.#tlsSigner = options.node ? new Thread(onEnded) : undefined;
-    this.#writer = options.node ? new Thread(onEnded, onLost) : undefined;
-    const server = (thread: Thread) => (batch: readonly Call[]) => this.#serve(thread, batch);
-    this.#queue.addLane('compute', this.#compute.map(server), { batchMax: COMPUTE_BATCH_MAX });
-    const alone = (thread: Thread | undefined) => (thread === undefined ? [] : [server(thread)]);
-    this.#queue.addLane('handshakes', alone(this.#tlsSigner), { batchMax: 1 });
-    // The writer answers reads even while it waits for more commits.
-    this.#queue.addLane('reads', alone(this.#writer), { batchMax: COMMITS_MAX });
-    this.#queue.addLane('counters', alone(this.#writer), {
-      batchMax: COMMITS_MAX,
-      restMs: pauseAfterWriting,
-    });
+    this.#compute = new ComputeThreads(onEnded);
+    const compute = async (batch: readonly Call[]) => this.#outcomes(batch, await this.#compute.run(batch));
+    this.#queue.addLane('compute', Array(options.workers).fill(compute), { batchMax: COMPUTE_BATCH_MAX });
+    if (options.node) {
+      // A session more than the lane above can use, so that no handshake queues behind evaluations.
+      this.#queue.addLane('handshakes', [compute], { batchMax: 1 });
+      const writer = new Thread(onEnded, onLost);
+      const count = async (batch: readonly Call[]) => this.#outcomes(batch, await writer.call('run', batch));
+      // The writer answers reads even while it waits for more commits.
+      this.#queue.addLane('reads', [count], { batchMax: COMMITS_MAX });
+      this.#queue.addLane('counters', [count], { batchMax: COMMITS_MAX, restMs: pauseAfterWriting });
+      this.#writer = writer;
+    }
     users.set(options.module, (users.get(options.module) ?? 0) + 1);
   }
 
@@ -194,12 +192,8 @@ export class Pool {
       this.#queue.idle(),
       new Promise((resolve) => setTimeout(resolve, deadlineMs).unref()),
     ]);
-    await Promise.all(this.#threads().map((thread) => thread.close()));
+    await Promise.all([this.#compute.close(), this.#writer?.close()]);
     users.set(this.#options.module, (users.get(this.#options.module) ?? 1) - 1);
-  }
-
-  #threads(): Thread[] {
-    return [...this.#compute, this.#tlsSigner, this.#writer].filter((thread) => thread !== undefined);
   }
 
   async #start(): Promise<Connected> {
@@ -214,46 +208,27 @@ export class Pool {
   }
 
   async #disconnect(): Promise<void> {
-    await Promise.all(this.#threads().map((thread) => thread.call('disconnect')));
+    await Promise.all([this.#compute.disconnect(), this.#writer?.call('disconnect')]);
   }
 
-  /** Connects all threads. The first one probes the HSM, and the others use its result. */
   async #connect({ reload, resumes }: Reopening): Promise<Connected> {
-    const { module, label, serial, pin, initString, profile, keys, outside } = this.#options;
-    const request = (part: ConnectRequest['part'], first: boolean): ConnectRequest => {
-      // Finalizing the module affects every token of this process. So if another pool uses it, only open new
-      // sessions.
-      return {
-        module,
-        label,
-        serial,
-        initString,
-        profile,
-        pin: pin.reveal(),
-        part,
-        reload: first && reload && users.get(module) === 1,
-      };
-    };
-    const [leader, ...others] = this.#compute as [Thread, ...Thread[]];
-    const connected = await leader.call(
-      'connect',
-      request({ role: 'compute', suite: this.#options.node ? 'probe' : 'none', keys }, true),
-    );
-    const suite = connected.findings?.suite ?? 'none';
+    const { module, label, serial, pin, initString, profile, keys, outside, node, workers } = this.#options;
+    const token = { module, label, serial, initString, profile, pin: pin.reveal() };
+    const connected = await this.#compute.connect({
+      ...token,
+      part: { role: 'compute', probes: node, keys, sessions: workers + Number(node) },
+      // Finalizing affects every token of this process. If another pool uses the module, only open sessions.
+      reload: reload && users.get(module) === 1,
+    });
     // A failed call makes a probe miss a sealing suite, and the node would then refuse good shares.
     const lacking = this.#first.findings?.suite.sealings.find(
-      (sealing) => suite === 'none' || !suite.sealings.includes(sealing),
+      (sealing) => !connected.findings?.suite.sealings.includes(sealing),
     );
     if (lacking !== undefined)
       fail('token-unavailable', 'the token no longer opens shares of a sealing suite', { sealing: lacking });
-    for (const thread of others)
-      await thread.call('connect', request({ role: 'compute', suite, keys: [] }, false));
-    await this.#tlsSigner?.call('connect', request({ role: 'compute', suite: 'none', keys: [] }, false));
     if (this.#writer === undefined) return connected;
-    const { counters } = await this.#writer.call(
-      'connect',
-      request({ role: 'counters', outside, resumes }, false),
-    );
+    const part = { role: 'counters', outside, resumes } as const;
+    const { counters } = await this.#writer.call('connect', { ...token, part, reload: false });
     if (counters !== undefined) this.#updateCounters(counters);
     return { ...connected, ...(counters && { counters }) };
   }
@@ -264,8 +239,7 @@ export class Pool {
     this.#counters = { ...counters, foundSequence, vouchedSequence };
   }
 
-  async #serve(thread: Thread, calls: readonly Call[]): Promise<readonly Outcome<Value>[]> {
-    const reply = await thread.call('run', calls);
+  #outcomes(calls: readonly Call[], reply: Ran): readonly Outcome<Value>[] {
     if (reply.counters !== undefined) this.#updateCounters(reply.counters);
     const outcomes = reply.outcomes.map((outcome) =>
       'value' in outcome ? outcome : { error: fromErrorData(outcome.refused) },

@@ -1,4 +1,4 @@
-/** A logged-in PKCS#11 session: objects, keys and their operations. Use it from one thread only. */
+/** A logged-in PKCS#11 session: objects, keys and their operations. Use it from one thread at a time. */
 import type pkcs11js from 'pkcs11js';
 import type { Secret } from '#protocol/base';
 import {
@@ -18,15 +18,15 @@ interface Caller {
 
 export class Session {
   readonly #module: Caller;
-  readonly #handle: Handle;
+  readonly handle: Handle;
 
   constructor(module: Caller, handle: Handle) {
     this.#module = module;
-    this.#handle = handle;
+    this.handle = handle;
   }
 
   #call<T>(name: string, run: (p11: pkcs11js.PKCS11, session: Handle) => T, describe?: () => string): T {
-    return this.#module.call(name, (p11) => run(p11, this.#handle), describe);
+    return this.#module.call(name, (p11) => run(p11, this.handle), describe);
   }
 
   /**

@@ -1,5 +1,5 @@
 /**
- * A worker thread of a token. It owns one PKCS#11 session that nothing else uses. `compute` threads sign,
+ * A worker thread of a token. It uses one PKCS#11 session that nothing else uses. `compute` threads sign,
  * open and evaluate. The only `counters` thread owns the counter store, and tidies its journal when no call
  * waits. The main thread (src/hsm/pkcs11/thread.ts) tells it when to open and close the session.
  */
@@ -17,8 +17,17 @@ import { readValues, writeValue } from './data-objects.ts';
 import { asRefusal, isGone, isUnknown } from './failure.ts';
 import { findToken } from './find.ts';
 import { findKey, publicKey, readBack } from './keys.ts';
-import type { Call, CallOutcome, Connected, ConnectRequest, CounterCall, Ran, Value } from './messages.ts';
-import { type Handle, HsmError, Module, P11, type Session, unpadded } from './pkcs11.ts';
+import type {
+  Call,
+  CallOutcome,
+  Connected,
+  ConnectRequest,
+  CounterCall,
+  IdleSession,
+  Ran,
+  Value,
+} from './messages.ts';
+import { type Handle, HsmError, Module, P11, Session, unpadded } from './pkcs11.ts';
 import { chooseProfile, probeToken, tryShares } from './probe.ts';
 import { type KeySpec, NODE_KEYS } from './roles.ts';
 import { evaluate, opens, type ShareSuite } from './share.ts';
@@ -27,13 +36,15 @@ import { SoftHsmFolder } from './softhsm-folder.ts';
 
 interface Open {
   readonly session: Session;
-  readonly suite?: ShareSuite;
+  readonly suite?: ShareSuite | undefined;
   readonly store?: CounterStore;
   readonly keys: Map<string, Handle>;
 }
 
 assert(parentPort !== null, 'this file runs as a worker thread');
 let open: Open | undefined;
+/** The sessions that this thread must close. */
+const opened: Session[] = [];
 /** Names this process in the token. */
 const owner = randomBytes(16);
 /** The last acknowledged sequence. It survives reconnections. */
@@ -62,26 +73,20 @@ const refusalOf = (error: unknown): ErrorData => toErrorData(coded(error));
 function disconnect(): void {
   const closing = open;
   open = undefined;
-  if (closing !== undefined) closeSession(closing.session);
+  for (const session of opened.splice(0)) closeSession(session);
   closing?.store?.close();
 }
 
-function connect({
-  module: path,
-  label,
-  serial,
-  pin,
-  initString,
-  profile,
-  part,
-  reload,
-}: ConnectRequest): Connected {
+function connect(request: ConnectRequest): Connected {
+  const { module: path, label, serial, pin, initString, profile, part, reload } = request;
   if (reload) new Module(path, initString).finalize();
   const module = new Module(path, initString);
   const { slot, info } = findToken(module, { label, serial });
   const folder = SoftHsmFolder.find(process.env, unpadded(info.serialNumber));
   folder?.requireSpace();
-  const session = module.openSession({ slot, info }, new Secret(pin));
+  const openSession = () => module.openSession({ slot, info }, new Secret(pin));
+  const session = openSession();
+  opened.push(session);
   try {
     if (part.role === 'counters') {
       const claim = {
@@ -95,17 +100,19 @@ function connect({
       open = { session, store, keys: new Map() };
       return { counters: store.state };
     }
-    const findings = part.suite === 'probe' ? probeToken(module, slot, session, info, profile) : undefined;
-    const suite = findings?.suite ?? (typeof part.suite === 'string' ? undefined : part.suite);
+    const findings = part.probes ? probeToken(module, slot, session, info, profile) : undefined;
+    const suite = findings?.suite;
     const publicKeys = Object.fromEntries(
       part.keys.map((spec) => [spec.label, readBack(session, spec).publicKey ?? publicKey(session, spec)]),
     );
-    open = { session, ...(suite && { suite }), keys: new Map() };
+    while (opened.length < part.sessions) opened.push(openSession());
+    const sessions = opened.slice(1).map(({ handle }) => ({ module: path, initString, handle, suite }));
+    open = { session, suite, keys: new Map() };
     return findings === undefined
-      ? { publicKeys }
-      : { publicKeys, findings: { ...findings, profile: findings.profile.name } };
+      ? { publicKeys, sessions }
+      : { publicKeys, sessions, findings: { ...findings, profile: findings.profile.name } };
   } catch (error) {
-    closeSession(session);
+    disconnect();
     throw error;
   }
 }
@@ -122,10 +129,15 @@ function closeSession(session: Session): void {
   }
 }
 
-function run(calls: readonly Call[]): Ran {
-  if (open === undefined) return fail('token-unavailable', 'no session with the token');
-  const { store } = open;
+/** @param next the session to use from now on */
+function run(calls: readonly Call[], next?: IdleSession): Ran {
   try {
+    if (next !== undefined) {
+      open = undefined;
+      const session = new Session(new Module(next.module, next.initString), Buffer.from(next.handle));
+      open = { session, suite: next.suite, keys: new Map() };
+    }
+    const { store } = open ?? fail('token-unavailable', 'no session with the token');
     const outcomes =
       store === undefined
         ? calls.map((call) => compute(open as Open, call))
