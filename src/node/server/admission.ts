@@ -17,6 +17,8 @@ export interface Work {
   /** Requests for one account share a place. They wait for each other's slots anyway. */
   readonly account: Id;
   readonly stage: Stage;
+  /** How long it has been at this node already. A busy core is slow to check a pass. */
+  readonly waitedMs?: number;
 }
 
 /**
@@ -146,7 +148,8 @@ export class Admission {
       };
       // A queue absorbs a burst. In lasting overload it would only delay each refusal, as in CoDel.
       const isHopeless = isFirst(work) && this.#wasRefused(queue);
-      const cancelTimer = this.#timer(this.#halfMs * (isHopeless ? SHORT_WAIT : 1), () => {
+      const leftMs = Math.max(0, this.#halfMs - (work.waitedMs ?? 0));
+      const cancelTimer = this.#timer(leftMs * (isHopeless ? SHORT_WAIT : 1), () => {
         if (this.#waiting.has(waiter)) this.#refusedMs.set(queue, this.#now());
         giveUp();
       });

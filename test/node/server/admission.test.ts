@@ -195,3 +195,16 @@ test('a caller who leaves is no sign of overload', async () => {
   await expect(run(9)).rejects.toMatchObject({ code: 'overloaded' });
   expect(() => admission.requireRoom('a', 100)).not.toThrow();
 });
+
+test('the time that the check of a pass took counts as waiting, and costs nobody a free place', () =>
+  fc.assert(
+    fc.asyncProperty(fc.nat(TARGET_MS), async (waitedMs) => {
+      const [admission, beganMs, perform] = [newAdmission(), Date.now(), vi.fn(() => sleep(60_000))];
+      const run = (i: number) => admission.run({ ...work(i), waitedMs }, stays, perform, () => false);
+      for (let i = 0; i < admission.limit; i += 1) void run(i);
+      expect(perform).toHaveBeenCalledTimes(admission.limit);
+      const refusedMs = run(-1).catch(() => Date.now() - beganMs);
+      await vi.runAllTimersAsync();
+      expect(waitedMs + Number(await refusedMs)).toBe(Math.max(waitedMs, TARGET_MS / 2));
+    }),
+  ));

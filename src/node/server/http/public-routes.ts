@@ -139,6 +139,7 @@ export function addPublicRoutes(app: Express, parts: PublicParts, costly: Reques
   let description: object | undefined;
   for (const operation of publicOperations) {
     const serve = async (request: Request, response: Response): Promise<void> => {
+      const arrivedMs = performance.now();
       refuseFormat1(request.body);
       const body = decodeJson<RequestOf<PublicOperation>>(requests[operation], request.body, 'the body');
       const caller = await passes.check(passOf(request), body.way, body.clientKey);
@@ -146,8 +147,9 @@ export function addPublicRoutes(app: Express, parts: PublicParts, costly: Reques
       limitTenant(caller.place.tenant);
       const bundle = bundleFor(request.get(BUNDLE_HEADER), publication);
       const { tenant, account } = caller.place;
+      const stage = await stageOf(operation, caller, parts);
       const outcome = await admission.run(
-        { tenant, account, stage: await stageOf(operation, caller, parts) },
+        { tenant, account, stage, waitedMs: performance.now() - arrivedMs },
         (giveUp) => (response.closed ? giveUp() : response.once('close', giveUp)),
         async () =>
           /;\s*chains=1\b/.test(request.get('accept') ?? '')
