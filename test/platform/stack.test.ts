@@ -1,8 +1,11 @@
 import { expect, test } from 'vitest';
 import { stackOf } from '../../src/platform/terminal/report.ts';
 
-test.each(['', '\r', '\u2028', '\u2029'])('a logged stack lacks a message that has %j', (inside) => {
-  const stack = stackOf(new TypeError(`271828${inside}271828`));
-  expect(stack).toMatch(/^TypeError\n +at /);
-  expect(stack).not.toContain('271828');
-});
+test.each(['', '\n', '\n\n    at ', '\r', '\u2028', '\u2029'])(
+  'a logged stack lacks a message that has %j',
+  (inside) => {
+    const stack = stackOf(new TypeError(`271828${inside}271828`));
+    expect(stack).toMatch(/^TypeError\n +at /);
+    expect(stack).not.toContain('271828');
+  },
+);

@@ -217,9 +217,9 @@ function detailsOf({ code, message, evidence }: HoldfastError): Evidence {
   );
 }
 
-/** The stack without its first line, which may hold data. */
+/** The stack without the message, which may hold data. */
 export function stackOf(error: unknown): string {
-  return error instanceof Error
-    ? `${error.name}\n${(error.stack ?? '').replace(/^[^\n]*\n?/, '')}`
-    : typeof error;
+  if (!(error instanceof Error)) return typeof error;
+  const frames = (error.stack ?? '').split('\n').slice(String(error.message).split('\n').length);
+  return [error.name, ...frames].join('\n');
 }
