@@ -8,7 +8,7 @@ import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { type BuildOptions, buildSync } from 'esbuild';
 
-/** What every command but a node's core loads first. */
+/** What every command but a running node loads first. */
 const PROGRAM = 'src/cli/program.ts';
 const [COMMANDS, NODE] = ['src/backup/bundled', 'src/node/bundled'];
 /** Matches where the list of commands loads a person's command. */
@@ -18,6 +18,8 @@ export const ON_ITS_OWN = /new URL\('(\.{1,2}\/[^']+)\.ts', import\.meta\.url\)/
 const THREADS = ['src/hsm/pkcs11/worker.ts', 'src/platform/tls/worker.ts', 'src/node/server/store/writer.ts'];
 /** They find their addon or their own files by their path. */
 const NATIVE = ['pkcs11js', 'graphene-pk11', 'pg-native'];
+/** They would be a quarter of the server, which reads only UTF-8 (`isJson`). */
+const CHARSETS = './node_modules/iconv-lite/encodings/tables/*';
 /** Packages in CommonJS call `require` for Node's own modules. */
 const REQUIRE = 'const require = process.getBuiltinModule;';
 const BUILTIN_IMPORT = /^import (?:\{([^}]*)\}|(\w+)) from ("node:[\w/]+");$/gm;
@@ -27,9 +29,9 @@ const BUILTIN_IMPORT = /^import (?:\{([^}]*)\}|(\w+)) from ("node:[\w/]+");$/gm;
  * @param folder the package, with the single modules
  */
 export function bundleProgram(project: string, folder: string): void {
-  const external = keptOut(project);
-  bundleCommands(project, folder, external);
-  bundleNode(project, folder, external);
+  const { single, onDemand } = keptOut(project);
+  bundleCommands(project, folder, [...single, ...onDemand]);
+  bundleNode(project, folder, [...NATIVE, CHARSETS, ...onDemand]);
 }
 
 /** @throws if a module in the bundle needs its own path */
@@ -47,13 +49,13 @@ function bundleCommands(project: string, folder: string, external: string[]): vo
 function bundleNode(project: string, folder: string, external: string[]): void {
   for (const file of globSync('src/{hsm,node,platform}/**/*.ts', { cwd: project }))
     writeFileSync(join(project, file), withPathsFromBundle(readFileSync(join(project, file), 'utf8'), file));
-  const part = (name: string, file: string, kept: string[] = []) =>
-    bundle(project, folder, { outdir: NODE, entryPoints: { [name]: file }, external: [...NATIVE, ...kept] });
+  const part = (name: string, file: string) =>
+    bundle(project, folder, { outdir: NODE, entryPoints: { [name]: file }, external });
   for (const file of THREADS) part(nameOf(file), file);
-  part('core', 'src/node/cli/core.ts');
-  part('server', 'src/node/cli/node.ts', external);
-  replaceIn(join(folder, 'src/cli/main.js'), /\/node\/cli\/core\.js/, '/node/bundled/core.js');
-  replaceIn(join(folder, 'src/node/exports/commands.js'), /\/cli\/node\.js/, '/bundled/server.js');
+  for (const name of ['core', 'server']) {
+    part(name, `src/node/cli/${name}.ts`);
+    replaceIn(join(folder, 'src/node/cli/run.js'), new RegExp(`\\./${name}\\.js`), `../bundled/${name}.js`);
+  }
 }
 
 const nameOf = (thread: string): string => `${basename(dirname(thread))}-${basename(thread, '.ts')}`;
@@ -84,7 +86,7 @@ function replaceIn(file: string, pattern: RegExp, replacement: string): void {
  * - packages that are loaded on demand, because esbuild would hide the named exports of those in CommonJS
  * - the AWS SDK, which only an `s3://` target loads
  */
-function keptOut(project: string): string[] {
+function keptOut(project: string): { single: Set<string>; onDemand: string[] } {
   const { inputs } = build(project, {
     entryPoints: [PROGRAM],
     packages: 'external',
@@ -97,7 +99,7 @@ function keptOut(project: string): string[] {
   const onDemand = Object.values(inputs).flatMap(({ imports }) =>
     imports.filter((one) => one.external && one.kind === 'dynamic-import'),
   );
-  return [...single, ...onDemand.map(({ path }) => path), '@aws-sdk/*', '@smithy/*'];
+  return { single, onDemand: [...onDemand.map(({ path }) => path), '@aws-sdk/*', '@smithy/*'] };
 }
 
 function bundle(project: string, folder: string, options: BuildOptions & { outdir: string }) {

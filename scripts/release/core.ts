@@ -23,13 +23,15 @@ export const packageOf = (path: string): string | undefined =>
  * @returns sorted paths below `root`
  */
 export function coreFiles(root: string, extension: 'ts' | 'js'): string[] {
-  const [main, program] = [`src/cli/main.${extension}`, `src/cli/program.${extension}`];
-  const entries = new Set([main]);
+  const entries = new Set([`src/cli/main.${extension}`]);
+  // Only other commands than the core's load these.
+  const others = ['cli/program', 'node/cli/server', 'node/bundled/server'].map((name) =>
+    join(root, `src/${name}.${extension}`),
+  );
   let files: string[] = [];
   for (let before = 0; before < entries.size; ) {
     before = entries.size;
-    // main.ts loads program.ts for all commands but the core's.
-    files = imported(root, [...entries], join(root, program));
+    files = imported(root, [...entries], others);
     for (const file of files.filter((path) => packageOf(path) === undefined && path.endsWith(extension)))
       for (const [, worker, addon] of readFileSync(join(root, file), 'utf8').matchAll(BY_PATH))
         entries.add(join(dirname(file), worker ?? addon ?? ''));
@@ -40,11 +42,11 @@ export function coreFiles(root: string, extension: 'ts' | 'js'): string[] {
 }
 
 /** Resolves as Node does. The bundle is thrown away. */
-function imported(root: string, entryPoints: string[], excluded: string): string[] {
+function imported(root: string, entryPoints: string[], external: string[]): string[] {
   const { metafile } = buildSync({
     absWorkingDir: root,
     entryPoints,
-    external: [excluded],
+    external,
     bundle: true,
     platform: 'node',
     format: 'esm',

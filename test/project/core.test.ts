@@ -13,7 +13,7 @@ import { linkedCopy } from '../../scripts/packages/link.ts';
 import { coreFiles, linesIn, packageOf } from '../../scripts/release/core.ts';
 
 /** With comments and blank lines. Lower it when the core shrinks. */
-const LINES_MAX = 28_160;
+const LINES_MAX = 28_100;
 
 const PACKAGES = [
   '@noble/curves',
@@ -29,6 +29,7 @@ const PACKAGES = [
 /** A path that ends in a slash allows the files of that folder, but not its subfolders. */
 const OURS = [
   'src/node/cli/core.ts',
+  'src/node/cli/run.ts',
   'src/platform/terminal/error-codes.ts',
   'src/hsm/foreground.ts',
   'src/cli/main.ts',

@@ -1,10 +1,9 @@
 /**
- * `holdfast node start` and `holdfast node core`: the entry of a node's trusted process. main.ts comes here
- * before it loads any other command, so the imports of this file are all that runs beside the PIN.
+ * `holdfast node start` and `holdfast node core`: the entry of a node's trusted process. run.ts comes here
+ * without loading any other command, so the imports of this file are all that runs beside the PIN.
  */
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseArgs } from 'node:util';
 import { foreground, tryAgain } from '#hsm/config';
 import { exitCodeOf, printError } from '#platform/output';
 import { readConfig } from '../core/config.ts';
@@ -15,22 +14,6 @@ export interface NodeOptions {
   readonly heal?: boolean | undefined;
   readonly resync?: boolean | undefined;
   readonly standby?: boolean | undefined;
-}
-
-/** @returns undefined for `--help` and for wrong usage, which the whole program explains */
-export function readOptions(verb: 'start' | 'core', args: readonly string[]): NodeOptions | undefined {
-  const flag = { type: 'boolean' } as const;
-  try {
-    const { values } = parseArgs({
-      args: [...args],
-      options: { config: { type: 'string', multiple: true }, heal: flag, resync: flag, standby: flag },
-    });
-    const [config, other] = new Set(values.config);
-    if (config === undefined || other !== undefined || (verb === 'core' && values.standby)) return undefined;
-    return { ...values, config };
-  } catch {
-    return undefined;
-  }
 }
 
 /** Runs the core until it is stopped. With `start` it also starts the server. Prints its errors. */

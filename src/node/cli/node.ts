@@ -1,15 +1,12 @@
 /** `holdfast node`: one vault node in the foreground, as a service manager runs it. */
 
-import { existsSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
 import { Command, Option } from 'commander';
-import { foreground } from '#hsm/config';
 import { say } from '#platform/output';
 import { readConfig } from '../core/config.ts';
 import { exportCopies } from '../server/copies-export.ts';
-import { startServer } from '../server/main.ts';
 import { type Destination, moveRecords } from '../server/store/move.ts';
 import { type NodeOptions, runCore } from './core.ts';
+import { runServer } from './server.ts';
 
 const HEAL = 'rebuild a lost store from the other nodes before voting. Heal one node at a time';
 const RESYNC = 'if the token is in quarantine, take the counters of the other nodes and vote again';
@@ -23,7 +20,7 @@ export function nodeCommands(): Command {
       .description(description)
       .requiredOption('--config <file>', 'its configuration (docs/reference/node-configuration.md)')
       .option('--heal', heal);
-  // main.ts runs `start` and `core` without this file, unless it cannot read their options.
+  // run.ts runs these three without this file, unless it cannot read their options.
   running('start', 'run a node until SIGTERM or SIGINT; a second signal ends it at once')
     .option('--resync', RESYNC)
     .option('--standby', STANDBY)
@@ -37,22 +34,7 @@ export function nodeCommands(): Command {
     .action((options: NodeOptions) => runCore('core', options));
   running('server', 'run only the server, as another user than the core')
     .option('--standby', STANDBY)
-    .action(async ({ config, ...options }: NodeOptions) => {
-      const read = readConfig(config);
-      // A service cannot be given --heal for one start. A store in `dataDir` reads this file itself.
-      const request = join(read.dataDir, 'healing');
-      const isAsked = read.database !== undefined && existsSync(request);
-      await foreground(
-        async (stop) => {
-          const server = await startServer(read, stop, { ...options, heal: options.heal || isAsked });
-          if (isAsked && server !== undefined) rmSync(request);
-          return server;
-        },
-        read.public.drainMs + read.shutdownMs,
-        (node) =>
-          `node ${node.self}: clients ${node.public.host}:${node.public.port}, peers ${node.peer.host}:${node.peer.port}`,
-      );
-    });
+    .action(runServer);
   group
     .command('move')
     .description('move the records of a stopped node between its dataDir and its database')

@@ -1,2 +1,2 @@
-/** Starts a node's core without the rest of the command line. */
-export * from '../cli/core.ts';
+/** Starts a node without the rest of the command line. */
+export * from '../cli/run.ts';

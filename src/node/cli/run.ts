@@ -1,0 +1,29 @@
+/** Starts a node's core or server. Neither loads commander, nor the other. */
+import type { NodeOptions } from './core.ts';
+
+/** @returns undefined for `--help` and for wrong usage, which the whole program explains */
+function readOptions(verb: 'start' | 'core' | 'server', args: readonly string[]): NodeOptions | undefined {
+  const flag = { type: 'boolean' } as const;
+  try {
+    // An import would also load all lazy parts of this module.
+    const { values } = process.getBuiltinModule('node:util').parseArgs({
+      args: [...args],
+      options: { config: { type: 'string', multiple: true }, heal: flag, resync: flag, standby: flag },
+    });
+    const [config, other] = new Set(values.config);
+    const isMisplaced = (verb === 'core' && values.standby) || (verb === 'server' && values.resync);
+    return config === undefined || other !== undefined || isMisplaced ? undefined : { ...values, config };
+  } catch {
+    return undefined;
+  }
+}
+
+/** @returns false, and has done nothing, if the arguments are for the whole program */
+export async function runNode([verb, ...args]: readonly string[]): Promise<boolean> {
+  if (verb !== 'start' && verb !== 'core' && verb !== 'server') return false;
+  const options = readOptions(verb, args);
+  if (options === undefined) return false;
+  if (verb === 'server') await (await import('./server.ts')).runServer(options);
+  else await (await import('./core.ts')).runCore(verb, options);
+  return true;
+}

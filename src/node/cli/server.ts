@@ -1,0 +1,32 @@
+/** `holdfast node server`: the entry of a node's process that talks to the network. */
+import { existsSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { foreground } from '#hsm/config';
+import { exitCodeOf, printError, watchOutput } from '#platform/output';
+import { readConfig } from '../core/config.ts';
+import { startServer } from '../server/main.ts';
+import type { NodeOptions } from './core.ts';
+
+/** Runs the server until it is stopped. Prints its errors. */
+export async function runServer({ config: file, heal, standby }: NodeOptions): Promise<void> {
+  watchOutput();
+  try {
+    const config = readConfig(file);
+    // A service cannot be given --heal for one start. A store in `dataDir` reads this file itself.
+    const request = join(config.dataDir, 'healing');
+    const isAsked = config.database !== undefined && existsSync(request);
+    await foreground(
+      async (stop) => {
+        const server = await startServer(config, stop, { standby, heal: heal || isAsked });
+        if (isAsked && server !== undefined) rmSync(request);
+        return server;
+      },
+      config.public.drainMs + config.shutdownMs,
+      (node) =>
+        `node ${node.self}: clients ${node.public.host}:${node.public.port}, peers ${node.peer.host}:${node.peer.port}`,
+    );
+  } catch (error) {
+    printError(error, false);
+    process.exitCode = exitCodeOf(error);
+  }
+}
