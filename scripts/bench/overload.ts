@@ -2,8 +2,11 @@
  * Measures a fleet to which people come at five times the rate that it can serve: how many it serves, how
  * soon it refuses the others, and how soon it is back at its full rate.
  */
-import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { pidOf } from '../../src/operator/dev/fleet/processes.ts';
 import { privateAuthority } from '../../test/private-authority.ts';
 import { Child } from './child.ts';
 import { DevelopmentFleet } from './development-fleet.ts';
@@ -13,6 +16,7 @@ import { logProgress, percentile, report, round } from './report.ts';
 import { moduleAt } from './slow-hsm.ts';
 
 const TIMES_CAPACITY = 5;
+const NICE = '10';
 const AFTERWARDS_MS = 5_000;
 
 const rateOf = ({ done, seconds }: LoadResult): number => done / seconds;
@@ -31,12 +35,27 @@ function useKeyFiles({ folder, layout, profile }: DevelopmentFleet): void {
   }
 }
 
+/**
+ * People have their own processors. At the nodes' priority, the clients would wait for a core more than a third
+ * of the time, and report their own delay as that of the fleet.
+ */
+async function lowerPriority({ layout }: DevelopmentFleet): Promise<void> {
+  for (const pid of layout.nodes.map(pidOf)) {
+    execFileSync('renice', ['-n', NICE, '-g', `${pid}`]);
+    // Between sessions only this value counts (sched(7)). A user may set it ten times a second.
+    const autogroup = `/proc/${pid}/autogroup`;
+    if (existsSync(autogroup)) writeFileSync(autogroup, NICE);
+    await sleep(200);
+  }
+}
+
 export async function overload(options: FleetLoad): Promise<void> {
   const { nodes, inFlight, durationMs, warmUpMs, deviceMs } = options;
   const at = await DevelopmentFleet.make(nodes, moduleAt(deviceMs));
   try {
     useKeyFiles(at);
     await at.up();
+    await lowerPriority(at);
     const clients = Child.start(new URL('./clients-process.ts', import.meta.url));
     const completed = async (call: string, argument: object): Promise<LoadResult> => {
       const loaded = await clients.call<LoadResult>(call, argument);

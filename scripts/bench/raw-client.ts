@@ -6,6 +6,7 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import { createSecureContext } from 'node:tls';
 import { Pool } from 'undici';
 import { KDF_MIN, PASSCODE, parseEntry, Secret } from '../../src/client/index.ts';
 import { dealRegistration } from '../../src/client/make-registration.ts';
@@ -47,9 +48,11 @@ export function rawClients(
 ): (account: Account, via: number) => Promise<BenchClient> {
   const entry = parseEntry(reach.entryLine);
   const { fleet, nodes } = activeFleet(entry, { allowSimulated: true });
+  // Otherwise each connection would read the authority again.
+  const secureContext = createSecureContext({ ca: reach.authority });
   const pools = nodes.map(
     ({ url }) =>
-      new Pool(new URL(url).origin, { connect: { ca: reach.authority }, connections: reach.connections }),
+      new Pool(new URL(url).origin, { connect: { secureContext }, connections: reach.connections }),
   );
   return async ({ user, clientKey, pass }, via) => {
     const place = { tenant: reach.tenant, account: accountId(entry.namespace, issuer, user), way: PASSCODE };

@@ -24,7 +24,6 @@ export {
   type Share,
 } from '../pin/shares.ts';
 export {
-  type ConfiguredLocation,
   configuredLocation,
   labelledLocation,
   locationAt,
