@@ -8,7 +8,6 @@ import { ALL_TESTS, filesOf, lengthOf } from './test/suites.ts';
 
 const long = process.env['HOLDFAST_LONG'] === '1';
 const suite = process.env['HOLDFAST_SUITE'];
-const shards = process.env['HOLDFAST_SHARDS'];
 
 // Tests start hundreds of programs, which would spend half of their start compiling.
 process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, 'node_modules/.cache/node');
@@ -24,7 +23,7 @@ class SlowFirst extends BaseSequencer {
 export default defineConfig({
   plugins: await bundledProgram(),
   test: {
-    include: suite === undefined ? [ALL_TESTS] : filesOf(suite, shards ? Number(shards) : undefined),
+    include: suite === undefined ? [ALL_TESTS] : filesOf(suite),
     globalSetup: 'test/global-setup.ts',
     setupFiles: ['test/ports.ts', 'test/seed.ts', 'test/tmpfs.ts'],
     // Worker threads of one process share one loaded PKCS#11 module, and with it SoftHSM's one configuration:

@@ -6,15 +6,13 @@
  * - The quick suite has the files that need no such tool and start no program, and those marked `@suite
  *   quick`.
  * - The full suite has all others, and those marked `@suite full`.
- * - It also has those marked `@suite costly`, which take from half a minute to four minutes of CPU. On a
- *   slow machine, CI leaves them out in part or whole (.ci/run).
+ * - It also has those marked `@suite costly`, which take from half a minute to two minutes of CPU. They start first.
  * - A file marked `@suite vm` is in neither. A virtual machine needs a core of its own (.ci/run).
  *
  * `node test/suites.ts FILE...` prints the flags of scripts/setup.sh that these files need.
  */
 import { globSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { commitSeed } from '../scripts/commit-seed.ts';
 import { linker } from '../scripts/packages/link.ts';
 
 const ROOT = join(import.meta.dirname, '..');
@@ -64,22 +62,17 @@ function suiteOf(file: string): string {
   return all[0]!.suite ?? (isHeavy ? 'full' : 'quick');
 }
 
-/** Estimates how long a file runs: 2 if it follows a guide or installs packages, 1 if it is slow, and else 0. */
+/** Estimates how long a file runs: 2 if it is costly, follows a guide or installs packages, 1 if it is slow, and else 0. */
 export function lengthOf(file: string): number {
-  if (/test\/(packages|docs)\//.test(file)) return 2;
+  if (suiteOf(file) === 'costly' || /test\/(packages|docs)\//.test(file)) return 2;
   const hasFleet = sourcesOf(file).some(({ isFleet }) => isFleet);
   return Number(hasFleet || /test\/(e2e|model|compat|simulation)\//.test(file));
 }
 
-const SHARDS = 8;
-
-/** @param shards how many of the eight shards of the costly files to include. The commit says which. */
-export function filesOf(suite: string, shards = SHARDS): string[] {
-  const bySuite = Map.groupBy(globSync(ALL_TESTS, { cwd: ROOT }).sort(), suiteOf);
-  const seed = shards < SHARDS ? commitSeed() : 0;
-  const costly = (bySuite.get('costly') ?? []).filter((_, i) => (i + seed) % SHARDS < shards);
-  if (suite === 'costly') return costly;
-  return [...(bySuite.get(suite) ?? []), ...(suite === 'full' ? costly : [])];
+export function filesOf(suite: string): string[] {
+  return globSync(ALL_TESTS, { cwd: ROOT })
+    .filter((file) => suiteOf(file).replace('costly', 'full') === suite)
+    .sort();
 }
 
 if (import.meta.main) {

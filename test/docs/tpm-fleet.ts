@@ -182,7 +182,7 @@ export async function tpmFleet(kind: Hosts, timeout: number) {
     file.login = { ...file.login, issuer: provider.issuer, node: { jwksFile: 'jwks.json' } };
     file.node = {
       tokenSessions: 1,
-      timing: { rejoinIntervalMs: 1000 },
+      timing: { rejoinIntervalMs: 1000, catchUpIntervalMs: 5000 },
       public: { latencyTargetMs: 120_000 },
     };
     file.pages = 1;
