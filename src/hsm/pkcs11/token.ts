@@ -130,7 +130,7 @@ export interface Token {
   /** Signs SHA-256(bytes) with the identity key (ECDSA P-256). @returns r || s, 64 bytes */
   sign(bytes: Uint8Array): Promise<Uint8Array>;
   signWith(signingKey: KeySpec, bytes: Uint8Array): Promise<Uint8Array>;
-  /** Signs with the TLS key. It does not queue behind other calls. */
+  /** Signs with the TLS key. It has its own lane, but may wait for a thread to start. */
   signHandshake(bytes: Uint8Array): Promise<Uint8Array>;
   /**
    * HMAC-SHA256 under the tag secret, 32 bytes. The input must begin with a label for its purpose,

@@ -49,6 +49,8 @@ test('calls that come one by one need two threads, and a crowd gets one for each
 
 test('after an outage the same threads work in new sessions, and closing ends all of those', async () => {
   const token = await openToken(config);
+  // On a busy machine, the first crowd may find a thread free again before all have started.
+  await crowd(token);
   const tags = await crowd(token);
   const before = threads();
   shim.set({ action: 'close-sessions', times: 1 });
