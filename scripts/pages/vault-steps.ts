@@ -10,11 +10,16 @@ export async function signIn(page: Page, url: string, name: string): Promise<voi
   await signInHere(page, name);
 }
 
-/** Signs in from the current page. */
+/**
+ * Signs in from the current page, and returns when the web client has loaded again. Chromium may ignore a
+ * `page.route` that is set while a document is still arriving.
+ */
 export async function signInHere(page: Page, name: string): Promise<void> {
+  const { origin } = new URL(page.url());
   await button(page, texts.welcome.signIn).click();
   await page.getByLabel('Your name').fill(name);
   await button(page, 'Sign in').click();
+  await page.waitForURL((url) => url.origin === origin);
 }
 
 /** Chooses a passcode, which the page then deposits. */
