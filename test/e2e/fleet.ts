@@ -30,6 +30,7 @@ import {
 import { logTail, pidOf, stop } from '../../src/operator/dev/fleet/processes.ts';
 import { startFleet, startMember, stopFleet } from '../../src/operator/dev/fleet/start.ts';
 import { type FleetStatus, fleetStatus } from '../../src/operator/dev/fleet/status.ts';
+import { verifyEd25519WithOpenSsl } from '../../src/platform/openssl/ed25519.ts';
 import { multiplyWithOpenSsl } from '../../src/platform/openssl/multiply.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import { clientKeyJwk } from '../../src/protocol/registration/client-key.ts';
@@ -38,6 +39,7 @@ import { useNodeOptions } from '../quick-start.ts';
 
 // As the command does.
 multiplyWithOpenSsl();
+verifyEd25519WithOpenSsl();
 useNodeOptions('quick');
 
 export interface Profile {

@@ -2,9 +2,11 @@
  * `holdfast node start` and `holdfast node core`: the entry of a node's trusted process. run.ts comes here
  * without loading any other command, so the imports of this file are all that runs beside the PIN.
  */
+
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { foreground, tryAgain } from '#hsm/config';
+import { verifyEd25519WithOpenSsl } from '#platform/openssl';
 import { exitCodeOf, printError } from '#platform/output';
 import { readConfig } from '../core/config.ts';
 import { ServerFailed } from '../core/socket/servers.ts';
@@ -28,6 +30,7 @@ export async function runCore(
     ...(heal && isFirst ? ['--heal'] : []),
     ...(standby ? ['--standby'] : []),
   ];
+  verifyEd25519WithOpenSsl();
   try {
     // Inside the `try`, because the addon for PKCS#11 may be missing.
     const { startCore } = await import('../core/main.ts');

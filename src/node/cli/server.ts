@@ -1,7 +1,9 @@
 /** `holdfast node server`: the entry of a node's process that talks to the network. */
+
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { foreground } from '#hsm/config';
+import { verifyEd25519WithOpenSsl } from '#platform/openssl';
 import { exitCodeOf, printError, watchOutput } from '#platform/output';
 import { readConfig } from '../core/config.ts';
 import { startServer } from '../server/main.ts';
@@ -10,6 +12,7 @@ import type { NodeOptions } from './core.ts';
 /** Runs the server until it is stopped. Prints its errors. */
 export async function runServer({ config: file, heal, standby }: NodeOptions): Promise<void> {
   watchOutput();
+  verifyEd25519WithOpenSsl();
   try {
     const config = readConfig(file);
     // A service cannot be given --heal for one start. A store in `dataDir` reads this file itself.

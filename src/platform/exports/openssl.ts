@@ -1,6 +1,7 @@
 /** Curve arithmetic and signatures through OpenSSL, where JavaScript is too slow. */
 
 export { compress, GENERATOR, uncompress } from '../openssl/curve.ts';
+export { verifyEd25519WithOpenSsl } from '../openssl/ed25519.ts';
 export { verifyMlDsa44 } from '../openssl/ml-dsa.ts';
 export { multiplyWithOpenSsl } from '../openssl/multiply.ts';
 export { fastIsProven, loadProofAddon } from '../openssl/proven.ts';

@@ -19,7 +19,7 @@ export {
   u64,
   wholeTree,
 } from '../tlog/cosignature-format.ts';
-export { type VerifyBytes, verifyEd25519 } from '../tlog/ed25519.ts';
+export { setEd25519Equation, type VerifyBytes, verifyEd25519 } from '../tlog/ed25519.ts';
 export { isWellFormed } from '../tlog/ed25519-points.ts';
 export {
   consistencyProof,

@@ -13,7 +13,14 @@ import { isWellFormed } from './ed25519-points.ts';
 /** Whether `signature` is one of `message` under `key`. */
 export type VerifyBytes = (key: Uint8Array, message: Uint8Array, signature: Uint8Array) => boolean;
 
-/** Verifies in JavaScript. */
+let equation: VerifyBytes = holdsEquation;
+
+/** Replaces the second rule's arithmetic by a faster one with the same results. It gets well-formed input only. */
+export function setEd25519Equation(faster: VerifyBytes): void {
+  equation = faster;
+}
+
+/** Verifies by both rules. */
 export function verifyEd25519(key: Uint8Array, message: Uint8Array, signature: Uint8Array): boolean {
-  return isWellFormed(key, signature) && holdsEquation(key, message, signature);
+  return isWellFormed(key, signature) && equation(key, message, signature);
 }

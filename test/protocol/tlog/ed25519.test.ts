@@ -1,4 +1,4 @@
-/** Ed25519 in JavaScript and by WebCrypto accept the same signatures, also where RFC 8032 leaves a choice. */
+/** Ed25519 in JavaScript, OpenSSL and WebCrypto accepts the same signatures, also where RFC 8032 leaves a choice. */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { ED25519_TORSION_SUBGROUP, ed25519 } from '@noble/curves/ed25519.js';
@@ -6,11 +6,13 @@ import { bytesToNumberLE, numberToBytesLE } from '@noble/curves/utils.js';
 import { sha512 } from '@noble/hashes/sha2.js';
 import { buildSync } from 'esbuild';
 import fc from 'fast-check';
-import { describe, expect, test } from 'vitest';
+import { beforeAll, describe, expect, test } from 'vitest';
 import { launchBrowsers } from '../../../scripts/pages/browser.ts';
 import { verifyByWebCrypto } from '../../../src/client/fleet-keys/webcrypto.ts';
+import { verifyEd25519WithOpenSsl } from '../../../src/platform/openssl/ed25519.ts';
 import { concatBytes } from '../../../src/protocol/base/bytes.ts';
-import { verifyEd25519 } from '../../../src/protocol/tlog/ed25519.ts';
+import { setEd25519Equation, verifyEd25519 } from '../../../src/protocol/tlog/ed25519.ts';
+import { holdsEquation } from '../../../src/protocol/tlog/ed25519-equation.ts';
 import { isStrongPoint } from '../../../src/protocol/tlog/ed25519-points.ts';
 import { DENO, NODE_22 } from '../../packages/installed.ts';
 
@@ -72,10 +74,30 @@ const CASES = [
 
 const expected = Object.fromEntries(CASES.map(([name, isValid]) => [name, isValid]));
 
-test('Ed25519 in JavaScript accepts only what the strictest reading allows', () => {
-  expect(Object.fromEntries(CASES.map(([name, , [k, m, s]]) => [name, verifyEd25519(k, m, s)]))).toEqual(
-    expected,
-  );
+describe.each([
+  ['JavaScript', () => setEd25519Equation(holdsEquation)],
+  ['OpenSSL', verifyEd25519WithOpenSsl],
+])('Ed25519 in %s', (_, use) => {
+  beforeAll(use);
+
+  test('accepts only what the strictest reading allows', () => {
+    expect(Object.fromEntries(CASES.map(([name, , [k, m, s]]) => [name, verifyEd25519(k, m, s)]))).toEqual(
+      expected,
+    );
+  });
+
+  test('accepts a signature, and refuses it once any bit of key, signature or message has changed', () => {
+    const secrets = fc.uint8Array({ minLength: 32, maxLength: 32 });
+    fc.assert(
+      fc.property(secrets, fc.uint8Array(), fc.nat(), (secret, text, bit) => {
+        const all = concatBytes(ed25519.getPublicKey(secret), ed25519.sign(text, secret), text);
+        const verifies = () => verifyEd25519(all.subarray(0, 32), all.subarray(96), all.subarray(32, 96));
+        expect(verifies()).toBe(true);
+        all[(bit >> 3) % all.length]! ^= 1 << (bit & 7);
+        expect(verifies()).toBe(false);
+      }),
+    );
+  });
 });
 
 test('a point is strong if the curve decodes it strictly, and it does not have small order', () => {

@@ -12,6 +12,7 @@
  */
 import { ed25519 } from '@noble/curves/ed25519.js';
 import { sha256 } from '@noble/hashes/sha2.js';
+import { verifyEd25519WithOpenSsl } from '../../../src/platform/openssl/ed25519.ts';
 import { type Id, NO_ID, toHex, utf8 } from '../../../src/protocol/base/bytes.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import {
@@ -42,6 +43,9 @@ import {
 import type { VerifyOptions } from '../../../src/protocol/trust/verdict.ts';
 import { entryFleet, publicKey } from '../fleet/entries.ts';
 import { cosignatureKey, type LogKey, noteKey } from '../tlog/keys.ts';
+
+// As the command does.
+verifyEd25519WithOpenSsl();
 
 export const NAMESPACE = 'example.org/vault';
 export const NOW_MS = Date.UTC(2026, 5, 15, 12);

@@ -1,0 +1,12 @@
+/** Verifies Ed25519 in OpenSSL. In JavaScript, the signatures of one bundle take a fifth of a node's start. */
+import { verify } from 'node:crypto';
+import { toBase64url } from '#protocol/base';
+import { setEd25519Equation } from '#protocol/trust';
+
+/** Holds for the whole process from now on. OpenSSL does not multiply by the cofactor either. */
+export function verifyEd25519WithOpenSsl(): void {
+  setEd25519Equation((publicKey, message, signature) => {
+    const key = { kty: 'OKP', crv: 'Ed25519', x: toBase64url(publicKey) };
+    return verify(null, message, { key, format: 'jwk' }, signature);
+  });
+}
