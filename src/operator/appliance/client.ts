@@ -1,9 +1,7 @@
 /** Speaks to the agent of an appliance (src/node/appliance/listener.ts). */
-import type { IncomingMessage } from 'node:http';
-import { type RequestOptions, request } from 'node:https';
 import { Readable } from 'node:stream';
 import { refusal } from '#hsm/config';
-import { readBody } from '#platform/http';
+import { HttpClient } from '#platform/http';
 import { heldToken, parseQuote, type Quote } from '#protocol/attestation';
 import { fail, HoldfastError, type Id, idFromBytes, parseJsonText, systemRandom } from '#protocol/base';
 import * as v from '#protocol/schema';
@@ -34,29 +32,27 @@ export async function callAgent<T>(
   schema: v.Schema<T>,
   body?: object,
 ): Promise<T> {
-  const options: RequestOptions = {
-    method: body === undefined ? 'GET' : 'POST',
-    agent: false,
-    headers: authorization === undefined ? {} : { authorization },
-    // The certificate is no authority, so only its own key passes.
-    ...(certificate === undefined
-      ? { rejectUnauthorized: false }
-      : { rejectUnauthorized: true, ca: certificate, checkServerIdentity: () => undefined }),
+  // Over plain HTTP, a share would go to whoever listens.
+  if (URL.parse(url)?.protocol !== 'https:')
+    fail('unreachable', `no appliance answers at ${url}: its address must begin with https://`);
+  // The certificate is no authority, so only its own key passes.
+  const tls = {
+    rejectUnauthorized: certificate !== undefined,
+    ca: certificate,
+    checkServerIdentity: () => undefined,
   };
-  const text = await new Promise<IncomingMessage>((resolve, reject) => {
-    const sent = request(new URL(path, url), options, resolve).on('error', reject);
-    // Not the option `timeout`, which does not end a TLS handshake that nobody answers.
-    sent.on('socket', (socket) =>
-      socket.setTimeout(silenceMs, () => sent.destroy(new Error('it is silent'))),
-    );
-    if (body instanceof Readable) body.on('error', (error) => sent.destroy(error)).pipe(sent);
-    else sent.end(body && JSON.stringify(body));
-  })
-    .then((response) => readBody(response, 32 << 20).finally(() => response.socket?.destroy()))
+  const client = new HttpClient({ tls, silenceMs });
+  const response = await client
+    .read(new URL(path, url).href, {
+      method: body === undefined ? 'GET' : 'POST',
+      headers: { connection: 'close', ...(authorization !== undefined && { authorization }) },
+      body: body instanceof Readable ? body : JSON.stringify(body),
+    })
     .catch((error: Error) =>
       fail('unreachable', `no appliance answers at ${url}: ${error.message}`, {}, error),
-    );
-  const answer = parseJsonText(text, `the answer of ${url}`);
+    )
+    .finally(() => client.close());
+  const answer = parseJsonText(response.body.toString(), `the answer of ${url}`);
   const refused = v.examine(refusal, answer);
   if (!refused.success) return v.decodeJson(schema, answer, `the answer of ${url}`);
   const { code, message, evidence } = refused.output.error;

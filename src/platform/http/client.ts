@@ -7,7 +7,7 @@
 import type { Agent, IncomingHttpHeaders } from 'node:http';
 import https from 'node:https';
 import type { LookupFunction } from 'node:net';
-import type { Duplex, Readable } from 'node:stream';
+import { type Duplex, Readable } from 'node:stream';
 import type { Dispatcher } from 'undici';
 import { Semaphore } from '../semaphore.ts';
 import { readUpTo } from './read-body.ts';
@@ -29,6 +29,7 @@ export interface HttpClientOptions {
     readonly cert?: string;
     readonly key?: string;
     readonly rejectUnauthorized?: boolean;
+    readonly checkServerIdentity?: () => undefined;
   };
   /** Use the proxy in HTTPS_PROXY or HTTP_PROXY, except for the hosts in NO_PROXY. */
   readonly proxy?: boolean;
@@ -38,6 +39,8 @@ export interface HttpClientOptions {
   readonly idleMs?: number;
   /** Time for a whole request and its response, unless the request has a signal. */
   readonly timeoutMs?: number;
+  /** A request fails if no byte passes for this time. Not applied behind a proxy. */
+  readonly silenceMs?: number;
   /** The largest body that `read` accepts. */
   readonly bytesMax?: number;
   readonly lookup?: LookupFunction | undefined;
@@ -46,8 +49,8 @@ export interface HttpClientOptions {
 
 export interface HttpRequest {
   readonly method?: string | undefined;
-  readonly headers?: Readonly<Record<string, string>> | undefined;
-  readonly body?: string | Uint8Array | undefined;
+  readonly headers?: Readonly<IncomingHttpHeaders> | undefined;
+  readonly body?: string | Uint8Array | Readable | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -172,7 +175,14 @@ export class HttpClient {
           socket.setTimeout(0).unshift(head);
           resolve({ status: 101, headers: message.headers, body: socket });
         });
-      request.end(body);
+      const { silenceMs } = this.#options;
+      // Not `request.setTimeout`, which does not end a connection attempt that nobody answers.
+      if (silenceMs !== undefined)
+        request
+          .once('socket', (socket) => socket.setTimeout(silenceMs))
+          .once('timeout', () => (incoming ?? request).destroy(failure('ETIMEDOUT', 'it is silent')));
+      if (body instanceof Readable) body.on('error', (error) => request.destroy(error)).pipe(request);
+      else request.end(body);
     });
   }
 

@@ -2,14 +2,17 @@
 import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import { type AddressInfo, connect as connectTcp } from 'node:net';
+import { PassThrough, Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { type Connector, HttpClient, type HttpClientOptions } from '../../../src/platform/http/client.ts';
 
 const held: ServerResponse[] = [];
-const server = createServer(({ url }, response) =>
-  url === '/held' ? held.push(response) : response.end('12345'),
-).on('upgrade', ({ url }, socket) =>
+const server = createServer((request, response) => {
+  if (request.url === '/held') held.push(response);
+  else if (request.url === '/echo') request.pipe(response);
+  else response.end('12345');
+}).on('upgrade', ({ url }, socket) =>
   socket.end(
     url === '/stream'
       ? 'HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: test\r\n\r\nearly'
@@ -81,4 +84,25 @@ test('an upgrade keeps the bytes that came with its response, and fails if the s
   const client = open();
   expect(await text(await client.upgrade(`${origin}/stream`, 'test'))).toBe('early');
   await expect(client.upgrade(origin, 'test')).rejects.toThrow('status 404');
+});
+
+test('a body may be a stream, whose failure ends the request', async () => {
+  const echo = (body: Readable) => open().read(`${origin}/echo`, { method: 'POST', body });
+  expect(String((await echo(Readable.from(['a', 'b']))).body)).toBe('ab');
+  const broken = new Readable({ read: () => void broken.destroy(new Error('bad disk')) });
+  await expect(echo(broken)).rejects.toThrow('bad disk');
+});
+
+test('silence in the middle of a response ends the request', async () => {
+  const body = new PassThrough();
+  body.write('a');
+  const reading = open({ silenceMs: 200 }).read(`${origin}/echo`, { method: 'POST', body });
+  await expect(reading).rejects.toMatchObject({ code: 'ETIMEDOUT' });
+});
+
+test('a response may take longer than a connection stays idle', async () => {
+  const body = new PassThrough();
+  setTimeout(() => body.end('late'), 200);
+  const reading = open({ idleMs: 20, silenceMs: 200_000 }).read(`${origin}/echo`, { method: 'POST', body });
+  expect(String((await reading).body)).toBe('late');
 });

@@ -11,9 +11,9 @@
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import { Agent, request as requestTls } from 'node:https';
 import { extname, join, normalize } from 'node:path';
-import { listen } from '#platform/http';
+import { pipeline } from 'node:stream/promises';
+import { HttpClient, listen } from '#platform/http';
 import * as v from '#protocol/schema';
 
 export interface VaultPageOptions {
@@ -53,19 +53,19 @@ export async function startVaultPage({
   port,
   profileFile,
 }: VaultPageOptions): Promise<() => Promise<void>> {
-  const agent = new Agent({ keepAlive: true });
+  const clients = new Map<string, HttpClient>();
   const profile = () => v.parse(profileFields, JSON.parse(readFileSync(profileFile, 'utf8')));
   const handle = (request: IncomingMessage, response: ServerResponse): void => {
     const { pathname, search } = new URL(request.url ?? '/', 'http://localhost');
     const [, node, path] = RELAY.exec(pathname) ?? [];
-    if (node !== undefined)
-      relay(request, response, {
-        port: Number(node),
-        path: `${path}${search}`,
-        ca: readFileSync(profile().caFile),
-        agent,
-      });
-    else if (pathname === '/vault.json') send(response, 200, '.json', JSON.stringify(settingsOf(profile())));
+    if (node !== undefined) {
+      // The profile may name another authority later.
+      const ca = readFileSync(profile().caFile, 'utf8');
+      const client = clients.get(ca) ?? new HttpClient({ tls: { ca } });
+      clients.set(ca, client);
+      void relay(request, response, client, new URL(`https://127.0.0.1:${node}${path}${search}`));
+    } else if (pathname === '/vault.json')
+      send(response, 200, '.json', JSON.stringify(settingsOf(profile())));
     else void sendFile(response, pathname === '/' ? '/index.html' : pathname);
   };
   const server = createServer((request, response) => {
@@ -84,7 +84,7 @@ export async function startVaultPage({
   });
   const listener = await listen(server, { host, port });
   return async () => {
-    agent.destroy();
+    for (const client of clients.values()) await client.close();
     await listener.close(0);
   };
 }
@@ -115,22 +115,24 @@ async function sendFile(response: ServerResponse, pathname: string): Promise<voi
   else send(response, 404, '.txt', 'There is no such page.\n');
 }
 
-interface Relayed {
-  readonly port: number;
-  readonly path: string;
-  readonly ca: Buffer;
-  readonly agent: Agent;
-}
-
-function relay(request: IncomingMessage, response: ServerResponse, to: Relayed): void {
+async function relay(
+  request: IncomingMessage,
+  response: ServerResponse,
+  client: HttpClient,
+  to: URL,
+): Promise<void> {
   const { host: _, origin: __, ...headers } = request.headers;
-  const input = requestTls({ ...to, host: '127.0.0.1', method: request.method, headers }, (handle) => {
-    response.writeHead(handle.statusCode ?? 502, handle.headers);
-    handle.pipe(response);
-  });
-  input.on('error', () =>
-    response.headersSent ? response.destroy() : send(response, 502, '.txt', 'The node does not answer.\n'),
-  );
-  response.on('close', () => input.destroy());
-  request.pipe(input);
+  const closed = new AbortController();
+  response.on('close', () => closed.abort());
+  try {
+    const answer = await client.request(to.href, {
+      method: request.method,
+      headers,
+      body: request,
+      signal: closed.signal,
+    });
+    await pipeline(answer.body, response.writeHead(answer.status, answer.headers));
+  } catch {
+    if (!response.headersSent) send(response, 502, '.txt', 'The node does not answer.\n');
+  }
 }
