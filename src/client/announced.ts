@@ -1,5 +1,12 @@
-/** Finds in an account's events what waits for the owner's objection. */
-import type { Announced, SeenEvent } from '#protocol/client';
+/** Finds in an account's events what waits for the owner's objection, and objects. */
+import {
+  type Announced,
+  type Authority,
+  failWithCause,
+  type Objector,
+  type Refusals,
+  type SeenEvent,
+} from '#protocol/client';
 import { ALL_WAYS, type WayIn } from '#protocol/formats';
 import type { VaultClient } from './vault-client.ts';
 
@@ -33,6 +40,46 @@ export async function pendingChanges(
     );
   }
   return all;
+}
+
+/** What became of the owner's objection to a change. */
+export interface Cancellation extends PendingChange {
+  /** `late`: the change came into force before the objection. */
+  readonly outcome: 'cancelled' | 'late';
+  /** Number of nodes that confirm the objection. */
+  readonly nodes: number;
+}
+
+/**
+ * Objects to all of these changes, also after too few nodes took one of the objections.
+ * @param client of the account
+ * @param waiting from `pendingChanges`
+ * @param by as for `VaultClient.cancel`
+ * @returns the outcome for each change
+ * @throws `no-quorum`, or the refusal of most nodes, if a change still waits
+ * @example
+ * const late = (await cancelChanges(client, waiting, opened)).filter(({ outcome }) => outcome === 'late');
+ */
+export async function cancelChanges(
+  client: VaultClient,
+  waiting: readonly PendingChange[],
+  by: Objector | Authority,
+): Promise<readonly Cancellation[]> {
+  const done: Cancellation[] = [];
+  let unfinished: Refusals | undefined;
+  for (const { way, ...announced } of waiting) {
+    const objected = await client.cancel(way, announced, by);
+    const nodes = objected.kind === 'cancelled' ? objected.stands.length : 0;
+    if (objected.kind === 'unfinished') unfinished = objected;
+    else done.push({ way, ...announced, outcome: objected.kind, nodes });
+  }
+  if (unfinished === undefined) return done;
+  // The next try no longer lists what is in force.
+  const late = done.some(({ outcome }) => outcome === 'late') ? ', and another is in force already' : '';
+  return failWithCause(
+    unfinished,
+    `too few nodes accepted your objection, so ${waiting.length - done.length} of ${waiting.length} announced changes are not cancelled yet${late}: try again`,
+  );
 }
 
 /**

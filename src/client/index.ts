@@ -57,7 +57,7 @@ export {
   type Trusted,
   type Verdict,
 } from '#protocol/trust';
-export { type PendingChange, pendingChanges } from './announced.ts';
+export { type Cancellation, cancelChanges, type PendingChange, pendingChanges } from './announced.ts';
 export { checkPlatform } from './check-platform.ts';
 export { type ClientKey, clientKeyOf, generateClientKey } from './client-key.ts';
 export { countGuesses, type GuessCounts } from './count-guesses.ts';

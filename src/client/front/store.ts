@@ -3,8 +3,6 @@ import { equalBytes, fail, HoldfastError, Secret, toHex, unlessLost, withoutInvi
 import {
   choosePasscode,
   credibleMax,
-  failWithCause,
-  type Objected,
   type Owner,
   ownerScalar,
   readRecoveryCode,
@@ -20,7 +18,7 @@ import {
   UNLIMITED_GUESSES,
   type WayIn,
 } from '#protocol/formats';
-import { pendingChanges } from '../announced.ts';
+import { cancelChanges, pendingChanges } from '../announced.ts';
 import { ownerFrom, ownerOf } from '../open-secret.ts';
 import { DEFAULT_POLICY } from '../options.ts';
 import type { NewPasskey } from '../passkeys.ts';
@@ -161,12 +159,8 @@ export async function cancelAll({ client }: Account, key: BackupKey): Promise<nu
   if (waiting.length === 0) return 0;
   const { registration } =
     (await client.activeWays()).find((one) => keeps(one.registration, key)) ?? refuseKey();
-  const outcomes: Objected[] = [];
-  for (const { way, ...announced } of waiting)
-    outcomes.push(await client.cancel(way, announced, { registration, owner: ownerOf(key) }));
-  for (const outcome of outcomes) {
-    if (outcome.kind === 'late') fail('stale-generation', 'a change came into force before the objection');
-    if (outcome.kind === 'unfinished') failWithCause(outcome, 'too few nodes have the objection: try again');
-  }
+  const done = await cancelChanges(client, waiting, { registration, owner: ownerOf(key) });
+  if (done.some(({ outcome }) => outcome === 'late'))
+    fail('stale-generation', 'a change came into force before the objection');
   return waiting.length;
 }

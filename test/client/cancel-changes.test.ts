@@ -1,0 +1,42 @@
+/** One objection that fails does not hold up the others. */
+import { expect, test } from 'vitest';
+import { cancelChanges, ownerOf, PASSCODE, RECOVERY_CODE, Secret } from '../../src/client/index.ts';
+import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { Device, PIN } from './device.ts';
+
+/** A stranger has announced the deletion of two ways in. @param lost the objection that no node gets, from 0 */
+async function twoDeletions(lost?: number) {
+  const [fleet, key] = [new MemoryFleet(), crypto.getRandomValues(new Uint8Array(32))];
+  const { fetch } = fleet.optionsFor('alice');
+  const objections = new Set<string>();
+  // The client tries each at every node, with the same signature.
+  const isLost = (body: string) => [...objections.add(body)].indexOf(body) === lost;
+  const vault = await new Device(fleet, 'alice', {
+    fetch: async (url, init) =>
+      url.endsWith('/cancel') && isLost(String(init.body))
+        ? Response.json({ said: [], refused: [] })
+        : fetch(url, init),
+  }).connect();
+  await vault.store(PIN, key);
+  await vault.addRecoveryCode(key, { show: () => undefined });
+  const stranger = await fleet.connect('alice');
+  for (const way of [PASSCODE, RECOVERY_CODE]) await stranger.client.remove(way);
+  const by = { registration: (await vault.client.registration(PASSCODE))!, owner: ownerOf(new Secret(key)) };
+  const waiting = await vault.announced();
+  return { vault, waiting, cancel: () => cancelChanges(vault.client, waiting, by) };
+}
+
+test('all changes are cancelled', async () => {
+  const { vault, cancel } = await twoDeletions();
+  expect((await cancel()).map(({ outcome }) => outcome)).toEqual(['cancelled', 'cancelled']);
+  expect(await vault.announced()).toEqual([]);
+});
+
+test.each([0, 1])(
+  'if all coordinators drop objection %i, the other one stands, and the call fails',
+  async (lost) => {
+    const { vault, waiting, cancel } = await twoDeletions(lost);
+    await expect(cancel()).rejects.toThrow('1 of 2 announced changes are not cancelled yet');
+    expect(await vault.announced()).toEqual([waiting[lost]]);
+  },
+);
