@@ -96,7 +96,7 @@ test('a node opens a session for each of its tokenSessions, and one each for TLS
   await endAll();
   const refused = limitedTo(6);
   expect(await refused.end()).toBeGreaterThan(0);
-  expect(refused.output).toContain('refused to open more sessions');
+  expect(refused.output).toContain('refused to open more sessions (a node needs `tokenSessions` plus two)');
 });
 
 describe('a node refuses to start, naming the configuration key,', () => {

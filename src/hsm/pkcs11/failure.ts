@@ -93,6 +93,9 @@ export function asRefusal(error: unknown): unknown {
     return new HoldfastError('pin-refused', `the token refused its PIN${why}`, answerOf(error), error);
   }
   const code: Code = FULL.has(error.returned) ? 'token-full' : 'token-unavailable';
-  const what = error.returned === P11.CKR_SESSION_COUNT ? 'to open more sessions' : 'a call';
+  const what =
+    error.returned === P11.CKR_SESSION_COUNT
+      ? 'to open more sessions (a node needs `tokenSessions` plus two)'
+      : 'a call';
   return new HoldfastError(code, `the token refused ${what}`, answerOf(error), error);
 }

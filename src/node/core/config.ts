@@ -232,7 +232,7 @@ const config = v.strictObject({
   token,
   tokenSessions: documented(
     v.optional(v.pipe(count, v.maxValue(64)), 2),
-    'Sessions in which the token signs and evaluates at the same time. Under load, each gets a thread of about 9 MiB. Raise it for an HSM on the network if calls wait for the token.',
+    'Sessions in which the token signs and evaluates at the same time. Under load, each gets a thread. Raise it for an HSM on the network if calls wait for the token.',
     DENY,
   ),
   lostSharesAccepted: documented(
