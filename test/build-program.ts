@@ -8,6 +8,7 @@
 
 import { createHash } from 'node:crypto';
 import {
+  copyFileSync,
   existsSync,
   globSync,
   mkdirSync,
@@ -21,7 +22,7 @@ import {
 } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { type BuildOptions, build } from 'esbuild';
+import { type BuildOptions, build, transform } from 'esbuild';
 import type { Plugin } from 'vitest/config';
 import { asAscii } from '../scripts/packages/bundle.ts';
 import { linker } from '../scripts/packages/link.ts';
@@ -34,18 +35,18 @@ const KEEP_MS = 3 * 3_600_000;
 
 export async function bundledProgram(): Promise<Plugin[]> {
   if (process.env['HOLDFAST_SOURCES'] === '1') return [];
-  const paths = globSync(join(ROOT, '{src,test}/**/*.ts')).sort();
+  const paths = globSync(join(ROOT, '{src,test,scripts/torture}/**/*.{ts,mjs}')).sort();
   const sources = new Map(paths.map((path) => [path, linked(readFileSync(path, 'utf8'), path)]));
   const inputs = [...sources, readFileSync(join(ROOT, 'package-lock.json'), 'utf8')];
   const folder = join(BUNDLES, digestOf(inputs));
   if (!existsSync(folder)) await bundle(sources, folder);
   // vitest caches a transformed file by its own text, so that must not name the folder.
   process.env['HOLDFAST_BUNDLE'] = urlOf(folder);
-  const transform = (text: string, path: string) =>
+  const redirected = (text: string, path: string) =>
     sources.has(path) ? redirect(linked(text, path), path, 'process.env.HOLDFAST_BUNDLE') : undefined;
   // It also caches by the names of plugins. A link changes with an entry point, and not with its importer.
   const entryPoints = [...sources].filter(([path]) => /\/exports\/|\/index\.ts$/.test(path));
-  return [{ name: `start-bundles-${digestOf(entryPoints)}`, enforce: 'pre', transform }];
+  return [{ name: `start-bundles-${digestOf(entryPoints)}`, enforce: 'pre', transform: redirected }];
 }
 
 const link = linker(ROOT);
@@ -62,6 +63,18 @@ function redirect(text: string, path: string, base: string): string {
     ENTRY_URL,
     (_, name) => `new URL(${JSON.stringify(relative(ROOT, join(dirname(path), `${name}.js`)))}, ${base})`,
   );
+}
+
+/** Makes the command a script, for code-cache.mjs. */
+async function writeCommand(path: string, text: string): Promise<void> {
+  const { code } = await transform(text, {
+    define: { 'import.meta': 'importMeta' },
+    supported: { 'dynamic-import': false },
+    minifyWhitespace: true,
+    lineLimit: 200,
+  });
+  writeFileSync(join(path, '../program.js'), asAscii(`(async (importMeta) => { 'use strict'; ${code}\n})`));
+  copyFileSync(join(ROOT, 'test/code-cache.mjs'), path);
 }
 
 async function bundle(sources: ReadonlyMap<string, string>, folder: string): Promise<void> {
@@ -115,7 +128,8 @@ async function bundle(sources: ReadonlyMap<string, string>, folder: string): Pro
   const { outputFiles } = await build({ ...options, entryPoints: [...new Set(entries)], write: false });
   for (const { path, text } of outputFiles) {
     mkdirSync(dirname(path), { recursive: true });
-    writeFileSync(path, asAscii(text));
+    if (path.endsWith('/src/cli/main.js')) await writeCommand(path, text);
+    else writeFileSync(path, asAscii(text));
   }
   try {
     renameSync(join(unfinished, 'bundle'), folder);

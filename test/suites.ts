@@ -7,7 +7,7 @@
  *   quick`.
  * - The full suite has all others, and those marked `@suite full`.
  * - It also has those marked `@suite costly`, which take from half a minute to two minutes of CPU. They start first.
- * - A file marked `@suite vm` is in neither. A virtual machine needs a core of its own (.ci/run).
+ * - A file marked `@suite alone` is in neither. It needs a core of its own (.ci/run).
  *
  * `node test/suites.ts FILE...` prints the flags of scripts/setup.sh that these files need.
  */
@@ -20,7 +20,7 @@ export const ALL_TESTS = 'test/**/*.test.ts';
 
 const IMPORT = /(?<=^|'; )(?:import|export)(?! type )(?:[^;'=]* from)? '([^']+)';/gm;
 const NEEDS = /^ \* @needs (.+)$/gm;
-const SUITE = /^ \* @suite (quick|full|costly|vm)\b/m;
+const SUITE = /^ \* @suite (quick|full|costly|alone)\b/m;
 
 interface Source {
   /** The files of the project that it loads. */

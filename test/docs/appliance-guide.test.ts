@@ -1,6 +1,6 @@
 /**
  * Types the production guide with the changes of docs/operate/appliance.md, at three machines in QEMU.
- * @suite vm
+ * @suite alone
  * @needs appliance
  */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';

@@ -1,6 +1,6 @@
 /**
  * With five machines in QEMU.
- * @suite vm
+ * @suite alone
  */
 import { typeTpmCustody } from './tpm-custody.ts';
 import { VIRTUAL_MACHINES } from './tpm-hosts.ts';

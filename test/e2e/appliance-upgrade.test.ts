@@ -1,6 +1,6 @@
 /**
  * Three appliances: an upgrade that fails, one that works, and boots that must get no PIN.
- * @suite vm
+ * @suite alone
  */
 import { execFileSync } from 'node:child_process';
 import { cpSync, readFileSync, renameSync, writeFileSync } from 'node:fs';

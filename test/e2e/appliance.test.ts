@@ -1,6 +1,6 @@
 /**
  * One real image under OVMF with swtpm, beside two ordinary nodes.
- * @suite vm
+ * @suite alone
  */
 import { expect, test } from 'vitest';
 import {

@@ -1,0 +1,29 @@
+/**
+ * Starts the bundled command from `program.js` beside it (build-program.ts copies this file there). Node's own
+ * compile cache is made before a module runs, so it lacks nearly all functions of a bundle. This one is made
+ * afterwards, for each subcommand.
+ */
+const { chmodSync, existsSync, readFileSync, renameSync, writeFileSync } =
+  process.getBuiltinModule('node:fs');
+const { Script } = process.getBuiltinModule('node:vm');
+
+const filename = `${import.meta.dirname}/program.js`;
+const words = process.argv.slice(2, 4).filter((word) => /^[a-z]{1,20}$/.test(word));
+const cache = `${filename}.${words.join('-')}.cache`;
+const cachedData = existsSync(cache) ? readFileSync(cache) : undefined;
+const script = new Script(readFileSync(filename, 'latin1'), { filename, cachedData });
+
+function save() {
+  try {
+    const unfinished = `${cache}.${Math.random()}`;
+    writeFileSync(unfinished, script.createCachedData());
+    // Nodes run with a strict umask, and some tests as other users.
+    chmodSync(unfinished, 0o644);
+    renameSync(unfinished, cache);
+  } catch {
+    // Those users may not write here.
+  }
+}
+
+if (cachedData === undefined) process.once('exit', (code) => code === 0 && save());
+await script.runInThisContext()(import.meta);
