@@ -5,12 +5,21 @@ import { developmentCommands, operatorCommands } from '#operator/commands';
 import type { Commands } from '#platform/output';
 import { auditCommands, witnessCommands } from '#transparency/commands';
 
+/** For commands that verify roots and logs. A person's commands do that through the SDK, with WebCrypto. */
+const withOpenSsl = (listed: Commands): Commands =>
+  Object.fromEntries(
+    Object.entries(listed).map(([name, { about, load }]) => [
+      name,
+      { about, load: () => import('./use-openssl.ts').then(load) },
+    ]),
+  );
+
 export const commands: Readonly<Record<string, Commands>> = {
   'Your backups': backupCommands,
   'Your backup key': keyCommands,
-  'See what protects you': auditCommands(
-    async () => (await import('#operator/transcripts')).verifyTranscript,
+  'See what protects you': withOpenSsl(
+    auditCommands(async () => (await import('#operator/transcripts')).verifyTranscript),
   ),
-  'Run a service': { ...operatorCommands, ...nodeCommands, ...witnessCommands },
+  'Run a service': withOpenSsl({ ...operatorCommands, ...nodeCommands, ...witnessCommands }),
   ...(developmentCommands && { Develop: developmentCommands }),
 };

@@ -8,7 +8,6 @@ import { isDeepStrictEqual } from 'node:util';
 import { Command, CommanderError } from 'commander';
 import { readArguments } from '#backup/commands';
 import { loadOldFleetCommand } from '#operator/commands';
-import { verifyEd25519WithOpenSsl } from '#platform/openssl';
 import { EXIT, EXIT_CODES, exitCodeOf, plain, printError, say, watchOutput } from '#platform/output';
 import { endWaiting, Stopped } from '#platform/prompts';
 import { commands } from './commands.ts';
@@ -59,7 +58,6 @@ function inheriting(command: Command, parent: Command): Command {
 
 export async function runProgram(): Promise<void> {
   watchOutput();
-  verifyEd25519WithOpenSsl();
   try {
     const program = newProgram();
     const words = await readArguments();

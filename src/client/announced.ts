@@ -58,7 +58,7 @@ export interface Cancellation extends PendingChange {
  * @returns the outcome for each change
  * @throws `no-quorum`, or the refusal of most nodes, if a change still waits
  * @example
- * const late = (await cancelChanges(client, waiting, opened)).filter(({ outcome }) => outcome === 'late');
+ * const done = await cancelChanges(client, await pendingChanges(client, events), recovered);
  */
 export async function cancelChanges(
   client: VaultClient,
