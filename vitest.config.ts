@@ -25,7 +25,7 @@ export default defineConfig({
   test: {
     include: suite === undefined ? [ALL_TESTS] : filesOf(suite),
     globalSetup: 'test/global-setup.ts',
-    setupFiles: ['test/ports.ts', 'test/seed.ts', 'test/tmpfs.ts'],
+    setupFiles: ['test/ports.ts', 'test/seed.ts'],
     // Worker threads of one process share one loaded PKCS#11 module, and with it SoftHSM's one configuration:
     // every test file needs a process of its own.
     pool: 'forks',
