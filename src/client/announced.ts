@@ -1,4 +1,5 @@
 /** Finds in an account's events what waits for the owner's objection, and objects. */
+import { fail } from '#protocol/base';
 import {
   type Announced,
   type Authority,
@@ -56,7 +57,8 @@ export interface Cancellation extends PendingChange {
  * @param waiting from `pendingChanges`
  * @param by as for `VaultClient.cancel`
  * @returns the outcome for each change
- * @throws `no-quorum`, or the refusal of most nodes, if a change still waits
+ * @throws `no-quorum`, or the refusal of most nodes, if a change still waits; `stale-generation` if
+ *   another one is in force too
  * @example
  * const done = await cancelChanges(client, await pendingChanges(client, events), recovered);
  */
@@ -74,12 +76,11 @@ export async function cancelChanges(
     else done.push({ way, ...announced, outcome: objected.kind, nodes });
   }
   if (unfinished === undefined) return done;
-  // The next try no longer lists what is in force.
-  const late = done.some(({ outcome }) => outcome === 'late') ? ', and another is in force already' : '';
-  return failWithCause(
-    unfinished,
-    `too few nodes accepted your objection, so ${waiting.length - done.length} of ${waiting.length} announced changes are not cancelled yet${late}: try again`,
-  );
+  const message = `too few nodes accepted your objection, so ${waiting.length - done.length} of ${waiting.length} announced changes are not cancelled yet: try again`;
+  // The next try no longer lists what is in force, and would report a success.
+  if (done.some(({ outcome }) => outcome === 'late'))
+    fail('stale-generation', `a change came into force before the objection, and ${message}`);
+  return failWithCause(unfinished, message);
 }
 
 /**

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { cancelChanges, ownerOf, PASSCODE, RECOVERY_CODE, Secret } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/testing/index.ts';
-import { Device, PIN } from './device.ts';
+import { DAY_MS, Device, PIN } from './device.ts';
 
 /** A stranger has announced the deletion of two ways in. @param lost the objection that no node gets, from 0 */
 async function twoDeletions(lost?: number) {
@@ -23,7 +23,7 @@ async function twoDeletions(lost?: number) {
   for (const way of [PASSCODE, RECOVERY_CODE]) await stranger.client.remove(way);
   const by = { registration: (await vault.client.registration(PASSCODE))!, owner: ownerOf(new Secret(key)) };
   const waiting = await vault.announced();
-  return { vault, waiting, cancel: () => cancelChanges(vault.client, waiting, by) };
+  return { fleet, stranger, vault, waiting, cancel: () => cancelChanges(vault.client, waiting, by) };
 }
 
 test('all changes are cancelled', async () => {
@@ -40,3 +40,13 @@ test.each([0, 1])(
     expect(await vault.announced()).toEqual([waiting[lost]]);
   },
 );
+
+test('a change that got through is reported, although another objection failed', async () => {
+  const { fleet, stranger, cancel } = await twoDeletions(0);
+  fleet.advance(30 * DAY_MS);
+  expect(await stranger.client.remove(RECOVERY_CODE)).toMatchObject({ kind: 'deposited' });
+  await expect(cancel()).rejects.toMatchObject({
+    code: 'stale-generation',
+    message: expect.stringContaining('1 of 2 announced changes are not cancelled yet'),
+  });
+});

@@ -1,4 +1,4 @@
-/** Verifies Ed25519 in OpenSSL. In JavaScript, the signatures of one bundle take a fifth of a node's start. */
+/** Verifies Ed25519 in OpenSSL. In JavaScript, the signatures of one bundle take a fifth of a core's start. */
 import { verify } from 'node:crypto';
 import { toBase64url } from '#protocol/base';
 import { setEd25519Equation } from '#protocol/trust';
