@@ -65,7 +65,7 @@ function imported(root: string, entryPoints: string[], external: string[]): stri
 }
 
 /** Counts all lines, with comments and blank ones. */
-export function linesIn(root: string, files: readonly string[]): number {
+function linesIn(root: string, files: readonly string[]): number {
   const code = files.filter((file) => /\.[cm]?[jt]s$/.test(file));
   return code.reduce((sum, file) => sum + readFileSync(join(root, file), 'utf8').split('\n').length - 1, 0);
 }

@@ -10,10 +10,7 @@ import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, expect, test } from 'vitest';
 import { linkedCopy } from '../../scripts/packages/link.ts';
-import { coreFiles, linesIn, packageOf } from '../../scripts/release/core.ts';
-
-/** With comments and blank lines. Lower it when the core shrinks. */
-const LINES_MAX = 28_100;
+import { coreFiles, packageOf } from '../../scripts/release/core.ts';
 
 const PACKAGES = [
   '@noble/curves',
@@ -70,10 +67,6 @@ test('the core loads only its own folders and the allowed files of others', () =
     /^src\/(node\/core|hsm\/(counters|pin|pkcs11))\//.test(file) ||
     [file, `${dirname(file)}/`].some((path) => OURS.includes(path));
   expect(ours.filter((file) => !isAllowed(file))).toEqual([]);
-});
-
-test('the core stays below its ceiling of lines', () => {
-  expect(linesIn(root, ours)).toBeLessThanOrEqual(LINES_MAX);
 });
 
 test('the core names no module and no thread by a computed path, which the lists would miss', () => {

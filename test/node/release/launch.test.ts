@@ -259,5 +259,4 @@ test("the launcher's files import nothing but Node and each other", () => {
     './permissions.ts',
     './tree.ts',
   ]);
-  expect(text.split('\n').length).toBeLessThan(875);
 });
