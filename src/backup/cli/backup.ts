@@ -162,13 +162,17 @@ function printResult(folder: string, to: string, done: BackupResult, { json }: C
     '--keep did not remove',
     spared.map(({ version: path, why }) => ({ path, why: plainLine(why) })),
   );
-  const { attributes, deleted, ...others } = notKept;
+  const { attributes, unreadableAttributes, deleted, ...others } = notKept;
   if (deleted) say(`deleted during the backup, and so not in it: ${deleted} of the files`);
   const kinds = Object.entries(others).map(([kind, count]) => `${count} ${kind}`);
   if (kinds.length > 0) say(`left out on purpose: ${kinds.join(', ')}`);
   if (attributes)
     say(
       `warning: extended attributes and access lists of ${attributes} files and folders are not in the backup: ${NO_PROGRAM}`,
+    );
+  if (unreadableAttributes)
+    say(
+      `warning: extended attributes of ${unreadableAttributes} files and folders could not be read, and are not in the backup`,
     );
   if (notRemoved !== undefined)
     say(`warning: earlier backups that --keep should remove are still there: ${notRemoved}`);

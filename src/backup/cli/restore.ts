@@ -65,7 +65,7 @@ export function restore(): Command {
   )
     .option('--to <folder>', 'a folder that does not exist yet, or is empty')
     .option('--only <paths...>', 'restore only these files and folders')
-    .option('--owners', 'as root: restore owners, set-id bits and capabilities')
+    .option('--owners', 'as root: restore owners, set-id bits, capabilities and other privileged attributes')
     .option('--salvage', 'if the backup is damaged: restore every file that is intact, and list the others')
     .option('--list', 'list what the backup holds instead')
     .action(async (from: string, { to, only = [], owners, salvage, list, ...options }: RestoreOptions) => {

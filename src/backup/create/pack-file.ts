@@ -5,7 +5,7 @@
  */
 import { type BigIntStats, closeSync, constants, fstatSync, openSync, read, readSync } from 'node:fs';
 import { promisify } from 'node:util';
-import type { WalkEntryWithAttributes } from '../files/attributes.ts';
+import type { OmittedAttributes, WalkEntryWithAttributes } from '../files/attributes.ts';
 import { fsPath, READ_BYTES, SMALL_BYTES } from '../files/disk.ts';
 import { type FileProblem, reportUnreadable, type SkipReason } from '../files/walk.ts';
 import { once } from '../format/streams.ts';
@@ -25,10 +25,9 @@ const NO_SNAPSHOT =
 
 /**
  * Kinds of things that a backup leaves out. Sockets, pipes and devices mean nothing without the program or
- * hardware behind them. Attributes are left out if the program that reads them is not installed.
- * `deleted` counts files that were deleted before their turn came.
+ * hardware behind them. `deleted` counts files that were deleted before their turn came.
  */
-export type OmittedKind = 'sockets' | 'pipes' | 'devices' | 'attributes' | 'deleted' | SkipReason;
+export type OmittedKind = 'sockets' | 'pipes' | 'devices' | 'deleted' | OmittedAttributes | SkipReason;
 
 export interface PackObserver {
   /** Counts a folder that is in the backup. @param device identifies its file system */

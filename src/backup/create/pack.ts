@@ -8,7 +8,7 @@ import { type BigIntStats, lstatSync } from 'node:fs';
 import { readlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { withAttributes } from '../files/attributes.ts';
+import { type WalkEntryWithAttributes, withAttributes } from '../files/attributes.ts';
 import { fsPath } from '../files/disk.ts';
 import { createExcluder, type ExcludeOptions } from '../files/exclude.ts';
 import { GONE, isWithin, reportUnreadable, type WalkEntry, walk } from '../files/walk.ts';
@@ -68,7 +68,7 @@ async function* packAll(
     { leftOut: observer.leftOut, skipped: observer.notKept, listed: moves.listed.bind(moves) },
     packing,
   );
-  for await (const found of withAttributes(all, () => observer.notKept('attributes'))) {
+  for await (const found of withAttributes(all, observer.notKept)) {
     const { absolute, names, attributes } = found;
     const path = names.join('/');
     const stat = statAgain(found);
@@ -124,7 +124,7 @@ function statAgain({ absolute, stat }: WalkEntry): BigIntStats | undefined {
 
 /** Keeps a link as it is, wherever it leads. */
 async function* packLink(
-  { names, absolute, stat }: WalkEntry,
+  { names, absolute, stat, attributes }: WalkEntryWithAttributes,
   observer: PackObserver,
 ): AsyncGenerator<EntryToWrite> {
   const path = names.join('/');
@@ -134,5 +134,5 @@ async function* packLink(
   } catch (error) {
     reportUnreadable(error, path, observer.leftOut);
   }
-  if (target !== undefined) yield entryOf('symlink', `./${path}`, stat, { linkPath: target });
+  if (target !== undefined) yield entryOf('symlink', `./${path}`, stat, { linkPath: target, attributes });
 }

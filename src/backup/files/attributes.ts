@@ -2,8 +2,8 @@
  * Extended attributes, access control lists and capabilities of files. Node has no API for them, so this runs
  * the programs of Linux's `attr` package, if they are installed, on many files at a time.
  *
- * The archive has all of them, for `tar --xattrs` and bsdtar. A restore sets those that give nobody new
- * rights, and capabilities only with owners and set-id bits (restore/metadata.ts).
+ * The archive has all of them but the host's labels, also for `tar --xattrs` and bsdtar. A restore sets the
+ * privileged ones only with owners and set-id bits, and otherwise names them (restore/metadata.ts).
  */
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import { text } from 'node:stream/consumers';
@@ -12,13 +12,20 @@ import { decodeName, encodeName } from '../format/tar/names.ts';
 import type { WalkEntry } from './walk.ts';
 
 /**
- * The attributes to store. Labels of Linux security modules are skipped: every file has one, and it means
- * nothing on another machine.
+ * Labels that a kernel's security module gives to every file, by the policy and keys of its own host. A backup
+ * names them instead of storing them: a restored file gets new ones, and a foreign one can make it unreadable.
  */
-const STORED_NAMES = '^(user\\.|trusted\\.|system\\.posix_acl_|security\\.capability$)';
+const HOST_LABELS = ['security.selinux', 'security.SMACK64', 'security.ima', 'security.evm'] as const;
+
+/** `attributes` are all of a file's, because getfattr is missing. */
+export type OmittedAttributes =
+  | 'attributes'
+  | 'unreadableAttributes'
+  | `${(typeof HOST_LABELS)[number]} attributes`;
+
 const ACL = 'system.posix_acl_';
 /** Whether only root may set it. A capability lets a program do what only root may, as set-id bits do. */
-export const isPrivileged = (name: string): boolean => /^(trusted\.|security\.capability$)/.test(name);
+export const isPrivileged = (name: string): boolean => /^(trusted|security)\./.test(name);
 const OUTPUT_BYTES_MAX = 1 << 28;
 
 export interface WalkEntryWithAttributes extends WalkEntry {
@@ -29,18 +36,21 @@ const BATCH_SIZE = 500;
 
 /**
  * Adds the attributes to what a walk finds.
- * @param onUnknown called for each file whose attributes are unknown, because a program is missing
+ * @param onOmitted called for each file, with each kind of attributes that it loses
  */
 export async function* withAttributes(
   all: AsyncIterable<WalkEntry>,
-  onUnknown: () => void,
+  onOmitted: (kind: OmittedAttributes) => void,
 ): AsyncGenerator<WalkEntryWithAttributes> {
   let group: WalkEntry[] = [];
   async function* read(): AsyncGenerator<WalkEntryWithAttributes> {
-    const attributes = await readAttributes(group.map(({ absolute }) => absolute));
+    const listing = await readAttributes(group.map(({ absolute }) => absolute));
     for (const one of group) {
-      if (attributes === undefined) onUnknown();
-      yield { ...one, attributes: attributes?.get(one.absolute) };
+      if (listing === undefined) onOmitted('attributes');
+      else if (listing.isIncomplete(one.absolute)) onOmitted('unreadableAttributes');
+      const attributes = listing?.byPath.get(one.absolute);
+      for (const label of HOST_LABELS) if (attributes?.delete(label)) onOmitted(`${label} attributes`);
+      yield { ...one, attributes };
     }
     group = [];
   }
@@ -54,26 +64,56 @@ export async function* withAttributes(
 /** The error and exit codes of `xargs` for a program that is missing or does not start. */
 const MISSING: readonly unknown[] = ['ENOENT', 126, 127];
 
-/** @returns the attributes of the files, by path; undefined if the program is missing */
-function readAttributes(paths: readonly string[]): Promise<ReadonlyMap<string, Attributes> | undefined> {
+/** The exit code of `xargs` if getfattr failed for some files, and still reported the others. */
+const SOME_FAILED = 123;
+/** Errors by which nothing is lost: the file or attribute is gone, or the file system has no attributes. */
+const NOTHING_TO_READ =
+  /: (No such file or directory|Not a directory|No such attribute|Operation not supported)$/;
+
+interface Listing {
+  readonly byPath: ReadonlyMap<string, Map<string, Uint8Array>>;
+  isIncomplete(path: string): boolean;
+}
+
+/** @returns undefined if the program is missing */
+function readAttributes(paths: readonly string[]): Promise<Listing | undefined> {
   // Node can pass only UTF-8 arguments. `xargs` passes any bytes, and stays within the system's length limit.
-  const args = ['-0', 'getfattr', '-h', '-d', '-e', 'base64', '-m', STORED_NAMES, '--absolute-names', '--'];
+  const args = ['-0', 'getfattr', '-h', '-d', '-e', 'base64', '-m', '-', '--absolute-names', '--'];
   return new Promise((resolve) => {
-    // getfattr fails if one file is gone, but still reports the others.
     const program = execFile(
       'xargs',
       args,
-      { encoding: 'latin1', maxBuffer: OUTPUT_BYTES_MAX },
-      (error, out) =>
-        resolve(error !== null && MISSING.includes(error.code) ? undefined : parseGetfattr(out)),
+      { encoding: 'latin1', maxBuffer: OUTPUT_BYTES_MAX, env: { ...process.env, LC_ALL: 'C' } },
+      (error, out, errors) => {
+        if (error === null || error.code === SOME_FAILED) resolve(completeListing(out, errors));
+        else resolve(MISSING.includes(error.code) ? undefined : truncatedListing(out));
+      },
     );
     program.stdin?.on('error', () => undefined);
     program.stdin?.end(Buffer.concat(paths.flatMap((path) => [encodeName(path), Buffer.alloc(1)])));
   });
 }
 
+/** @param errors lines of `getfattr: PATH: REASON` or `PATH: NAME: REASON` */
+function completeListing(output: string, errors: string): Listing {
+  const failures = errors
+    .split('\n')
+    .filter((line) => !NOTHING_TO_READ.test(line))
+    .map((line) => unescapeOctal(line.replace(/^getfattr: /, '')));
+  return {
+    byPath: parseGetfattr(output),
+    isIncomplete: (path) => failures.some((line) => line.startsWith(`${path}: `)),
+  };
+}
+
+/** If getfattr was killed, only the files up to its last empty line are whole. */
+function truncatedListing(output: string): Listing {
+  const byPath = parseGetfattr(output.slice(0, output.lastIndexOf('\n\n') + 1));
+  return { byPath, isIncomplete: (path) => !byPath.has(path) };
+}
+
 /** Reads lines `# file: PATH` and `NAME=0sBASE64`. Special characters are escaped in octal. */
-function parseGetfattr(output: string): ReadonlyMap<string, Attributes> {
+function parseGetfattr(output: string): Listing['byPath'] {
   const found = new Map<string, Map<string, Uint8Array>>();
   let current = new Map<string, Uint8Array>();
   for (const line of output.split('\n')) {
@@ -108,12 +148,10 @@ export async function writeAttributes(
 ): Promise<string | undefined> {
   const wanted = files.flatMap(({ path, attributes }) => {
     const lines = [...attributes]
-      .filter(
-        ([name]) => name.startsWith('user.') || name.startsWith(ACL) || (privileged && isPrivileged(name)),
-      )
+      .filter(([name]) => privileged || !isPrivileged(name))
       // An access list comes last, because it may take away the permission to set the others.
       .sort(([a], [b]) => Number(a.startsWith(ACL)) - Number(b.startsWith(ACL)))
-      .map(([name, value]) => `${name}=0s${Buffer.from(value).toString('base64')}`);
+      .map(([name, value]) => `${name}=${encodeValue(value)}`);
     return lines.length === 0 ? [] : [`# file: ${escapePath(path)}\n${lines.join('\n')}\n\n`];
   });
   if (wanted.length === 0) return undefined;
@@ -126,9 +164,15 @@ export async function writeAttributes(
   program.stdin.end(wanted.join(''));
   const stderr = await text(program.stderr);
   // Keep only the reason: the message begins with a path in the temporary folder.
-  const reason = stderr.split('\n')[0]?.split(': ').at(-1);
-  return (await ended) ? undefined : reason || 'the program setfattr is missing (Debian: apt install attr)';
+  const reason = /^setfattr: .*: (.+)$/m.exec(stderr)?.[1];
+  // Its exit code tells only of the last attribute, so a message counts even after a success.
+  if (await ended) return reason;
+  return reason ?? (stderr.trim() || 'the program setfattr is missing (Debian: apt install attr)');
 }
+
+/** setfattr fails on an empty value in Base64, although getfattr prints one so. */
+const encodeValue = (value: Uint8Array): string =>
+  value.length === 0 ? '""' : `0s${Buffer.from(value).toString('base64')}`;
 
 /** Removes the access lists that a new folder got from its parent, and would pass on to every file. */
 export function removeInheritedAcls(folder: string): void {

@@ -37,11 +37,16 @@ export class Metadata {
     if (this.#owners) return this.#tolerate(() => lchownSync(fsPath(path), uid, gid));
     if (this.#uid === undefined) return;
     this.#folderUid ??= uid;
-    const hasPrivileges =
-      modeWithoutSetId(entry) !== entry.mode || [...attributes].some(([name]) => isPrivileged(name));
-    if (this.#uid === 0) this.#lost += uid !== 0 || hasPrivileges ? 1 : 0;
+    const privileged = [...attributes].map(([name]) => name).filter(isPrivileged);
+    if (privileged.length > 0)
+      this.#report(
+        entry,
+        `only root with --owners restores its extended attributes ${privileged.join(', ')}`,
+      );
+    const hasSetId = modeWithoutSetId(entry) !== entry.mode;
+    if (this.#uid === 0) this.#lost += uid !== 0 || hasSetId ? 1 : 0;
     else if (uid !== this.#uid && uid !== this.#folderUid) this.#report(entry, `it belonged to user ${uid}`);
-    else if (hasPrivileges)
+    else if (hasSetId)
       this.#report(entry, 'only root can restore its set-id bits or capabilities (--owners)');
     // A group with the number of its user is that user's private group, which changes with the owner.
     if (gid === uid && uid !== this.#uid) return;

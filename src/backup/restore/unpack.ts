@@ -112,8 +112,8 @@ export async function unpack(
   }
   if (orphans.size > 0) fail('malformed', 'a hard link in the backup does not point to a file');
   for (const path of filter.end()) placement.notRestored.push({ path, why: 'the backup does not hold it' });
-  await createSymlinks(links, context);
-  await finishDeferred(deferred, owners, context);
+  const symlinks = await createSymlinks(links, context);
+  await finishDeferred([...deferred, ...symlinks], owners, context);
   return [...placement.notRestored, ...metadata.problems()];
 }
 
@@ -129,11 +129,15 @@ interface Placed {
   readonly entry: Entry;
 }
 
-/** Call it when all other entries exist, so that nothing is written through a link. */
+/**
+ * Call it when all other entries exist, so that nothing is written through a link.
+ * @returns the links, which still lack their times and attributes
+ */
 async function createSymlinks(
   links: readonly { names: string[]; entry: Entry }[],
   { root, placement, metadata, vouched }: Context,
-): Promise<void> {
+): Promise<Placed[]> {
+  const kept: Placed[] = [];
   const created: { path: string; names: readonly string[]; entry: Entry }[] = [];
   for (const { names, entry } of links) {
     const to = entry.linkPath ?? '';
@@ -152,9 +156,10 @@ async function createSymlinks(
       });
     } else {
       metadata.setOwner(path, entry);
-      metadata.setTime(path, entry);
+      kept.push({ path, entry });
     }
   }
+  return kept;
 }
 
 /** Sets times, attributes and permissions, from the innermost entry out: permissions may close a folder. */
@@ -175,7 +180,8 @@ async function finishDeferred(
       : 'no device of yours vouches for the backup';
   if (why !== undefined)
     placement.notRestored.push({ path: '.', why: `extended attributes or access lists are missing: ${why}` });
-  for (const { path, entry } of deferred) metadata.setMode(path, entry);
+  // chmod would follow a link, and change its target.
+  for (const { path, entry } of deferred) if (entry.kind !== 'symlink') metadata.setMode(path, entry);
 }
 
 /** @returns where the entry is, or will be if it is a link; undefined if it was not created */

@@ -1,0 +1,111 @@
+/** No extended attribute is lost in silence: it comes back, or the backup or the restore says that it does not. */
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import fc from 'fast-check';
+import { afterAll, afterEach, expect, test, vi } from 'vitest';
+import { pack } from '../../src/backup/create/pack.ts';
+import { writeAttributes } from '../../src/backup/files/attributes.ts';
+import type { NotRestored } from '../../src/backup/restore/placement.ts';
+import { unpack } from '../../src/backup/restore/unpack.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'holdfast-attributes-'));
+afterAll(() => rmSync(root, { recursive: true }));
+afterEach(() => vi.unstubAllEnvs());
+
+const asRoot = test.runIf(process.getuid?.() === 0);
+const PATHS = ['.', 'sub', 'file', 'link'];
+
+function newFolder(): string {
+  const folder = mkdtempSync(join(root, 'from-'));
+  mkdirSync(join(folder, 'sub'));
+  writeFileSync(join(folder, 'file'), 'x', { mode: 0o600 });
+  symlinkSync('file', join(folder, 'link'));
+  return folder;
+}
+
+function set(path: string, name: string, value: Uint8Array = Uint8Array.of(1)): void {
+  const encoded = value.length === 0 ? '' : `0x${Buffer.from(value).toString('hex')}`;
+  execFileSync('setfattr', ['-h', '-n', name, '-v', encoded, path]);
+}
+
+const dump = (cwd: string): string =>
+  execFileSync('getfattr', ['-h', '-d', '-m', '-', '-e', 'hex', ...PATHS], { cwd, encoding: 'latin1' });
+
+interface Copy {
+  readonly to: string;
+  readonly notKept: readonly string[];
+  readonly notRestored: readonly NotRestored[];
+}
+
+async function roundTrip(from: string, owners: boolean): Promise<Copy> {
+  const to = mkdtempSync(join(root, 'to-'));
+  const notKept: string[] = [];
+  const ignore = () => undefined;
+  const observer = { folder: ignore, file: ignore, leftOut: ignore, changed: ignore };
+  const tar = pack(
+    from,
+    undefined,
+    { ...observer, notKept: (kind) => notKept.push(kind) },
+    { scratch: root },
+  );
+  return { to, notKept, notRestored: await unpack(tar, to, { vouched: true, owners }) };
+}
+
+const attribute = fc
+  .record({
+    path: fc.constantFrom(...PATHS),
+    namespace: fc.constantFrom('user', 'trusted', 'security'),
+    name: fc.string({ unit: fc.constantFrom(...'aZ.=% #"\\\n\rü'), minLength: 1 }),
+    value: fc.oneof(fc.constant(new Uint8Array()), fc.uint8Array()),
+  })
+  // Linux allows no others.
+  .filter(({ path, namespace }) => path !== 'link' || namespace !== 'user');
+
+asRoot('any attribute of a file, folder or link comes back with --owners', async () => {
+  const property = fc.asyncProperty(fc.array(attribute), async (attributes) => {
+    const from = newFolder();
+    for (const { path, namespace, name, value } of attributes)
+      set(join(from, path), `${namespace}.${name}`, value);
+    const { to, notRestored } = await roundTrip(from, true);
+    expect(notRestored).toEqual([]);
+    expect(dump(to)).toBe(dump(from));
+    expect(statSync(join(to, 'file')).mode & 0o777).toBe(0o600);
+  });
+  await fc.assert(property, { numRuns: 20 });
+});
+
+asRoot.for(['security.NTACL', 'trusted.overlay.opaque'])(
+  'without --owners a restore names %s',
+  async (name) => {
+    const from = newFolder();
+    for (const path of PATHS) set(join(from, path), name);
+    const { to, notRestored } = await roundTrip(from, false);
+    expect(dump(to)).not.toContain(name);
+    for (const path of PATHS)
+      expect(notRestored).toContainEqual({ path, why: expect.stringContaining(name) });
+  },
+);
+
+asRoot("a backup names the host's labels that it leaves out", async () => {
+  const from = newFolder();
+  set(join(from, 'file'), 'security.SMACK64', Buffer.from('label'));
+  const { notKept, notRestored } = await roundTrip(from, false);
+  expect(notKept).toContain('security.SMACK64 attributes');
+  expect(notRestored).toEqual([]);
+});
+
+test.for([
+  ['is killed', 'kill -9 $$', PATHS.length],
+  ['fails for one file', 'for last; do :; done; echo "$last: user.a: Input/output error" >&2; exit 1', 1],
+] as const)('a backup counts what is unknown if getfattr %s', async ([, script, count]) => {
+  writeFileSync(join(root, 'getfattr'), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+  vi.stubEnv('PATH', `${root}:${process.env['PATH']}`);
+  expect((await roundTrip(newFolder(), false)).notKept).toEqual(Array(count).fill('unreadableAttributes'));
+});
+
+test('an attribute that the disk refuses is reported, also if a later one is set', async () => {
+  const attributes = new Map(['unknown.a', 'user.b'].map((name) => [name, Uint8Array.of(1)]));
+  expect(await writeAttributes([{ path: newFolder(), attributes }], false)).toBeDefined();
+});
