@@ -11,6 +11,7 @@
 #   scripts/setup.sh --store      also S3-compatible stores for tests: MinIO and Garage, where micromamba is installed
 #   scripts/setup.sh --model      also spin and tcc, for the model of the protocol
 #   scripts/setup.sh --tools      also other backup programs, for tests of `holdfast exec`
+#   scripts/setup.sh --shells     also zsh and fish, for tests of completion
 #   scripts/setup.sh --clock      also libfaketime, for tests of a node whose clock is wrong
 #   scripts/setup.sh --appliance  also what builds the image of an appliance, and QEMU with a software TPM to run it
 #   scripts/setup.sh --prometheus also Prometheus's programs, for tests of the alarms; no server is started or left
@@ -54,6 +55,7 @@ for flag in "$@"; do
     --store) conda+=(minio-server garage) ;;
     --model) tools+=(spin tcc) ;;
     --tools) tools+=(restic borgbackup rclone duplicity) ;;
+    --shells) tools+=(zsh fish) ;;
     --clock) tools+=(libfaketime) ;;
     --appliance) tools+=(qemu-system-x86 ovmf swtpm swtpm-tools tpm2-tools libtss2-tcti-swtpm0 socat erofs-utils cryptsetup-bin mtools fdisk cpio kmod) ;;
     --containers) conda+=(docker-compose etcd kubernetes-client kubernetes-server) ;;
@@ -64,7 +66,7 @@ for flag in "$@"; do
     --engines) tools+=(libjavascriptcoregtk-4.0-bin); quickjs=yes ;;
     --mutants) mutants=yes ;;
     --releases) releases=yes ;;
-    *) echo "setup: unknown flag $flag (known: --chromium, --browsers, --go, --python, --postgres, --modules, --store, --model, --tools, --clock, --appliance, --prometheus, --containers, --hosts, --scanner, --packages, --engines, --releases)" >&2; exit 2 ;;
+    *) echo "setup: unknown flag $flag (known: --chromium, --browsers, --go, --python, --postgres, --modules, --store, --model, --tools, --shells, --clock, --appliance, --prometheus, --containers, --hosts, --scanner, --packages, --engines, --releases)" >&2; exit 2 ;;
   esac
 done
 

@@ -22,4 +22,10 @@ export const commands: Readonly<Record<string, Commands>> = {
   ),
   'Run a service': withOpenSsl({ ...operatorCommands, ...nodeCommands, ...witnessCommands }),
   ...(developmentCommands && { Develop: developmentCommands }),
+  More: {
+    completion: {
+      about: 'print a completion script for bash, zsh or fish',
+      load: async () => (await import('./completion/command.ts')).completion(Object.values(commands)),
+    },
+  },
 };
