@@ -22,7 +22,7 @@ export interface Profile {
   readonly allowSimulated?: boolean;
   /** With `root`: accepts nodes without an HSM, whose keys only a TPM protects. */
   readonly allowTpmOnly?: boolean;
-  /** With `root`: `tpm` stores keys only in a fleet whose PINs no person has. */
+  /** With `root`: `tpm` stores keys only in a fleet in TPM custody, which is experimental. */
   readonly custody?: 'tpm';
   /** The address of your `holdfast exchange`. `accounts.exchange` means the same. */
   readonly exchange?: string;

@@ -1,5 +1,5 @@
 /**
- * A token whose PIN only this appliance has (docs/spec/node.md, "Custody"). All state is in one seal, and each change
+ * A token whose PIN this appliance keeps (docs/spec/node.md, "Custody"). All state is in one seal, and each change
  * ends the earlier seals before anybody hears of it. So no old disk undoes one.
  */
 

@@ -13,7 +13,7 @@ import type { Tpm } from './tpm.ts';
 
 export interface HeldPin {
   readonly pin: Secret<string>;
-  /** With `custody`, no person has the PIN, and `pin` is the whole state of custody.ts. */
+  /** With `custody`, `pin` is the whole state of custody.ts. */
   readonly terms: Id | 'custody';
 }
 

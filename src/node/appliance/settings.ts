@@ -23,7 +23,7 @@ const applianceSchema = v.strictObject({
   sealPin: v.boolean(),
   /** How often the node's token was replaced. */
   replaced: v.int(0),
-  /** If only the TPM of this host has the token's PIN. A spare's host gets no settings until it takes over. */
+  /** If the TPM of this host keeps the token's PIN. A spare's host gets no settings until it takes over. */
   custody: v.optional(v.strictObject({ host, isSpare: v.boolean() })),
   timeServers: v.list(v.pipe(v.string(), v.regex(/^\w[\w.:-]*$/)), 0, 8),
 });

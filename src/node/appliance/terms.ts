@@ -1,5 +1,5 @@
 /**
- * What a token in the custody of a TPM is bound to for good, and the only way in which its PIN leaves the image
+ * What a token in the custody of a TPM is bound to for good, and when an upgrade may pass its PIN on
  * (docs/spec/node.md, "Custody"). Pure.
  */
 import { fail, fromBase64url, type Id, utf8 } from '#protocol/base';

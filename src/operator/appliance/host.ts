@@ -53,7 +53,7 @@ async function attest({ url, node, fleet }: Settings): Promise<Attested> {
  */
 export async function checkForCustodian({ folder, settings }: Host) {
   const { url, node, ticket, releaseKeys, custody } = settings;
-  if (custody) fail('not-allowed', `only the TPM of ${node.name} has its PIN: it needs no custodian`);
+  if (custody) fail('not-allowed', `the TPM of ${node.name} keeps its PIN: it needs no custodian`);
   const signed = signedImage(readText(join(folder, NOTE_FILE)), releaseKeys);
   const { image, firmware, terms, state, certificate } = await attest(settings);
   const refuse = (what: string, got: string, expected: string | undefined) =>

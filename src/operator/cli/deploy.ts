@@ -116,12 +116,13 @@ export function deployCommands(): Command {
       return hold(loaded, ENROL_HOST, enrolParameters(loaded, node, loaded.release), options);
     },
   );
-  ceremony('handover <node>', "give a site's tokens to the TPMs of their appliances, for good").action(
-    async (node: string, options: Options) => {
-      const loaded = await load(options);
-      return hold(loaded, HAND_OVER, handOverParameters(loaded, node), options);
-    },
-  );
+  ceremony(
+    'handover <node>',
+    "give a site's tokens to the TPMs of their appliances, for good (experimental)",
+  ).action(async (node: string, options: Options) => {
+    const loaded = await load(options);
+    return hold(loaded, HAND_OVER, handOverParameters(loaded, node), options);
+  });
   onNodes('spare <node>', 'make a spare for a node that has none').action(
     async (node: string, options: Options) => {
       const loaded = await load(options);

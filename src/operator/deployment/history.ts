@@ -81,7 +81,7 @@ export class History {
     return { inForce, spare: `${node}-spare-${spares}`, succession, replaced: spares - 1 };
   }
 
-  /** The tokens whose PINs only TPMs have, oldest first. */
+  /** The tokens in TPM custody, oldest first. */
   get tpmCustody(): TpmCustody[] {
     return this.#finished.reverse().flatMap(({ verified }) => verified?.custody ?? []);
   }

@@ -75,7 +75,7 @@ const site = v.strictObject({
   ...hostKeys,
   custody: described(
     v.optional(v.picklist(['cards', 'tpm']), 'cards'),
-    "Who has the PINs of the site's tokens: custodians, or only the TPMs of their appliances. Permanent once `tpm`.",
+    "Who keeps the PINs of the site's tokens: custodians, or the TPMs of their appliances. `tpm` is experimental, and permanent.",
   ),
   sealPin: described(v.optional(v.boolean(), true), 'Whether an appliance keeps its PIN across restarts.'),
   custodians: described(v.optional(custodians), "Who keeps the cards of this site's tokens."),

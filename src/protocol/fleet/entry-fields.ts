@@ -109,7 +109,7 @@ export const waysBack = v.array(v.picklist(['pin', 'officer', 'copies']));
 /** `disk`: SoftHSM on a disk whose key only the TPM releases. */
 export const tokenStorage = v.picklist(['hsm', 'disk']);
 
-/** A token whose PIN only the TPM of an appliance keeps (trust/custody.ts). */
+/** A token whose PIN the TPM of an appliance keeps (trust/custody.ts). */
 export const custody = v.strictObject({
   sealingKey: point,
   host,

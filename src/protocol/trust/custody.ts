@@ -1,4 +1,4 @@
-/** What it takes for a fleet that no person can open (docs/spec/transparency.md, "Custody"). */
+/** What it takes for a fleet to be in TPM custody (docs/spec/transparency.md, "Custody"). */
 import type { Id } from '../base/bytes.ts';
 import { custodyOf, type EntryFleet, type EntryNode } from '../fleet/entry.ts';
 import { successionOf, tokensOf } from '../fleet/tokens.ts';
@@ -15,7 +15,7 @@ export function custodiesOf(fleet: EntryFleet, node: EntryNode) {
     .map((token) => custodyOf(fleet, token));
 }
 
-/** Finds a node whose shares people can open, without an image that was public for a week. */
+/** Finds a node for which the entry lists custodians, a way back, or a wait of less than a week. */
 export function checkTpmCustody(fleet: EntryFleet): RuleResult {
   const open = fleet.nodes.find((node) =>
     custodiesOf(fleet, node).some((one) => !one || one.waysBack.length > 0 || one.waitSeconds < WAIT_SECONDS),
@@ -36,7 +36,7 @@ export function checkCustody(
   if (custody === undefined && !isDemanded) return undefined;
   if (custody?.includes(fleet.fleet.id)) return checkTpmCustody(fleet);
   return {
-    words: 'the root does not name this fleet as one whose PINs only TPMs keep',
+    words: 'the root does not name this fleet as one in TPM custody',
     evidence: { fleet: fleet.fleet.id },
   };
 }

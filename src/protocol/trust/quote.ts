@@ -28,7 +28,7 @@ export function pcrSelection(pcrs: readonly number[]): Uint8Array {
   return Uint8Array.of(0, 0, 0, 1, 0x00, 0x0b, 3, bits & 0xff, (bits >> 8) & 0xff, bits >> 16);
 }
 
-/** What an agent says of the token whose PIN only its TPM keeps (node/appliance/custody.ts). */
+/** What an agent says of the token whose PIN its TPM keeps (node/appliance/custody.ts). */
 export const heldToken = v.object({
   storage: tokenStorage,
   waysBack,

@@ -100,7 +100,7 @@ export interface Root {
   readonly thirdParties: readonly Vkey[];
   /** What must not have t or more nodes of a fleet. With `regions`, one organisation may run all of them. */
   readonly spread: Spread;
-  /** If present, only these fleets may take registrations, and no person may have a PIN of theirs. */
+  /** If present, only these fleets may take registrations, and they must be in TPM custody. */
   readonly custody?: readonly Id[];
   /** The text as shipped. */
   readonly text: string;

@@ -40,7 +40,7 @@ export interface Policy {
   readonly allowSimulated: boolean;
   /** Accept nodes without an HSM, whose keys only a TPM protects. The root must name their fleet. */
   readonly allowTpmOnly?: boolean | undefined;
-  /** `tpm`: register only with a fleet whose PINs no person has. */
+  /** `tpm`: register only with a fleet in TPM custody, which is experimental. */
   readonly custody?: 'tpm' | undefined;
   /** Maximum age of cosignatures in milliseconds. Default 14 days. */
   readonly freshnessMs?: number;

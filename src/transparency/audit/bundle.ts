@@ -121,7 +121,9 @@ function findingOf({ name, result, words, evidence }: Check, recovering: Check |
 
 // Reports the spares and replacements of an entry, and the old tokens that may still hold shares.
 
-/** Without those that no person can open. The last two of a node that has any are in force, and its spare. */
+const UNCOUNTED_HOSTS = ' That leaves out replaced hosts in TPM custody, which may still answer guesses.';
+
+/** Without those in TPM custody with no way back. The last two of a node that has any are in force, and its spare. */
 const notDestroyed = (fleet: EntryFleet, node: EntryNode): number =>
   custodiesOf(fleet, node)
     .slice(0, -2)
@@ -147,7 +149,8 @@ function auditTokens(entry: FleetEntry): readonly Finding[] {
         sites.length === 0
           ? '.'
           : `, of ${sites.join(', ')}. Count each as compromised: tokens of ${fleet.fleet.threshold} different nodes allow unlimited guesses.`;
-      const words = `${counts.spares} of ${nodes.length} nodes have a spare. Replaced tokens: ${counts.replacements}. Not proven destroyed: ${counts.notDestroyed}${risk}`;
+      const uncounted = fleet.custody && counts.replacements > counts.notDestroyed ? UNCOUNTED_HOSTS : '';
+      const words = `${counts.spares} of ${nodes.length} nodes have a spare. Replaced tokens: ${counts.replacements}. Not proven destroyed: ${counts.notDestroyed}${risk}${uncounted}`;
       return finding(
         'tokens',
         sites.length === 0 ? 'good' : sites.length < fleet.fleet.threshold ? 'noted' : 'bad',

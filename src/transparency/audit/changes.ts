@@ -80,8 +80,8 @@ function custodyChanges(old: EntryFleet | undefined, now: EntryFleet): readonly 
   const name = `fleet ${now.fleet.id}`;
   const describe = (fleet: EntryFleet | undefined, token: EntryNode): string => {
     const held = fleet && custodyOf(fleet, token);
-    const tpm = held ? [`only the TPM with the key ${toHex(held.host.attestationKey)}`] : [];
-    return [...tpm, ...openersOf(held)].join(', and ').replace(/^only (?=.*, and )/, '');
+    const tpm = held ? [`the TPM with the key ${toHex(held.host.attestationKey)}`] : [];
+    return [...tpm, ...openersOf(held)].join(', and ');
   };
   return [
     ...namedTokensOf(now)

@@ -11,9 +11,11 @@ const WAYS_BACK: Readonly<Record<EntryCustody['waysBack'][number], string>> = {
   copies: 'copies or clones',
 };
 
+const EXPERIMENTAL = 'TPM custody is experimental, and does not protect keys from the operator.';
+
 const daysOf = (seconds: number): string => `${+(seconds / 86_400).toFixed(2)} days`;
 
-/** @returns nothing if only an image that waited a week can open the token */
+/** @returns nothing if the entry lists no way back, and a wait of at least a week */
 export function openersOf(held: EntryCustody | undefined): string[] {
   if (held === undefined) return ['custodians'];
   const early = held.waitSeconds < WAIT_SECONDS ? [`an image after only ${daysOf(held.waitSeconds)}`] : [];
@@ -30,11 +32,16 @@ export function auditCustody(fleet: EntryFleet, root: Root | undefined): Finding
     return openers.size > 0 ? `${node.name} by ${[...openers].join(' and by ')}` : [];
   });
   const vouched = root?.custody?.includes(fleet.fleet.id) && !checkTpmCustody(fleet);
-  const closed = `No person has a PIN: TPMs keep them, and pass them only to an image that was in the log for a week.${vouched ? '' : ' The root does not demand this, so a new fleet may do without.'}`;
+  const closed = `The entry says that TPMs keep all PINs. ${EXPERIMENTAL}${vouched ? '' : ' The root does not demand this, so a new fleet may do without.'}`;
   const waitSeconds = Math.min(...fleet.custody.map((one) => one.waitSeconds));
   return [
     open.length > 0
-      ? finding('custody', 'noted', `TPMs keep PINs, but these can be opened: ${open.join('; ')}.`, evidence)
+      ? finding(
+          'custody',
+          'noted',
+          `TPMs keep PINs, but these can be opened: ${open.join('; ')}. ${EXPERIMENTAL}`,
+          evidence,
+        )
       : finding('custody', vouched ? 'good' : 'noted', closed, evidence),
     ...(fleet.waiting ?? []).map((image) =>
       finding(
@@ -61,7 +68,7 @@ export function auditHeld({ name }: EntryNode, listed: EntryCustody, held: HeldT
     held.waysBack.every((way) => listed.waysBack.includes(way));
   if (!isTrue) return found('bad', 'Its host holds another token, or on other terms, than the entry says.');
   if (held.unverifiedStarts === 0)
-    return found('good', 'Its host keeps the PIN, and has lost no count of guesses.');
+    return found('good', 'Its host keeps the PIN, and reports no unverified start.');
   return found(
     'noted',
     `Times that its counters may have been rolled back, each by up to three guesses for a passcode: ${held.unverifiedStarts}. By its own clock: ${held.unverifiedAt.join(', ')}.`,

@@ -108,9 +108,10 @@ const OTHERS = {
       'That the image has no flaw, or that nobody has the hardware, its firmware or its hypervisor in hand.',
   },
   custody: {
-    means: "Who has the PINs of the fleet's tokens. With a node's name: its TPM confirmed that just now.",
+    means:
+      "Who keeps the PINs of the fleet's tokens, by the entry. With a node's name: its TPM confirmed that just now.",
     provesNot:
-      'That nobody used a PIN before a TPM got it, or that the hosts are the machines that they seem.',
+      'That the operator cannot reach the keys, that nobody used a PIN before a TPM got it, or that the hosts are the machines that they seem.',
   },
   waiting: {
     means: 'The operator has announced an upgrade. That image will be able to open every key.',

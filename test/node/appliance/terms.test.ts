@@ -1,4 +1,4 @@
-/** The only way in which a PIN leaves an image: to one that has waited in the witnessed log. */
+/** An upgrade passes the PIN to an image that has waited in the witnessed log. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { requireWaited, type Terms } from '../../../src/node/appliance/terms.ts';

@@ -53,10 +53,10 @@ async function judge({ held = [], isNamed = true, isSoftware = false, policy }: 
 }
 
 describe('a root that demands the custody', () => {
-  test('admits a fleet that nobody can open', async () => {
+  test('admits a fleet with no way back, and says that this is experimental', async () => {
     expect(await judge({ policy: { custody: 'tpm' } })).toEqual({
       ...{ register: [], recover: [] },
-      audit: expect.stringMatching(/^good: No person has a PIN/),
+      audit: expect.stringMatching(/^good: .*TPMs keep all PINs.*experimental/),
     });
   });
 

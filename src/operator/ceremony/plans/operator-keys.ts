@@ -42,7 +42,7 @@ const shape = v.strictObject({
   namespace: shortText,
   expires: v.isoTime(),
   spread: v.picklist(SPREADS),
-  /** The fleets whose PINs no person has, if the root demands that. */
+  /** The fleets in TPM custody, if the root demands that. */
   tpmCustody: v.optional(v.array(shortText)),
   tokens: v.strictObject({ root: namedToken, entries: namedToken, operator: namedToken }),
   /** The age recipient of the machine that countersigns from a timer. */

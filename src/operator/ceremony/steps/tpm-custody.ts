@@ -73,7 +73,7 @@ export function custodyStep<Workspace extends TokenWorkspace>(
     confirm: [
       {
         by: 'custodian',
-        statement: `only that host will have the PIN of ${name}, and an image that was in the log for ${+days.toFixed(2)} days. If the host is lost, so is the token`,
+        statement: `that host will keep the PIN of ${name}, and upgrades will wait in the log for ${+days.toFixed(2)} days. This is experimental, and does not protect keys from the operator. If the host is lost, so is the token`,
       },
       {
         by: 'observer',

@@ -117,7 +117,7 @@ function showRoot(
   say(`  log:            ${log.name}`);
   say(`  nodes:          ${nodes}`);
   say(
-    `  PINs:           ${custody ? `you vouch that only TPMs have those of ${custody.join(', ')}` : 'people may have them'}`,
+    `  PINs:           ${custody ? `you vouch that real TPMs keep those of ${custody.join(', ')} (experimental)` : 'people may have them'}`,
   );
   say(`  release keys:   ${release.threshold} of ${names(release.keys)}`);
   say(`  third parties:  ${names(thirdParties)}`);

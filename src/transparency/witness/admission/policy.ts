@@ -184,7 +184,7 @@ const items: readonly PolicyRule[] = [
   {
     item: 'custody',
     words:
-      'If the root demands that only TPMs keep PINs, it names every active fleet. No token of theirs has a way back, and new images wait a week or longer.',
+      'If the root demands TPM custody, it names every active fleet. No token of theirs lists a way back, and new images wait a week or longer.',
     check: ({ entry }, { root }) =>
       firstOf(entry.fleets, (fleet) => (fleet.state === 'active' ? checkCustody(fleet, root) : undefined)),
   },
