@@ -160,6 +160,12 @@ describe('a program that uses the client package', () => {
     );
   });
 
+  it("runs the README's sample as it stands, and again on another device", async () => {
+    writeFileSync(join(project, 'readme.mts'), codeBlocks('README.md', 'ts').join(''));
+    for (const device of ['phone', 'new-phone'])
+      expect((await run(process.execPath, ['readme.mts'], deviceOf(device))).stdout).toBe('opened\n');
+  });
+
   it("runs the manual's first sample on Deno", async () => {
     const args = ['run', '--allow-all', '--no-prompt', 'nodenext/sample.js'];
     expect((await run(DENO, args, deviceOf('on-deno'))).stdout).toBe('opened\n');
