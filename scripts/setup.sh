@@ -59,7 +59,7 @@ for flag in "$@"; do
     --clock) tools+=(libfaketime) ;;
     --appliance) tools+=(qemu-system-x86 ovmf swtpm swtpm-tools tpm2-tools libtss2-tcti-swtpm0 socat erofs-utils cryptsetup-bin mtools fdisk cpio kmod) ;;
     --containers) conda+=(docker-compose etcd kubernetes-client kubernetes-server) ;;
-    --hosts) tools+=(systemd-container mmdebstrap podman buildah crun netavark iptables iproute2); hosts=yes ;;
+    --hosts) tools+=(systemd-container mmdebstrap podman buildah crun netavark slirp4netns iptables iproute2); hosts=yes ;;
     --prometheus) prometheus=yes ;;
     --scanner) scanner=yes ;;
     --packages) package_tools=yes ;;
@@ -72,6 +72,10 @@ done
 
 say() { echo "setup: $*" >&2; }
 die() { say "FAILED: $1"; say "next step: $2"; exit 1; }
+
+# First of all, because other systems may lack the commands below, such as flock.
+in_containers='run `docker compose up`, which needs only Docker or Podman (docs/use/containers.md)'
+command -v dpkg-query >/dev/null || die 'this is not Debian, and the scripts need Debian 12' "$in_containers"
 
 # Two scripts started at once must not install into the same folder.
 exec 9<"${BASH_SOURCE[0]}"
@@ -92,7 +96,15 @@ quietly() {
 }
 
 as_root() {
-  if [ "$(id -u)" = 0 ]; then "$@"; else sudo -n "$@"; fi
+  if [ "$(id -u)" = 0 ]; then "$@"; else sudo "$@"; fi
+}
+
+# require_root WHAT NEXT_STEP: says why sudo asks for a password, before it does.
+require_root() {
+  if [ "$(id -u)" = 0 ] || sudo -n true 2>/dev/null; then return; fi
+  command -v sudo >/dev/null || die "installing $1 needs root, and sudo is not installed" "$2"
+  say "installing $1 needs root, so sudo may ask for your password"
+  sudo true || die 'sudo refused, or has no terminal at which to ask for your password' "$2"
 }
 
 install_debian_packages() {
@@ -102,7 +114,7 @@ install_debian_packages() {
   done
   [ ${#missing[@]} = 0 ] && return
   local by_hand="as root: apt-get update && apt-get install -y --no-install-recommends ${missing[*]}"
-  [ "$(id -u)" = 0 ] || sudo -n true 2>/dev/null || die "missing: ${missing[*]}, and neither root nor sudo is at hand" "$by_hand"
+  require_root "${missing[*]}" "$by_hand"
   quietly 'reading the package lists of Debian' 'check the network and /etc/apt/sources.list, then run this again' \
     as_root apt-get -q update
   # Debian's package makes a database and starts it as a service, unless this file is there first. Tests start their own.
@@ -349,12 +361,14 @@ from_registries() {
   [ ${#conda[@]} = 0 ] || install_from_conda_forge "${conda[@]}"
 }
 
-command -v dpkg-query >/dev/null || die 'this is not Debian' 'use Debian 12, or the Dockerfile'
 command -v npm >/dev/null || packages+=(nodejs npm)
 install_debian_packages "${packages[@]}"
 install_npm_packages
 scripts/build-provider >"$log" 2>&1 || { cat "$log" >&2; die 'building our addons' 'see the compiler messages above'; }
 verify
+
+# A question for the password would be lost among the messages of the jobs below.
+[ "$(id -u)" = 0 ] || install_debian_packages "${tools[@]}"
 
 # At the same time, because each waits for downloads or uses only one core.
 started=()

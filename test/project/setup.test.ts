@@ -1,0 +1,48 @@
+/** What scripts/setup.sh says on hosts unlike this one. A PATH with few programs plays them, so nothing is installed. */
+import { spawnSync } from 'node:child_process';
+import { cpSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { ROOT } from '../docs/pages.ts';
+
+interface Host {
+  readonly programs: readonly string[];
+  /** Shell scripts that stand in for programs. */
+  readonly scripts?: Readonly<Record<string, string>>;
+}
+
+/** @returns the messages of a set-up that must fail */
+function setUpOn({ programs, scripts = {} }: Host): string {
+  const folder = mkdtempSync(join(tmpdir(), 'holdfast-setup-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const setup = join(folder, 'scripts/setup.sh');
+  cpSync(join(ROOT, 'scripts/setup.sh'), setup);
+  for (const name of programs) symlinkSync(`/usr/bin/${name}`, join(folder, name));
+  for (const [name, text] of Object.entries(scripts))
+    writeFileSync(join(folder, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
+  const { status, stderr } = spawnSync(setup, { env: { PATH: folder }, encoding: 'utf8' });
+  expect(status, stderr).toBe(1);
+  return stderr;
+}
+
+const bareDebian = (scripts: Host['scripts']): Host => ({
+  programs: ['dirname', 'flock', 'mktemp', 'rm', 'tail', 'uname'],
+  scripts: { id: 'echo 1000', 'dpkg-query': 'exit 1', ...scripts },
+});
+
+it('sends other systems to the containers, before it needs a program that macOS lacks', () => {
+  expect(setUpOn({ programs: ['dirname'] })).toMatch(/^setup: FAILED: .*\n.*`docker compose up`.*\n$/);
+});
+
+it('goes on to apt with a sudo that wants a password every time', () => {
+  const host = bareDebian({ sudo: '[ "$1" != -n ] && "$@"', 'apt-get': 'echo apt ran; exit 1' });
+  expect(setUpOn(host)).toMatch(/sudo may ask for your password.*apt ran/s);
+});
+
+it.each([
+  ['sudo is not installed', {}],
+  ['sudo refused', { sudo: 'exit 1' }],
+])('says "%s", and what root must run', (cause, scripts) => {
+  expect(setUpOn(bareDebian(scripts))).toMatch(new RegExp(`${cause}.*\n.*as root: apt-get update`));
+});
