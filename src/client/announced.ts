@@ -1,5 +1,5 @@
 /** Finds in an account's events what waits for the owner's objection, and objects. */
-import { fail } from '#protocol/base';
+import { fail, HoldfastError } from '#protocol/base';
 import {
   type Announced,
   type Authority,
@@ -45,7 +45,7 @@ export async function pendingChanges(
 
 /** What became of the owner's objection to a change. */
 export interface Cancellation extends PendingChange {
-  /** `late`: the change came into force before the objection. */
+  /** `late`: the change came into force before the objection, or nodes have answered a recovery by contacts. */
   readonly outcome: 'cancelled' | 'late';
   /** Number of nodes that confirm the objection. */
   readonly nodes: number;
@@ -69,18 +69,47 @@ export async function cancelChanges(
 ): Promise<readonly Cancellation[]> {
   const done: Cancellation[] = [];
   let unfinished: Refusals | undefined;
-  for (const { way, ...announced } of waiting) {
-    const objected = await client.cancel(way, announced, by);
-    const nodes = objected.kind === 'cancelled' ? objected.stands.length : 0;
-    if (objected.kind === 'unfinished') unfinished = objected;
-    else done.push({ way, ...announced, outcome: objected.kind, nodes });
+  const stillWaiting = (): string =>
+    `too few nodes accepted your objection, so ${waiting.length - done.length} of ${waiting.length} announced changes are not cancelled yet: try again`;
+  try {
+    for (const change of waiting) {
+      const objected = await client.cancel(change.way, change, by);
+      if (objected.kind === 'unfinished') unfinished = objected;
+      else if (objected.kind === 'late') done.push({ ...change, outcome: 'late', nodes: 0 });
+      else {
+        // After the objection, so that no answer can come between.
+        const outcome = (await wasAnswered(client, change)) ? 'late' : 'cancelled';
+        done.push({ ...change, outcome, nodes: objected.stands.length });
+      }
+    }
+    return unfinished === undefined ? done : failWithCause(unfinished, stillWaiting());
+  } catch (error) {
+    // The next try no longer lists what is in force, and would report a success.
+    if (error instanceof HoldfastError && error.code !== 'alarm')
+      failIfLate(done, `. Also, ${stillWaiting()}`);
+    throw error;
   }
-  if (unfinished === undefined) return done;
-  const message = `too few nodes accepted your objection, so ${waiting.length - done.length} of ${waiting.length} announced changes are not cancelled yet: try again`;
-  // The next try no longer lists what is in force, and would report a success.
-  if (done.some(({ outcome }) => outcome === 'late'))
-    fail('stale-generation', `a change came into force before the objection, and ${message}`);
-  return failWithCause(unfinished, message);
+}
+
+/** A recovery by contacts is announced under the next generation. An objection takes no answer back. */
+async function wasAnswered(client: VaultClient, { way, generation }: PendingChange): Promise<boolean> {
+  if (way.kind !== 'contacts') return false;
+  const { events } = await client.events(way);
+  return events.some(
+    (one) => one.kind === 'guess' && one.slot === client.slot(way) && one.generation === generation - 1,
+  );
+}
+
+/** @throws `stale-generation` if an objection came too late; with the evidence `keyGivenOut` for contacts */
+export function failIfLate(done: readonly Cancellation[], more = ''): void {
+  const late = done.filter(({ outcome }) => outcome === 'late');
+  if (late.some(({ way }) => way.kind === 'contacts'))
+    fail(
+      'stale-generation',
+      `the objection came too late: whoever asked with your contacts' codes may have your key already. Unless that was you, rotate the key${more}`,
+      { keyGivenOut: true },
+    );
+  if (late.length > 0) fail('stale-generation', `a change came into force before the objection${more}`);
 }
 
 /**

@@ -1,5 +1,5 @@
 /** Deposits and deletes one way in. `VaultClient` documents these operations. */
-import { fail, type Secret } from '#protocol/base';
+import { fail, Secret } from '#protocol/base';
 import {
   type Client,
   type ClientMachine,
@@ -8,7 +8,14 @@ import {
   type Permission,
   passcodeSalt,
 } from '#protocol/client';
-import { ALL_WAYS, DEFAULT_KDF, type Registration, type SlotAddress, type WayIn } from '#protocol/formats';
+import {
+  ALL_WAYS,
+  DEFAULT_KDF,
+  KDF_MIN,
+  type Registration,
+  type SlotAddress,
+  type WayIn,
+} from '#protocol/formats';
 import { dealAgain, dealRegistration, dealTombstone } from './make-registration.ts';
 import { memoryMemos } from './memo-store.ts';
 import { type Input, ownerOf } from './open-secret.ts';
@@ -40,10 +47,12 @@ export class Depositor {
   }
 
   async deposit(secret: Secret<Uint8Array>, input: Input, options: DepositOptions): Promise<Deposited> {
-    const { policy = DEFAULT_POLICY, kdf = DEFAULT_KDF, note, credential } = options;
+    const { policy = DEFAULT_POLICY, kdf = DEFAULT_KDF, note, credential, pinDigits } = options;
     const { fleet, tools } = this.#session;
     const deal: Deal = async (generation, spares) => {
-      const salted = this.#place.way.kind === 'passcode' && { salt: passcodeSalt(input, tools.random) };
+      const salted = this.#place.way.kind === 'passcode' && {
+        salt: passcodeSalt(input, tools.random, pinDigits),
+      };
       const what = { secret, input, policy, kdf, ...(credential && { credential }), ...salted };
       const dealt = await dealRegistration(fleet, this.#place, generation, what, tools, spares);
       return { ...dealt, ...(note !== undefined && { note }) };
@@ -55,12 +64,30 @@ export class Depositor {
       : outcome;
   }
 
-  depositAgain(old: Registration, backupKey: Secret<Uint8Array>, note?: string): Promise<Deposited> {
+  depositAgain(
+    old: Registration,
+    backupKey: Secret<Uint8Array>,
+    note: string | undefined,
+    permission: Permission,
+  ): Promise<Deposited> {
     const { fleet, tools } = this.#session;
-    return this.#send((generation, spares) => ({
-      ...dealAgain(fleet, generation, old, backupKey, tools, spares),
+    const deal: Deal = (generation, spares) => ({
+      ...dealAgain(fleet, this.#place, generation, old, backupKey, tools, spares),
       ...(note !== undefined && { note }),
-    }));
+    });
+    return this.#send(deal, permission);
+  }
+
+  depositPlaceholder({ core }: Registration, permission: Permission): Promise<Deposited> {
+    const { fleet, tools } = this.#session;
+    const { ownerKey, policy, credential } = core;
+    const kdf = this.#place.way.kind === 'passcode' ? KDF_MIN : ({ kind: 'none' } as const);
+    const [secret, input] = [new Secret(tools.random(32)), new Secret(tools.random(32))];
+    const what = { secret, input, policy, kdf, credential, ownerKey };
+    return this.#send(
+      (generation, spares) => dealRegistration(fleet, this.#place, generation, what, tools, spares),
+      permission,
+    );
   }
 
   async remove(options: RemoveOptions): Promise<Deposited> {
@@ -68,7 +95,7 @@ export class Depositor {
     const { fleet, tools } = this.#session;
     const { way } = this.#place;
     const deal: Deal = (generation) => dealTombstone(fleet, this.#place, generation, policy, tools, movedTo);
-    const wasUnfinished = await this.#account.hasUnfinished(way);
+    const wasUnfinished = options.basedOn === undefined && (await this.#account.hasUnfinished(way));
     const outcome = await this.#send(deal, options);
     // That may have finished a deposit that this device had begun here. Then the way in is still active.
     const isStillActive =

@@ -6,8 +6,8 @@
  * fleet at most once, and most people's only one.
  */
 import { fail, type Id } from '#protocol/base';
-import { fetchOwners, homeOf } from '#protocol/client';
-import { decodeMessage, type EntryFleet, PASSCODE, verifyP256 } from '#protocol/formats';
+import { fetchHasOwner, homeOf } from '#protocol/client';
+import { type EntryFleet, PASSCODE, verifyP256 } from '#protocol/formats';
 import { accountIn, openSession } from './open-session.ts';
 import type { ClientOptions } from './options.ts';
 import { runMachine, type Session } from './run-machine.ts';
@@ -44,10 +44,9 @@ export async function findFleet(
   if (others.every(({ fleet }) => fleet.id === first)) return first;
   const { session } = openSession({ ...options, fleet: first, patienceMs: PATIENCE_MS });
   const place = { ...account, way: PASSCODE };
-  const hasAccount = async (there: Session): Promise<boolean | undefined> => {
+  const hasAccount = (there: Session): Promise<boolean | undefined> => {
     const client = { fleet: there.fleet, place, verify: options.verify ?? verifyP256 };
-    const [owned] = await runMachine(there, client, fetchOwners(client), {});
-    return owned && decodeMessage('node/owners', owned.bytes).owners.length > 0;
+    return runMachine(there, client, fetchHasOwner(client), {});
   };
   const there = await hasAccount(session);
   if (there === true) return first;

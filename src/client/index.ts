@@ -75,16 +75,21 @@ export type { Key, VaultPolicy } from './front/account.ts';
 export { type ConnectOptions, connect, type LoginRequest } from './front/connect.ts';
 export type { ContactRules, Contacts, RecoveredByContacts } from './front/contacts.ts';
 export type { Interrupted } from './front/interrupted.ts';
+export type { AccountItem } from './front/items.ts';
+export type { Moved } from './front/move.ts';
 export { type FleetKeys, type FleetKeysOptions, loadFleetKeys, type Profile } from './front/profile.ts';
 export { nextReminder, type Reminder } from './front/reminders.ts';
 export type {
   CallOptions,
   CodeOptions,
   ContactOptions,
+  KeyState,
+  RotateOptions,
   StoreOptions,
   VaultStatus,
   WithKey,
 } from './front/results.ts';
+export type { Rotated } from './front/rotate.ts';
 export type { Stores } from './front/stores.ts';
 export { generateKey, Vault } from './front/vault.ts';
 export { type JsonAuthenticators, jsonAuthenticators } from './json-authenticators.ts';

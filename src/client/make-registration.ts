@@ -50,6 +50,8 @@ export interface Deposit {
   readonly credential?: Uint8Array;
   /** 16 bytes; by default random. */
   readonly salt?: Uint8Array;
+  /** By default that of the secret. */
+  readonly ownerKey?: Uint8Array;
 }
 
 /** Makes a registration of the secret under the input. */
@@ -82,7 +84,7 @@ export async function dealRegistration(
     generation,
     tombstone: false,
     unlockKey,
-    ownerKey: owner.publicKey,
+    ownerKey: deposit.ownerKey ?? owner.publicKey,
     policy: deposit.policy,
     kdf: { ...flatten(deposit.kdf), salt },
     publicShares: dealt.publicShares,
@@ -101,14 +103,16 @@ export async function dealRegistration(
  */
 export function dealAgain(
   fleet: Fleet,
+  place: SlotAddress,
   generation: number,
   { core: old, slot }: Registration,
   backupKey: Secret<Uint8Array>,
   { random }: ClientCrypto,
   spares: Spares = new Map(),
 ): NewRegistration {
-  const { place, unlockKey, secret, kdf } = old;
-  const kept = openKept(backupKey, { slot, unlockKey, salt: kdf.salt, secret }, old.kept);
+  const { unlockKey, secret, kdf } = old;
+  const keptFor = { slot, unlockKey, salt: kdf.salt, secret };
+  const kept = openKept(backupKey, keptFor, old.kept);
   if (kept === undefined || !equalBytes(publicKeyOf(kept.unlock), unlockKey))
     return fail('not-allowed', 'this registration was not made with this backup key: bring the passcode');
   const owner = ownerOf(backupKey);
@@ -122,6 +126,8 @@ export function dealAgain(
     generation,
     ownerKey: owner.publicKey,
     publicShares,
+    // A passkey may get another slot.
+    kept: sealKept(backupKey, { ...keptFor, slot: slotId(place) }, kept, random),
   });
   const sign: Sign = (bytes) => signWithUnlock(kept.unlock, bytes);
   return { ...sealShares(fleet, spares, dealt, core, sign, random), owner };

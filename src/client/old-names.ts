@@ -20,11 +20,11 @@ export function withOldNames(status: SlotStatus): WithOldNames<SlotStatus> {
   return { ...status, reports: status.reports.map((report) => ({ ...report, standing: report.voting })) };
 }
 
-/** Nodes of earlier releases call the slots of contacts and secrets malformed. They have nothing there. */
+/** Nodes of earlier releases call the slots of contacts, secrets and earlier keys malformed. */
 export const emptyIfUnknown =
   ({ kind }: WayIn) =>
   (error: unknown): SlotStatus => {
-    const isLater = kind === 'contacts' || kind === 'secrets';
+    const isLater = kind === 'contacts' || kind === 'secrets' || kind === 'key-history';
     if (isLater && error instanceof HoldfastError && error.code === 'malformed')
       return { reports: [], locked: false };
     throw error;

@@ -116,6 +116,8 @@ export interface DepositOptions {
    * and the device saves nothing to finish later.
    */
   readonly basedOn?: number;
+  /** @internal The limit with which `choosePasscode` accepted the input. */
+  readonly pinDigits?: number;
 }
 
 /** Options of `recover`. */

@@ -14,6 +14,7 @@ import {
   type Deposited,
   fetchEvents,
   fetchGuessDelay,
+  fetchHasOwner,
   fetchStatus,
   isHidden,
   type Objected,
@@ -27,6 +28,7 @@ import {
 } from '#protocol/client';
 import {
   type EntryFleet,
+  PASSCODE,
   type Registration,
   type SlotAddress,
   slotId,
@@ -176,6 +178,7 @@ export class VaultClient {
    * @param old the registration, from `status` at the fleet that holds it
    * @param backupKey 32 bytes
    * @param note a public text that the deposit returns
+   * @param options `basedOn`, as for `deposit`
    * @returns as `deposit`
    * @throws as `deposit`; `not-allowed` if the registration was not made with this backup key
    * @example
@@ -187,9 +190,10 @@ export class VaultClient {
     old: Registration,
     backupKey: Secret<Uint8Array>,
     note?: string,
+    options: Pick<DepositOptions, 'basedOn'> = {},
   ): Promise<Deposited> {
     this.requireRegistering();
-    return this.#depositor(way).then((depositor) => depositor.depositAgain(old, backupKey, note));
+    return this.#depositor(way).then((depositor) => depositor.depositAgain(old, backupKey, note, options));
   }
 
   /**
@@ -319,6 +323,16 @@ export class VaultClient {
     if (status.registration?.core.tombstone === false) return 'registration';
     if (isHidden(this.#session, status)) return 'lost';
     return status.reports.some(({ voted, generation }) => voted > generation) ? 'votes' : 'nothing';
+  }
+
+  /** @internal Replaces a registration by one that names the same owner key, and that nothing opens. */
+  async depositPlaceholder(old: Registration, options: RemoveOptions): Promise<Deposited> {
+    return (await this.#depositor(old.core.place.way)).depositPlaceholder(old, options);
+  }
+
+  /** @internal Whether any key controls the account in this fleet; undefined if too few nodes agree. */
+  hasOwner(): Promise<boolean | undefined> {
+    return this.run(PASSCODE, fetchHasOwner);
   }
 
   /**

@@ -82,3 +82,41 @@ it('five contacts may have long names, and there is no sixth', async () => {
   const { key, owner, show } = await withContacts([...'abcde'].map((letter) => letter.repeat(64)));
   await expect(owner.addContact(key, 'f', { show })).rejects.toEqual(refused('not-allowed', 'at most 5'));
 });
+
+it('cancel says so if the key has been given out', async () => {
+  const { fleet, key, owner, asker, bob } = await withContacts(['Bob']);
+  await asker.recoverWithContacts([bob]);
+  fleet.advance(WEEK_MS);
+  expect(await asker.recoverWithContacts([bob])).toMatchObject({ key });
+  await expect(owner.cancel(key)).rejects.toMatchObject({
+    code: 'stale-generation',
+    message: expect.stringContaining('rotate the key'),
+    evidence: { keyGivenOut: true },
+  });
+});
+
+it.each(['contact', 'recovery code'])(
+  'a %s whose screen was left blocks no later call, and never takes effect',
+  async (kind) => {
+    const { key, owner, asker } = await withContacts([]);
+    const add = (show: (code: string) => unknown) =>
+      kind === 'contact' ? owner.addContact(key, 'Dave', { show }) : owner.addRecoveryCode(key, { show });
+    const use = async (code: string) =>
+      (await (kind === 'contact' ? asker.recoverWithContacts([code]) : asker.recoverWithCode(code))).kind;
+    const [first, second, screen] = [
+      Promise.withResolvers<string>(),
+      Promise.withResolvers<string>(),
+      Promise.withResolvers<void>(),
+    ];
+    const abandoned = add((code) => {
+      first.resolve(code);
+      return screen.promise;
+    });
+    await first.promise;
+    await add(second.resolve);
+    screen.resolve();
+    await expect(abandoned).rejects.toEqual(refused('superseded'));
+    expect(await use(await first.promise)).toMatch(/too-few|wrong/);
+    expect(await use(await second.promise)).toMatch(/waiting|opened/);
+  },
+);

@@ -5,32 +5,13 @@
  *
  * @suite full
  */
-import { describe, expect, it, vi } from 'vitest';
+import './fast-signatures.ts';
+import { describe, expect, it } from 'vitest';
 import { generateKey, HoldfastError, PASSCODE, RECOVERY_CODE, Vault } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/testing/index.ts';
 import { sample } from '../sweep.ts';
 import { SoftwareAuthenticator } from './authenticator.ts';
 import { DAY_MS, Device, type Fault, NEW_PIN, PIN, WRONG } from './device.ts';
-
-// OpenSSL makes and checks the same signatures ten times as fast.
-vi.mock('../../src/protocol/registration/unlock.ts', async (original) => {
-  const { createPrivateKey, sign } = await import('node:crypto');
-  const { fastVerify } = await import('../../src/platform/openssl/verify.ts');
-  const keys = new WeakMap<object, ReturnType<typeof createPrivateKey>>();
-  const sec1 = (scalar: Uint8Array) =>
-    `30310201010420${Buffer.from(scalar).toString('hex')}a00a06082a8648ce3d030107`;
-  return {
-    ...(await original<object>()),
-    verifyP256: fastVerify(),
-    signWithUnlock: (scalar: { reveal(): Uint8Array }, bytes: Uint8Array) => {
-      const key =
-        keys.get(scalar) ??
-        createPrivateKey({ key: Buffer.from(sec1(scalar.reveal()), 'hex'), format: 'der', type: 'sec1' });
-      keys.set(scalar, key);
-      return Uint8Array.from(sign('sha256', bytes, { key, dsaEncoding: 'ieee-p1363' }));
-    },
-  };
-});
 
 const SEED = Uint8Array.of(1, 2, 3);
 const PASSKEY = {
@@ -109,6 +90,37 @@ const CASES: readonly Case[] = [
       expect((await other.secrets(next)).get('seed')).toEqual(SEED);
       await expect(other.secrets(key)).rejects.toMatchObject({ code: 'not-allowed' });
     },
+  },
+  {
+    method: 'rotate',
+    before: withSeed,
+    call: async (vault, { key }, options) => (await vault.rotate(key, NEW_PIN, options)).key,
+    after: async (next, { other, key }) => {
+      opens(await other.recover(NEW_PIN), next);
+      expect(await other.earlierKeys(String(next))).toEqual([key]);
+      expect((await other.secrets(String(next))).get('seed')).toEqual(SEED);
+    },
+  },
+  {
+    method: 'checkKey',
+    call: (vault, { key }, options) => vault.checkKey(key, options),
+    after: (got) => expect(got).toBe('current'),
+  },
+  {
+    method: 'residualAccess',
+    call: (vault, { next }, options) => vault.residualAccess(next, options),
+    after: (got) => expect(got).toMatchObject([{ kind: 'passcode' }]),
+  },
+  {
+    method: 'earlierKeys',
+    call: (vault, { key }, options) => vault.earlierKeys(key, options),
+    after: (got) => expect(got).toEqual([]),
+  },
+  {
+    method: 'move',
+    about: 'with one fleet (rotation/move.test.ts cuts it between two)',
+    call: (vault, { key }, options) => vault.move(key, options),
+    after: (got) => expect(got).toMatchObject({ moved: [], left: [] }),
   },
   { method: 'prepare', call: (vault, _, options) => vault.prepare(options), after: () => undefined },
   {

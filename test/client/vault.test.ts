@@ -1,6 +1,14 @@
 /** What an app asks of its vault, with the fleet in memory. vault-faults.test.ts interrupts each call. */
+import fc from 'fast-check';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { type Fetch, generateKey, nextReminder, PASSCODE } from '../../src/client/index.ts';
+import {
+  type Fetch,
+  generateKey,
+  nextReminder,
+  normalisePasscode,
+  PASSCODE,
+  Secret,
+} from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/testing/index.ts';
 import { refused } from '../refusal.ts';
 import { DAY_MS, Device, NEW_PIN, PIN, WRONG } from './device.ts';
@@ -43,6 +51,18 @@ describe('the fleet in memory', () => {
 });
 
 describe('a passcode', () => {
+  it('of any length opens if the low-level client stored it, or an app with another policy', async () => {
+    const { fleet, vault, key } = await stored();
+    const opens = async (typed: string) => {
+      await vault.client.deposit(PASSCODE, new Secret(Buffer.from(key, 'hex')), normalisePasscode(typed));
+      expect(await vault.recover(typed)).toMatchObject({ key });
+    };
+    await fc.assert(fc.asyncProperty(fc.stringMatching(/^(\d{1,5}|[a-z0-9]{1,7})$/), opens), { numRuns: 8 });
+    await (await fleet.connect('alice', { policy: { pinDigits: 4 } })).store('8394', key);
+    await expect(vault.recover('839')).rejects.toEqual(refused('malformed'));
+    expect(await vault.recover('8394')).toMatchObject({ key });
+  });
+
   it('that is too short for the policy costs no guess', async () => {
     const { fleet, vault, key } = await stored();
     for (const typed of ['83', '83094', 'secret'])

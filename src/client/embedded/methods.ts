@@ -56,6 +56,11 @@ const callbacks = {
 const ARGUMENTS: Readonly<Record<Method, number>> = {
   status: 0,
   store: 2,
+  rotate: 2,
+  checkKey: 1,
+  earlierKeys: 1,
+  residualAccess: 1,
+  move: 1,
   prepare: 0,
   recover: 1,
   checkPasscode: 2,
@@ -104,7 +109,7 @@ export async function perform(
 function asJson(result: unknown): unknown {
   if (result instanceof Map)
     return Object.fromEntries([...result].map(([name, bytes]) => [name, toBase64url(bytes)]));
-  if (Array.isArray(result)) return result.map(({ way }) => ({ way: way.kind }));
+  if (Array.isArray(result)) return result.map((item) => (item.way ? { way: item.way.kind } : item));
   if (typeof result !== 'object') return result ?? null;
   // These are for the client beneath, which a host cannot reach.
   const { opened: _, registration: __, refusals: ___, ...rest } = Object(result);

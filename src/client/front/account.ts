@@ -1,5 +1,5 @@
 /** What the calls of a `Vault` work with, and the checks that they share. */
-import { equalBytes, fail, idToBytes, isId, Secret, toHex } from '#protocol/base';
+import { equalBytes, fail, HoldfastError, idToBytes, isId, Secret, toHex } from '#protocol/base';
 import { type Deposited, failWithCause } from '#protocol/client';
 import { type Fleet, PASSCODE, type Policy, type Registration } from '#protocol/formats';
 import type { MemoStore } from '../memo-store.ts';
@@ -11,7 +11,7 @@ export type Key = string | Uint8Array;
 
 /** What an app asks of the passcodes that it stores. All apps of a tenant should ask the same. */
 export interface VaultPolicy extends Partial<Policy> {
-  /** The fewest digits of a PIN: 4 to 6, by default 6. Never raise it: `recover` refuses shorter PINs. */
+  /** The fewest digits of a PIN: 4 to 6, by default 6. */
   readonly pinDigits?: number;
 }
 
@@ -27,6 +27,26 @@ export interface Account {
   readonly signal: AbortSignal | undefined;
   /** The account in the other fleets that are in one of these states. */
   elsewhere(...states: readonly ('active' | 'retiring')[]): readonly Account[];
+  /** The account in the active fleet that has it, or in which it would begin. */
+  home(): Promise<Account>;
+}
+
+/** This account, and then the same one in the other fleets that may keep keys. */
+export const inAllFleets = (account: Account): readonly Account[] => [
+  account,
+  ...account.elsewhere('active'),
+  ...account.elsewhere('retiring'),
+];
+
+/** Tells whether an error concerns only one fleet, so that a call can go on with the others. */
+export const isFleetFailure = (error: unknown): error is HoldfastError =>
+  error instanceof HoldfastError &&
+  !['alarm', 'aborted', 'device-storage', 'device-storage-damaged'].includes(error.code);
+
+/** For a call that goes on without the answer of another fleet. @throws every other error */
+export function ignoreFleetFailure(error: unknown): undefined {
+  if (isFleetFailure(error)) return undefined;
+  throw error;
 }
 
 export type BackupKey = Secret<Uint8Array>;

@@ -2,10 +2,13 @@
  * Orders the calls of one device. They share its storage and the numbers of its guesses, so they take turns.
  * The tables are not in a `Vault`, because an app may connect twice. They are empty between calls.
  */
+import { fail } from '#protocol/base';
 import { abortable } from '../abort.ts';
 
 const lastCalls = new Map<string, Promise<unknown>>();
 const running = new Map<string, Promise<unknown>>();
+/** The running calls that wait for a person to read a code. */
+const showing = new Set<Promise<unknown> | undefined>();
 
 /** Runs the work when all earlier work of this name has ended. */
 export function inTurn<T>(name: string, work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
@@ -37,7 +40,32 @@ export function once<T>(call: string, work: () => Promise<T>, signal?: AbortSign
     const own = (error: { code?: string }) => (error?.code === 'aborted' ? once(call, work, signal) : twin);
     return abortable(() => twin.catch(own), signal);
   }
-  const result = work().finally(() => running.delete(call));
+  const result: Promise<T> = work().finally(() => running.get(call) === result && running.delete(call));
   running.set(call, result);
   return result;
+}
+
+interface CodeSteps {
+  make(): Promise<string>;
+  show(code: string): Promise<unknown>;
+  store(code: string): Promise<void>;
+}
+
+/**
+ * Stores a code once the person has seen it. Identical calls are one, except while the code is shown: the person
+ * may have left that screen for good. Then a later call shows a new code, and the earlier one is never stored.
+ */
+export function afterShowing(call: string, steps: CodeSteps, signal?: AbortSignal): Promise<string> {
+  if (showing.delete(running.get(call))) running.delete(call);
+  const work = async (): Promise<string> => {
+    const code = await steps.make();
+    const own = running.get(call);
+    showing.add(own);
+    await abortable(() => steps.show(code), signal).finally(() => showing.delete(own));
+    if (running.get(call) !== own)
+      fail('superseded', 'a later call shows another code, so this one is not in force');
+    await steps.store(code);
+    return code;
+  };
+  return once(call, work, signal);
 }

@@ -1,4 +1,10 @@
 /** All that changes a vault. A page that only recovers never loads it. */
+
+export { announced, cancelAll } from './announcements.ts';
 export { editContacts, listContacts, newContactCode, recoverWithContacts } from './contacts.ts';
+export { readEarlierKeys } from './earlier-keys.ts';
+export { checkKey, residualAccess } from './key-state.ts';
+export { move } from './move.ts';
+export { rotate } from './rotate.ts';
 export { readSecrets, setSecret } from './secrets.ts';
-export { addPasskey, cancelAll, deleteAll, store, storeCode } from './store.ts';
+export { addPasskey, deleteAll, store, storeCode } from './store.ts';

@@ -143,12 +143,19 @@ async function open(platform: Platform, options: ConnectOptions): Promise<Vault>
         fleetsBeside(entry, id)
           .filter(({ state }) => states.some((one) => one === state))
           .map((other) => accountAt(other.fleet.id, signal)),
+      home: async () => {
+        const find = () => findFleet({ ...session, memos: memoryMemos() }, ['active']);
+        return accountAt(await abortable(find, signal), signal);
+      },
     };
   };
   await sendConfirmations(accountAt(fleet));
   const device = {
     name: toHex(clientKey.publicKey),
-    account: (signal?: AbortSignal) => accountAt(fleet, signal),
+    isFleetNamed: isNamed,
+    account: accountAt,
+    flush: async () =>
+      (await Promise.all([...opened.values()].map(({ client }) => client.flush()))).every(Boolean),
   };
   return new Vault(device, entry, fleetById(entry, fleet, tolerance), learned);
 }

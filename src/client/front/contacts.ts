@@ -16,6 +16,7 @@ import { ownerOf } from '../open-secret.ts';
 import { type Account, type BackupKey, keeps, requireKey } from './account.ts';
 import { loadNote, saveNote } from './interrupted.ts';
 import { type Held, read, rewrite } from './rewrite.ts';
+import { isMadeWith } from './slots.ts';
 
 /** The recovery contacts of an account. */
 export interface Contacts {
@@ -62,7 +63,7 @@ export async function listContacts(account: Account, key: BackupKey): Promise<Co
 
 function write(
   { client, tools }: Account,
-  { basedOn }: Held,
+  { generation: basedOn }: Held,
   key: BackupKey,
   list: ContactList,
   policy: Policy,
@@ -96,12 +97,13 @@ export async function newContactCode(account: Account, key: BackupKey, edit: Edi
 
 export async function editContacts(account: Account, key: BackupKey, edit: Edit): Promise<void> {
   const ofPasscode = await requireKey(account, key);
-  await rewrite(account, CONTACTS, (held, isFirstTry) => {
+  await rewrite(account, CONTACTS, key, (held, isFirstTry) => {
     const list = listIn(held, key);
     const isNamed = list.contacts.some(({ name }) => name === edit.name);
     if (edit.code === undefined && !isNamed && (list === NONE || (isFirstTry && held.isSettled)))
       return undefined;
-    const policy = held.registration?.core.policy ?? ofPasscode;
+    // A thief with an earlier key may have chosen the waiting time.
+    const policy = isMadeWith(held.registration, key) ? held.registration.core.policy : ofPasscode;
     const coolingOffSeconds = edit.waitSeconds ?? policy.coolingOffSeconds;
     return write(account, held, key, edited(list, edit), { ...policy, coolingOffSeconds });
   });
@@ -110,7 +112,7 @@ export async function editContacts(account: Account, key: BackupKey, edit: Edit)
 /** Lets the contacts of the old key open this one, with the codes that they have. That ends all recoveries. */
 export async function handOverContacts(account: Account, old: BackupKey, key: BackupKey): Promise<void> {
   if (!keeps(await account.client.registration(CONTACTS), old)) return;
-  await rewrite(account, CONTACTS, (held) => {
+  await rewrite(account, CONTACTS, old, (held) => {
     const list = held.registration && openContactList([old, key], held.registration);
     return list && held.registration && write(account, held, key, list, held.registration.core.policy);
   });

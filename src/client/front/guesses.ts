@@ -6,16 +6,20 @@ import {
   finalize,
   guessesLeft,
   harden,
+  isShort,
   openKept,
   passcodeInputs,
   type Recovered,
+  type RecoveredByPasskey,
   refuseShort,
+  shortestPinOf,
 } from '#protocol/client';
 import { PASSCODE, parseRegistration, RECOVERY_CODE, type Registration } from '#protocol/formats';
 import { loadKept } from '../kept-registration.ts';
 import type { Input } from '../open-secret.ts';
 import type { RecoverOptions } from '../options.ts';
-import { type Account, type BackupKey, keeps, refuseKey } from './account.ts';
+import type { PasskeyOptions } from '../passkeys.ts';
+import { type Account, type BackupKey, ignoreFleetFailure, keeps, refuseKey } from './account.ts';
 import { refuseIfChanged, settle, told } from './interrupted.ts';
 import type { VaultStatus } from './results.ts';
 
@@ -50,16 +54,52 @@ export async function guessPasscode(
   passcode: string,
   { confirmLater = false }: RecoverOptions,
 ): Promise<Recovered> {
-  const { client, policy } = account;
+  const { client } = account;
   const [input] = await passcodeInputs(utf8(passcode), () => client.registration(PASSCODE));
-  refuseShort(fromUtf8(input.reveal()), policy.pinDigits);
   await refuseIfChanged(account, PASSCODE);
+  await refuseImpossible(account, fromUtf8(input.reveal()));
   return client.recover(PASSCODE, input, { confirmLater });
 }
 
+/** Saves the guess at a short passcode. The low-level client stores any, so only the registration can rule it out. */
+async function refuseImpossible({ client }: Account, text: string): Promise<void> {
+  if (!isShort(text)) return;
+  const registration = await client.registration(PASSCODE);
+  const pinDigits = registration && shortestPinOf(registration);
+  if (pinDigits !== undefined) refuseShort(text, pinDigits);
+}
+
+/** A code may still be in a retiring fleet: a move was cut short, or the code opens an earlier key. */
 export async function guessCode(account: Account, input: Input): Promise<Recovered> {
-  await refuseIfChanged(account, RECOVERY_CODE);
-  return account.client.recover(RECOVERY_CODE, input);
+  const guess = async (at: Account): Promise<Recovered> => {
+    await refuseIfChanged(at, RECOVERY_CODE);
+    return at.client.recover(RECOVERY_CODE, input);
+  };
+  let got = await guess(account);
+  for (const at of account.elsewhere('retiring')) {
+    if (got.kind === 'nothing') got = await guess(at);
+    else if (got.kind === 'wrong') {
+      const there = await guess(at).catch(ignoreFleetFailure);
+      if (there?.kind === 'opened') return there;
+    }
+  }
+  return got;
+}
+
+/** An assertion serves one fleet. So if two have passkeys, the person may be asked twice. */
+export async function askPasskey(account: Account, options?: PasskeyOptions): Promise<RecoveredByPasskey> {
+  let refusal: HoldfastError | undefined;
+  for (const { client } of [account, ...account.elsewhere('retiring')]) {
+    try {
+      const got = await client.recoverByPasskey(options);
+      if (got.kind !== 'nothing') return got;
+    } catch (error) {
+      if (!(error instanceof HoldfastError) || error.code !== 'passkey-refused') throw error;
+      refusal = error;
+    }
+  }
+  if (refusal !== undefined) throw refusal;
+  return { kind: 'nothing' };
 }
 
 export async function checkPasscode(account: Account, passcode: string, key: BackupKey): Promise<boolean> {
@@ -73,16 +113,25 @@ export async function checkPasscode(account: Account, passcode: string, key: Bac
 
 /** The registration of the passcode as this device last saw it. Asks the fleet only if it has none of this key. */
 async function knownRegistration(account: Account, key: BackupKey): Promise<Registration> {
-  const { client, memos, fleet } = account;
+  const { client } = account;
   if (await client.hasUnfinished(PASSCODE)) await settle(account, PASSCODE);
-  const kept = await loadKept(memos, client.slot(PASSCODE));
-  const known = kept && parseRegistration(kept.registration, fleet);
+  const known = await keptPasscode(account);
   const registration = keeps(known, key) ? known : await client.registration(PASSCODE);
   return registration !== undefined && keeps(registration, key) ? registration : refuseKey();
 }
 
+export async function keptPasscode({ client, memos, fleet }: Account): Promise<Registration | undefined> {
+  const kept = await loadKept(memos, client.slot(PASSCODE));
+  return kept && parseRegistration(kept.registration, fleet);
+}
+
 /** The backup key opens the OPRF key of the registration (kept-keys.ts), so no node need answer. */
-async function opens({ tools }: Account, { slot, core }: Registration, key: BackupKey, input: Input) {
+export async function opens(
+  { tools }: Account,
+  { slot, core }: Registration,
+  key: BackupKey,
+  input: Input,
+): Promise<boolean> {
   const { unlockKey, kdf, secret } = core;
   const { oprfKey } =
     openKept(key, { slot, unlockKey, salt: kdf.salt, secret }, core.kept) ??

@@ -53,6 +53,14 @@ export async function settle(account: Account, way: WayIn): Promise<Interrupted 
   return 'no-effect';
 }
 
+/** Drops what this device began in a slot and did not finish. */
+export async function forgetChange(account: Account, way: WayIn): Promise<void> {
+  const slot = account.client.slot(way);
+  const { deposit, ...rest } = await account.memos.load(slot);
+  if (deposit !== undefined) await account.memos.save(slot, rest);
+  if ((await loadNote(account, way)).begun !== undefined) await saveNote(account, way, {});
+}
+
 /** Call it when the app is told what `settle` found. That a change took effect is told once. */
 export async function told(account: Account, way: WayIn, outcome: Interrupted | undefined): Promise<void> {
   if (outcome === 'took-effect') await saveNote(account, way, {});

@@ -24,6 +24,9 @@ export type WithKey<T> = T extends { readonly kind: 'opened' }
   ? T & { readonly key: string; readonly stale: boolean }
   : T;
 
+/** What the account's passcode opens: this key, another one, or nothing because there is no passcode. */
+export type KeyState = 'current' | 'replaced' | 'nothing';
+
 /** Options of every call. */
 export interface CallOptions {
   /** Ends the call with the error `aborted`, as a lost connection would. */
@@ -37,9 +40,24 @@ export interface StoreOptions extends CallOptions {
   /**
    * Replaces another key in the vault, whose backups the passcode then no longer opens. With that key this
    * happens at once, and secrets and contacts go over to the new one. With `true` it is announced, and the
-   * owner has a week to object.
+   * owner has a week to object. After a theft use `rotate`: this leaves the old key its power.
    */
   readonly replace?: Key | boolean;
+}
+
+/** Options of `Vault.rotate`. */
+export interface RotateOptions extends CallOptions, Pick<StoreOptions, 'about'> {
+  /**
+   * The new key, from `generateKey`, for an app that saves it before the call. A repeated call then needs no
+   * guess, and works also if somebody has locked the new passcode meanwhile.
+   */
+  readonly newKey?: Key;
+  /** Further keys to keep, such as the one that `recoverWithCode` gave for a code from before a replacement. */
+  readonly earlierKeys?: readonly Key[];
+  /** The person agrees to lose what belongs to a key that they cannot give. */
+  readonly deleteUnopened?: boolean;
+  /** The person agrees to lose the earlier keys beyond the latest 150. */
+  readonly dropOldestKeys?: boolean;
 }
 
 /** Options of `Vault.addRecoveryCode`. */

@@ -1,35 +1,73 @@
 /** The app's own secrets. `Vault` documents these calls. */
-import { equalBytes, fail, Secret } from '#protocol/base';
-import { type AppSecrets, openAppSecrets, sealAppSecrets } from '#protocol/client';
-import { type Policy, SECRETS, UNLIMITED_GUESSES } from '#protocol/formats';
+import { equalBytes, fail } from '#protocol/base';
+import {
+  type AppSecrets,
+  type Deposited,
+  mergeAppSecrets,
+  openAppSecrets,
+  sealAppSecrets,
+  withEarlierKeys,
+} from '#protocol/client';
+import { PASSCODE, type Policy, SECRETS, tryVerify } from '#protocol/formats';
 import { type Account, type BackupKey, keeps, requireKey } from './account.ts';
 import { type Held, read, rewrite } from './rewrite.ts';
+import { isMadeWith, type Slot, writeData } from './slots.ts';
 
-function open({ registration }: Held, keys: readonly BackupKey[]): AppSecrets {
+async function open(
+  { client }: Account,
+  { registration }: Held,
+  keys: readonly BackupKey[],
+): Promise<AppSecrets> {
   if (registration === undefined) return new Map();
+  const secrets = openAppSecrets(keys, registration);
+  if (secrets !== undefined) return secrets;
+  // A rotation may have been cut short before the secrets.
+  const passcode = await client.registration(PASSCODE);
   return (
-    openAppSecrets(keys, registration) ??
+    openAppSecrets(withEarlierKeys(keys, passcode ? [passcode] : []), registration) ??
     fail('not-allowed', 'the secrets are under another key: store this one with that key as `replace`')
   );
 }
 
 /** @param keys those that are to open the secrets; the first is the owner's */
 function write(
-  { client, tools }: Account,
-  { basedOn }: Held,
+  slot: Pick<Slot, 'at' | 'generation'>,
   keys: readonly [BackupKey, ...BackupKey[]],
   secrets: AppSecrets,
   policy: Policy,
-) {
+): Promise<Deposited> {
+  const { client, tools } = slot.at;
   const credential = sealAppSecrets(keys, client.slot(SECRETS), secrets, tools.random);
-  const how = { policy: { ...policy, guesses: UNLIMITED_GUESSES }, kdf: { kind: 'none' } } as const;
-  // Nobody keeps the input: this registration is no way in.
-  return client.deposit(SECRETS, keys[0], new Secret(tools.random(32)), { ...how, credential, basedOn });
+  return writeData({ ...slot, way: SECRETS }, keys[0], credential, policy);
+}
+
+/** @returns undefined if the slot is empty, or none of these keys opens it */
+export function secretsIn({ registration }: Slot, keys: readonly BackupKey[]): AppSecrets | undefined {
+  return registration && tryVerify(() => openAppSecrets(keys, registration));
+}
+
+/**
+ * Puts the secrets of a slot under this key, and adds those whose names it lacks, if they fit.
+ * @param keys to open the slot
+ * @returns undefined if there is nothing to write
+ */
+export function addSecrets(
+  slot: Slot,
+  key: BackupKey,
+  keys: readonly BackupKey[],
+  added: AppSecrets,
+  policy: Policy,
+): Promise<Deposited> | undefined {
+  const stored = secretsIn(slot, keys) ?? new Map();
+  const missing = new Map([...added].filter(([name]) => !stored.has(name)));
+  const all = mergeAppSecrets(stored, missing) ?? stored;
+  const underKey = isMadeWith(slot.registration, key) ? stored.size : 0;
+  return all.size === underKey ? undefined : write(slot, [key], all, policy);
 }
 
 export async function readSecrets(account: Account, key: BackupKey): Promise<AppSecrets> {
   const held = await read(account, SECRETS);
-  const secrets = open(held, [key]);
+  const secrets = await open(account, held, [key]);
   if (held.isSettled || secrets.size === 0 || !account.isActive) return secrets;
   // An app may act on what it reads. So a write that another one could still overwrite is made final first.
   return changeSecrets(account, key, (current) => current);
@@ -42,9 +80,9 @@ async function changeSecrets(
 ): Promise<AppSecrets> {
   const policy = await requireKey(account, key);
   let secrets: AppSecrets = new Map();
-  await rewrite(account, SECRETS, (held) => {
-    secrets = changed(open(held, [key]));
-    return write(account, held, [key], secrets, policy);
+  await rewrite(account, SECRETS, key, async (held) => {
+    secrets = changed(await open(account, held, [key]));
+    return write(held, [key], secrets, policy);
   });
   return secrets;
 }
@@ -73,8 +111,10 @@ export async function handOverSecrets(
 ): Promise<void> {
   if (!keeps(await account.client.registration(SECRETS), old) && account.elsewhere('retiring').length === 0)
     return;
-  await rewrite(account, SECRETS, (held) => {
+  await rewrite(account, SECRETS, old, async (held) => {
     const { registration } = held;
-    return registration && write(account, held, keys, open(held, [old, ...keys]), registration.core.policy);
+    return (
+      registration && write(held, keys, await open(account, held, [old, ...keys]), registration.core.policy)
+    );
   });
 }

@@ -5,12 +5,14 @@ import {
   credibleMax,
   type Owner,
   ownerScalar,
+  PIN_DIGITS_MIN,
   readRecoveryCode,
   type SlotStatus,
   type UnreportedOwner,
 } from '#protocol/client';
 import {
   ALL_WAYS,
+  KEY_HISTORY,
   PASSCODE,
   PASSKEYS,
   RECOVERY_CODE,
@@ -18,14 +20,23 @@ import {
   UNLIMITED_GUESSES,
   type WayIn,
 } from '#protocol/formats';
-import { cancelChanges, pendingChanges } from '../announced.ts';
 import { ownerFrom, ownerOf } from '../open-secret.ts';
 import { DEFAULT_POLICY } from '../options.ts';
 import type { NewPasskey } from '../passkeys.ts';
-import { type Account, type BackupKey, keeps, refuseKey, requireDeposited, requireKey } from './account.ts';
+import {
+  type Account,
+  type BackupKey,
+  ignoreFleetFailure,
+  keeps,
+  refuseKey,
+  requireDeposited,
+  requireKey,
+} from './account.ts';
 import { endRecovery, handOverContacts } from './contacts.ts';
 import { change, loadNote, settle } from './interrupted.ts';
+import { deleteOriginals } from './rewrite.ts';
 import { handOverSecrets } from './secrets.ts';
+import { deleteSlot, isOccupied, readSlot } from './slots.ts';
 
 interface Storing {
   readonly about: readonly string[] | undefined;
@@ -34,7 +45,7 @@ interface Storing {
 
 export async function store(account: Account, passcode: string, key: BackupKey, how: Storing): Promise<void> {
   const { client } = account;
-  const { pinDigits, ...asked } = account.policy;
+  const { pinDigits = PIN_DIGITS_MIN, ...asked } = account.policy;
   const input = await choosePasscode(withoutInvisible(passcode), how.about, pinDigits);
   client.requireRegistering();
   const old = typeof how.replace === 'boolean' ? undefined : how.replace;
@@ -55,6 +66,9 @@ export async function store(account: Account, passcode: string, key: BackupKey, 
       owner: owner ?? ownerOf(key),
       policy: { ...DEFAULT_POLICY, ...core?.policy, ...asked },
       note,
+      pinDigits,
+      // The latest earlier keys, if this key came from a rotation.
+      ...(!isNew && core && { credential: core.credential }),
     };
     const generation = Math.max(0, ...reports.map(({ voted }) => voted)) + 1;
     const what = {
@@ -98,6 +112,8 @@ function approver(
 
 async function handOver(account: Account, old: BackupKey, key: BackupKey): Promise<void> {
   try {
+    // This key came from a rotation, which carries nothing over that a thief may have chosen.
+    if ((await account.client.registration(PASSCODE))?.core.credential.length) return;
     await handOverSecrets(account, old, [key]);
     await handOverContacts(account, old, key);
   } catch (error) {
@@ -117,6 +133,11 @@ export async function storeCode(account: Account, key: BackupKey, code: string):
     await client.finish(RECOVERY_CODE);
     return deposit();
   });
+  if (account.elsewhere('retiring').length === 0) return;
+  // The new code is in force, so the call must not fail. A move deletes the old one too.
+  await readSlot(account, RECOVERY_CODE)
+    .then((slot) => deleteOriginals(slot, RECOVERY_CODE, key))
+    .catch(ignoreFleetFailure);
 }
 
 async function changeWay(account: Account, way: WayIn, deposit: Parameters<typeof change>[3]): Promise<void> {
@@ -147,20 +168,13 @@ export async function deleteAll(account: Account, key: BackupKey): Promise<void>
   }
   if (!held.some(({ isOwn }) => isOwn) && held.some(({ holds }) => holds !== 'lost')) refuseKey();
   // This key approves only while a registration names it.
+  for (const there of new Set(held.filter((one) => one.isOwn).map((one) => one.there))) {
+    const history = await readSlot(there, KEY_HISTORY);
+    if (isOccupied(history)) requireDeposited(await deleteSlot(history, key));
+  }
   for (const { there, way } of [...held.filter((one) => !one.isOwn), ...held.filter((one) => one.isOwn)]) {
     const remove = () => there.client.remove(way, { owner: ownerOf(key) });
     if (SINGLE_WAYS.includes(way)) await changeWay(there, way, remove);
     else requireDeposited(await remove());
   }
-}
-
-export async function cancelAll({ client }: Account, key: BackupKey): Promise<number> {
-  const waiting = await pendingChanges(client, (await client.events(PASSCODE)).events);
-  if (waiting.length === 0) return 0;
-  const { registration } =
-    (await client.activeWays()).find((one) => keeps(one.registration, key)) ?? refuseKey();
-  const done = await cancelChanges(client, waiting, { registration, owner: ownerOf(key) });
-  if (done.some(({ outcome }) => outcome === 'late'))
-    fail('stale-generation', 'a change came into force before the objection');
-  return waiting.length;
 }

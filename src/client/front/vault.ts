@@ -1,4 +1,5 @@
 /** The vault of one person, for apps: keys and passcodes are strings, and the defaults are the safe ones. */
+import { isBytes } from '@noble/hashes/utils.js';
 import { fail, systemRandom, toHex, withoutInvisible } from '#protocol/base';
 import {
   generateRecoveryCode,
@@ -7,24 +8,28 @@ import {
   readRecoveryCode,
 } from '#protocol/client';
 import { safetyNumber } from '#protocol/fingerprints';
-import { type EntryFleet, type FleetEntry, fleetsBeside, PASSCODE, RECOVERY_CODE } from '#protocol/formats';
-import { abortable } from '../abort.ts';
-import { type PendingChange, pendingChanges } from '../announced.ts';
+import { type EntryFleet, type FleetEntry, fleetsBeside, RECOVERY_CODE } from '#protocol/formats';
+import type { PendingChange } from '../announced.ts';
 import type { LearnedFleet } from '../fleet-keys/learn.ts';
 import type { RecoverOptions } from '../options.ts';
 import type { NewPasskey, PasskeyClient, PasskeyOptions } from '../passkeys.ts';
 import { type Account, type Key, requireKey, secretOf, textOf } from './account.ts';
-import { inTurn, once } from './calls.ts';
+import { Connection, type Device } from './connection.ts';
 import type { ContactRules, Contacts, RecoveredByContacts } from './contacts.ts';
-import { checkPasscode, guessCode, guessPasscode, prepare, readStatus } from './guesses.ts';
+import { askPasskey, checkPasscode, guessCode, guessPasscode, prepare, readStatus } from './guesses.ts';
+import type { AccountItem } from './items.ts';
+import type { Moved } from './move.ts';
 import type {
   CallOptions,
   CodeOptions,
   ContactOptions,
+  KeyState,
+  RotateOptions,
   StoreOptions,
   VaultStatus,
   WithKey,
 } from './results.ts';
+import type { Rotated } from './rotate.ts';
 
 /**
  * Makes a backup key.
@@ -37,16 +42,10 @@ export function generateKey(): string {
   return toHex(systemRandom(32));
 }
 
-interface Device {
-  /** The same for all vaults with one client key. */
-  readonly name: string;
-  account(signal?: AbortSignal): Account;
-}
-
 const changes = () => import('./changes.ts');
 
 /**
- * The vault of the person who is logged in. Its calls take turns, and two equal ones at the same time are one.
+ * The vault of the person who is logged in. Its calls take turns, and identical concurrent calls run only once.
  * Besides the errors that it names, each can throw `no-quorum`, `overloaded`, `aborted` and `device-storage`.
  * @example
  * const vault = await connect({ profile, login: () => login() });
@@ -56,7 +55,7 @@ export class Vault {
   readonly client: PasskeyClient;
   /** The fleet entry that the client trusts. */
   readonly entry: FleetEntry;
-  /** The fleet that the client talks to. */
+  /** The fleet that `client` talks to. The calls of the vault follow the account if it moves. */
   readonly fleet: EntryFleet;
   /** The other fleets of the entry that may still keep keys: the active and the retiring ones. */
   readonly otherFleets: readonly EntryFleet[];
@@ -64,19 +63,17 @@ export class Vault {
   readonly learned?: LearnedFleet;
   /** Twelve groups of five digits. People who see the same ones use the same fleet keys. */
   readonly safetyNumber: readonly string[];
-  readonly #device: Device;
-  readonly #name: string;
+  readonly #connection: Connection;
 
   /** @internal Applications call `connect`. */
   constructor(device: Device, entry: FleetEntry, fleet: EntryFleet, learned?: LearnedFleet) {
-    this.client = device.account().client;
+    this.client = device.account(fleet.fleet.id).client;
     this.entry = entry;
     this.fleet = fleet;
     this.otherFleets = fleetsBeside(entry, fleet.fleet.id);
     if (learned !== undefined) this.learned = learned;
     this.safetyNumber = safetyNumber(fleet.fleet.id);
-    this.#device = device;
-    this.#name = `${device.name} ${fleet.fleet.id} ${this.client.slot(PASSCODE)}`;
+    this.#connection = new Connection(device, fleet.fleet.id);
   }
 
   /**
@@ -88,7 +85,7 @@ export class Vault {
    * const isNew = (await vault.status()).kind === 'nothing';
    */
   status(options: CallOptions = {}): Promise<VaultStatus> {
-    return this.#inTurn(options, readStatus);
+    return this.#connection.inTurn(options, readStatus);
   }
 
   /**
@@ -105,9 +102,87 @@ export class Vault {
   async store(passcode: string, key: Key, options: StoreOptions = {}): Promise<void> {
     const { about, replace: given = false } = options;
     const [secret, replace] = [secretOf(key), typeof given === 'boolean' ? given : secretOf(given)];
-    await this.#call(['store', textOf(passcode), key, given], options, async (account) =>
+    await this.#connection.call(['store', textOf(passcode), key, given], options, async (account) =>
       (await changes()).store(account, passcode, secret, { about, replace }),
     );
+  }
+
+  /**
+   * Replaces the key after a device was lost. End that device's login first. Secrets and earlier keys come along.
+   * Recovery codes, passkeys and contacts end. If it throws, make the same call again, on any device.
+   * @param oldKey the key that the lost device has
+   * @param newPasscode one that the account has never had
+   * @param options further earlier keys, and the person's consent to losses
+   * @returns the new key, what has ended, and the fleets in which the work is unfinished
+   * @throws `weak-passcode`, also for the old one; `not-allowed` for another key, or with the evidence `unopened`
+   *   if consent is needed; `wrong-passcode` if the key was rotated under another passcode; `stale-generation`
+   * @example
+   * const { key: newKey, ended } = await vault.rotate(key, typed);
+   */
+  async rotate(oldKey: Key, newPasscode: string, options: RotateOptions = {}): Promise<Rotated> {
+    const call = ['rotate', oldKey, textOf(newPasscode), { ...options, signal: undefined }];
+    return this.#connection.callAndFollow(call, options, async (account) =>
+      (await changes()).rotate(account, secretOf(oldKey), newPasscode, options),
+    );
+  }
+
+  /**
+   * Asks whether a key is still the account's. Ask before each backup. It uses no guess.
+   * @param key the key that this device has
+   * @param options a signal
+   * @returns `current`; `replaced` if the passcode opens another key, so recover that one; or `nothing`
+   * @throws `record-lost`
+   * @example
+   * const mayBackUp = (await vault.checkKey(key)) === 'current';
+   */
+  checkKey(key: Key, options: CallOptions = {}): Promise<KeyState> {
+    return this.#connection.inTurnHere(options, async (account) =>
+      (await changes()).checkKey(account, secretOf(key)),
+    );
+  }
+
+  /**
+   * Lists what belongs to another key: after `store` with `replace`, or a rotation that was cut short. While
+   * there is any, that key controls the account too.
+   * @param key the key that the vault has
+   * @param options a signal
+   * @returns the recovery methods and secrets in all fleets that this key did not make
+   * @throws only as every call
+   * @example
+   * const shouldRotate = (await vault.residualAccess(key)).length > 0;
+   */
+  residualAccess(key: Key, options: CallOptions = {}): Promise<readonly AccountItem[]> {
+    return this.#connection.inTurnHere(options, async (at) =>
+      (await changes()).residualAccess(at, secretOf(key)),
+    );
+  }
+
+  /**
+   * Reads the keys that `rotate` has replaced. Use them only to open backups of their time.
+   * @param key the key that the vault has
+   * @param options a signal
+   * @returns the newest first, each of 64 hex digits
+   * @throws `not-allowed` for another key
+   * @example
+   * const keys = [key, ...(await vault.earlierKeys(key))];
+   */
+  async earlierKeys(key: Key, options: CallOptions = {}): Promise<readonly string[]> {
+    const read = async (account: Account) => (await changes()).readEarlierKeys(account, secretOf(key));
+    return (await this.#connection.inTurn(options, read)).map((one) => toHex(one.reveal()));
+  }
+
+  /**
+   * Moves the whole account out of retiring fleets. Nobody types anything. If it throws, call it again.
+   * @param key the key that the vault has
+   * @param options a signal
+   * @returns what has moved, and what stays; both are empty if there was nothing to move
+   * @throws `not-allowed` for another key; `record-lost`
+   * @example
+   * const { left } = await vault.move(key);
+   */
+  move(key: Key, options: CallOptions = {}): Promise<Moved> {
+    const work = async (account: Account) => (await changes()).move(account, secretOf(key));
+    return this.#connection.callAndFollow(['move', key], options, work);
   }
 
   /**
@@ -118,7 +193,7 @@ export class Vault {
    * void vault.prepare();
    */
   prepare(options: CallOptions = {}): Promise<void> {
-    return this.#call(['prepare'], options, prepare).catch(() => undefined);
+    return this.#connection.call(['prepare'], options, prepare).catch(() => undefined);
   }
 
   /**
@@ -134,7 +209,7 @@ export class Vault {
    */
   async recover(passcode: string, options?: RecoverOptions & CallOptions): Promise<WithKey<Recovered>> {
     const guess = (account: Account) => guessPasscode(account, passcode, options ?? {});
-    return this.#withKey(await this.#call(['recover', textOf(passcode)], options ?? {}, guess));
+    return this.#withKey(await this.#connection.call(['recover', textOf(passcode)], options ?? {}, guess));
   }
 
   /**
@@ -149,7 +224,9 @@ export class Vault {
    * const remembers = await vault.checkPasscode(typed, key);
    */
   checkPasscode(passcode: string, key: Key, options: CallOptions = {}): Promise<boolean> {
-    return this.#inTurn(options, (account) => checkPasscode(account, textOf(passcode), secretOf(key)));
+    return this.#connection.inTurnHere(options, (account) =>
+      checkPasscode(account, textOf(passcode), secretOf(key)),
+    );
   }
 
   /**
@@ -161,15 +238,15 @@ export class Vault {
    * @example
    * await vault.addRecoveryCode(key, { show: (code) => console.log(code) });
    */
-  addRecoveryCode(key: Key, options: CodeOptions = {}): Promise<string> {
-    return this.#once(['code', key], options, async () => {
-      const secret = secretOf(key);
-      const code = generateRecoveryCode(systemRandom).reveal();
-      if (options.show !== undefined) await this.#inTurn(options, (account) => requireKey(account, secret));
-      await abortable(async () => options.show?.(code), options.signal);
-      await this.#inTurn(options, async (account) => (await changes()).storeCode(account, secret, code));
-      return code;
-    });
+  async addRecoveryCode(key: Key, options: CodeOptions = {}): Promise<string> {
+    const secret = secretOf(key);
+    const make = async (account: Account): Promise<string> => {
+      if (options.show !== undefined) await requireKey(account, secret);
+      return generateRecoveryCode(systemRandom).reveal();
+    };
+    return this.#connection.callWithCode(['code', key], options, make, async (account, code) =>
+      (await changes()).storeCode(account, secret, code),
+    );
   }
 
   /**
@@ -183,7 +260,9 @@ export class Vault {
    */
   async recoverWithCode(code: string, options: CallOptions = {}): Promise<WithKey<Recovered>> {
     const input = readRecoveryCode(withoutInvisible(textOf(code)));
-    return this.#withKey(await this.#call([RECOVERY_CODE.kind, code], options, (at) => guessCode(at, input)));
+    return this.#withKey(
+      await this.#connection.call([RECOVERY_CODE.kind, code], options, (at) => guessCode(at, input)),
+    );
   }
 
   /**
@@ -196,7 +275,7 @@ export class Vault {
    * await vault.addPasskey(key, { name: 'phone', relyingParty, user: { name, displayName: name } });
    */
   addPasskey(key: Key, options: NewPasskey & CallOptions): Promise<void> {
-    return this.#call(['add passkey', key, options.name], options, async (account) =>
+    return this.#connection.call(['add passkey', key, options.name], options, async (account) =>
       (await changes()).addPasskey(account, secretOf(key), options),
     );
   }
@@ -210,8 +289,8 @@ export class Vault {
    * const got = await vault.recoverWithPasskey();
    */
   async recoverWithPasskey(options?: PasskeyOptions & CallOptions): Promise<WithKey<RecoveredByPasskey>> {
-    const ask = ({ client }: Account) => client.recoverByPasskey(options);
-    return this.#withKey(await this.#call(['passkey', options?.relyingParty], options ?? {}, ask));
+    const ask = (account: Account) => askPasskey(account, options);
+    return this.#withKey(await this.#connection.call(['passkey', options?.relyingParty], options ?? {}, ask));
   }
 
   /**
@@ -224,7 +303,9 @@ export class Vault {
    * const seed = (await vault.secrets(key)).get('seed');
    */
   secrets(key: Key, options: CallOptions = {}): Promise<ReadonlyMap<string, Uint8Array>> {
-    return this.#inTurn(options, async (account) => (await changes()).readSecrets(account, secretOf(key)));
+    return this.#connection.inTurn(options, async (account) =>
+      (await changes()).readSecrets(account, secretOf(key)),
+    );
   }
 
   /**
@@ -243,10 +324,9 @@ export class Vault {
     value: Uint8Array | null,
     options: CallOptions & { readonly replace?: boolean } = {},
   ): Promise<void> {
-    if (value !== null && !(value instanceof Uint8Array))
-      fail('malformed', 'a secret must be a Uint8Array, or null');
+    if (value !== null && !isBytes(value)) fail('malformed', 'a secret must be a Uint8Array, or null');
     const [bytes, mayReplace] = [value ? Uint8Array.from(value) : undefined, options.replace ?? false];
-    await this.#inTurn(options, async (account) =>
+    await this.#connection.inTurn(options, async (account) =>
       (await changes()).setSecret(account, secretOf(key), textOf(name), bytes, mayReplace),
     );
   }
@@ -261,7 +341,9 @@ export class Vault {
    * const { names, needed } = await vault.contacts(key);
    */
   contacts(key: Key, options: CallOptions = {}): Promise<Contacts> {
-    return this.#inTurn(options, async (account) => (await changes()).listContacts(account, secretOf(key)));
+    return this.#connection.inTurn(options, async (account) =>
+      (await changes()).listContacts(account, secretOf(key)),
+    );
   }
 
   /**
@@ -273,16 +355,16 @@ export class Vault {
    * @example
    * await vault.addContact(key, 'Bob', { show: (code) => console.log(`https://example.org/contact/${code}`) });
    */
-  addContact(key: Key, name: string, options: ContactOptions): Promise<void> {
-    const { show, needed, waitSeconds, signal } = options ?? {};
-    return this.#once(['add contact', key, name, needed, waitSeconds], { signal }, async () => {
-      if (typeof show !== 'function') fail('malformed', 'pass `show`, which gives the code to the contact');
-      const [{ newContactCode, editContacts }, secret] = [await changes(), secretOf(key)];
-      const edit = { name: textOf(name), needed, waitSeconds };
-      const code = await this.#inTurn(options, (account) => newContactCode(account, secret, edit));
-      await abortable(async () => show(code), signal);
-      await this.#inTurn(options, (account) => editContacts(account, secret, { ...edit, code }));
-    });
+  async addContact(key: Key, name: string, options: ContactOptions): Promise<void> {
+    const { show, needed, waitSeconds } = options ?? {};
+    if (typeof show !== 'function') fail('malformed', 'pass `show`, which gives the code to the contact');
+    const [secret, edit] = [secretOf(key), { name: textOf(name), needed, waitSeconds }];
+    await this.#connection.callWithCode(
+      ['add contact', key, edit],
+      options,
+      async (account) => (await changes()).newContactCode(account, secret, edit),
+      async (account, code) => (await changes()).editContacts(account, secret, { ...edit, code }),
+    );
   }
 
   /**
@@ -296,7 +378,9 @@ export class Vault {
    */
   removeContact(key: Key, name: string, options: ContactRules & CallOptions = {}): Promise<void> {
     const edit = { name, needed: options.needed, waitSeconds: options.waitSeconds };
-    return this.#inTurn(options, async (at) => (await changes()).editContacts(at, secretOf(key), edit));
+    return this.#connection.inTurn(options, async (at) =>
+      (await changes()).editContacts(at, secretOf(key), edit),
+    );
   }
 
   /**
@@ -316,7 +400,7 @@ export class Vault {
     if (!Array.isArray(codes)) fail('malformed', 'expected a list of codes');
     const clean = codes.map((code) => withoutInvisible(textOf(code)));
     const ask = async (account: Account) => (await changes()).recoverWithContacts(account, clean);
-    return this.#withKey(await this.#call(['contacts', clean], options, ask));
+    return this.#withKey(await this.#connection.call(['contacts', clean], options, ask));
   }
 
   /**
@@ -328,22 +412,23 @@ export class Vault {
    * const isAsked = (await vault.announced()).some(({ way }) => way.kind === 'contacts');
    */
   announced(options: CallOptions = {}): Promise<readonly PendingChange[]> {
-    return this.#inTurn(options, async ({ client }) =>
-      pendingChanges(client, (await client.events(PASSCODE)).events),
-    );
+    return this.#connection.inTurn(options, async (account) => (await changes()).announced(account));
   }
 
   /**
-   * Objects to all that is announced.
+   * Objects to all that is announced, in all fleets.
    * @param key the key that the vault has
    * @param options a signal
    * @returns how many announcements it cancelled
-   * @throws `not-allowed` for another key; `stale-generation` if one came into force first
+   * @throws `not-allowed` for another key; `stale-generation` if one came into force first. With the evidence
+   *   `keyGivenOut`, nodes have answered a recovery by contacts: offer `rotate`.
    * @example
    * await vault.cancel(key);
    */
   cancel(key: Key, options: CallOptions = {}): Promise<number> {
-    return this.#call(['cancel', key], options, async (at) => (await changes()).cancelAll(at, secretOf(key)));
+    return this.#connection.call(['cancel', key], options, async (at) =>
+      (await changes()).cancelAll(at, secretOf(key)),
+    );
   }
 
   /**
@@ -355,7 +440,9 @@ export class Vault {
    * await vault.delete(key);
    */
   delete(key: Key, options: CallOptions = {}): Promise<void> {
-    return this.#call(['delete', key], options, async (at) => (await changes()).deleteAll(at, secretOf(key)));
+    return this.#connection.call(['delete', key], options, async (at) =>
+      (await changes()).deleteAll(at, secretOf(key)),
+    );
   }
 
   /**
@@ -366,23 +453,7 @@ export class Vault {
    * await vault.flush();
    */
   flush(): Promise<boolean> {
-    return this.client.flush();
-  }
-
-  #call<T>(
-    call: readonly unknown[],
-    options: CallOptions,
-    work: (account: Account) => Promise<T>,
-  ): Promise<T> {
-    return this.#once(call, options, () => this.#inTurn(options, work));
-  }
-
-  #once<T>(call: readonly unknown[], { signal }: CallOptions, work: () => Promise<T>): Promise<T> {
-    return once(`${this.#name} ${JSON.stringify(call)}`, work, signal);
-  }
-
-  #inTurn<T>({ signal }: CallOptions, work: (account: Account) => Promise<T>): Promise<T> {
-    return inTurn(this.#name, async () => work(this.#device.account(signal)), signal);
+    return this.#connection.flush();
   }
 
   #withKey<T extends Recovered | RecoveredByPasskey | RecoveredByContacts>(got: T): WithKey<T> {

@@ -95,7 +95,7 @@ export const helloReply: v.Schema<HelloReply> = v.codec(
 );
 
 export const wayIn = v.strictObject({
-  kind: v.picklist(['passcode', 'recovery-code', 'passkey', 'contacts', 'secrets']),
+  kind: v.picklist(['passcode', 'recovery-code', 'passkey', 'contacts', 'secrets', 'key-history']),
   name: binary(32),
 });
 

@@ -26,7 +26,7 @@ export {
 export { type AccountEvents, fetchEvents, medianTimeMs, type SeenEvent } from '../quorum/client/events.ts';
 export { fetchGuessDelay } from '../quorum/client/guess-delay.ts';
 export { type MissingNodes, missingForLock } from '../quorum/client/missing-nodes.ts';
-export { fetchOwners } from '../quorum/client/owners.ts';
+export { fetchHasOwner, fetchOwners } from '../quorum/client/owners.ts';
 export { fetchNonces, type RecoveredByPasskey, recoverWithAssertion } from '../quorum/client/passkey.ts';
 export { guessesLeft, type Recovered, recover } from '../quorum/client/recover.ts';
 export {
@@ -37,6 +37,7 @@ export {
   type Refusals,
 } from '../quorum/client/refusals.ts';
 export { pushActivation, pushConfirmation, sendActivation } from '../quorum/client/resend.ts';
+export { hasOpenVote, isSettled } from '../quorum/client/settled.ts';
 export {
   credibleMax,
   fetchStatus,
@@ -47,7 +48,12 @@ export {
   type SlotStatus,
   type Status,
 } from '../quorum/client/status.ts';
-export { type AppSecrets, openAppSecrets, sealAppSecrets } from '../registration/app-secrets.ts';
+export {
+  type AppSecrets,
+  mergeAppSecrets,
+  openAppSecrets,
+  sealAppSecrets,
+} from '../registration/app-secrets.ts';
 export {
   type ContactList,
   checkContacts,
@@ -66,9 +72,23 @@ export {
   type WayInKeys,
 } from '../registration/hardening.ts';
 export { openKept, sealKept } from '../registration/kept-keys.ts';
+export {
+  distinctKeys,
+  EARLIER_KEYS_MAX,
+  isSuccessorOf,
+  sealKeyHistory,
+  sealLatestKeys,
+  withEarlierKeys,
+} from '../registration/key-history.ts';
 export { ownerScalar } from '../registration/owner-key.ts';
-export { choosePasscode, normalisePasscode, refuseShort } from '../registration/passcode.ts';
-export { passcodeInputs, passcodeSalt } from '../registration/passcode-encoding.ts';
+export {
+  choosePasscode,
+  isShort,
+  normalisePasscode,
+  PIN_DIGITS_MIN,
+  refuseShort,
+} from '../registration/passcode.ts';
+export { passcodeInputs, passcodeSalt, shortestPinOf } from '../registration/passcode-encoding.ts';
 export { guessesNeeded } from '../registration/passcode-strength.ts';
 export { isSignedByPasskey, readPasskeyKey } from '../registration/passkey-signature.ts';
 export { canonicalCode, generateRecoveryCode, readRecoveryCode } from '../registration/recovery-code.ts';

@@ -165,6 +165,8 @@ export {
   accountId,
   CONTACTS,
   canonicalIssuer,
+  isDataSlot,
+  KEY_HISTORY,
   PASSCODE,
   PASSKEYS,
   PASSKEYS_MAX,

@@ -3,7 +3,7 @@
  *
  *   data = u8 count | count x (text name | bytes value) | zeros up to a multiple of 256 bytes
  */
-import { type Id, utf8 } from '../base/bytes.ts';
+import { equalBytes, type Id, utf8 } from '../base/bytes.ts';
 import { fail } from '../base/errors.ts';
 import type { Random } from '../base/ports.ts';
 import type { Secret } from '../base/secret.ts';
@@ -18,6 +18,18 @@ const entry = struct({ name: text(NAME_BYTES_MAX), value: bytes(VALUE_BYTES_MAX)
 
 export type AppSecrets = ReadonlyMap<string, Uint8Array>;
 
+const totalBytes = (secrets: AppSecrets): number =>
+  [...secrets.values()].reduce((sum, { length }) => sum + length, 0);
+const fits = (secrets: AppSecrets): boolean =>
+  secrets.size <= SECRETS_MAX && totalBytes(secrets) <= VALUE_BYTES_MAX;
+
+/** @returns the secrets of both; undefined if a name has two values, or they do not fit into one slot */
+export function mergeAppSecrets(some: AppSecrets, others: AppSecrets): AppSecrets | undefined {
+  const agree = [...some].every(([name, value]) => equalBytes(value, others.get(name) ?? value));
+  const all = new Map([...some, ...others]);
+  return agree && fits(all) ? all : undefined;
+}
+
 /** @throws `too-large`; `malformed` for a name that is empty or too long */
 export function sealAppSecrets(
   backupKeys: readonly Secret<Uint8Array>[],
@@ -28,11 +40,10 @@ export function sealAppSecrets(
   const entries = [...secrets].map(([name, value]) => ({ name, value }));
   if (entries.some(({ name }) => name === '' || utf8(name).length > NAME_BYTES_MAX))
     fail('malformed', `the name of a secret has 1 to ${NAME_BYTES_MAX} bytes`);
-  const total = entries.reduce((sum, { value }) => sum + value.length, 0);
-  if (entries.length > SECRETS_MAX || total > VALUE_BYTES_MAX)
+  if (!fits(secrets))
     fail('too-large', `a vault keeps at most ${SECRETS_MAX} secrets, with ${VALUE_BYTES_MAX} bytes in all`, {
       secrets: entries.length,
-      bytes: total,
+      bytes: totalBytes(secrets),
     });
   const data = Uint8Array.from([entries.length, ...entries.flatMap((one) => [...entry.write(one)])]);
   return sealAttachment(backupKeys, slot, data, BLOCK_BYTES, random);

@@ -4,8 +4,8 @@
  *
  * Earlier releases registered such a passcode as it came: with the marks, and with U+FFFD for bytes that are
  * not UTF-8. Nobody can test which form was registered without a guess. So new registrations say that theirs
- * is plain, by a tag in the salt, where nodes and earlier clients accept any bytes. The other 96 bits keep
- * the salt unique.
+ * is plain, by a tag in the salt, where nodes and earlier clients accept any bytes. A second tag says how
+ * short the passcode may be. At least 64 random bits remain, and each registration has its own OPRF key too.
  */
 import { concatBytes, fromUtf8, startsWith, utf8 } from '../base/bytes.ts';
 import { HoldfastError } from '../base/errors.ts';
@@ -19,6 +19,7 @@ import { SALT_BYTES } from './sizes.ts';
 type Input = Secret<Uint8Array>;
 
 const PLAIN_TAG = utf8('HFp1');
+const lengthTag = (pinDigits: number): Uint8Array => concatBytes(PLAIN_TAG, utf8(`min${pinDigits}`));
 
 /** Needs `TextDecoder`, which React Native lacks, only for bytes that no string gives. */
 function lossy(bytes: Uint8Array): string {
@@ -29,10 +30,21 @@ function lossy(bytes: Uint8Array): string {
   }
 }
 
-/** Makes the salt for the registration of a passcode. */
-export function passcodeSalt(input: Input, random: Random): Uint8Array {
+/**
+ * Makes the salt for the registration of a passcode.
+ * @param pinDigits set if `choosePasscode` accepted it with this limit. The tag names the app's policy, and not
+ *   the passcode's length.
+ */
+export function passcodeSalt(input: Input, random: Random, pinDigits?: number): Uint8Array {
   const salt = random(SALT_BYTES);
-  return isPlain(lossy(input.reveal())) ? concatBytes(PLAIN_TAG, salt.subarray(PLAIN_TAG.length)) : salt;
+  if (!isPlain(lossy(input.reveal()))) return salt;
+  const tag = pinDigits === undefined ? PLAIN_TAG : lengthTag(pinDigits);
+  return concatBytes(tag, salt.subarray(tag.length));
+}
+
+/** @returns the limit under which a passcode was chosen; undefined if it may have any length */
+export function shortestPinOf({ core }: Registration): number | undefined {
+  return [4, 5, 6].find((pinDigits) => startsWith(core.kdf.salt, lengthTag(pinDigits)));
 }
 
 function unlessRefused(read: () => string): Input[] {

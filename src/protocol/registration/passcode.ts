@@ -18,7 +18,7 @@ import { Secret } from '../base/secret.ts';
 import { withoutInvisible } from '../base/text/decode.ts';
 import { refuseWeak } from './passcode-strength.ts';
 
-const PIN_DIGITS_MIN = 6;
+export const PIN_DIGITS_MIN = 6;
 const PASSWORD_LENGTH_MIN = 8;
 /** Nobody types more. The limit keeps a pasted file out of the hash. */
 const PASSCODE_BYTES_MAX = 1024;
@@ -62,12 +62,18 @@ export async function choosePasscode(
   return new Secret(utf8(text));
 }
 
+const isPin = (text: string): boolean => /^\d+$/.test(text);
+
+/** @param text normalised */
+export function isShort(text: string, pinDigits = PIN_DIGITS_MIN): boolean {
+  return [...text].length < (isPin(text) ? pinDigits : PASSWORD_LENGTH_MIN);
+}
+
 /** @param text normalised @throws `malformed` */
-export function refuseShort(text: string, pinDigits = PIN_DIGITS_MIN): void {
-  const pin = /^\d+$/.test(text);
-  if ([...text].length >= (pin ? pinDigits : PASSWORD_LENGTH_MIN)) return;
+export function refuseShort(text: string, pinDigits: number): void {
+  if (!isShort(text, pinDigits)) return;
   fail('malformed', `this passcode is too short: it needs at least ${pinDigits} digits, or 8 characters`, {
-    pin,
+    pin: isPin(text),
   });
 }
 

@@ -23,9 +23,9 @@
  * tombstone, which members vote for and certify like any other generation, so a deletion cannot race with a
  * registration.
  *
- * `credential` is the passkey, if the registration is of one (passkey-credential.ts), or what contacts.ts or
- * app-secrets.ts encrypt. In a tombstone it is empty, or the 32-byte id of the fleet to which the key moved.
- * This tells the operator of the old fleet how many people are left.
+ * `credential` is the passkey, if the registration is of one (passkey-credential.ts), or what contacts.ts,
+ * app-secrets.ts or key-history.ts encrypt. In a tombstone it is empty, or the 32-byte id of the fleet to which
+ * the key moved. This tells the operator of the old fleet how many people are left.
  */
 import { concatBytes, type Id, idToBytes } from '../base/bytes.ts';
 import { fail } from '../base/errors.ts';
@@ -52,10 +52,10 @@ import { decodeCredential } from './passkey-credential.ts';
 import { checkPolicy } from './policy.ts';
 import { type SealedShare, WRAPPED_BYTES } from './sealed-share.ts';
 import { BOX_BYTES, KEPT_BYTES, SALT_BYTES } from './sizes.ts';
-import { checkWayIn, slotAddress, slotId } from './slot.ts';
+import { checkWayIn, isDataSlot, slotAddress, slotId } from './slot.ts';
 
-/** The length of `credential` in the slot `secrets`, and in all others. */
-const [SECRETS_BYTES_MAX, CREDENTIAL_BYTES_MAX] = [5120, 2048];
+/** The length of `credential` in the slots that carry data, and in all others. */
+const [DATA_BYTES_MAX, CREDENTIAL_BYTES_MAX] = [5120, 2048];
 
 const core = struct({
   suite: u16,
@@ -76,7 +76,7 @@ const core = struct({
   publicShares: list(point),
   secret: bytes(128),
   kept: bytes(128),
-  credential: bytes(SECRETS_BYTES_MAX),
+  credential: bytes(DATA_BYTES_MAX),
 });
 
 export type Core = ReturnType<(typeof core)['read']>;
@@ -136,7 +136,7 @@ const context = struct({
 });
 
 function checkCredentialLength({ place, credential: { length } }: Omit<Core, 'suite'>): void {
-  if (place.way.kind !== 'secrets' && length > CREDENTIAL_BYTES_MAX)
+  if (!isDataSlot(place.way) && length > CREDENTIAL_BYTES_MAX)
     fail('too-large', `expected at most ${CREDENTIAL_BYTES_MAX} bytes`, { got: length });
 }
 

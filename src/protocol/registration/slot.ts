@@ -12,7 +12,7 @@ import { bytes, choice, domainTag, id, struct, text } from '../statements/field.
 import { hash } from '../statements/signed.ts';
 
 /** Never reorder. */
-const kind = choice('passcode', 'recovery-code', 'passkey', 'contacts', 'secrets');
+const kind = choice('passcode', 'recovery-code', 'passkey', 'contacts', 'secrets', 'key-history');
 export type WayKind = ReturnType<(typeof kind)['read']>;
 
 /**
@@ -53,6 +53,14 @@ export const RECOVERY_CODE: WayIn = { kind: 'recovery-code', name: new Uint8Arra
 export const CONTACTS: WayIn = { kind: 'contacts', name: new Uint8Array() };
 /** The slot with the app's own secrets. It opens nothing, but is moved and deleted like a way in. */
 export const SECRETS: WayIn = { kind: 'secrets', name: new Uint8Array() };
+/**
+ * The slot with the account's earlier backup keys. It is not among `ALL_WAYS`, and gives no authority: clients
+ * that do not know it must be able to delete an account.
+ */
+export const KEY_HISTORY: WayIn = { kind: 'key-history', name: new Uint8Array() };
+
+/** Tells whether a slot only carries data. Nodes answer no guess there. */
+export const isDataSlot = ({ kind }: WayIn): boolean => kind === 'secrets' || kind === 'key-history';
 
 /** The ways in that a person types. Only these can be registered without the owner key. */
 export const SINGLE_WAYS: readonly WayIn[] = [PASSCODE, RECOVERY_CODE];

@@ -88,6 +88,7 @@ describe('the history of a slot', () => {
       contacts: ofGuessed,
       passkey: [...ofAll, 'success', 'copied'],
       secrets: ofAll,
+      'key-history': [],
     } as const;
     const full = (way: WayKind) =>
       historyOf(

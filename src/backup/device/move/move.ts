@@ -232,6 +232,7 @@ export function describeUnmoved({ way, from, otherKey, older }: Move): string {
     'recovery-code': ' For your new key, make a new code: holdfast recovery-code generate',
     passkey: ' For your new key, add it again: holdfast passkey add',
     contacts: ' For your new key, name them again: holdfast contact add',
+    'key-history': '',
     secrets: ' The app that keeps them needs the earlier key to take them over.',
   }[way];
   return `Your earlier ${name} was not moved: it opens only backups from before your new key. Restore those that you need before ${fleet} is retired.${next}`;

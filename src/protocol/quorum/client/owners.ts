@@ -5,6 +5,7 @@
  */
 
 import { slotId } from '../../registration/slot.ts';
+import { decodeMessage } from '../../statements/message.ts';
 import type { Signed } from '../../statements/signed.ts';
 import { weakQuorum } from '../certificate.ts';
 import { haveSameOwners } from '../proofs.ts';
@@ -26,4 +27,10 @@ export function* fetchOwners(client: Client): ClientMachine<readonly Signed[]> {
     yield* switchCoordinator();
   }
   return [];
+}
+
+/** @returns undefined if too few members say the same */
+export function* fetchHasOwner(client: Client): ClientMachine<boolean | undefined> {
+  const [statement] = yield* fetchOwners(client);
+  return statement && decodeMessage('node/owners', statement.bytes).owners.length > 0;
 }

@@ -6,6 +6,7 @@
 
 import type { Id } from '../../base/bytes.ts';
 import type { Registration } from '../../registration/registration.ts';
+import { isDataSlot } from '../../registration/slot.ts';
 import { decodeMessage, type Message } from '../../statements/message.ts';
 import { hash, type Signed, tryVerify } from '../../statements/signed.ts';
 import { verifyCertificate } from '../certificate.ts';
@@ -174,9 +175,9 @@ function guessableRegistration(
   if (lacksConfirmation(member, state, registration, requested.attempt))
     return refuse('unknown-generation', 'the store lacks the last success that the token counts');
   // (Attack: somebody who obtained the value that a passkey returns asks for an answer without the passkey.)
-  const { kind } = registration.core.place.way;
-  if (kind === 'passkey') return refuse('not-allowed', 'a passkey needs an assertion, not a guess');
-  return kind === 'secrets' ? refuse('not-allowed', 'this slot is no way in') : registration;
+  const { way } = registration.core.place;
+  if (way.kind === 'passkey') return refuse('not-allowed', 'a passkey needs an assertion, not a guess');
+  return isDataSlot(way) ? refuse('not-allowed', 'this slot is no way in') : registration;
 }
 
 /**

@@ -45,6 +45,9 @@ export function accountSlots(place: SlotAddress): readonly SlotAddress[] {
   return [place, ...others.map((way) => ({ ...place, way }))];
 }
 
+/** Tells whether the keys that a registration names have a say in the account. */
+export const givesAuthority = ({ way }: SlotAddress): boolean => way.kind !== 'key-history';
+
 /**
  * Reads the account at this member.
  * @param peersSynced number of other members whose proofs of all these slots were just learned
@@ -58,7 +61,7 @@ export function* loadAccount(
   const registrations: Registration[] = [];
   const open: Account['open'][number][] = [];
   let isLost = false;
-  for (const address of accountSlots(anySlot)) {
+  for (const address of accountSlots(anySlot).filter(givesAuthority)) {
     const state = yield* perform('load', { slot: slotId(address) });
     const { voted, active } = state.counters;
     const registration = activeRegistration(member, state);
@@ -93,7 +96,8 @@ export function ownersOf({ current: registration, others }: Account): readonly U
 
 /** Returns the owner keys that the account has once this registration is active. */
 export function ownersAfter({ others }: Account, { core: next }: Registration): readonly Uint8Array[] {
-  return [...others.map(({ core }) => core.ownerKey), ...(next.tombstone ? [] : [next.ownerKey])];
+  const added = next.tombstone || !givesAuthority(next.place) ? [] : [next.ownerKey];
+  return [...others.map(({ core }) => core.ownerKey), ...added];
 }
 
 /**
@@ -157,6 +161,9 @@ export function successorKeys(
   next: Registration,
   approval: Signed | undefined,
 ): readonly Uint8Array[] | undefined {
+  // A rotation looks for a thief's votes itself, and must be able to begin again (docs/spec/rotation.md).
+  const { place, tombstone, credential } = next.core;
+  if (place.way.kind === 'passcode' && !tombstone && credential.length > 0) return undefined;
   const approver = ownersOf(account).find((key) => isApproved(member, [key], next, approval));
   const after = ownersAfter(account, next);
   return approver === undefined || after.length === 0 || hasKey(after, approver) ? undefined : after;
@@ -196,6 +203,8 @@ export function needsOwnerKey(
   { core: { place, tombstone }, slot }: Registration,
   { current: registration, open, isLost }: Account,
 ): boolean {
+  // The owner would not see an announcement there.
+  if (!givesAuthority(place)) return true;
   const isKnown =
     registration !== undefined || isLost || open.some(({ way }) => slotId({ ...place, way }) === slot);
   return !SINGLE_WAYS.some(({ kind }) => kind === place.way.kind) && !(tombstone && isKnown);

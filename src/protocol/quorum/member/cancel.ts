@@ -11,6 +11,7 @@ import { verifyByOwner } from '../proofs.ts';
 import type { Cancelled, SlotRecord } from '../record.ts';
 import { isRefusal, type Member, type Refusal, refuse } from '../requests.ts';
 import { activeRegistration } from './active-registration.ts';
+import { givesAuthority } from './authority.ts';
 import { storedStatement } from './sign.ts';
 
 /**
@@ -30,6 +31,7 @@ export function* cancel(
 ): Machine<boolean | Refusal> {
   if (by.account !== address.account || by.tenant !== address.tenant)
     fail('not-allowed', 'that way in belongs to another account');
+  if (!givesAuthority(by)) return refuse('not-allowed', 'that slot gives no right to object');
   const authority = yield* perform('load', { slot: slotId(by) });
   const registration = activeRegistration(member, authority);
   if (isRefusal(registration)) return registration;

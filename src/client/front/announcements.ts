@@ -1,0 +1,67 @@
+/** What waits for the owner's objection, in all fleets of the account. `Vault` documents these calls. */
+import { fail } from '#protocol/base';
+import { PASSCODE } from '#protocol/formats';
+import {
+  type Cancellation,
+  cancelChanges,
+  failIfLate,
+  type PendingChange,
+  pendingChanges,
+} from '../announced.ts';
+import { ownerOf } from '../open-secret.ts';
+import { type Account, type BackupKey, inAllFleets, isFleetFailure, keeps, refuseKey } from './account.ts';
+
+export async function announced(account: Account): Promise<readonly PendingChange[]> {
+  const { results, errors } = await inEachFleet(account, (at) => announcedIn(at, account));
+  // An empty list would say that all is well.
+  if (results.length === 0 && errors.length > 0) throw errors[0];
+  return results;
+}
+
+export async function cancelAll(account: Account, key: BackupKey): Promise<number> {
+  const { results, errors } = await inEachFleet(account, (at) => cancelIn(at, account, key));
+  failIfLate(results);
+  if (errors.length > 0) throw errors[0];
+  return results.length;
+}
+
+/** A fleet that fails must not hide, or hold up, what waits in the others. */
+async function inEachFleet<T>(
+  account: Account,
+  work: (at: Account) => Promise<readonly T[]>,
+): Promise<{ results: readonly T[]; errors: readonly Error[] }> {
+  const results: T[] = [];
+  const errors: Error[] = [];
+  for (const at of inAllFleets(account)) {
+    try {
+      results.push(...(await work(at)));
+    } catch (error) {
+      if (!isFleetFailure(error)) throw error;
+      errors.push(error);
+    }
+  }
+  return { results, errors };
+}
+
+async function announcedIn(at: Account, account: Account): Promise<readonly PendingChange[]> {
+  const { client, fleet } = at;
+  try {
+    const waiting = await pendingChanges(client, (await client.events(PASSCODE)).events);
+    // What was announced in a fleet that the account has left cannot come into force.
+    return at !== account && waiting.length > 0 && (await client.hasOwner()) === false ? [] : waiting;
+  } catch (error) {
+    if (at === account || !isFleetFailure(error)) throw error;
+    // Accounts move only out of retiring fleets, and the outage of one active fleet must not reach all users.
+    if (at.isActive && account.isActive) return [];
+    const message = `a part of this account may be in fleet ${fleet.id.slice(0, 8)}: ${error.message}`;
+    return fail(error.code, message, { ...error.evidence, fleet: fleet.id }, error);
+  }
+}
+
+async function cancelIn(at: Account, account: Account, key: BackupKey): Promise<readonly Cancellation[]> {
+  const waiting = await announcedIn(at, account);
+  if (waiting.length === 0) return [];
+  const { registration } =
+    (await at.client.activeWays()).find((one) => keeps(one.registration, key)) ?? refuseKey();
+  return cancelChanges(at.client, waiting, { registration, owner: ownerOf(key) });
+}

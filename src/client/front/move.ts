@@ -1,0 +1,113 @@
+/**
+ * Moves a whole account out of retiring fleets (docs/spec/protocol.md, "Moving without the passcode"). It copies
+ * all before it deletes anything, and keeps no state: after a cut, the next call sees what is left.
+ */
+import { equalBytes, fail, type Id, RECORD_LOST } from '#protocol/base';
+import { type Deposited, withEarlierKeys } from '#protocol/client';
+import { isDataSlot, KEY_HISTORY, PASSCODE, type Registration, SECRETS } from '#protocol/formats';
+import { type Account, type BackupKey, requireDeposited } from './account.ts';
+import { unopenedAmong } from './consent.ts';
+import { addEarlierKeys } from './earlier-keys.ts';
+import { type AccountItem, itemsOf } from './items.ts';
+import { addSecrets, secretsIn } from './secrets.ts';
+import {
+  beginWithCopy,
+  deleteSlot,
+  isMadeWith,
+  isOccupied,
+  readSlot,
+  readSlots,
+  registrationsOf,
+  type Slot,
+  slotOf,
+  writeCopy,
+} from './slots.ts';
+
+/** The result of `Vault.move`. */
+export interface Moved {
+  /** The id of the fleet that has the account now. */
+  readonly fleet: Id;
+  /** What this call moved, each with the fleet that it came from. */
+  readonly moved: readonly AccountItem[];
+  /** What stays in a retiring fleet and ends with it: it belongs to another key, or conflicts with the new fleet's. */
+  readonly left: readonly AccountItem[];
+}
+
+export async function move(account: Account, key: BackupKey): Promise<Moved> {
+  const home = await account.home();
+  const moved: Slot[] = [];
+  const left: Slot[] = [];
+  for (const from of home.elsewhere('retiring')) {
+    const source = await readSlots(from);
+    const occupied = source.filter(isOccupied);
+    const isOwned = occupied.some(({ way }) => way !== KEY_HISTORY);
+    // A client of 0.4 leaves the history behind.
+    if (!isOwned && !isMadeWith(slotOf(source, KEY_HISTORY).registration, key)) continue;
+    if (occupied.some(({ isLost }) => isLost)) fail('record-lost', RECORD_LOST);
+    const copied = await copyAccount(source, home, key);
+    // The key approves only while another slot names it, so the history goes first and the passcode last.
+    const deletable = copied.some(({ way }) => way !== KEY_HISTORY) ? copied : [];
+    for (const slot of [...deletable].reverse()) requireDeposited(await deleteSlot(slot, key, home.fleet.id));
+    moved.push(...deletable);
+    left.push(...occupied.filter((slot) => !copied.includes(slot) && slot.way !== KEY_HISTORY));
+  }
+  return { fleet: home.fleet.id, moved: itemsOf(moved, [key]), left: itemsOf(left, [key]) };
+}
+
+/**
+ * Copies what this key made in one fleet. What it has made in the same slot at home is newer, and stays.
+ * @param source from `readSlots`
+ * @returns the slots of the source that are no longer needed, in their order
+ * @throws `not-allowed` unless the account's passcode has this key
+ */
+export async function copyAccount(
+  source: readonly Slot[],
+  home: Account,
+  key: BackupKey,
+): Promise<readonly Slot[]> {
+  let target = await readSlots(home);
+  const passcode = slotOf(target, PASSCODE).registration ?? slotOf(source, PASSCODE).registration;
+  if (passcode === undefined)
+    fail('not-allowed', 'an account begins with a passcode: store this key under one in the new fleet first');
+  if (!isMadeWith(passcode, key))
+    fail('not-allowed', 'this account has another backup key: nothing was moved, and nothing was deleted');
+  const { policy } = passcode.core;
+  const keys = withEarlierKeys([key], registrationsOf([...target, ...source]));
+  const write = async (slot: Slot, writing: Promise<Deposited> | undefined): Promise<void> => {
+    if (writing === undefined) return;
+    requireDeposited(await writing);
+    const written = await readSlot(home, slot.way);
+    target = target.map((one) => (one === slot ? written : one));
+  };
+
+  const own = source.filter(({ registration }) => isMadeWith(registration, key));
+  const stay: Slot[] = [];
+  for (const slot of own.filter(({ way }) => !isDataSlot(way))) {
+    const registration = slot.registration as Registration;
+    const place = placeFor(registration, slotOf(target, slot.way), target);
+    const copy = slot.way === PASSCODE ? beginWithCopy : writeCopy;
+    if (place !== undefined && !isOccupied(place)) await write(place, copy(place, registration, key));
+    else if (!isMadeWith(place?.registration, key)) stay.push(slot);
+  }
+
+  const history = slotOf(target, KEY_HISTORY);
+  await write(history, addEarlierKeys(history, key, keys, policy));
+
+  const [from, to] = [slotOf(source, SECRETS), slotOf(target, SECRETS)];
+  const secrets = secretsIn(from, keys);
+  if (unopenedAmong([to, from], keys).length > 0) stay.push(from);
+  else if (secrets !== undefined) await write(to, addSecrets(to, key, keys, secrets, policy));
+  return own.filter((slot) => !stay.includes(slot));
+}
+
+/** A passkey that was added in the new fleet may have the slot of one that is still in the old fleet. */
+function placeFor({ core }: Registration, same: Slot, target: readonly Slot[]): Slot | undefined {
+  // The owner has removed them since.
+  if (same.way.kind === 'contacts' && same.generation > 0 && !isOccupied(same)) return undefined;
+  if (same.way.kind !== 'passkey') return same;
+  const places = [same, ...target.filter(({ way }) => way.kind === 'passkey')];
+  const copy = places.find(
+    ({ registration }) => registration && equalBytes(registration.core.unlockKey, core.unlockKey),
+  );
+  return copy ?? places.find((slot) => !isOccupied(slot));
+}

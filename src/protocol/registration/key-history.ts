@@ -1,0 +1,88 @@
+/**
+ * The earlier backup keys of an account, as attachments under its current key (docs/spec/rotation.md,
+ * "Formats"). The slot `key-history` has all of them. The passcode that a rotation registers has the latest.
+ */
+import { concatBytes, equalBytes, type Id } from '../base/bytes.ts';
+import { assert } from '../base/errors.ts';
+import type { Random } from '../base/ports.ts';
+import { Secret } from '../base/secret.ts';
+import { Reader, u8 } from '../statements/field.ts';
+import { tryVerify } from '../statements/signed.ts';
+import { openAttachment, sealAttachment } from './attachment.ts';
+import type { Registration } from './registration.ts';
+
+type BackupKey = Secret<Uint8Array>;
+
+/** What fits into the field `credential` of the slot `key-history`. */
+export const EARLIER_KEYS_MAX = 150;
+/** What fits into that of a passcode. */
+const LATEST_KEYS_MAX = 50;
+const KEY_BYTES = 32;
+const OWNER_KEY_BYTES = 33;
+const BLOCK_BYTES = 64;
+
+/** Makes the field `credential` of the slot `key-history`. @param earlier the newest first */
+export function sealKeyHistory(
+  key: BackupKey,
+  slot: Id,
+  earlier: readonly BackupKey[],
+  random: Random,
+): Uint8Array {
+  assert(earlier.length <= EARLIER_KEYS_MAX, 'too many earlier keys');
+  const data = concatBytes(u8.write(earlier.length), ...earlier.map((one) => one.reveal()));
+  return sealAttachment([key], slot, data, BLOCK_BYTES, random);
+}
+
+/** Makes the field `credential` of a new key's passcode. @param predecessor the public owner key before it */
+export function sealLatestKeys(
+  key: BackupKey,
+  slot: Id,
+  predecessor: Uint8Array,
+  earlier: readonly BackupKey[],
+  random: Random,
+): Uint8Array {
+  return concatBytes(predecessor, sealKeyHistory(key, slot, earlier.slice(0, LATEST_KEYS_MAX), random));
+}
+
+/** Tells whether a passcode claims that its key was rotated in for the one with this public owner key. */
+export function isSuccessorOf({ core }: Registration, ownerKey: Uint8Array): boolean {
+  return equalBytes(core.credential.subarray(0, OWNER_KEY_BYTES), ownerKey);
+}
+
+/** Returns each key once, at its first place. */
+export function distinctKeys(keys: readonly BackupKey[]): readonly BackupKey[] {
+  return keys.filter((key, i) => keys.findIndex((one) => equalBytes(one.reveal(), key.reveal())) === i);
+}
+
+/**
+ * Follows the history back from some keys. After an interrupted rotation, a part of it is still under an
+ * earlier key.
+ * @param registrations of any slots, the passcodes first
+ * @returns these keys, and then all that they lead to
+ */
+export function withEarlierKeys(
+  keys: readonly BackupKey[],
+  registrations: readonly Registration[],
+): readonly BackupKey[] {
+  for (const registration of registrations) {
+    // Whoever had an earlier key may have written anything.
+    const found = tryVerify(() => keysIn(registration, keys));
+    if (found === undefined) continue;
+    const others = registrations.filter((one) => one !== registration);
+    return withEarlierKeys([...keys, ...found], others);
+  }
+  return distinctKeys(keys);
+}
+
+function keysIn({ slot, core }: Registration, keys: readonly BackupKey[]): readonly BackupKey[] | undefined {
+  const { kind } = core.place.way;
+  if (kind !== 'passcode' && kind !== 'key-history') return undefined;
+  const data = openAttachment(
+    keys,
+    slot,
+    core.credential.subarray(kind === 'passcode' ? OWNER_KEY_BYTES : 0),
+  );
+  if (data === undefined) return undefined;
+  const from = new Reader(data);
+  return Array.from({ length: u8.read(from) }, () => new Secret(Uint8Array.from(from.take(KEY_BYTES))));
+}

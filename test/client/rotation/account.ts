@@ -1,0 +1,120 @@
+/** An account in the fleet in memory, and devices whose requests a test can cut or come between. */
+import '../fast-signatures.ts';
+import {
+  ALL_WAYS,
+  type ConnectOptions,
+  generateKey,
+  HoldfastError,
+  type Registration,
+  Secret,
+  type Vault,
+} from '../../../src/client/index.ts';
+import { MemoryFleet } from '../../../src/client/testing/index.ts';
+import { KEY_HISTORY } from '../../../src/protocol/registration/slot.ts';
+import { SoftwareAuthenticator } from '../authenticator.ts';
+import { PIN } from '../device.ts';
+
+export const SEED = Uint8Array.of(1, 2, 3);
+export const secret = (key: string) => new Secret(Uint8Array.from(Buffer.from(key, 'hex')));
+export const refused = (code: string, evidence = {}) => ({ code, evidence });
+
+/** Turns a refusal into a result. A bug still throws. */
+export const attempt = <T>(call: Promise<T>): Promise<T | HoldfastError> =>
+  call.catch((error: unknown) => {
+    if (error instanceof HoldfastError && error.code !== 'alarm') return error;
+    throw error;
+  });
+
+export interface Request {
+  readonly op: string;
+  /** The kind of the slot. */
+  readonly kind: string;
+  readonly url: string;
+  readonly init: RequestInit;
+}
+
+/** @param before runs before each request. It may throw to drop it, or answer it. */
+export function connectThrough(
+  fleet: MemoryFleet,
+  before: (request: Request) => unknown,
+  options: Partial<ConnectOptions> = {},
+): Promise<Vault> {
+  const { fetch } = fleet.optionsFor('alice');
+  return fleet.connect('alice', {
+    ...options,
+    fetch: async (url, init) => {
+      const { way } = JSON.parse(String(init.body));
+      const answer = await before({ op: url.slice(url.lastIndexOf('/') + 1), kind: way?.kind, url, init });
+      return answer instanceof Response ? answer : fetch(url, init);
+    },
+  });
+}
+
+export function offline(): never {
+  throw new TypeError('offline');
+}
+
+const isWrite = ({ op }: Request) => ['register', 'activate', 'cancel'].includes(op);
+
+/** The network is gone after so many requests that change something. A cut between readings leaves the same state. */
+export function cutAfter(writes: number): (request: Request) => void {
+  let left = writes;
+  return (request) => {
+    if (left <= 0 && (writes > 0 || isWrite(request))) offline();
+    if (isWrite(request)) left -= 1;
+  };
+}
+
+export async function invite(vault: Vault, key: string, name: string, waitSeconds?: number): Promise<string> {
+  const codes: string[] = [];
+  await vault.addContact(key, name, { waitSeconds, show: (code) => codes.push(code) });
+  return codes[0]!;
+}
+
+export function addPasskey(vault: Vault, key: string, name: string, authenticators: SoftwareAuthenticator) {
+  const [relyingParty, user] = [
+    { id: 'vault.example', name: 'Vault' },
+    { name: 'a', displayName: 'A' },
+  ];
+  return vault.addPasskey(key, { name, relyingParty, user, authenticators });
+}
+
+export async function plainAccount() {
+  const [fleet, key] = [new MemoryFleet(), generateKey()];
+  const vault = await fleet.connect('alice');
+  await vault.store(PIN, key);
+  return {
+    fleet,
+    vault,
+    key,
+    device: (options?: Partial<ConnectOptions>) => fleet.connect('alice', options),
+  };
+}
+
+/** With a secret, and one recovery method of each kind. */
+export async function fullAccount() {
+  const account = await plainAccount();
+  const { vault, key } = account;
+  const authenticators = new SoftwareAuthenticator();
+  await vault.setSecret(key, 'seed', SEED);
+  await addPasskey(vault, key, 'phone', authenticators);
+  return {
+    ...account,
+    authenticators,
+    code: await vault.addRecoveryCode(key),
+    contact: await invite(vault, key, 'Bob'),
+  };
+}
+
+/** The registrations in force in all fleets, read by the low-level client. */
+export async function inForce(fleet: MemoryFleet) {
+  const all: (Registration | undefined)[] = [];
+  for (const one of (await fleet.connect('alice')).entry.fleets) {
+    const { client } = await fleet.connect('alice', { fleet: one.fleet.id });
+    for (const way of [...ALL_WAYS, KEY_HISTORY]) all.push(await client.registration(way));
+  }
+  return all.filter((registration) => registration !== undefined);
+}
+
+export const kindsInForce = async (fleet: MemoryFleet) =>
+  (await inForce(fleet)).map(({ core }) => core.place.way.kind);

@@ -1,0 +1,73 @@
+/**
+ * The laws of docs/spec/rotation.md, after each step of generated sequences.
+ *
+ * @suite full
+ */
+import '../fast-signatures.ts';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { generateKey } from '../../../src/client/index.ts';
+import { sample } from '../../sweep.ts';
+import { DESTRUCTIVE_ACTIONS, QUIET_ACTIONS } from './thief.ts';
+import { OWNER_CALLS, type Rotate, type Step, World } from './world.ts';
+
+const RUNS = sample([16], [300]).at(-1)!;
+
+const sometimes = <T>(value: fc.Arbitrary<T>) => fc.option(value, { nil: undefined, freq: 2 });
+const rarely = fc.constantFrom(false, false, true);
+const device = fc.constantFrom(0, 1);
+const attack = {
+  action: fc.constantFrom(...QUIET_ACTIONS, ...QUIET_ACTIONS, ...DESTRUCTIVE_ACTIONS),
+  holdsVotes: rarely,
+  inOldFleet: rarely,
+};
+const meanwhile = sometimes(fc.record({ ...attack, atRequest: fc.integer({ min: 1, max: 110 }) }));
+
+const step: fc.Arbitrary<Step> = fc.oneof(
+  {
+    weight: 6,
+    arbitrary: fc.record({
+      kind: fc.constant('call'),
+      call: fc.constantFrom(...OWNER_CALLS),
+      device,
+      cut: sometimes(fc.nat(5)),
+    }),
+  },
+  { weight: 5, arbitrary: fc.record({ kind: fc.constant('attack'), ...attack }) },
+  {
+    weight: 3,
+    arbitrary: fc.record({ kind: fc.constant('rotate'), device, cut: sometimes(fc.nat(10)), meanwhile }),
+  },
+  { weight: 3, arbitrary: fc.record({ kind: fc.constantFrom('steal', 'week', 'new fleet') }) },
+  { weight: 1, arbitrary: fc.record({ kind: fc.constant('down'), node: fc.nat(3) }) },
+);
+const sequences = fc.noBias(fc.array(step, { minLength: 6, maxLength: 14 }));
+
+const run = (rotate: Rotate, onEnd = (_isKept: boolean) => {}) =>
+  fc.check(
+    fc.asyncProperty(sequences, async (steps) => void onEnd(await new World(rotate).run(steps))),
+    { numRuns: RUNS, endOnFailure: true },
+  );
+
+test('the laws hold', { timeout: RUNS * 60_000 }, async () => {
+  const ends: boolean[] = [];
+  const { failed, counterexample, errorInstance } = await run(
+    (vault, key, passcode) => vault.rotate(key, passcode, { deleteUnopened: true }),
+    (isKept) => ends.push(isKept),
+  );
+  if (failed)
+    throw new Error(`after ${ends.length} sequences: ${JSON.stringify(counterexample)}`, {
+      cause: errorInstance,
+    });
+  // Few laws apply once the thief has acted first.
+  expect(ends.filter(Boolean).length).toBeGreaterThan(RUNS / 2);
+});
+
+test('they fail for store with replace', async () => {
+  const { errorInstance } = await run(async (vault, old, passcode) => {
+    const key = generateKey();
+    await vault.store(passcode, key, { replace: old });
+    return { key, unfinished: [] };
+  });
+  expect(String(errorInstance)).toMatch(/law [1-4]/);
+});

@@ -1,0 +1,138 @@
+/**
+ * An account in two fleets works as in one, and `move` brings it together.
+ *
+ * @suite full
+ */
+import '../fast-signatures.ts';
+import { expect, test } from 'vitest';
+import { generateKey } from '../../../src/client/index.ts';
+import { stride } from '../../sweep.ts';
+import { SoftwareAuthenticator } from '../authenticator.ts';
+import { DAY_MS, NEW_PIN, PIN } from '../device.ts';
+import {
+  addPasskey,
+  attempt,
+  connectThrough,
+  cutAfter,
+  fullAccount,
+  offline,
+  plainAccount,
+  refused,
+  SEED,
+} from './account.ts';
+
+test('cut after any write, every method works, the owner can object in both fleets, and the next call finishes', async () => {
+  for (let writes = 1; ; writes += stride(5)) {
+    const { fleet, vault: old, key, code, contact, authenticators, device } = await fullAccount();
+    fleet.replace();
+    const connectedBefore = await device();
+    const first = await attempt((await connectThrough(fleet, cutAfter(writes))).move(key));
+    const expectAllToWork = async () => {
+      for (const vault of [connectedBefore, await device()]) {
+        expect(await vault.recover(PIN)).toMatchObject({ key });
+        expect(await vault.recoverWithCode(code)).toMatchObject({ key });
+        expect(await vault.recoverWithPasskey({ authenticators })).toMatchObject({ key });
+        expect((await vault.secrets(key)).get('seed')).toEqual(SEED);
+      }
+      const [owner, askers] = [await device(), [old, await device()]];
+      const asked = await Promise.all(askers.map((one) => one.recoverWithContacts([contact])));
+      expect(asked[1]).toMatchObject({ kind: 'waiting' });
+      const waiting = asked.filter(({ kind }) => kind === 'waiting').length;
+      expect(await owner.announced()).toHaveLength(waiting);
+      expect(await owner.cancel(key)).toBe(waiting);
+      fleet.advance(7 * DAY_MS);
+      for (const one of askers)
+        expect((await one.recoverWithContacts([contact])).kind).toMatch(/cancelled|nothing/);
+    };
+    await expectAllToWork();
+    expect(await (await device()).move(key)).toMatchObject({ left: [] });
+    expect(await old.client.activeWays()).toEqual([]);
+    await expectAllToWork();
+    if (!(first instanceof Error)) break;
+  }
+});
+
+test('it takes the earlier keys along, and refuses another key', async () => {
+  const { fleet, vault, key: old, device } = await plainAccount();
+  const { key } = await vault.rotate(old, NEW_PIN);
+  fleet.replace();
+  const other = await device();
+  await expect(other.move(old)).rejects.toMatchObject(refused('not-allowed'));
+  expect(await other.move(key)).toMatchObject({ moved: [{ kind: 'passcode' }, { kind: 'key-history' }] });
+  expect(await other.earlierKeys(key)).toEqual([old]);
+  expect(await other.move(key)).toMatchObject({ moved: [], left: [] });
+});
+
+test('what belongs to an earlier key stays, and is reported', async () => {
+  const { fleet, vault, key: old, device } = await plainAccount();
+  const [code, key] = [await vault.addRecoveryCode(old), generateKey()];
+  await vault.store(NEW_PIN, key, { replace: old });
+  fleet.replace();
+  expect(await (await device()).move(key)).toMatchObject({
+    left: [{ kind: 'recovery-code', fleet: vault.client.fleet }],
+  });
+  await (await device()).addRecoveryCode(key);
+  expect(await (await device()).recoverWithCode(code)).toMatchObject({ key: old });
+});
+
+test('a passkey in each fleet: both work, before the move and after it', async () => {
+  const { fleet, key, authenticators: first, device } = await fullAccount();
+  fleet.replace();
+  const [vault, second] = [await device({ fleet: 'active' }), new SoftwareAuthenticator()];
+  await vault.store(PIN, key);
+  await addPasskey(vault, key, 'laptop', second);
+  for (const _ of ['before', 'after']) {
+    for (const authenticators of [first, second])
+      expect(await vault.recoverWithPasskey({ authenticators })).toMatchObject({ key });
+    await vault.move(key);
+  }
+});
+
+test('what is removed or replaced after the copy ends in the old fleet too', async () => {
+  const { fleet, vault: old, key, code, device } = await fullAccount();
+  fleet.replace();
+  await attempt((await connectThrough(fleet, cutAfter(10))).move(key));
+  const vault = await device();
+  await vault.removeContact(key, 'Bob');
+  await vault.setSecret(key, 'seed', null);
+  await vault.addRecoveryCode(key);
+  expect(await old.recoverWithCode(code)).toEqual({ kind: 'nothing' });
+  await vault.move(key);
+  expect(await vault.contacts(key)).toMatchObject({ names: [] });
+  expect(await vault.secrets(key)).toEqual(new Map());
+});
+
+test('a secret with two values stays in both fleets, until the person agrees to lose one', async () => {
+  const { fleet, vault: old, key, device } = await plainAccount();
+  await old.setSecret(key, 'seed', SEED);
+  fleet.replace();
+  await attempt((await connectThrough(fleet, cutAfter(4))).move(key));
+  await old.setSecret(key, 'seed', Uint8Array.of(9), { replace: true });
+  const vault = await device();
+  await vault.setSecret(key, 'other', SEED);
+  expect(await vault.move(key)).toMatchObject({ left: [{ kind: 'secrets' }] });
+  await expect(vault.rotate(key, NEW_PIN)).rejects.toMatchObject(
+    refused('not-allowed', { unopened: 'secrets' }),
+  );
+  expect((await old.secrets(key)).get('seed')).toEqual(Uint8Array.of(9));
+  expect(await vault.rotate(key, NEW_PIN, { deleteUnopened: true })).toMatchObject({
+    ended: [{ kind: 'secrets' }],
+    unfinished: [],
+  });
+});
+
+test('while the old fleet is silent, nobody is told that nothing waits', async () => {
+  const { fleet, vault: old, key, device } = await plainAccount();
+  fleet.replace();
+  await (await device({ fleet: 'active' })).store(PIN, key);
+  await attempt((await device()).store(NEW_PIN, generateKey(), { replace: true }));
+  const vault = await connectThrough(
+    fleet,
+    ({ url }) => old.fleet.nodes.some((node) => url.startsWith(node.url)) && offline(),
+  );
+  expect(await vault.announced()).toHaveLength(1);
+  const silent = refused('no-quorum', { fleet: old.client.fleet });
+  await expect(vault.cancel(key)).rejects.toMatchObject(silent);
+  await expect(vault.announced()).rejects.toMatchObject(silent);
+  expect(await (await device()).announced()).toEqual([]);
+});

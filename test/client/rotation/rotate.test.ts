@@ -1,0 +1,274 @@
+/**
+ * What `rotate` refuses, reports and keeps. laws.test.ts has the generated sequences.
+ *
+ * @suite full
+ */
+import '../fast-signatures.ts';
+import { expect, test } from 'vitest';
+import {
+  ALL_WAYS,
+  CONTACTS,
+  generateKey,
+  normalisePasscode,
+  ownerOf,
+  PASSCODE,
+  RECOVERY_CODE,
+} from '../../../src/client/index.ts';
+import { KEY_HISTORY } from '../../../src/protocol/registration/slot.ts';
+import { sample } from '../../sweep.ts';
+import { DAY_MS, NEW_PIN, PIN } from '../device.ts';
+import {
+  attempt,
+  connectThrough,
+  cutAfter,
+  fullAccount,
+  inForce,
+  invite,
+  kindsInForce,
+  offline,
+  plainAccount,
+  refused,
+  SEED,
+  secret,
+} from './account.ts';
+
+const THIRD_PIN = '60937152';
+
+test('it ends and lists all recovery methods, and a repeat ends none of the new key', async () => {
+  const { fleet, vault, key, device } = await fullAccount();
+  const done = await vault.rotate(key, NEW_PIN);
+  const ended = [
+    { kind: 'recovery-code' },
+    { kind: 'passkey', name: 'phone' },
+    { kind: 'contacts', name: 'Bob' },
+  ];
+  expect(done).toMatchObject({ ended, resumed: false, unfinished: [] });
+  expect(await kindsInForce(fleet)).toEqual(['passcode', 'secrets', 'key-history']);
+  expect(await vault.checkPasscode(NEW_PIN, done.key)).toBe(true);
+  const code = await vault.addRecoveryCode(done.key);
+  expect(await (await device()).rotate(key, NEW_PIN)).toMatchObject({
+    key: done.key,
+    resumed: true,
+    ended: [],
+  });
+  expect(await vault.recoverWithCode(code)).toMatchObject({ key: done.key });
+  await vault.delete(done.key);
+  expect(await kindsInForce(fleet)).toEqual([]);
+  expect(await vault.checkKey(done.key)).toBe('nothing');
+});
+
+test.each([
+  ['only a passcode', plainAccount, false],
+  ['all methods', fullAccount, false],
+  ['only a passcode, in a retiring fleet', plainAccount, true],
+  ...sample([], [['all methods, in a retiring fleet', fullAccount, true] as const]),
+] as const)('cut after each write, another device finishes it at once: %s', async (_, make, isRetiring) => {
+  for (let writes = 1; ; writes += 1) {
+    const { fleet, key, device } = await make();
+    const kinds = (await kindsInForce(fleet)).filter((kind) => kind === 'passcode' || kind === 'secrets');
+    if (isRetiring) fleet.replace();
+    const first = await attempt((await connectThrough(fleet, cutAfter(writes))).rotate(key, NEW_PIN));
+    const other = await device();
+    const got = await other.recover((await other.checkKey(key)) === 'current' ? PIN : NEW_PIN);
+    expect([Object(got).key, ...(await other.earlierKeys(Object(got).key))]).toContain(key);
+    const done = await other.rotate(key, NEW_PIN);
+    expect(done.unfinished).toEqual([]);
+    expect(await kindsInForce(fleet)).toEqual([...kinds, 'key-history']);
+    expect(await other.earlierKeys(done.key)).toEqual([key]);
+    if (Object(first).unfinished?.length === 0) break;
+  }
+});
+
+test('it refuses the old passcode in any spelling, also one that the thief has replaced since', async () => {
+  const { fleet, vault, key, device } = await plainAccount();
+  const before = await inForce(fleet);
+  for (const typed of [PIN, ` ${PIN}\u200b`, '８３１２０４６５'])
+    await expect((await device()).rotate(key, typed)).rejects.toMatchObject(
+      refused('weak-passcode', { isOld: true }),
+    );
+  expect(await inForce(fleet)).toEqual(before);
+  await (await device()).store(THIRD_PIN, key);
+  await expect(vault.rotate(key, PIN)).rejects.toMatchObject(refused('weak-passcode'));
+});
+
+test('a foreign key costs no guess, and a rotated one never the last', async () => {
+  const { vault, key } = await plainAccount();
+  await vault.rotate(key, NEW_PIN);
+  await expect(vault.rotate(generateKey(), THIRD_PIN)).rejects.toMatchObject(refused('not-allowed'));
+  for (let guessesLeft = 9; guessesLeft > 0; guessesLeft -= 1)
+    await expect(vault.rotate(key, THIRD_PIN)).rejects.toMatchObject(
+      refused('wrong-passcode', { guessesLeft }),
+    );
+  await expect(vault.rotate(key, THIRD_PIN)).rejects.toMatchObject(refused('not-allowed'));
+  expect(await vault.status()).toMatchObject({ guessesLeft: 1 });
+});
+
+test.each(['its key', 'consent'])('the code of a still earlier key ends only with %s', async (given) => {
+  const { fleet, vault, key: first } = await plainAccount();
+  const [code, key] = [await vault.addRecoveryCode(first), generateKey()];
+  await vault.store(THIRD_PIN, key, { replace: first });
+  const before = await inForce(fleet);
+  await expect(vault.rotate(key, NEW_PIN)).rejects.toMatchObject(
+    refused('not-allowed', { unopened: 'recovery-code' }),
+  );
+  expect(await inForce(fleet)).toEqual(before);
+  const earlierKeys = given === 'consent' ? [] : [Object(await vault.recoverWithCode(code)).key];
+  const done = await vault.rotate(key, NEW_PIN, { earlierKeys, deleteUnopened: given === 'consent' });
+  expect(await vault.earlierKeys(done.key)).toEqual([key, ...earlierKeys]);
+  expect(await vault.recoverWithCode(code)).toEqual({ kind: 'nothing' });
+});
+
+test('all earlier keys and the largest secrets outlive many rotations, and a passcode of the low-level client', async () => {
+  const { vault, key, device } = await plainAccount();
+  const secrets = new Map(
+    Array.from({ length: 16 }, (_, i) => [`${i}`.padEnd(32, '.'), new Uint8Array(256).fill(i)]),
+  );
+  for (const [name, value] of secrets) await vault.setSecret(key, name, value);
+  const rotations = sample([3], [100]).at(-1)!;
+  const earlierKeys = Array.from({ length: 150 - rotations }, generateKey);
+  const keys = [key];
+  for (let i = 0; i < rotations; i += 1)
+    keys.unshift((await vault.rotate(keys[0]!, `lantern orchard ${i}`, i === 0 ? { earlierKeys } : {})).key);
+  await vault.client.deposit(PASSCODE, secret(keys[0]!), normalisePasscode(THIRD_PIN));
+  const other = await device();
+  const last: string = Object(await other.recover(THIRD_PIN)).key;
+  expect([last, ...(await other.earlierKeys(last))]).toEqual([...keys, ...earlierKeys]);
+  expect(await other.secrets(last)).toEqual(secrets);
+
+  await expect(other.rotate(last, NEW_PIN)).rejects.toMatchObject(refused('too-large'));
+  const done = await other.rotate(last, NEW_PIN, { dropOldestKeys: true });
+  expect(await other.earlierKeys(done.key)).toEqual([...keys, ...earlierKeys].slice(0, 150));
+});
+
+test('a fleet that cannot be reached is reported, and a later call empties it', async () => {
+  const { fleet, vault, key, device } = await fullAccount();
+  fleet.replace();
+  await (await device({ fleet: 'active' })).store(PIN, key);
+  const isOld = (url: string) => vault.fleet.nodes.some((node) => url.startsWith(node.url));
+  const done = await (await connectThrough(fleet, ({ url }) => isOld(url) && offline())).rotate(key, NEW_PIN);
+  expect(done.unfinished).toMatchObject([{ fleet: vault.client.fleet, code: 'no-quorum' }]);
+  const other = await device();
+  expect(await other.rotate(key, NEW_PIN)).toMatchObject({
+    key: done.key,
+    unfinished: [],
+    ended: { length: 3 },
+  });
+  expect(await vault.client.activeWays()).toEqual([]);
+  expect((await other.secrets(done.key)).get('seed')).toEqual(SEED);
+});
+
+test('what was announced before is cancelled', async () => {
+  const { vault, key, device } = await plainAccount();
+  const { client } = await device();
+  await client.deposit(RECOVERY_CODE, secret(generateKey()), secret(generateKey()), {
+    kdf: { kind: 'none' },
+  });
+  expect(await vault.announced()).toHaveLength(1);
+  await vault.rotate(key, NEW_PIN);
+  expect(await vault.announced()).toEqual([]);
+});
+
+test('of two rotations at once, one that returns has the key in force', async () => {
+  const { key, device } = await plainAccount();
+  const pins = [NEW_PIN, THIRD_PIN];
+  const results = await Promise.all(pins.map(async (pin) => attempt((await device()).rotate(key, pin))));
+  const vault = await device();
+  const opened = [await vault.recover(NEW_PIN), await vault.recover(THIRD_PIN)].map((got) => Object(got).key);
+  expect(results.map((done) => Object(done).key)).toEqual(opened);
+  expect(await vault.earlierKeys(opened.find(Boolean))).toEqual([key]);
+});
+
+test('the history gives no authority, answers no guess, and a login cannot delete it', async () => {
+  const { fleet, vault, key: old, device } = await plainAccount();
+  const { key } = await vault.rotate(old, NEW_PIN);
+  const [{ client }, owner] = [await device(), ownerOf(secret(key))];
+  expect(await client.recover(KEY_HISTORY, secret(key))).toMatchObject({ kind: 'unfinished' });
+  await client.remove(KEY_HISTORY);
+  fleet.advance(30 * DAY_MS);
+  expect(await client.remove(KEY_HISTORY)).toMatchObject({ kind: 'refused' });
+
+  // As a client of 0.4 deletes an account.
+  for (const way of ALL_WAYS) if (await client.registration(way)) await client.remove(way, { owner });
+  await vault.store(PIN, generateKey());
+  expect(await client.remove(PASSCODE, { owner })).toMatchObject({ kind: 'waiting' });
+  expect(await (await device()).client.remove(KEY_HISTORY, { owner })).toMatchObject({ kind: 'refused' });
+  const registration = (await client.registration(KEY_HISTORY))!;
+  const [change] = await vault.announced();
+  expect(await client.cancel(PASSCODE, change!, { registration, owner })).toMatchObject({
+    kind: 'unfinished',
+  });
+});
+
+test('with a saved new key it finishes although the new passcode was locked meanwhile', async () => {
+  const { fleet, vault, key } = await fullAccount();
+  await expect(vault.rotate(key, NEW_PIN, { newKey: key })).rejects.toMatchObject(refused('malformed'));
+  const newKey = generateKey();
+  await attempt((await connectThrough(fleet, cutAfter(6))).rotate(key, NEW_PIN, { newKey }));
+  expect(await vault.residualAccess(newKey)).toMatchObject([
+    { kind: 'passkey' },
+    { kind: 'contacts' },
+    { kind: 'secrets' },
+  ]);
+  for (let guess = 0; guess < 10; guess += 1) await vault.recover(PIN);
+  fleet.advance(DAY_MS);
+  expect(await vault.rotate(key, NEW_PIN, { newKey })).toMatchObject({ key: newKey, resumed: true });
+  expect(await vault.recover(NEW_PIN)).toMatchObject({ key: newKey });
+  expect(await vault.residualAccess(newKey)).toEqual([]);
+});
+
+test.each([false, true])(
+  "votes in the slots of a thief's own keys do not block it (retiring: %s)",
+  async (isRetiring) => {
+    const { fleet, vault, key, device } = await plainAccount();
+    const { client: holding } = await connectThrough(fleet, ({ op }) => op === 'activate' && offline());
+    const how = { kdf: { kind: 'none' }, owner: ownerOf(secret(key)) } as const;
+    for (const way of [RECOVERY_CODE, CONTACTS]) {
+      const own = secret(generateKey());
+      for (const client of [vault.client, holding]) await attempt(client.deposit(way, own, own, how));
+    }
+    if (isRetiring) fleet.replace();
+    expect(await (await device()).rotate(key, NEW_PIN, { deleteUnopened: true })).toMatchObject({
+      unfinished: [],
+    });
+    for (const way of [RECOVERY_CODE, CONTACTS]) expect(await vault.client.holds(way)).toBe('nothing');
+  },
+);
+
+test("votes for a thief's first deposit in the new fleet delay it for an hour", async () => {
+  const { fleet, key, device } = await plainAccount();
+  fleet.replace();
+  const { client } = await connectThrough(fleet, ({ op }) => op === 'activate' && offline(), {
+    fleet: 'active',
+  });
+  await attempt(
+    client.deposit(PASSCODE, secret(generateKey()), normalisePasscode(THIRD_PIN), {
+      owner: ownerOf(secret(key)),
+    }),
+  );
+  const vault = await device();
+  await expect(vault.rotate(key, NEW_PIN)).rejects.toMatchObject(refused('cooling-off'));
+  fleet.advance(3_600_000);
+  expect(await vault.rotate(key, NEW_PIN)).toMatchObject({ unfinished: [] });
+});
+
+test('a history under a replaced key ends only with consent, or comes along with that key', async () => {
+  const { vault, key: first } = await plainAccount();
+  const [second, key] = [(await vault.rotate(first, NEW_PIN)).key, generateKey()];
+  await vault.store(NEW_PIN, key, { replace: second });
+  await expect(vault.rotate(key, THIRD_PIN)).rejects.toMatchObject(
+    refused('not-allowed', { unopened: 'key-history' }),
+  );
+  const done = await vault.rotate(key, THIRD_PIN, { earlierKeys: [second] });
+  expect(await vault.earlierKeys(done.key)).toEqual([key, second, first]);
+});
+
+test("while it is unfinished, no call takes over a thief's contacts or their waiting time", async () => {
+  const { fleet, vault, key } = await plainAccount();
+  await invite(vault, key, 'Mallory', 0);
+  const newKey = generateKey();
+  await attempt((await connectThrough(fleet, cutAfter(2))).rotate(key, NEW_PIN, { newKey }));
+  await vault.store(NEW_PIN, newKey, { replace: key });
+  await invite(vault, newKey, 'Bob');
+  await vault.rotate(key, NEW_PIN);
+  expect(await vault.contacts(newKey)).toEqual({ names: ['Bob'], needed: 1, waitSeconds: 7 * 86_400 });
+});
