@@ -84,6 +84,7 @@ export type {
   CodeOptions,
   ContactOptions,
   KeyState,
+  RemoveContactOptions,
   RotateOptions,
   StoreOptions,
   VaultStatus,

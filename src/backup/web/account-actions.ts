@@ -13,13 +13,15 @@ import { texts } from './texts.ts';
 /** What opened the account. */
 export interface Ownership {
   readonly key: BackupKey;
+  /** Set if the person typed the passcode. */
+  readonly passcode?: string;
 }
 
 /** @throws UserError when something is active already */
 export async function objectToAll({ vault }: Account, { key }: Ownership): Promise<void> {
   await vault.cancel(key.reveal()).catch((error: unknown) => {
     throw error instanceof HoldfastError && error.code === 'stale-generation'
-      ? new UserError(texts.failed.late)
+      ? new UserError(error.evidence['keyGivenOut'] ? texts.failed.keyGivenOut : texts.failed.late)
       : error;
   });
 }

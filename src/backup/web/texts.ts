@@ -263,6 +263,8 @@ export const texts = {
     earlier: 'An earlier change was finished first. Make yours again.',
     changed: 'Your last change was saved after all. Type the new one.',
     refused: 'The vault refused this.',
+    keyGivenOut:
+      'Too late: whoever asked may have your key already. If that was not you, replace the key: choose “I lost a device”.',
     late: 'Too late to stop it. Contact support.',
     /** What is wrong with something that the person typed. Another language tells it from code and evidence. */
     problem: ({ message }: HoldfastError) => sentence(message),

@@ -78,6 +78,7 @@ interface Edit extends ContactRules {
   readonly name: string;
   /** Of a new contact. Without it the contact is removed. */
   readonly code?: string;
+  readonly onUnknown?: (() => void) | undefined;
 }
 
 function edited({ needed, contacts }: ContactList, { name, code, ...rules }: Edit): ContactList {
@@ -100,6 +101,7 @@ export async function editContacts(account: Account, key: BackupKey, edit: Edit)
   await rewrite(account, CONTACTS, key, (held, isFirstTry) => {
     const list = listIn(held, key);
     const isNamed = list.contacts.some(({ name }) => name === edit.name);
+    if (!isNamed && isFirstTry) edit.onUnknown?.();
     if (edit.code === undefined && !isNamed && (list === NONE || (isFirstTry && held.isSettled)))
       return undefined;
     // A thief with an earlier key may have chosen the waiting time.

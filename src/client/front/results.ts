@@ -68,3 +68,9 @@ export interface CodeOptions extends CallOptions {
 
 /** Options of `Vault.addContact`. */
 export interface ContactOptions extends Required<Pick<CodeOptions, 'show'>>, ContactRules, CallOptions {}
+
+/** Options of `Vault.removeContact`. */
+export interface RemoveContactOptions extends ContactRules, CallOptions {
+  /** Called if no contact has this name. That is no error, because a repeated call finds none. */
+  readonly onUnknown?: () => void;
+}

@@ -15,7 +15,7 @@ import type { RecoverOptions } from '../options.ts';
 import type { NewPasskey, PasskeyClient, PasskeyOptions } from '../passkeys.ts';
 import { type Account, type Key, requireKey, secretOf, textOf } from './account.ts';
 import { Connection, type Device } from './connection.ts';
-import type { ContactRules, Contacts, RecoveredByContacts } from './contacts.ts';
+import type { Contacts, RecoveredByContacts } from './contacts.ts';
 import { askPasskey, checkPasscode, guessCode, guessPasscode, prepare, readStatus } from './guesses.ts';
 import type { AccountItem } from './items.ts';
 import type { Moved } from './move.ts';
@@ -24,6 +24,7 @@ import type {
   CodeOptions,
   ContactOptions,
   KeyState,
+  RemoveContactOptions,
   RotateOptions,
   StoreOptions,
   VaultStatus,
@@ -371,15 +372,15 @@ export class Vault {
    * Removes a contact, if there is one of this name. The others keep their codes.
    * @param key the key that the vault has
    * @param name as `contacts` lists it
-   * @param options how many of the others must help
+   * @param options how many of the others must help, and whom to tell of an unknown name
    * @throws `not-allowed` for another key, or if fewer would be left than must help
    * @example
    * await vault.removeContact(key, 'Bob');
    */
-  removeContact(key: Key, name: string, options: ContactRules & CallOptions = {}): Promise<void> {
-    const edit = { name, needed: options.needed, waitSeconds: options.waitSeconds };
+  removeContact(key: Key, name: string, options: RemoveContactOptions = {}): Promise<void> {
+    const { needed, waitSeconds, onUnknown } = options;
     return this.#connection.inTurn(options, async (at) =>
-      (await changes()).editContacts(at, secretOf(key), edit),
+      (await changes()).editContacts(at, secretOf(key), { name, needed, waitSeconds, onUnknown }),
     );
   }
 

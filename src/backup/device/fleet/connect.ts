@@ -3,7 +3,7 @@
  * closes all connections.
  */
 
-import type { Fetch, FleetKeys, Vault } from '#client';
+import type { Fetch, FleetKeys, Vault, VaultPolicy } from '#client';
 import { connect } from '#client/node';
 import type { PublishedProfile } from '#platform/deployment';
 import { multiplyWithOpenSsl } from '#platform/openssl';
@@ -29,18 +29,20 @@ export interface DeviceSession extends FleetSession {
 /**
  * @param where the fleet that a backup names, or `active` for one that takes registrations; by default the
  *   fleet that holds the key of this device's backups, or else of this account
+ * @param policy for a passcode that `vault` stores
  */
 export async function withSession<T>(
   home: DeviceHome,
   log: Log,
   work: (session: DeviceSession) => Promise<T>,
   where?: Id | 'active',
+  policy: VaultPolicy = {},
 ): Promise<T> {
   const profile = await home.load();
   const fleet = fleetIn(profile, where);
   const trusted = profileFor(profile, fleet);
   return withWeb(trusted.caFile, async (fetch) => {
-    const session = await openSession(home, trusted, fleet, fetch, log);
+    const session = await openSession(home, trusted, fleet, fetch, log, policy);
     if (session.fleet.state === 'retiring') log(retirementWarning(session.fleet.since));
     try {
       return await work({ ...session, profile: await resumePending(home, profile, session, log) });
@@ -110,6 +112,7 @@ async function openSession(
   fleet: Id | 'active' | undefined,
   fetch: Fetch,
   log: Log,
+  policy: VaultPolicy,
 ): Promise<FleetSession> {
   multiplyWithOpenSsl();
   const { clientKey, login } = credentialsOf(home, profile, fetch);
@@ -117,6 +120,7 @@ async function openSession(
     ...trustOf(profile, fetch, log),
     ...(fleet && { fleet }),
     login,
+    policy,
     onFork: ({ node, incarnation, chain }) =>
       log(
         `warning: a token of node ${node} certified two different successors (incarnation ${incarnation}), so somebody misused its PIN. The second one is refused. Send this proof to the operator: ${toBase64url(chain)}`,
