@@ -1,7 +1,8 @@
-/** Measures the built program of today and that of the last release, in turn, and reports their ratios. */
+/** Measures the built program of today and those of the releases since 0.3, in turn, and reports their ratios. */
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { checkOut, INTEROPERABLE } from '../../test/e2e/earlier-releases.ts';
+import { releasesSince } from '../../test/compat/releases.ts';
+import { checkOut } from '../../test/e2e/earlier-releases.ts';
 import { builtProgram } from './built.ts';
 import { DevelopmentFleet } from './development-fleet.ts';
 import { type FleetLoad, fleetRecoveries } from './fleet-recoveries.ts';
@@ -16,12 +17,15 @@ const latest = (bench: string, figure: string): number =>
 
 /** @param restMs how long the nodes idle before their memory is read */
 export async function lastRelease(options: FleetLoad, restMs: number): Promise<void> {
-  const { version, commit } = INTEROPERABLE.at(-1) as (typeof INTEROPERABLE)[number];
-  const before = await costsOf({ ...options, main: await builtProgram(checkOut(commit)) }, restMs);
   const now = await costsOf(
     { ...options, main: await builtProgram(join(import.meta.dirname, '../..')) },
     restMs,
   );
+  for (const { version, commit } of releasesSince('0.3'))
+    compare(now, await costsOf({ ...options, main: await builtProgram(checkOut(commit)) }, restMs), version);
+}
+
+function compare(now: Costs, before: Costs, version: string): void {
   for (const [figure, value] of Object.entries(now)) {
     const then = before[figure] ?? Number.NaN;
     report('last-release', {

@@ -25,3 +25,16 @@ export function commitOf(version: string): string {
   if (release === undefined) throw new Error(`docs/reference/compatibility.md lists no release ${version}`);
   return release.commit;
 }
+
+/** The release `version` and all later ones. */
+export function releasesSince(version: string): readonly Release[] {
+  const commit = commitOf(version);
+  return RELEASES.slice(RELEASES.findIndex((one) => one.commit === commit));
+}
+
+export const isSince = (version: string, first: string): boolean =>
+  releasesSince(first).some((one) => one.version === version);
+
+/** For tests that run a fleet for each release: the newest one, or all with HOLDFAST_LONG. */
+export const newestUnlessLong = (releases: readonly Release[]): readonly Release[] =>
+  process.env['HOLDFAST_LONG'] === '1' ? releases : releases.slice(-1);

@@ -6,9 +6,10 @@
  */
 import { execFileSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { PostgresServer } from '../node/server/store/postgres-server.ts';
-import { RELEASES } from './releases.ts';
+import { isSince, RELEASES } from './releases.ts';
 import { NODES, PASSCODE, StoredFleet } from './stored-fleet.ts';
 
 describe.each(RELEASES)('what $version stored', ({ version }) => {
@@ -83,6 +84,28 @@ describe.each(RELEASES.filter(({ format }) => format > 1))('the nodes of $versio
   test('the home goes on making backups, which the recovery code opens', async () => {
     await stored.succeeds('backup files --to alice.next --home alice');
     await stored.restores('alice.next --home alice --recovery-code-fd 3', stored.read('alice.code'));
+  });
+
+  describe.runIf(isSince(version, '0.4'))('with secrets and contacts', () => {
+    test('an app finds all of them', async () => {
+      const { code, out, err } = await stored.holdfast(
+        'read',
+        [],
+        {},
+        join(import.meta.dirname, 'stored-app-program.ts'),
+      );
+      expect(code, err).toBe(0);
+      expect(JSON.parse(out)).toMatchObject(JSON.parse(stored.read('frank.json')));
+    });
+
+    test('the codes of two contacts open the backup on a new device', async () => {
+      const codes = stored.read('frank.contacts').split('\n').slice(0, 2).join();
+      await stored.succeeds('setup --profile fleet/profile.json --user frank --home helped');
+      const recover = () =>
+        stored.holdfast('contact recover --home helped --codes-fd 3 --new-passcode-fd 4', [codes, '830947']);
+      await expect.poll(recover, { timeout: 120_000, interval: 1000 }).toMatchObject({ code: 0 });
+      await stored.restores('frank.backup --home helped --passcode-fd 3', '830947');
+    });
   });
 
   test('the passcode opens the backup on a new device, with the shares of nodes 2 and 3 alone', async () => {

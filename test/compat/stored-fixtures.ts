@@ -5,7 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 /** @returns a temporary folder, which the caller removes */
-export function unpack(version: string, part: 'ceremonies' | 'adopted' | 'fleet' | 'browser'): string {
+export function unpack(
+  version: string,
+  part: 'ceremonies' | 'adopted' | 'fleet' | 'browser' | 'appliance',
+): string {
   const folder = mkdtempSync(join(tmpdir(), `holdfast-${part}-`));
   execFileSync('tar', [
     '-xzf',

@@ -2,30 +2,33 @@
  * A logged fleet that nobody looked after for a year: its entry and its cosignatures have ended, witness and
  * third party are gone, and all nodes start again. test/operator/renewal.test.ts adds a root that has ended.
  */
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ownClock } from '../e2e/clock.ts';
+import { newestUnlessLong, releasesSince } from './releases.ts';
 import { NODES, PASSCODE, StoredFleet } from './stored-fleet.ts';
 
-let stored: StoredFleet;
-beforeAll(async () => {
-  stored = await StoredFleet.of('0.2');
-  ownClock(stored.path('clock'), Math.ceil((stored.madeMs - Date.now()) / 1000) + 366 * 86_400);
-  await stored.start(['accounts', ...NODES]);
-});
-afterAll(() => stored?.remove());
+describe.each(newestUnlessLong(releasesSince('0.2')))('a fleet of $version', ({ version }) => {
+  let stored: StoredFleet;
+  beforeAll(async () => {
+    stored = await StoredFleet.of(version);
+    ownClock(stored.path('clock'), Math.ceil((stored.madeMs - Date.now()) / 1000) + 366 * 86_400);
+    await stored.start(['accounts', ...NODES]);
+  });
+  afterAll(() => stored?.remove());
 
-test('a new device restores, but encrypts nothing new under that key', async () => {
-  await stored.succeeds('setup --profile fleet/profile.json --user alice --home new');
-  await stored.restores('alice.backup --home new --passcode-fd 3', PASSCODE);
-  const next = await stored.holdfast('backup files --to new.next --home new');
-  expect(next).toMatchObject({ code: 1, err: expect.stringContaining('may be out of date') });
-});
+  test('a new device restores, but encrypts nothing new under that key', async () => {
+    await stored.succeeds('setup --profile fleet/profile.json --user alice --home new');
+    await stored.restores('alice.backup --home new --passcode-fd 3', PASSCODE);
+    const next = await stored.holdfast('backup files --to new.next --home new');
+    expect(next).toMatchObject({ code: 1, err: expect.stringContaining('may be out of date') });
+  });
 
-test('a device that has its key goes on making backups, and nobody registers', async () => {
-  await stored.succeeds('backup files --to alice.next --home alice');
-  await stored.succeeds('setup --profile fleet/profile.json --user erin --home erin');
-  const first = await stored.holdfast('backup files --to erin.backup --home erin --passcode-fd 3', [
-    '830947',
-  ]);
-  expect(first.err).toContain('error: untrusted-bundle');
+  test('a device that has its key goes on making backups, and nobody registers', async () => {
+    await stored.succeeds('backup files --to alice.next --home alice');
+    await stored.succeeds('setup --profile fleet/profile.json --user erin --home erin');
+    const first = await stored.holdfast('backup files --to erin.backup --home erin --passcode-fd 3', [
+      '830947',
+    ]);
+    expect(first.err).toContain('error: untrusted-bundle');
+  });
 });

@@ -27,14 +27,14 @@ import { startMember, stopFleet } from '../../src/operator/dev/fleet/start.ts';
 import { ran } from '../cli/holdfast.ts';
 import { Device, type Secrets } from '../cli/person.ts';
 import { bindConsumer, runConsumer, STEPS } from '../compat/consumers.ts';
-import { commitOf, RELEASES } from '../compat/releases.ts';
+import { commitOf, isSince, newestUnlessLong, RELEASES } from '../compat/releases.ts';
 import { checkOut, INTEROPERABLE, isCommit } from './earlier-releases.ts';
 import { type Profile, QUICK } from './fleet.ts';
 
 const passcode = '271828';
 const mainOf = (commit: string): string => join(checkOut(commit), 'src/cli/main.ts');
 
-describe.runIf(RELEASES.every(({ commit }) => isCommit(commit))).each(INTEROPERABLE)(
+describe.runIf(RELEASES.every(({ commit }) => isCommit(commit))).each(newestUnlessLong(INTEROPERABLE))(
   'a fleet of $version',
   ({ version, commit }) => {
     let folder: string;
@@ -159,10 +159,11 @@ describe.runIf(RELEASES.every(({ commit }) => isCommit(commit))).each(INTEROPERA
       await deposit('by-new', 1);
       await deposit('by-old', 2);
       for (const user of ['by-new', 'by-old']) for (const first of [1, 3]) await recover(user, first);
-      // Most nodes do not know the slots of secrets and contacts.
       const [vault, key] = [await vaultOf('by-new'), deposited.get('by-new')!];
       expect(await vault.client.activeWays()).toHaveLength(1);
-      await expect(vault.setSecret(key, 'seed', key)).rejects.toThrow('earlier release');
+      // Most nodes are old. Before 0.4 they did not know the slots of secrets and contacts.
+      const early = vault.setSecret(key, 'early', key);
+      await (isSince(version, '0.4') ? early : expect(early).rejects.toThrow('earlier release'));
 
       // An old node learns what it missed from a new one, and is then needed.
       await stop(3);
@@ -181,7 +182,7 @@ describe.runIf(RELEASES.every(({ commit }) => isCommit(commit))).each(INTEROPERA
 
       await startNew(3);
 
-      // An old node reads past those slots in the others' feeds.
+      // An old node catches up although the others' feeds have those slots.
       await stop(2);
       await vault.setSecret(key, 'seed', key);
       await vault.addContact(key, 'Bob', { show: () => undefined });

@@ -1,0 +1,61 @@
+/** Today's agent starts on the disks and software TPMs that each release left (stored-appliance-program.ts). */
+import { readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { holdfast } from '../cli/holdfast.ts';
+import { type SmallImage, SoftwareHost } from '../node/appliance/software-host.ts';
+import { releasesSince } from './releases.ts';
+import { unpack } from './stored-fixtures.ts';
+
+describe.each(releasesSince('0.4'))('the appliances of $version', ({ version }) => {
+  let folder: string;
+  const readJson = (name: string) => JSON.parse(readFileSync(join(folder, name), 'utf8'));
+  beforeAll(() => {
+    folder = unpack(version, 'appliance');
+  });
+  afterAll(() => rmSync(folder, { recursive: true }));
+
+  function image(serial: number): SmallImage {
+    const at = join(folder, `image-${serial}`);
+    const kernel = readFileSync(join(at, 'kernel.efi'));
+    return { ...readJson(`image-${serial}/image.json`), folder: at, serial, kernel };
+  }
+
+  async function boot(name: string, serial: number): Promise<SoftwareHost> {
+    const host = new SoftwareHost(join(folder, name), 0);
+    onTestFinished(() => host.powerOff());
+    await host.boot(image(serial));
+    return host;
+  }
+
+  test('the image that was staged gets the sealed PIN without custodians, and takes over', async () => {
+    const { pin, statement } = readJson('kept.json').byCards;
+    const host = await boot('by-cards', 2);
+    await host.node('open', 'ready');
+    expect(host.agent.statement).toMatchObject({ ...statement, state: 'running' });
+    expect(host.pin).toBe(pin);
+    expect(host.asked).toContain('commit');
+
+    await host.boot(image(2));
+    expect(host.pin).toBe(pin);
+  });
+
+  test('a token under TPM custody opens, with its keys, its policy and its anchor', async () => {
+    const { approval, keys, pages, anchor, statement } = readJson('kept.json').byTpm;
+    const { agent } = await boot('by-tpm', 1);
+    expect(agent.statement).toMatchObject(statement);
+    expect(agent.statement.custody).toMatchObject({ isOwn: true, unverifiedStarts: 1 });
+    for (const [label, key] of Object.entries<object>(keys))
+      expect(await agent.call('readKey', label, approval)).toMatchObject(key);
+    expect(await agent.call('readPages', undefined, approval)).toEqual(pages);
+    expect(await agent.anchor.start()).toEqual(anchor);
+  });
+
+  test("the operator's folder gives the same fleet entry again", async () => {
+    const entry = readJson('clients/fleet-entry.json');
+    rmSync(join(folder, 'clients'), { recursive: true });
+    const { code, err } = await holdfast('deploy', 'generate', '--file', join(folder, 'holdfast.yaml'));
+    expect(code, err).toBe(0);
+    expect(readJson('clients/fleet-entry.json')).toEqual(entry);
+  });
+});
