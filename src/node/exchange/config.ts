@@ -66,8 +66,8 @@ export const configSchema = v.strictObject({
     'keep everybody out',
   ),
   allowAnonymous: documented(
-    v.optional(v.boolean(), false),
-    'Gives passes for the anonymous logins of Firebase and Supabase, which anybody can make in any number.',
+    v.optional(v.boolean()),
+    'For the anonymous logins of Firebase and Supabase, which anybody can make in any number. `true` lets them create accounts, and `false` refuses them. If it is unset, they can use only accounts that exist.',
     "let strangers use up the tenant's accounts",
   ),
   audience: documented(word, '`aud` of the passes.', 'keep everybody out'),

@@ -12,6 +12,7 @@ import { errors, type JWTPayload } from 'jose';
 import { verifyDpopProof } from '#platform/http';
 import { nonceNamesKey } from '#protocol/formats';
 import * as v from '#protocol/schema';
+import { existingAccountAudience } from '../core/login/guests.ts';
 import type { Config } from './config.ts';
 import type { Keys } from './keys.ts';
 import type { Answer, ExchangePort } from './listener.ts';
@@ -155,11 +156,13 @@ async function relay(
   return { status: response.status, body };
 }
 
+const isAnonymous = (claims: JWTPayload): boolean =>
+  claims['is_anonymous'] === true || Object(claims['firebase']).sign_in_provider === 'anonymous';
+
 /** @returns why a true ID token gets no pass */
 function whyUnfit({ subjectClaim, allowAnonymous }: Config, claims: JWTPayload): string | undefined {
-  const isAnonymous =
-    claims['is_anonymous'] === true || Object(claims['firebase']).sign_in_provider === 'anonymous';
-  if (isAnonymous && !allowAnonymous) return 'the login is anonymous, and this exchange lacks allowAnonymous';
+  if (isAnonymous(claims) && allowAnonymous === false)
+    return 'the login is anonymous, and this exchange has allowAnonymous set to false';
   return claims[subjectClaim] === undefined
     ? `the ID token lacks the claim ${subjectClaim}: ask for a scope that has it`
     : undefined;
@@ -171,7 +174,9 @@ function whyUnfit({ subjectClaim, allowAnonymous }: Config, claims: JWTPayload):
  */
 async function passOf({ config, keys }: Parts, login: JWTPayload, client: string | undefined, jkt: string) {
   const kept = ['sub', config.subjectClaim, 'aal', 'acr', 'amr'].map((claim) => [claim, login[claim]]);
-  const own = { iss: config.issuer, aud: config.audience, client_id: client, cnf: { jkt } };
+  const mayCreateAccount = config.allowAnonymous === true || !isAnonymous(login);
+  const aud = mayCreateAccount ? config.audience : existingAccountAudience(config.audience);
+  const own = { iss: config.issuer, aud, client_id: client, cnf: { jkt } };
   const claims = { ...Object.fromEntries(kept), ...own };
   const pass = await keys.sign(claims, `${PASS_SECONDS}s`);
   return { access_token: pass, token_type: 'DPoP', expires_in: PASS_SECONDS };

@@ -23,6 +23,11 @@ export async function startExchange(config: Config): Promise<RunningExchange> {
   const keys = await keysIn(config.dataDir);
   const secret = file === undefined ? undefined : readSecret(file, 'clientSecretFile').trim();
   const { logger: trace } = openLogOutput({ level: config.trace.level });
+  if (config.allowAnonymous === undefined)
+    trace.warn(
+      {},
+      'allowAnonymous is not set: anonymous logins can use their existing accounts at nodes of release 0.5 or later, and cannot create any. Set it to true to admit new ones, or to false to refuse them all',
+    );
   const exchange = exchangeFor(config, providerAt(config, secret), keys);
   const { address, close } = await startExchangeListener(exchange, {
     ...config,

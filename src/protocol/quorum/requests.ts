@@ -25,6 +25,8 @@ export interface Caller {
   readonly clientKeyId: Id;
   /** The pass itself. Every member checks it. */
   readonly pass: Secret<string>;
+  /** The pass is that of a guest who may not create an account. */
+  readonly existingAccountOnly?: true;
 }
 
 /** A client/request statement, and the caller who signed it. */

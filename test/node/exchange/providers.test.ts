@@ -270,8 +270,9 @@ test.each([
     { firebase: { sign_in_provider: 'anonymous' } },
     { firebase: { sign_in_provider: 'password' } },
   ],
-])('%s: an anonymous login gets a pass only if the exchange allows it', async (name, anonymous, named) => {
-  const enter = await door(name, {});
+])('%s: an anonymous login gets a pass unless the exchange forbids it', async (name, anonymous, named) => {
+  const enter = await door(name, { exchange: { allowAnonymous: false } });
+  expect(await (await door(name, {}))(anonymous)).toBe(await enter(named));
   await expect(enter(anonymous)).rejects.toThrow('the login is anonymous');
   expect(await (await door(name, { exchange: { allowAnonymous: true } }))(anonymous)).toBe(
     await enter(named),

@@ -1,5 +1,5 @@
 /** An account that another fleet of the namespace holds may begin here only if its owner there approves. */
-import { beforeEach, describe, expect, it } from 'vitest';
+import { assert, beforeEach, describe, expect, it } from 'vitest';
 import { type Fleet, makeFleet } from '../../../src/protocol/fleet/fleet.ts';
 import { deposit } from '../../../src/protocol/quorum/client/deposit.ts';
 import { fetchOwners } from '../../../src/protocol/quorum/client/owners.ts';
@@ -71,6 +71,23 @@ const approved = (deal: Deal, by: Deal) => bench.replacing(deal, by);
 const thief = () => bench.deal(1, false, { by: 'thief' });
 const nothing = (nodes = [0, 1, 2], at = now) => old.say(nodes, first.registration, [], at);
 const owned = (by: Deal, nodes = [0, 1, 2]) => old.say(nodes, first.registration, [by.owner], now);
+
+describe('a guest who may not create an account', () => {
+  function asGuest(owners: readonly Signed[]): string {
+    const request = bench.register(first, approved(first, first));
+    assert(request.op === 'register-vote');
+    return codeOf(a.handle({ ...request, owners, caller: { ...request.caller, existingAccountOnly: true } }));
+  }
+
+  it('takes no room in token or store', () => {
+    expect(asGuest(nothing())).toBe('not-allowed');
+    expect(a.changed).toBe(false);
+  });
+
+  it('moves here from another fleet', () => {
+    expect(asGuest(owned(first))).toBe('accepted');
+  });
+});
 
 describe('an account that is empty in this fleet', () => {
   it.each([0, 1, 2])('does not begin if statement %i of the other fleet has a false signature', (at) => {

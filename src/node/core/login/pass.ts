@@ -27,6 +27,7 @@ import {
 } from '#protocol/base';
 import { accountId, canonicalIssuer, nonceNamesKey, thumbprintOf, type WayIn } from '#protocol/formats';
 import type { Caller } from '#protocol/member';
+import { existingAccountAudience } from './guests.ts';
 
 /** An account service, and which of its passes a node accepts. */
 export interface Issuer {
@@ -77,6 +78,7 @@ interface Verified {
   readonly tenant: string;
   readonly account: Id;
   readonly binding: Binding;
+  readonly existingAccountOnly: boolean;
   /** The client key that it names, once it was seen. */
   clientKey?: { readonly bytes: Uint8Array; readonly id: Id };
   /** Milliseconds since 1970. */
@@ -112,7 +114,8 @@ export function makePasses(namespace: string, issuers: readonly Issuer[], clock:
     async check(pass, way, clientKey) {
       const found = await verified(pass);
       const place = { tenant: found.tenant, account: found.account, way };
-      return { place, clientKey, clientKeyId: boundKey(found, clientKey), pass: new Secret(pass) };
+      const caller = { place, clientKey, clientKeyId: boundKey(found, clientKey), pass: new Secret(pass) };
+      return found.existingAccountOnly ? { ...caller, existingAccountOnly: true } : caller;
     },
   };
 }
@@ -176,9 +179,10 @@ function requireClaims(payload: JWTPayload, { requiredClaims = {} }: Issuer): vo
 async function verify(pass: string, service: Issuer, namespace: string, now: number) {
   const { issuer, audience, clients, tenant, keys, lifeMaxMs } = service;
   const { boundByNonce = false, subjectClaim = 'sub' } = service;
+  const audiences = [audience].flat();
   const { payload } = await jwtVerify(pass, keys, {
     issuer: spellingsOf(issuer),
-    audience: [audience].flat(),
+    audience: [...audiences, ...audiences.map(existingAccountAudience)],
     algorithms: PASS_ALGORITHMS,
     requiredClaims: ['exp', subjectClaim, ...(boundByNonce ? [] : ['cnf'])],
     clockTolerance: CLOCK_TOLERANCE_SECONDS,
@@ -207,6 +211,7 @@ async function verify(pass: string, service: Issuer, namespace: string, now: num
     tenant,
     account: accountId(namespace, issuer, sub),
     binding,
+    existingAccountOnly: !audiences.some((one) => [payload.aud].flat().includes(one)),
     expiresMs,
     forgetMs: now + CACHE_MS,
   };

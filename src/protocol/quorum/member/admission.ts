@@ -16,6 +16,7 @@ import { slotId } from '../../registration/slot.ts';
 import { decodeMessage } from '../../statements/message.ts';
 import type { Signed } from '../../statements/signed.ts';
 import { maxFaulty, verifyNodeStatement } from '../certificate.ts';
+import type { Counters } from '../counters.ts';
 import { type Machine, perform } from '../effects.ts';
 import { haveSameOwners } from '../proofs.ts';
 import { isRefusal, type Member, type MemberRequest, type Refusal, type Reply, refuse } from '../requests.ts';
@@ -52,7 +53,8 @@ export function* reportOwners(member: Member, request: MemberRequest & { op: 'ow
 export function checkAdmission(
   member: Member,
   { open }: Account,
-  { registration, approval, owners = [] }: MemberRequest & { op: 'register-vote' },
+  counters: Counters,
+  { caller, registration, approval, owners = [] }: MemberRequest & { op: 'register-vote' },
 ): Refusal | undefined {
   const { tombstone, place } = registration.core;
   if (tombstone) {
@@ -66,6 +68,8 @@ export function checkAdmission(
   }
   if (place.way.kind !== 'passcode')
     return refuse('not-allowed', 'an account begins with a passcode: deposit under one first');
+  // An account whose key was deleted still has its place in the token.
+  let exists = counters.voted > 0;
   for (const fleet of member.elsewhere) {
     const ownersThere = ownersIn(fleet, member, slotId(place), owners);
     if (ownersThere === undefined) {
@@ -82,7 +86,14 @@ export function checkAdmission(
         { fleet: fleet.id },
       );
     }
+    exists ||= ownersThere.length > 0;
   }
+  // Attack: anybody can make guest logins in any number, and so fill the tokens.
+  if (caller.existingAccountOnly && !exists)
+    return refuse(
+      'not-allowed',
+      'the login is anonymous, and a new account for it needs allowAnonymous at the exchange',
+    );
   return undefined;
 }
 

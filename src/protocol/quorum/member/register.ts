@@ -158,7 +158,7 @@ function* checkAuthority(
       'not-allowed',
       'only the owner key of the account adds a passkey, contacts or secrets: open another way in first',
     );
-  const refusal = hasOwner ? undefined : checkAdmission(member, account, request);
+  const refusal = hasOwner ? undefined : checkAdmission(member, account, state.counters, request);
   if (refusal !== undefined || freed) return refusal;
   const open = checkOpenVotes(account, registration);
   if (open !== undefined || isEmpty) return open;

@@ -1,0 +1,119 @@
+/** Guests who made accounts under release 0.3 keep them when `allowAnonymous` is unset, and no new ones get in. */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createRemoteJWKSet } from 'jose';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { passFor } from '../../src/client/id-token.ts';
+import { generateClientKey, generateKey, PASSCODE, type Vault } from '../../src/client/index.ts';
+import { connect, fileStorage } from '../../src/client/node/index.ts';
+import type * as Login from '../../src/node/core/login/pass.ts';
+import { freePorts } from '../../src/operator/ceremony/development/ports.ts';
+import { MAIN } from '../cli/holdfast.ts';
+import { checkOut, isCommit } from '../e2e/earlier-releases.ts';
+import { TestFleet, withTenant } from '../e2e/fleet.ts';
+import { end } from '../end.ts';
+import { PLAYED, startProviders } from '../node/exchange/providers.ts';
+import { refused } from '../refusal.ts';
+import { commitOf } from './releases.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'holdfast-guests-'));
+const [played, supabase] = [await startProviders(), PLAYED['Supabase']!];
+const [port] = await freePorts(1);
+const url = `http://127.0.0.1:${port}`;
+const service = {
+  issuer: played.base + supabase.issuer,
+  audience: 'vault',
+  jwksUrl: `${url}/.well-known/jwks.json`,
+};
+const key = generateKey();
+let fleet: TestFleet;
+let exchange: ChildProcess | undefined;
+let log = '';
+
+async function restartExchange(settings: object): Promise<void> {
+  if (exchange !== undefined) await end(exchange);
+  const file = join(folder, 'exchange.json');
+  const provider = { jwksUrl: played.base + supabase.keys, idTokens: { audiences: ['app'] } };
+  writeFileSync(file, JSON.stringify({ ...service, ...provider, port, url, dataDir: 'data', ...settings }));
+  exchange = spawn(process.execPath, [MAIN, 'exchange', 'start', '--config', file]);
+  for (const output of [exchange.stdout, exchange.stderr])
+    output?.on('data', (text) => {
+      log += text;
+    });
+  await vi.waitFor(() => fetch(service.jwksUrl), { timeout: 120_000, interval: 250 });
+}
+
+const idToken = (sub: string, isGuest: boolean): Promise<string> =>
+  played.sign(supabase, { aud: 'app', sub, is_anonymous: isGuest });
+
+function newDevice(user: string, isGuest = true): Promise<Vault> {
+  const { tenant, caFile } = fleet.profile;
+  return connect({
+    profile: { tenant, caFile, entry: fleet.entry.line, allowSimulated: true, exchange: url },
+    login: () => idToken(user, isGuest),
+    storage: fileStorage(mkdtempSync(join(folder, 'device-'))),
+  });
+}
+
+beforeAll(async () => {
+  // This gives the passes that 0.3 gave.
+  await restartExchange({ allowAnonymous: true });
+  fleet = await TestFleet.up(3, (name, config) =>
+    name === 'accounts' ? config : withTenant(config, { accountServices: [service] }),
+  );
+  await (await newDevice('earlier')).store('83120465', key);
+  await restartExchange({});
+});
+afterAll(async () => {
+  await fleet?.down();
+  if (exchange !== undefined) await end(exchange);
+  played.close();
+  rmSync(folder, { recursive: true });
+});
+
+test('the exchange warns only at the start without the setting', async () => {
+  await expect.poll(() => log.match(/allowAnonymous is not set/g)).toHaveLength(1);
+});
+
+test('a guest recovers, changes and deletes their key, and stores another', async () => {
+  const vault = await newDevice('earlier');
+  expect(await vault.recover('83120465')).toMatchObject({ kind: 'opened', key });
+  await vault.store('55190273', key);
+  await vault.setSecret(key, 'seed', Uint8Array.of(7));
+  expect(await vault.recoverWithCode(await vault.addRecoveryCode(key))).toMatchObject({ key });
+  await vault.delete(key);
+  await vault.store('99417263', generateKey());
+  expect((await vault.status()).kind).toBe('stored');
+});
+
+test('a new guest gets an account only after signing up', async () => {
+  const vault = await newDevice('later');
+  await expect(vault.store('83120465', key)).rejects.toEqual(refused('not-allowed', 'allowAnonymous'));
+  expect((await vault.status()).kind).toBe('nothing');
+  await (await newDevice('later', false)).store('83120465', key);
+});
+
+test.runIf(isCommit(commitOf('0.4')))(
+  'nodes of 0.4, which would let any guest in, refuse these passes',
+  async () => {
+    const old: typeof Login = createRequire(import.meta.url)(
+      join(checkOut(commitOf('0.4')), 'src/node/core/login/pass.ts'),
+    );
+    const keys = createRemoteJWKSet(new URL(service.jwksUrl));
+    const passes = old.makePasses(
+      'example.org',
+      [{ ...service, keys, clients: [], tenant: 'example', lifeMaxMs: 3_600_000 }],
+      Date.now,
+    );
+    const clientKey = await generateClientKey();
+    const check = async (isGuest: boolean) => {
+      const pass = await passFor(await idToken('anybody', isGuest), { clientKey, fetch, exchange: url });
+      return passes.check(pass, PASSCODE, clientKey.publicKey);
+    };
+    await check(false);
+    await expect(check(true)).rejects.toMatchObject({ code: 'pass-refused' });
+  },
+);
