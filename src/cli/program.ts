@@ -51,7 +51,7 @@ async function addCommands(program: Command, words: readonly string[]): Promise<
  */
 function inheriting(command: Command, parent: Command): Command {
   command.copyInheritedSettings(parent);
-  refuseRepeatedOptions(command);
+  warnOfRepeatedOptions(command, say);
   for (const one of command.commands) inheriting(one, command);
   return command;
 }
@@ -87,15 +87,15 @@ function keeps(now: unknown, before: unknown): boolean {
   return isDeepStrictEqual(itemsOf(now).slice(0, earlier.length), earlier);
 }
 
-/** Commander lets a second value of an option replace the first. This refuses it instead. */
-export function refuseRepeatedOptions(command: Command): void {
+/** The last value counts, so that a wrapper's default can be overridden. But the person may have meant both. */
+export function warnOfRepeatedOptions(command: Command, warn: (text: string) => void): void {
   for (const option of command.options.filter(({ variadic }) => !variadic)) {
     let before: unknown;
     // Commander's own listener has stored the value by then.
     command.on(`option:${option.name()}`, () => {
       const now: unknown = command.getOptionValue(option.attributeName());
       if (before !== undefined && !keeps(now, before))
-        command.error(`error: option '${option.flags}' is given twice with different values, and takes one`);
+        warn(`warning: option '${option.flags}' is given twice with different values: the last one counts`);
       before = now;
     });
   }

@@ -1,8 +1,8 @@
-/** In every command, a repeated option adds up or is refused. */
+/** In every command, a repeated option adds up, or takes its last value with a warning. */
 import type { Command } from 'commander';
 import { expect, it } from 'vitest';
 import { commands } from '../../src/cli/commands.ts';
-import { refuseRepeatedOptions } from '../../src/cli/program.ts';
+import { warnOfRepeatedOptions } from '../../src/cli/program.ts';
 import { holdfast } from './holdfast.ts';
 
 const withSubcommands = (command: Command): Command[] => [
@@ -16,10 +16,12 @@ const PAIRS = [
 ];
 
 it.for(Object.values(commands).flatMap((listed) => Object.entries(listed)))(
-  '%s drops no value, and takes the same one twice',
+  '%s drops no value in silence, and takes the same one twice',
   async ([, { load }]) => {
     for (const command of withSubcommands(await load())) {
-      refuseRepeatedOptions(command.exitOverride().configureOutput({ writeErr: () => undefined }));
+      const warnings: string[] = [];
+      command.exitOverride().configureOutput({ writeErr: () => undefined });
+      warnOfRepeatedOptions(command, (text) => warnings.push(text));
       for (const option of command.options.filter(({ required }) => required)) {
         const give = (value = ''): string => {
           try {
@@ -36,16 +38,23 @@ it.for(Object.values(commands).flatMap((listed) => Object.entries(listed)))(
         const [first, second] = pairs.find(([one]) => !give(one).startsWith('refused')) ?? [];
         if (second === undefined) continue;
         expect(give(first), option.flags).not.toMatch(/^refused/);
-        const mustAddUp = /may be repeated|<\w+=/.test(option.flags + option.description);
-        expect(give(second), option.flags).toMatch(mustAddUp ? /^\[.*3.*5/ : /given twice|^\[.*3.*5/);
+        expect(warnings).toEqual([]);
+        const stored = give(second);
+        const mustAddUp = option.variadic || /may be repeated|<\w+=/.test(option.flags + option.description);
+        const addsUp = /^\[.*3.*5/.test(stored);
+        expect(stored, option.flags).not.toMatch(/^refused/);
+        expect(addsUp || !mustAddUp, option.flags).toBe(true);
+        expect(warnings.splice(0), option.flags).toEqual(
+          addsUp ? [] : [expect.stringContaining(option.flags)],
+        );
+        if (!addsUp) expect(stored).toBe(JSON.stringify(option.parseArg?.(second, undefined) ?? second));
       }
     }
   },
 );
 
-it.each([
-  ['backup', 'folder', '--to', 'usb', '--exclude-from', 'one', '--exclude-from', 'two'],
-  ['node', 'start', '--config', 'one', '--config=two'],
-])('%s ends with 2 then', async (...args) => {
-  expect(await holdfast(...args)).toMatchObject({ code: 2, err: expect.stringContaining('given twice') });
+it('the command warns, and goes on with the last value', async () => {
+  const { err } = await holdfast('node', 'start', '--config', 'first.json', '--config=last.json');
+  expect(err).toMatch(/^warning: .*--config.* the last one counts\n.*last\.json/);
+  expect(err).not.toContain('first.json');
 });
