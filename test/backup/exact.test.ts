@@ -4,14 +4,14 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
-import { afterAll, describe, expect, it } from 'vitest';
+import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { archive } from '../../src/backup/create/archive.ts';
 import { scanFolder } from '../../src/backup/create/scan.ts';
 import { fsPath } from '../../src/backup/files/disk.ts';
 import { x25519RecipientOf } from '../../src/backup/format/key.ts';
 import { summarizeProblems } from '../../src/backup/format/record.ts';
 import { encodeName } from '../../src/backup/format/tar/names.ts';
-import { checkRestore, type RestoreOptions, restore } from '../../src/backup/restore/restore.ts';
+import { type RestoreOptions, restore } from '../../src/backup/restore/restore.ts';
 import { plainLine } from '../../src/platform/terminal/error-codes.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
@@ -117,6 +117,16 @@ describe.skipIf(process.getuid?.() !== 0)('a restore', () => {
     expect(shell(root, `rsync -naHAXci --modify-window=-1 --numeric-ids --delete src/ ${to}/`)).toBe('');
   });
 
+  it.for(['root', 'a user'])('by %s into the current folder is exact, and keeps that folder', async (who) => {
+    const root = generate(who !== 'root');
+    const before = process.cwd();
+    onTestFinished(() => process.chdir(before));
+    process.chdir(join(root, 'shared/empty'));
+    const run = () => roundTrip(root, 'shared/empty', { owners: who === 'root' });
+    expect(await (who === 'root' ? run() : asUser(run))).toEqual([]);
+    expect(shell('.', 'rsync -naHAXci --modify-window=-1 --numeric-ids --delete ../../src/ ./')).toBe('');
+  });
+
   it('by a user names each file whose owner, group or set-id bit it cannot give back', async () => {
     const root = fs.mkdtempSync(join(top, 'foreign-'));
     shell(
@@ -146,14 +156,4 @@ it.for(NAMES)('--only and --exclude take the name %j as a listing prints it', as
   expect(fs.readdirSync(join(root, 'back'), 'buffer')).toEqual([Buffer.from(encodeName(name))]);
   const where = { roots: [join(root, 'src')] as const, except: undefined, withSize: false };
   expect((await scanFolder(where, { exclude: [plainLine(name)] })).unused).toEqual([]);
-});
-
-it('a restore does not replace the current folder', async () => {
-  const before = process.cwd();
-  process.chdir(fs.mkdtempSync(join(top, 'current-')));
-  try {
-    await expect(checkRestore('.')).rejects.toThrow('the folder that you are in');
-  } finally {
-    process.chdir(before);
-  }
 });

@@ -25,7 +25,8 @@ import { type EntryToWrite, writeTar } from '../../src/backup/format/tar/write.t
 import { canResume, RestoreJournal } from '../../src/backup/restore/journal.ts';
 import { linkEscapes } from '../../src/backup/restore/links.ts';
 import { createPathFilter, overlaps } from '../../src/backup/restore/path-filter.ts';
-import { checkRestore, type RestoreOptions, restore } from '../../src/backup/restore/restore.ts';
+import { type RestoreOptions, restore } from '../../src/backup/restore/restore.ts';
+import { checkRestore } from '../../src/backup/restore/target.ts';
 import { type UnpackOptions, unpack } from '../../src/backup/restore/unpack.ts';
 import { openDamagedPayload } from '../../src/backup/salvage/damaged-payload.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';

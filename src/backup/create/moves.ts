@@ -4,11 +4,11 @@
  * end. Only two differences are no gap: a file that was created meanwhile, and a file that was deleted from a
  * folder that is still there.
  */
-import { type BigIntStats, lstatSync, readFileSync } from 'node:fs';
+import { type BigIntStats, lstatSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { systemClock } from '#protocol/base';
-import { unescapeOctal } from '../files/attributes.ts';
 import { fsPath } from '../files/disk.ts';
+import { mountPoints } from '../files/mounts.ts';
 import { type FileProblem, GONE, isWithin, namesIn, SILENT, walk } from '../files/walk.ts';
 
 interface Listing {
@@ -92,20 +92,5 @@ function statOf(path: string): BigIntStats | undefined {
     return lstatSync(fsPath(path), { bigint: true });
   } catch {
     return undefined;
-  }
-}
-
-/** Returns Linux's mount points, except those that come and go on demand (autofs). */
-function mountPoints(): ReadonlySet<string> {
-  try {
-    const mounts = readFileSync('/proc/self/mounts', 'latin1')
-      .split('\n')
-      .map((line) => line.split(' '))
-      .map(([, point = '', type]) => ({ point: unescapeOctal(point), type }));
-    const automatic = mounts.filter(({ type }) => type === 'autofs');
-    const points = mounts.map(({ point }) => point);
-    return new Set(points.filter((one) => !automatic.some(({ point }) => isWithin(one, point))));
-  } catch {
-    return new Set();
   }
 }

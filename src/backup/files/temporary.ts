@@ -15,6 +15,8 @@ import { readFileSync, readlinkSync } from 'node:fs';
 import { chmod, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Random, systemRandom, toHex } from '#protocol/base';
+import { decodeName } from '../format/tar/names.ts';
+import { fsPath } from './disk.ts';
 
 const ABANDONED_MS = 24 * 3600_000;
 const UNKNOWN_MACHINE = '0'.repeat(8);
@@ -43,18 +45,18 @@ export function isAbandoned(name: string, touchedMs: number, nowMs: number): boo
 /** Removes a folder, even if it has folders whose permissions forbid it. */
 export async function removeTree(path: string): Promise<void> {
   try {
-    await rm(path, { recursive: true, force: true });
+    await rm(fsPath(path), { recursive: true, force: true });
   } catch (error) {
     if (!['EACCES', 'EPERM'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
     await openFolders(path);
-    await rm(path, { recursive: true, force: true });
+    await rm(fsPath(path), { recursive: true, force: true });
   }
 }
 
 async function openFolders(path: string): Promise<void> {
-  await chmod(path, 0o700);
-  for (const found of await readdir(path, { withFileTypes: true })) {
-    if (found.isDirectory()) await openFolders(join(path, found.name));
+  await chmod(fsPath(path), 0o700);
+  for (const found of await readdir(fsPath(path), { withFileTypes: true, encoding: 'buffer' })) {
+    if (found.isDirectory()) await openFolders(join(path, decodeName(found.name)));
   }
 }
 

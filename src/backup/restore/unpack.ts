@@ -46,6 +46,11 @@ export interface UnpackOptions {
    * @param end of an entry in the stream
    */
   storedAt?(end: number): number | undefined;
+  /**
+   * Moves what was unpacked into another folder, once all of it is verified.
+   * @returns that folder, which then gets the time, attributes and permissions of the backup's top folder
+   */
+  moveContents?(): Promise<string>;
 }
 
 /**
@@ -56,7 +61,15 @@ export interface UnpackOptions {
 export async function unpack(
   tar: AsyncIterable<Uint8Array>,
   root: string,
-  { reread, filter = ALL_PATHS, vouched = false, owners = false, journal, storedAt }: UnpackOptions = {},
+  {
+    reread,
+    filter = ALL_PATHS,
+    vouched = false,
+    owners = false,
+    journal,
+    storedAt,
+    moveContents,
+  }: UnpackOptions = {},
 ): Promise<readonly NotRestored[]> {
   const metadata = new Metadata(owners && vouched, journal?.checkpoint.refused);
   const placement = new Placement(root);
@@ -114,6 +127,10 @@ export async function unpack(
   for (const path of filter.end()) placement.notRestored.push({ path, why: 'the backup does not hold it' });
   const symlinks = await createSymlinks(links, context);
   await finishDeferred([...deferred, ...symlinks], owners, context);
+  const movedTo = await moveContents?.();
+  const top = deferred.find(({ path }) => path === root);
+  if (movedTo !== undefined && top !== undefined)
+    await finishDeferred([{ ...top, path: movedTo }], owners, context);
   return [...placement.notRestored, ...metadata.problems()];
 }
 

@@ -1,0 +1,82 @@
+/** A restore fills an empty folder that it cannot replace, and never removes or overwrites what is not its own. */
+import { execFileSync, spawnSync } from 'node:child_process';
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
+import { archive } from '../../src/backup/create/archive.ts';
+import { x25519RecipientOf } from '../../src/backup/format/key.ts';
+import { restore } from '../../src/backup/restore/restore.ts';
+import { Secret } from '../../src/protocol/base/secret.ts';
+import { refused } from '../refusal.ts';
+
+const top = fs.mkdtempSync(join(tmpdir(), 'holdfast-in-place-'));
+const [source, from, start] = [join(top, 'source'), join(top, 'store'), process.cwd()];
+const key = new Secret(new Uint8Array(32));
+const ignore = (): void => undefined;
+fs.mkdirSync(join(source, 'a'), { recursive: true });
+for (const name of ['a/inner', 'b']) fs.writeFileSync(join(source, name), name);
+await archive(source, await x25519RecipientOf(key), from, ignore);
+
+beforeEach(() => process.chdir(fs.mkdtempSync(join(top, 'current-'))));
+afterEach(() => process.chdir(start));
+afterAll(() => fs.rmSync(top, { recursive: true }));
+
+const restoreTo = (target: string, progress = ignore) =>
+  restore({ from, key, record: undefined }, target, progress);
+const expectRestored = (target: string): void =>
+  expect(spawnSync('diff', ['-r', source, target], { encoding: 'utf8' })).toMatchObject({
+    status: 0,
+    stdout: '',
+  });
+
+function killAfterMoves(moves: number): void {
+  const program = join(import.meta.dirname, 'in-place-program.ts');
+  expect(spawnSync(process.execPath, [program, from, `${moves}`]).signal).toBe('SIGKILL');
+}
+
+it.for([
+  ['a mount point', ['-t', 'tmpfs', 'tmpfs']],
+  ['a bind mount on the same disk', ['--bind', 'mounted']],
+] as const)('fills %s', async ([, args], { skip }) => {
+  const target = join(process.cwd(), 'mounted');
+  fs.mkdirSync(target);
+  skip(spawnSync('mount', [...args, target]).status !== 0, 'this user cannot mount');
+  onTestFinished(() => void execFileSync('umount', [target]));
+  expect(await restoreTo(target)).toEqual([]);
+  expectRestored(target);
+});
+
+it('leaves the folder empty if the backup is truncated', async () => {
+  const truncated = join(top, 'truncated');
+  fs.cpSync(from, truncated, { recursive: true });
+  for (const file of fs.globSync(`${truncated}/*.age`)) fs.truncateSync(file, fs.statSync(file).size - 1);
+  await expect(restore({ from: truncated, key, record: undefined }, '.', ignore)).rejects.toThrow();
+  expect(fs.readdirSync('.')).toEqual([]);
+});
+
+it('keeps a file that appears meanwhile', async () => {
+  await expect(restoreTo('.', () => fs.writeFileSync('b', 'mine'))).rejects.toEqual(
+    refused('path', 'no longer empty'),
+  );
+  expect([fs.readdirSync('.'), fs.readFileSync('b', 'utf8')]).toEqual([['b'], 'mine']);
+});
+
+it('of two at once, one succeeds', async () => {
+  const results = await Promise.allSettled([restoreTo('.'), restoreTo('.')]);
+  expect(results.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected']);
+  expectRestored('.');
+});
+
+it.each([0, 1, 2])('can be run again after it was killed with %i entries moved', async (moves) => {
+  killAfterMoves(moves);
+  expect(await restoreTo('.')).toEqual([]);
+  expectRestored('.');
+});
+
+it('keeps what was edited after it was killed', async () => {
+  killAfterMoves(2);
+  fs.writeFileSync('a/inner', 'mine');
+  await expect(restoreTo('.')).rejects.toEqual(refused('path', 'exists'));
+  expect(fs.readFileSync('a/inner', 'utf8')).toBe('mine');
+});
