@@ -8,6 +8,9 @@ import { execFileSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { successionIn } from '../../src/operator/ceremony/steps/existing-fleet.ts';
+import { whyMaybeUnfinished } from '../../src/operator/deployment/last-replacement.ts';
+import { parseEntry } from '../../src/protocol/exports/formats.ts';
 import { PostgresServer } from '../node/server/store/postgres-server.ts';
 import { isSince, RELEASES } from './releases.ts';
 import { NODES, PASSCODE, StoredFleet } from './stored-fleet.ts';
@@ -85,6 +88,25 @@ describe.each(RELEASES.filter(({ format }) => format > 1))('the nodes of $versio
     await stored.succeeds('backup files --to alice.next --home alice');
     await stored.restores('alice.next --home alice --recovery-code-fd 3', stored.read('alice.code'));
   });
+
+  test.runIf(isSince(version, '0.3'))(
+    'the replacement of node-3 counts as finished, by either evidence',
+    async () => {
+      const entry = parseEntry(stored.read('fleet/fleet-entry.json'));
+      const { succession } = successionIn(entry, stored.read('fleet/node-3.succession.json'));
+      const metrics = [`http://127.0.0.1:${JSON.parse(stored.read('fleet/node-2/node.json')).metrics.port}`];
+      await expect.poll(() => whyMaybeUnfinished(succession, { metrics })).toBeUndefined();
+
+      const byCopiesOf = async (site: string): Promise<string | undefined> => {
+        await stored.succeeds(
+          `node export-copies --config fleet/node-2/node.json --site ${site} --out ${site}.jsonl`,
+        );
+        return whyMaybeUnfinished(succession, { metrics: [], copies: stored.path(`${site}.jsonl`) });
+      };
+      expect(await byCopiesOf('node-3')).toBeUndefined();
+      expect(await byCopiesOf('node-1')).toContain('--metrics');
+    },
+  );
 
   describe.runIf(isSince(version, '0.4'))('with secrets and contacts', () => {
     test('an app finds all of them', async () => {

@@ -14,11 +14,13 @@ import { kindOf } from '../ceremony/plans/kinds.ts';
 import { requireTokens } from '../ceremony/run/preflight.ts';
 import { renderHtml } from '../ceremony/script/html.ts';
 import { buildScript } from '../ceremony/script/script.ts';
+import { successionIn } from '../ceremony/steps/existing-fleet.ts';
 import { COPIES_FILE } from '../ceremony/steps/replacement.ts';
 import { certifyHosts } from '../deployment/certificates.ts';
 import { firstParameters } from '../deployment/first-ceremony.ts';
 import { generate, requireSameFleet } from '../deployment/generate.ts';
 import { History } from '../deployment/history.ts';
+import { whyMaybeUnfinished } from '../deployment/last-replacement.ts';
 import {
   type Context,
   custodyParameters,
@@ -45,6 +47,7 @@ interface Options {
   readonly rehearse?: true;
   readonly dead?: true;
   readonly copies?: string;
+  readonly metrics?: string;
 }
 
 export function deployCommands(): Command {
@@ -132,18 +135,16 @@ export function deployCommands(): Command {
   onNodes('replace <node>', "make a node's spare its token, and give it a new spare")
     .option('--dead', 'the old token does not work any more')
     .option('--copies <file>', 'if it works: what "holdfast node export-copies" wrote')
-    .option('--again', "replace this node's token although the last ceremony did so")
+    .option(
+      '--metrics <url>',
+      "a node's metrics listener, which knows whether the last replacement is finished (default: those in the file)",
+    )
+    .option('--again', 'replace the token although its last replacement may be unfinished')
     .action(async (node: string, options: Options & { again?: true }, self: Command) => {
       if ((options.dead === undefined) === (options.copies === undefined))
         self.error('error: expected either --dead or --copies');
       const loaded = await load(options);
-      const last = loaded.history.ceremonies.at(-1);
-      // The successor may not have the shares yet, or may hold the only copies.
-      if (!options.again && last?.plan === 'replace-node' && last.verified?.files[successionFileName(node)])
-        fail(
-          'not-allowed',
-          `the last ceremony has replaced the token of ${node}. "holdfast deploy generate" writes its files again. To replace its successor too, wait until "holdfast operator shares" calls the spare current, and give --again`,
-        );
+      if (!options.again && !options.script) await requireLastReplacementFinished(loaded, node, options);
       if (options.dead)
         say(
           `Shares of ${node} that "holdfast operator shares" counts as without a copy are lost with its token.`,
@@ -181,6 +182,27 @@ async function load({ file, softhsm = new Map() }: Options): Promise<Context> {
   if (history.nextNumber > 1) requireSameFleet(deployment, history);
   const softHsms = new Map([...softhsm].map(([node, folder]) => [node, resolve(folder)]));
   return { deployment, history, softHsms, release: await readRelease(deployment) };
+}
+
+/** Whoever repeats an interrupted `deploy replace` must not replace the successor by accident. */
+async function requireLastReplacementFinished(
+  { deployment, history }: Context,
+  node: string,
+  options: Options,
+): Promise<void> {
+  const last = history.ceremonies.at(-1);
+  const text = last?.plan === 'replace-node' ? last.verified?.files[successionFileName(node)] : undefined;
+  if (text === undefined) return;
+  const { succession } = successionIn(history.entry, text);
+  const metrics = options.metrics
+    ? [options.metrics]
+    : deployment.sites.map((site) => `http://${site.metrics}`);
+  const why = await whyMaybeUnfinished(succession, { metrics, copies: options.copies });
+  if (why !== undefined)
+    fail(
+      'not-allowed',
+      `the last ceremony has replaced the token of ${node}, and that may be unfinished: ${why}. "holdfast deploy generate" writes its files again. Wait until "holdfast operator shares" calls the spare current. To replace the successor without this check, give --again`,
+    );
 }
 
 async function generateAll({ deployment, release }: Context): Promise<void> {
