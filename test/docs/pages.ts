@@ -1,6 +1,6 @@
 /** Finds and reads the pages of the manual. */
 import { globSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 
 export const ROOT = join(import.meta.dirname, '../..');
 
@@ -9,7 +9,8 @@ export const PAGES: readonly string[] = globSync(['*.md', 'docs/**/*.md', 'softh
   .filter((page) => !page.startsWith('docs/api/'))
   .sort();
 
-export const readPage = (page: string): string => readFileSync(join(ROOT, page), 'utf8');
+/** @param page its path from the root, or the absolute path of a page of another release */
+export const readPage = (page: string): string => readFileSync(resolve(ROOT, page), 'utf8');
 
 /** The contents of a page's fenced code blocks in one language. */
 export function codeBlocks(page: string, language: string): string[] {
@@ -26,3 +27,7 @@ export function commandsUnder(page: string, heading: string): string[] {
   if (blocks.length === 0) throw new Error(`${page} has no commands under "${heading}"`);
   return blocks.flatMap(([, code = '']) => code.split('\n'));
 }
+
+/** The command between backticks that begins so. */
+export const inlineCommand = (page: string, start: string): string =>
+  new RegExp(`\`(${start}[^\`]*)\``).exec(readPage(page))?.[1] ?? 'false';

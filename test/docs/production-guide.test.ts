@@ -12,9 +12,10 @@ import { freePorts } from '../../src/operator/ceremony/development/ports.ts';
 import { startProvider, WITH_DPOP } from '../e2e/web/provider.ts';
 import { Host } from './host.ts';
 import { Machine, pathWithCommand, Room, user } from './machines.ts';
-import { codeBlocks, commandsUnder, ROOT, readPage } from './pages.ts';
+import { codeBlocks, commandsUnder, inlineCommand, ROOT, readPage } from './pages.ts';
 import { Partner } from './partner.ts';
 import { whyNoSandbox } from './sandbox.ts';
+import { moveToLoopback, untilAllVote, untilSpareIsCurrent } from './trial-deployment.ts';
 
 const GUIDE = 'docs/operate/production.md';
 const NODES = ['node-1', 'node-2', 'node-3'];
@@ -23,9 +24,7 @@ const longTest = test.runIf(process.env['HOLDFAST_LONG'] === '1');
 
 const commandsOf = (heading: string): string[] => commandsUnder(GUIDE, heading);
 
-/** The command between backticks that begins so. */
-const inline = (start: string): string =>
-  new RegExp(`\`(${start}[^\`]*)\``).exec(readPage(GUIDE))?.[1] ?? 'false';
+const inline = (start: string): string => inlineCommand(GUIDE, start);
 
 test('the first backup on three hosts takes 15 commands', () => {
   const once = ['1.', '2.', '3.', '6.'].flatMap(commandsOf);
@@ -80,17 +79,7 @@ describe('the production guide', () => {
       await host.type(inline('holdfast custodian give'), room.custodian(name, 'nodes'));
   }
 
-  async function allVote(): Promise<void> {
-    for (const [i, host] of hosts.entries()) {
-      const ready = () =>
-        fetch(`http://127.0.0.1:${ports[6 + i]}/ready`).then((answer) => answer.text(), String);
-      try {
-        await expect.poll(ready, { timeout: 180_000 }).toMatch(/^\{"ready":true.*"membership":"voting"/);
-      } catch (cause) {
-        throw new Error(await host.type('journalctl --lines=40 | cat'), { cause });
-      }
-    }
-  }
+  const allVote = (): Promise<void> => untilAllVote(hosts, ports);
 
   async function restoresOnNewDevice(name: string): Promise<void> {
     const home = `--home ~/${name}`;
@@ -115,13 +104,7 @@ describe('the production guide', () => {
     [file.people.operator.key, file.people.observers[0].key] = [written.people.operator.key, printed[0]];
     Object.assign(file, { release: written.release });
     file.login.issuer = provider.issuer;
-    for (const [i, site] of file.sites.entries())
-      Object.assign(site, {
-        url: `https://localhost:${ports[i]}`,
-        peer: `127.0.0.1:${ports[3 + i]}`,
-        metrics: `127.0.0.1:${ports[6 + i]}`,
-        node: { public: { host: '127.0.0.1' }, peer: { host: '127.0.0.1' } },
-      });
+    moveToLoopback(file.sites, ports);
     writeFileSync(vault('holdfast.yaml'), stringify(file));
     const [ceremony = ''] = commandsOf('3.');
     const wrongKey = await operator.try(`${ceremony} --key Ada=bea.key`, room.person);
@@ -191,11 +174,7 @@ describe('the production guide', () => {
   );
 
   test('the spare replaces a dead token, with the same cards, and serves a recovery', LONG, async () => {
-    const shares = () => fetch(`http://127.0.0.1:${ports[7]}/shares`).then((answer) => answer.json());
-    const current = expect.objectContaining({ name: 'node-1', hasSpare: true, lacking: 0 });
-    await expect
-      .poll(shares, { timeout: 120_000 })
-      .toMatchObject({ spares: expect.arrayContaining([current]) });
+    await untilSpareIsCurrent(ports, 0);
     await hosts[0]!.type('systemctl stop holdfast-server holdfast-core && rm -r /var/lib/holdfast/tokens/*');
     const cards = new Map(room.cards);
     const certificate = readFileSync(vault('hosts/node-1/tls.pem'), 'utf8');
