@@ -53,6 +53,7 @@ const REASONS: Partial<Readonly<Record<Code, string>>> = {
   'token-unavailable': ', because their security modules do not answer',
   'store-unavailable': ', because their stores do not answer: try again later',
 };
+const NO_NEW_GUESTS = ': the login is anonymous. Sign up first, or ask the operator to set allowAnonymous';
 
 /**
  * Returns one of the causes that more than `few` nodes give, the most frequent one.
@@ -86,7 +87,8 @@ export function explainRefusals({ fleet }: Pick<Client, 'fleet'>, received: Call
     Object.entries(cause.evidence).filter(([name, value]) => typeof value === 'number' && NAME.test(name)),
   );
   const count = causes.filter((one) => one.code === code).length;
-  const what = cause.evidence['starting'] ? 'are still starting' : `refuse${REASONS[code] ?? ''}`;
+  const reason = code === 'not-allowed' && evidence['anonymous'] ? NO_NEW_GUESTS : REASONS[code];
+  const what = cause.evidence['starting'] ? 'are still starting' : `refuse${reason ?? ''}`;
   return {
     refusals,
     agreed: {

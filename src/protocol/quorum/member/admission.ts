@@ -90,10 +90,7 @@ export function checkAdmission(
   }
   // Attack: anybody can make guest logins in any number, and so fill the tokens.
   if (caller.existingAccountOnly && !exists)
-    return refuse(
-      'not-allowed',
-      'the login is anonymous, and a new account for it needs allowAnonymous at the exchange',
-    );
+    return refuse('not-allowed', 'this anonymous login may not create an account', { anonymous: 1 });
   return undefined;
 }
 
