@@ -57,6 +57,7 @@ describe.runIf(releases.every(({ commit }) => isCommit(commit))).each(releases)(
       return (await running).stdout;
     }
 
+    // The last command stops the fleet, which the samples still need. `remove` runs it.
     test('the commands of the README and of the guides work', { timeout: TYPING_MS }, () =>
       reader.type(reader.steps.slice(0, -1)),
     );
@@ -113,8 +114,6 @@ describe.runIf(releases.every(({ commit }) => isCommit(commit))).each(releases)(
       await on('tablet', '83120465\n', 'restore');
       expect(await on('tablet', '', 'show')).toBe('See you at noon\n');
     });
-
-    test("the README's last command stops the fleet", () => reader.type(reader.steps.slice(-1)));
 
     test.runIf(isSince(version, '0.4'))(
       'the wallet, the messenger and the samples of secrets and contacts work',
