@@ -20,7 +20,7 @@ import { freePorts } from '../../src/operator/ceremony/development/ports.ts';
 import { codeBlocks } from '../docs/pages.ts';
 import { TestFleet } from '../e2e/fleet.ts';
 import { BIN, DENO, INSTALL_MS, install, NODE_22, PROJECT, tarball } from './installed.ts';
-import { clientDocument, extrasDocument, firstSample, vaultDocument } from './readme.ts';
+import { clientDocument, extrasDocument, firstSample, lostDeviceDocument, vaultDocument } from './readme.ts';
 
 const run = promisify(execFile);
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-packages-'));
@@ -41,6 +41,7 @@ beforeAll(async () => {
   for (const name of ['wallet.ts', 'messenger.ts'])
     cpSync(join(PROJECT, 'examples', name), join(project, name));
   writeFileSync(join(project, 'extras.ts'), extrasDocument());
+  writeFileSync(join(project, 'lost-device.ts'), lostDeviceDocument());
   writeFileSync(join(project, 'sdk.ts'), clientDocument());
   writeFileSync(join(project, 'verify.ts'), VERIFYING);
   fleet = await TestFleet.up(3);
@@ -103,7 +104,7 @@ function compile(
 
 describe('a program that uses the client package', () => {
   beforeAll(() =>
-    compile('nodenext', ['node'], ['sample.ts', 'verify.ts', 'vault.ts', 'example.ts', 'extras.ts']),
+    compile('nodenext', ['node'], ['sample.ts', 'verify.ts', 'vault.ts', 'example.ts', 'extras.ts', 'lost-device.ts']),
   );
 
   it('compiles with its declarations and module resolution bundler too', () => {
@@ -139,6 +140,11 @@ describe('a program that uses the client package', () => {
       expect((await run(NODE_22, [join(from, 'app.js')])).stdout).toBe('nothing\n');
     },
   );
+
+  it('runs the samples of docs/integrate/lost-device.md', async () => {
+    const { stdout } = await run(NODE_22, ['nodenext/lost-device.js'], { cwd: project });
+    expect(JSON.parse(stdout)).toEqual([true, true, false, true]);
+  });
 
   it('runs the wallet, the messenger and the samples of docs/integrate/sdk-extras.md, with no fleet', async () => {
     const { stdout } = await run(NODE_22, ['nodenext/extras.js'], { cwd: project });

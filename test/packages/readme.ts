@@ -50,6 +50,22 @@ told.push(await invite(newPhone, key, 'Dave', (link) => links.push(link)), await
 console.log(JSON.stringify(told));
 `;
 
+/** The samples of lost-device.md, with the fleet in memory. */
+export const lostDeviceDocument =
+  (): string => `${codeBlocks('docs/integrate/lost-device.md', 'ts').join('\n')}
+import { generateKey } from '@holdfast/client';
+import { MemoryFleet } from '@holdfast/client/testing';
+
+const [vault, first, second] = [await new MemoryFleet().connect('alice'), generateKey(), generateKey()];
+await vault.store('83120465', first);
+const code = await vault.addRecoveryCode(first);
+await vault.store('83120465', second, { replace: first });
+const third = (await rotateAll(vault, second, '55190273', async () => code)).key;
+const { key, isSafe } = await lostDevice(vault, third, '60937152');
+const hasAll = String(await allKeys(vault, key)) === String([key, third, second, first]);
+console.log(JSON.stringify([isSafe, hasAll, await mayBackUp(vault, third), await mayBackUp(vault, key)]));
+`;
+
 const PRELUDE = `
 import { readFileSync } from 'node:fs';
 const line: string = readFileSync(process.env['ENTRY'] ?? '', 'utf8');

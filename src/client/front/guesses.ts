@@ -6,11 +6,14 @@ import {
   finalize,
   guessesLeft,
   harden,
+  hasCode,
   isShort,
   openKept,
   passcodeInputs,
   type Recovered,
   type RecoveredByPasskey,
+  readRecoveryCode,
+  refuseCode,
   refuseShort,
   shortestPinOf,
 } from '#protocol/client';
@@ -61,8 +64,16 @@ export async function guessPasscode(
   return client.recover(PASSCODE, input, { confirmLater });
 }
 
-/** Saves the guess at a short passcode. The low-level client stores any, so only the registration can rule it out. */
-async function refuseImpossible({ client }: Account, text: string): Promise<void> {
+/** Saves the guess at a recovery code, and at a passcode that is too short. */
+async function refuseImpossible(account: Account, text: string): Promise<void> {
+  const { client } = account;
+  // The registration does not say whether the passcode looks like a code. A guess at the code costs nothing.
+  if (
+    hasCode(text) &&
+    (await guessCode(account, readRecoveryCode(text)).catch(ignoreFleetFailure))?.kind === 'opened'
+  )
+    refuseCode();
+  // The low-level client stores any length, so only the registration can rule one out.
   if (!isShort(text)) return;
   const registration = await client.registration(PASSCODE);
   const pinDigits = registration && shortestPinOf(registration);
@@ -103,7 +114,16 @@ export async function askPasskey(account: Account, options?: PasskeyOptions): Pr
 }
 
 export async function checkPasscode(account: Account, passcode: string, key: BackupKey): Promise<boolean> {
-  const registration = await knownRegistration(account, key);
+  return isPasscodeOf(account, await knownRegistration(account, key), key, passcode);
+}
+
+/** Tests a passcode offline, as `recover` would spell it. */
+export async function isPasscodeOf(
+  account: Account,
+  registration: Registration,
+  key: BackupKey,
+  passcode: string,
+): Promise<boolean> {
   const inputs = await passcodeInputs(utf8(passcode), async () => registration).catch((error: unknown) => {
     if (error instanceof HoldfastError) return undefined;
     throw error;
@@ -126,7 +146,7 @@ export async function keptPasscode({ client, memos, fleet }: Account): Promise<R
 }
 
 /** The backup key opens the OPRF key of the registration (kept-keys.ts), so no node need answer. */
-export async function opens(
+async function opens(
   { tools }: Account,
   { slot, core }: Registration,
   key: BackupKey,

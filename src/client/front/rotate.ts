@@ -2,6 +2,7 @@
 import {
   type Code,
   fail,
+  fromUtf8,
   HoldfastError,
   type Id,
   RECORD_LOST,
@@ -18,7 +19,8 @@ import {
   guessesLeft,
   isSuccessorOf,
   PIN_DIGITS_MIN,
-  sealLatestKeys,
+  passcodeInputs,
+  sealLatestKeys, spellingsOf,
   withEarlierKeys,
 } from '#protocol/client';
 import {
@@ -43,7 +45,7 @@ import {
 } from './account.ts';
 import { requireConsent, unopenedAmong } from './consent.ts';
 import { requireKeyHistory } from './earlier-keys.ts';
-import { keptPasscode, opens } from './guesses.ts';
+import { isPasscodeOf, keptPasscode } from './guesses.ts';
 import { forgetChange } from './interrupted.ts';
 import type { AccountItem } from './items.ts';
 import type { RotateOptions } from './results.ts';
@@ -100,7 +102,7 @@ export async function rotate(
   const { slots } = survey;
   const current = currentPasscode(survey, old);
   const exposed = withEarlierKeys([old, ...given], registrationsOf(slots));
-  await refuseExposed(home, survey, exposed, input);
+  for (const spelling of spellingsOf(fromUtf8(input.reveal()))) await refuseExposed(home, survey, exposed, spelling);
   if (chosen !== undefined && distinctKeys([chosen, ...exposed]).length === exposed.length)
     fail('malformed', '`newKey` is a key that the account has had: make one with generateKey()');
 
@@ -167,14 +169,14 @@ async function refuseExposed(
   home: Account,
   { slots, remembered }: Survey,
   keys: readonly BackupKey[],
-  input: Input,
+  passcode: string,
 ): Promise<void> {
   const passcodes = [...registrationsOf(slots.filter(({ way }) => way === PASSCODE)), ...remembered];
   // Each test takes one Argon2id, and the copies of a registration have the same unlock key.
   const distinct = new Map(passcodes.map((one) => [toHex(one.core.unlockKey), one]));
   for (const registration of distinct.values()) {
     const key = keys.find((one) => isMadeWith(registration, one));
-    if (key !== undefined && (await opens(home, registration, key, input)))
+    if (key !== undefined && (await isPasscodeOf(home, registration, key, passcode)))
       fail('weak-passcode', 'this is the old passcode, which the old key reveals: choose another one', {
         isOld: true,
       });
@@ -195,7 +197,8 @@ async function findSuccessor(
   const left = guessesLeft(at.fleet, registration, reports, 0);
   if (left <= 1 && left < registration.core.policy.guesses)
     fail('not-allowed', `${rotated}, and the new passcode has no guess to spare: recover the new key first`);
-  const got = await at.client.recover(PASSCODE, input);
+  const [spelled] = await passcodeInputs(input.reveal(), async () => registration);
+  const got = await at.client.recover(PASSCODE, spelled);
   if (got.kind === 'opened') return new Secret(got.opened.secret);
   if (got.kind === 'unfinished') return failWithCause(got, 'the rotation is not finished: try again');
   if (got.kind === 'waiting')

@@ -1,6 +1,6 @@
 /** The vault of one person, for apps: keys and passcodes are strings, and the defaults are the safe ones. */
 import { isBytes } from '@noble/hashes/utils.js';
-import { fail, systemRandom, toHex, withoutInvisible } from '#protocol/base';
+import { fail, systemRandom, toHex } from '#protocol/base';
 import {
   generateRecoveryCode,
   type Recovered,
@@ -260,7 +260,7 @@ export class Vault {
    * const got = await vault.recoverWithCode(typed);
    */
   async recoverWithCode(code: string, options: CallOptions = {}): Promise<WithKey<Recovered>> {
-    const input = readRecoveryCode(withoutInvisible(textOf(code)));
+    const input = readRecoveryCode(textOf(code));
     return this.#withKey(
       await this.#connection.call([RECOVERY_CODE.kind, code], options, (at) => guessCode(at, input)),
     );
@@ -387,7 +387,7 @@ export class Vault {
   /**
    * Asks for the key with the codes of contacts, and gets it when it is called again after the waiting time.
    * Then store a new passcode.
-   * @param codes each a code, or a link that ends in `/` and the code
+   * @param codes codes, or links and messages that contain them
    * @param options a signal
    * @returns `waiting`, `opened` with the key, or why not
    * @throws `malformed` if a code is mistyped
@@ -399,7 +399,7 @@ export class Vault {
     options: CallOptions = {},
   ): Promise<WithKey<RecoveredByContacts>> {
     if (!Array.isArray(codes)) fail('malformed', 'expected a list of codes');
-    const clean = codes.map((code) => withoutInvisible(textOf(code)));
+    const clean = codes.map(textOf);
     const ask = async (account: Account) => (await changes()).recoverWithContacts(account, clean);
     return this.#withKey(await this.#connection.call(['contacts', clean], options, ask));
   }

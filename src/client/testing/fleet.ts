@@ -4,6 +4,7 @@ import { portableArgon2id } from '#protocol/client';
 import {
   accountId,
   clientKeyId,
+  DEFAULT_COOLING_OFF,
   decodeJson,
   type Envelope,
   encodeText,
@@ -33,6 +34,8 @@ export interface MemoryFleetOptions {
   readonly nodes?: 3 | 5 | 7;
   /** The wait after one wrong guess, after two, and so on, in milliseconds. Default: none. */
   readonly guessDelaysMs?: readonly number[];
+  /** The waiting times that the tenant allows. Default, as at a node: 0 to 30 days. */
+  readonly coolingOff?: { readonly minSeconds?: number; readonly maxSeconds?: number };
 }
 
 interface Site {
@@ -182,7 +185,7 @@ export class MemoryFleet {
       now: moment(this.#advancedMs),
       began: moment(0),
       lockDelayMs: LOCK_DELAY_MS,
-      coolingOff: { minSeconds: 0, maxSeconds: YEAR_SECONDS },
+      coolingOff: { ...DEFAULT_COOLING_OFF, ...this.#options.coolingOff },
       tenantKeys: [],
       guessDelaysMs: this.#options.guessDelaysMs ?? [],
     };

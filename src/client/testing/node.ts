@@ -16,7 +16,7 @@ import {
   signWithUnlock,
 } from '#protocol/formats';
 import {
-  appendEvent,
+  appendEvent, DeviceRateLimit,
   type Effect,
   type EffectKind,
   handleRequest,
@@ -41,6 +41,7 @@ export class MemoryNode extends MemoryMember {
   readonly keys = { identityKey: publicKeyOf(this.#identity), sealingKey: publicKeyOf(this.#sealing) };
   readonly id: Id = keyId(this.keys.identityKey);
   readonly #surroundings: () => Surroundings;
+  readonly #rateLimit = new DeviceRateLimit(() => this.#surroundings().now.steadyMs);
   readonly #countedMs = new Map<Id, number>();
   /** The nonces for passkeys, each with the element that used it up. */
   readonly #nonces = new Map<string, Id | undefined>();
@@ -91,7 +92,7 @@ export class MemoryNode extends MemoryMember {
         return answerWithShare(share, effect.element);
       }
       case 'rateLimit':
-        return 0;
+        return this.#rateLimit.take(effect.slot, effect.device);
       case 'nonce': {
         const nonce = systemRandom(32);
         this.#nonces.set(toHex(nonce), undefined);

@@ -26,7 +26,7 @@ import {
   startWaiting,
   withProgress,
 } from '#protocol/member';
-import { DeviceRateLimit } from './device-rate-limit.ts';
+import { DeviceRateLimit } from '#protocol/member';
 import { type DueAction, nextDueAction } from './due-slots.ts';
 import { guessMark } from './guess-mark.ts';
 import { LastCounted } from './last-counted.ts';

@@ -2,7 +2,7 @@
 
 import { count, documented, word } from '#platform/system';
 import { fromBase64url } from '#protocol/base';
-import { decodePoint } from '#protocol/formats';
+import { DEFAULT_COOLING_OFF, decodePoint } from '#protocol/formats';
 import type { TenantRules } from '#protocol/member';
 import * as v from '#protocol/schema';
 
@@ -20,9 +20,6 @@ const httpsUrl = v.pipe(
  * hours, in which the owner may notice and take another way in.
  */
 const DEFAULT_GUESS_DELAYS_MS: readonly number[] = [0, 0, 0, 60_000, 300_000, 900_000, 3_600_000];
-
-/** People choose up to a month. */
-const DEFAULT_COOLING_OFF = { minSeconds: 0, maxSeconds: 30 * 86_400 };
 
 /** A time in milliseconds, up to 30 days. */
 const days = v.int(1_000, 30 * 86_400_000);

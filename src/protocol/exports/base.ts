@@ -45,3 +45,4 @@ export {
 export { escapeInvisible, escapeInvisibleJson } from '../base/text/escape.ts';
 export { jsonLineOf, jsonText, parseJsonFile, parseJsonText } from '../base/text/json.ts';
 export { capitalised, sentence } from '../base/text/sentence.ts';
+export { asSymbols, runsOf } from '../base/text/symbols.ts';

@@ -147,7 +147,13 @@ export {
   NAME_BYTES_MAX,
   type PasskeyCredential,
 } from '../registration/passkey-credential.ts';
-export { checkPolicy, PASSCODE_GUESSES_MAX, type Policy, UNLIMITED_GUESSES } from '../registration/policy.ts';
+export {
+  checkPolicy,
+  DEFAULT_COOLING_OFF,
+  PASSCODE_GUESSES_MAX,
+  type Policy,
+  UNLIMITED_GUESSES,
+} from '../registration/policy.ts';
 export {
   type Core,
   coreOf,

@@ -113,3 +113,4 @@ export {
   startsId,
   verifyEvidence,
 } from '../quorum/rollback-evidence.ts';
+export { DeviceRateLimit } from '../quorum/member/device-rate-limit.ts';

@@ -21,7 +21,7 @@ import { encodeScalar, randomScalar, SCALAR_SEED_BYTES, scalarFromSeed } from '.
 import { combineElements, split } from '../oprf/sharing.ts';
 import { point, Reader, struct, text, u8 } from '../statements/field.ts';
 import { decryptOnce, encryptOnce, openAttachment, sealAttachment } from './attachment.ts';
-import { readRecoveryCode } from './recovery-code.ts';
+import { findCodes, readRecoveryCode } from './recovery-code.ts';
 import type { Registration } from './registration.ts';
 
 const [CONTACTS_MAX, NAME_BYTES_MAX] = [5, 64];
@@ -37,9 +37,15 @@ export interface ContactList {
   readonly contacts: readonly { readonly name: string; readonly publicKey: Uint8Array }[];
 }
 
-/** @param code or a link that ends in `/` and the code @throws `malformed` if it is mistyped */
+/** Returns the codes in a message. If it has none, the end of its link, so that the error names the mistake there. */
+function codesIn(message: string): readonly string[] {
+  const codes = findCodes(message);
+  return codes.length > 0 ? codes : [message.slice(message.lastIndexOf('/') + 1)];
+}
+
+/** @throws `malformed` if it is mistyped */
 function scalarOf(code: string): bigint {
-  const input = readRecoveryCode(code.slice(code.lastIndexOf('/') + 1));
+  const input = readRecoveryCode(code);
   return scalarFromSeed(
     hkdf(sha256, input.reveal(), undefined, utf8('holdfast/v1/contact'), SCALAR_SEED_BYTES),
   );
@@ -119,7 +125,7 @@ export function combineContacts(
 ): { readonly accepted: number; readonly needed: number; readonly input?: Secret<Uint8Array> } {
   const from = new Reader(credential);
   const ephemeralKey = point.read(from);
-  const keys = codes.map((code) => boxKey(scalarOf(code), ephemeralKey, ephemeralKey));
+  const keys = codes.flatMap(codesIn).map((code) => boxKey(scalarOf(code), ephemeralKey, ephemeralKey));
   const opened = Array.from({ length: CONTACTS_MAX }, () => from.take(BOX_BYTES)).flatMap((box, i) => {
     const [plain] = keys.flatMap((key) => decryptOnce(key, slot, box) ?? []);
     return plain === undefined

@@ -5,21 +5,25 @@
  * Earlier releases registered such a passcode as it came: with the marks, and with U+FFFD for bytes that are
  * not UTF-8. Nobody can test which form was registered without a guess. So new registrations say that theirs
  * is plain, by a tag in the salt, where nodes and earlier clients accept any bytes. A second tag says how
- * short the passcode may be. At least 64 random bits remain, and each registration has its own OPRF key too.
+ * the passcode is spelled, and how short it may be. 64 random bits remain, and each
+ * registration has its own OPRF key too.
  */
 import { concatBytes, fromUtf8, startsWith, utf8 } from '../base/bytes.ts';
-import { HoldfastError } from '../base/errors.ts';
+import { fail, HoldfastError } from '../base/errors.ts';
 import type { Random } from '../base/ports.ts';
-import type { Secret } from '../base/secret.ts';
+import { Secret } from '../base/secret.ts';
 import { secretLines } from '../base/text/decode.ts';
 import { isPlain, normalisePasscode } from './passcode.ts';
+import { spellingsOf, SPELLINGS } from './passcode-spelling.ts';
+import { findCodes } from './recovery-code.ts';
 import type { Registration } from './registration.ts';
 import { SALT_BYTES } from './sizes.ts';
 
 type Input = Secret<Uint8Array>;
 
 const PLAIN_TAG = utf8('HFp1');
-const lengthTag = (pinDigits: number): Uint8Array => concatBytes(PLAIN_TAG, utf8(`min${pinDigits}`));
+/** The plain tag, "sp", the letter of the spelling, and the fewest digits of a PIN. A dash leaves one of them open. */
+const FULL_TAG = /^HFp1sp([a-z-])([456-])/;
 
 /** Needs `TextDecoder`, which React Native lacks, only for bytes that no string gives. */
 function lossy(bytes: Uint8Array): string {
@@ -37,14 +41,46 @@ function lossy(bytes: Uint8Array): string {
  */
 export function passcodeSalt(input: Input, random: Random, pinDigits?: number): Uint8Array {
   const salt = random(SALT_BYTES);
-  if (!isPlain(lossy(input.reveal()))) return salt;
-  const tag = pinDigits === undefined ? PLAIN_TAG : lengthTag(pinDigits);
+  const text = lossy(input.reveal());
+  if (!isPlain(text)) return salt;
+  const spelling = hasCode(text)
+    ? undefined
+    : Object.entries(SPELLINGS).find(([, spell]) => spell(text) === text)?.[0];
+  const tag = concatBytes(PLAIN_TAG, utf8(`sp${spelling ?? '-'}${pinDigits ?? '-'}`));
   return concatBytes(tag, salt.subarray(tag.length));
 }
 
+function tagOf(registration: Registration | undefined): { spelling: string; pinDigits: string } {
+  const [, spelling = '-', pinDigits = '-'] =
+    FULL_TAG.exec(String.fromCharCode(...(registration?.core.kdf.salt ?? []))) ?? [];
+  return { spelling, pinDigits };
+}
+
 /** @returns the limit under which a passcode was chosen; undefined if it may have any length */
-export function shortestPinOf({ core }: Registration): number | undefined {
-  return [4, 5, 6].find((pinDigits) => startsWith(core.kdf.salt, lengthTag(pinDigits)));
+export function shortestPinOf(registration: Registration): number | undefined {
+  return Number(tagOf(registration).pinDigits) || undefined;
+}
+
+export const hasCode = (text: string): boolean => findCodes(text).length === 1;
+
+export function refuseCode(): never {
+  return fail(
+    'malformed',
+    'this is a recovery code, not a passcode: enter it as a recovery code. No guess was made',
+    { isRecoveryCode: true },
+  );
+}
+
+/** Changes only what cannot be right as it is, and asks the fleet only if there may be such a thing. */
+async function spelledAsRegistered(
+  input: Input,
+  registered: () => Promise<Registration | undefined>,
+): Promise<Input> {
+  const text = lossy(input.reveal());
+  if (!hasCode(text) && spellingsOf(text).length === 1) return input;
+  const spell = SPELLINGS[tagOf(await registered()).spelling];
+  if (spell === undefined) return input;
+  return hasCode(text) ? refuseCode() : new Secret(utf8(spell(text)));
 }
 
 function unlessRefused(read: () => string): Input[] {
@@ -58,7 +94,7 @@ function unlessRefused(read: () => string): Input[] {
 
 /**
  * Reads a passcode that comes as bytes, as from a file or a pipe. It may have invisible marks, or be in a
- * legacy encoding.
+ * legacy encoding. Quotes and dashes of another keyboard are spelled as the registration has them.
  * @param typed the bytes as they came
  * @param registered asks the fleet, which costs no guess; called only if the bytes can be read in two ways
  * @returns what to try. For a registration without the tag that is first the form that earlier releases made
@@ -72,8 +108,9 @@ export async function passcodeInputs(
   registered: () => Promise<Registration | undefined>,
 ): Promise<readonly [Input, ...Input[]]> {
   const [earlier] = unlessRefused(() => lossy(typed).split(/\r?\n/, 1)[0] ?? '');
-  if (earlier !== undefined && isPlain(lossy(earlier.reveal()))) return [earlier];
+  if (earlier !== undefined && isPlain(lossy(earlier.reveal())))
+    return [await spelledAsRegistered(earlier, registered)];
   if (earlier === undefined || startsWith((await registered())?.core.kdf.salt ?? new Uint8Array(), PLAIN_TAG))
-    return [normalisePasscode(secretLines(typed, 'the passcode')[0])];
+    return [await spelledAsRegistered(normalisePasscode(secretLines(typed, 'the passcode')[0]), registered)];
   return [earlier, ...unlessRefused(() => secretLines(typed, 'the passcode', { orLatin1: true })[0])];
 }

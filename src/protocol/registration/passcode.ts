@@ -16,6 +16,7 @@ import { isWellFormed, utf8 } from '../base/bytes.ts';
 import { fail } from '../base/errors.ts';
 import { Secret } from '../base/secret.ts';
 import { withoutInvisible } from '../base/text/decode.ts';
+import { withLatinDigits } from '../base/text/symbols.ts';
 import { refuseWeak } from './passcode-strength.ts';
 
 export const PIN_DIGITS_MIN = 6;
@@ -83,23 +84,9 @@ export function refuseShort(text: string, pinDigits: number): void {
  */
 export const isPlain = (text: string): boolean => !text.includes('\ufffd') && withoutInvisible(text) === text;
 
-const isDigit = (code: number): boolean => /\p{Nd}/u.test(String.fromCodePoint(code));
-
-/**
- * The ten digits of a script follow each other in the order of their values (Unicode Standard, section 4.6).
- */
-function latinDigit(digit: string): string {
-  const code = digit.codePointAt(0) ?? 0;
-  let first = code;
-  while (isDigit(first - 1)) first -= 1;
-  return String((code - first) % 10);
-}
-
 function normalise(typed: string): string {
   if (!isWellFormed(typed)) return fail('malformed', 'the passcode is not well-formed text');
-  const text = typed
-    .normalize('NFKC')
-    .replace(/\p{Nd}/gu, latinDigit)
+  const text = withLatinDigits(typed.normalize('NFKC'))
     .replace(/\p{Zs}/gu, ' ')
     .trim();
   if (text === '') return fail('malformed', 'the passcode is empty');

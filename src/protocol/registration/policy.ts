@@ -16,6 +16,8 @@ export const PASSCODE_GUESSES_MAX = 10;
  */
 export const UNLIMITED_GUESSES = 0x7fff_ffff;
 const YEAR_SECONDS = 365 * 86_400;
+/** The waiting times that a tenant allows, unless it sets others. People choose up to a month. */
+export const DEFAULT_COOLING_OFF = { minSeconds: 0, maxSeconds: 30 * 86_400 };
 
 function within(name: string, got: number, min: number, max: number): void {
   if (got < min || got > max) fail('malformed', `${name}: expected ${min} to ${max}`, { got });

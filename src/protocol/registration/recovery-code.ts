@@ -16,6 +16,7 @@ import { utf8 } from '../base/bytes.ts';
 import { fail } from '../base/errors.ts';
 import type { Random } from '../base/ports.ts';
 import { Secret } from '../base/secret.ts';
+import { asSymbols, runsOf } from '../base/text/symbols.ts';
 
 const ALPHABET = '0123456789ABCDEFGHJKMNPQRSTVWXYZ';
 const RANDOM_SYMBOLS = 27;
@@ -67,17 +68,37 @@ export function generateRecoveryCode(random: Random): Secret<string> {
  * const isWrittenDown = canonicalCode(typed) === text.split('-')[2];
  */
 export function canonicalCode(typed: string): string {
-  return typed
-    .normalize('NFKC')
-    .toUpperCase()
-    .replace(/[\s\p{Pd}]/gu, '')
-    .replaceAll('O', '0')
-    .replace(/[IL]/g, '1');
+  return asSymbols(typed).replace(/[\s-]/g, '');
+}
+
+const SYMBOL = `[${ALPHABET}]`;
+/** Also the quote marks and indentation of a wrapped mail. */
+const SEPARATOR = '[^0-9A-Z]{0,12}';
+
+const symbolsOf = (text: string): number[] => [...text].map((character) => ALPHABET.indexOf(character));
+const syndromesOf = (symbols: readonly number[]): number[] =>
+  EXP.slice(0, CHECK_SYMBOLS).map((root) => valueAt(symbols, root));
+const isCode = (text: string): boolean => syndromesOf(symbolsOf(text)).every((value) => value === 0);
+const groupedRuns = (typed: string): readonly string[] =>
+  runsOf(asSymbols(typed), `${SYMBOL}{${GROUP}}`, SEPARATOR, SYMBOLS / GROUP);
+
+/** Returns the correct codes in a message or a link. Words pass the check by chance, so codes in groups come first. */
+export function findCodes(typed: string): readonly string[] {
+  const grouped = groupedRuns(typed).filter(isCode);
+  return grouped.length > 0 ? grouped : runsOf(asSymbols(typed), SYMBOL, SEPARATOR, SYMBOLS).filter(isCode);
+}
+
+/** Returns the code in a text, or else what was meant as one, so that the error names the mistake in it. */
+function codeIn(typed: string): string {
+  const [code, another] = findCodes(typed);
+  if (another !== undefined) fail('malformed', 'this text has more than one code: give one at a time');
+  const runs = groupedRuns(typed);
+  return code ?? (runs.length === 1 ? runs[0] : undefined) ?? canonicalCode(typed);
 }
 
 /**
  * Reads a recovery code that a person typed. It ignores case, spaces and dashes, and reads I, L and O as the
- * digits that they look like.
+ * digits that they look like. It finds the code in a message or a link.
  * @param typed the code as the person typed it
  * @returns the OPRF input, 30 bytes, for `VaultClient.recover` or `deposit`
  * @throws `malformed`, naming the place of the mistake if it is known, and never a character of the code
@@ -85,8 +106,8 @@ export function canonicalCode(typed: string): string {
  * const got = await client.recover(RECOVERY_CODE, readRecoveryCode(typed));
  */
 export function readRecoveryCode(typed: string): Secret<Uint8Array> {
-  const text = canonicalCode(typed);
-  const symbols = [...text].map((character) => ALPHABET.indexOf(character));
+  const text = codeIn(typed);
+  const symbols = symbolsOf(text);
   const strange = symbols.indexOf(-1);
   if (strange >= 0) {
     return fail('malformed', 'a recovery code has only digits and letters, and never a U', {
@@ -96,7 +117,7 @@ export function readRecoveryCode(typed: string): Secret<Uint8Array> {
   }
   if (symbols.length !== SYMBOLS)
     return fail('malformed', `a recovery code has ${SYMBOLS} characters`, { got: symbols.length });
-  const syndromes = EXP.slice(0, CHECK_SYMBOLS).map((root) => valueAt(symbols, root));
+  const syndromes = syndromesOf(symbols);
   if (syndromes.some((value) => value !== 0)) {
     const suspect = singleError(syndromes);
     return suspect === undefined

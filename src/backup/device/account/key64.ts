@@ -7,8 +7,19 @@
 import { existsSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { canonicalCode } from '#client';
 import type { Prompt } from '#platform/prompts';
-import { fail, fromBase64url, idToBytes, Secret, toBase64url, toHex, toId } from '#protocol/base';
+import {
+  asSymbols,
+  fail,
+  fromBase64url,
+  idToBytes,
+  runsOf,
+  Secret,
+  toBase64url,
+  toHex,
+  toId,
+} from '#protocol/base';
 import { headerFor } from '../../format/header.ts';
 import {
   type BackupKey,
@@ -36,14 +47,11 @@ export function formatKey64(key: BackupKey): Secret<string> {
   return new Secret((toHex(key.reveal()).match(new RegExp(`.{${GROUP}}`, 'g')) ?? []).join('-'));
 }
 
-/** Ignores case, spaces and dashes. @throws `malformed` naming the place of an invalid digit */
+/** Ignores case, spaces, dashes and text around the key. @throws `malformed` naming the place of an invalid digit */
 export function parseKey64(typed: string): BackupKey {
-  const text = typed
-    .normalize('NFKC')
-    .toLowerCase()
-    .replace(/[\s\p{Pd}]/gu, '')
-    .replaceAll('o', '0')
-    .replace(/[il]/g, '1');
+  const found = runsOf(asSymbols(typed), `[0-9A-F]{${GROUP}}`, '[\\s>-]{0,12}', DIGITS / GROUP);
+  // There is no checksum to choose between several.
+  const text = ((found.length === 1 ? found[0] : undefined) ?? canonicalCode(typed)).toLowerCase();
   const strange = [...text].findIndex((digit) => !/[0-9a-f]/.test(digit));
   if (strange >= 0)
     return fail('malformed', 'a 64-digit key has only 0-9 and a-f', {

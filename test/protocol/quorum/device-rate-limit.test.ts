@@ -1,6 +1,6 @@
-/** How often one device may guess at a recovery code (src/node/core/device-rate-limit.ts). */
+/** How often one device may guess at a recovery code (src/protocol/quorum/member/device-rate-limit.ts). */
 import { expect, it } from 'vitest';
-import { DeviceRateLimit } from '../../src/node/core/device-rate-limit.ts';
+import { DeviceRateLimit } from '../../../src/protocol/quorum/member/device-rate-limit.ts';
 import { anyId } from './server/store/records.ts';
 
 const [slot, thief, owner] = [anyId(), anyId(), anyId()];

@@ -5,7 +5,7 @@
  *
  * The process counts on a monotonic clock. After a restart each device gets a new burst.
  */
-import type { Id } from '#protocol/base';
+import type { Id } from '../../base/bytes.ts';
 
 /** Guesses that a device may make at once. */
 const BURST = 64;
@@ -23,7 +23,7 @@ export class DeviceRateLimit {
   readonly #usedUntilMs = new Map<string, number>();
 
   /** @param clock a monotonic clock, in milliseconds */
-  constructor(clock = () => performance.now()) {
+  constructor(clock: () => number) {
     this.#clock = clock;
   }
 

@@ -1,0 +1,39 @@
+/** Reads codes and keys as keyboards and messengers hand them over: in other scripts, and inside other text. */
+
+const isDigit = (code: number): boolean => /\p{Nd}/u.test(String.fromCodePoint(code));
+
+/** The ten digits of a script follow each other in the order of their values (Unicode Standard, section 4.6). */
+export function withLatinDigits(text: string): string {
+  return text.replace(/\p{Nd}/gu, (digit) => {
+    const code = digit.codePointAt(0) ?? 0;
+    let first = code;
+    while (isDigit(first - 1)) first -= 1;
+    return String((code - first) % 10);
+  });
+}
+
+/** Cyrillic and Greek capitals, the Turkish İ, and the sign that autocorrection makes of an x between digits. */
+const HOMOGLYPHS = 'АВЕКМНОРСТУХІЈЅΑΒΕΖΗΙΚΜΝΟΡΤΥΧİ×';
+const LATIN = 'ABEKMHOPCTYXIJSABEZHIKMNOPTYXIX';
+
+/** Spells text in the capitals and digits of Crockford's Base32, with "-" for every dash. Other characters stay. */
+export function asSymbols(typed: string): string {
+  return withLatinDigits(typed.normalize('NFKC').toUpperCase())
+    .replace(/[\p{DI}\p{Cf}]/gu, '')
+    .replace(/[\p{Pd}\u2212\u30fc]|%2[0DF]/gu, '-')
+    .replace(/[^ -~]/g, (character) => LATIN[HOMOGLYPHS.indexOf(character)] ?? character)
+    .replaceAll('O', '0')
+    .replace(/[IL]/g, '1');
+}
+
+/**
+ * Finds each run of so many groups that begins and ends at the edge of a word. Runs may overlap.
+ * @param text from `asSymbols`
+ * @param group and `separator`: regular expressions
+ * @returns the distinct runs, without their separators
+ */
+export function runsOf(text: string, group: string, separator: string, groups: number): readonly string[] {
+  const run = `${group}(?:${separator}${group}){${groups - 1}}`;
+  const found = text.matchAll(new RegExp(`(?:^|[^0-9A-Z])(?=(${run})(?![0-9A-Z]))`, 'g'));
+  return [...new Set(Array.from(found, ([, symbols = '']) => symbols.replace(/[^0-9A-Z]/g, '')))];
+}

@@ -1,0 +1,135 @@
+/** The right secret opens, however a keyboard or a messenger has spelled it. No further guess is spent on that. */
+import './fast-signatures.ts';
+import { runInNewContext } from 'node:vm';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { formatKey64, parseKey64 } from '../../src/backup/device/account/key64.ts';
+import {
+  generateKey,
+  generateRecoveryCode,
+  normalisePasscode,
+  PASSCODE,
+  passcodeInputs,
+  type Registration,
+  readRecoveryCode,
+  Secret,
+} from '../../src/client/index.ts';
+import { systemRandom, utf8 } from '../../src/protocol/exports/base.ts';
+import { passcodeSalt } from '../../src/protocol/registration/passcode-encoding.ts';
+import { PIN } from './device.ts';
+import { invite, plainAccount, refused } from './rotation/account.ts';
+
+const bytes = fc.noBias(fc.uint8Array({ minLength: 32, maxLength: 32 }));
+const codes = bytes.map((random) => generateRecoveryCode((length) => random.subarray(0, length)).reveal());
+
+const keyboards = fc.subarray<(text: string) => string>([
+  (text) => text.replace(/[ABEC]/g, (letter) => 'АВЕС'['ABEC'.indexOf(letter)]!),
+  (text) => text.toLowerCase(),
+  (text) => text.replace(/\d/g, (digit) => String.fromCharCode(0x660 + Number(digit))),
+  (text) => text.replace('-', '\u2212').replace('-', ' – ').replace('-', '\u30fc'),
+  (text) => text.replace('-', '-\r\n> '),
+  (text) => `\u200e${text.slice(0, 2)}\u00ad${text.slice(2)}`,
+  (text) => text.replaceAll('-', ''),
+]);
+const messages = fc.constantFrom(
+  '$',
+  '"$"',
+  '*$*',
+  '_$_',
+  'Your code: $. Keep it safe!',
+  '[12:30] Alice: $ 👍',
+  'コードは$です',
+  '<https://example.org/#contact/$/?utm_source=chat>',
+  'https://example.org/?u=a%2F$&b=1',
+);
+const altered = (text: string, changes: ((text: string) => string)[], message: string) =>
+  message.replace(
+    '$',
+    changes.reduce((result, change) => change(result), text),
+  );
+
+test('a code and a 64-digit key are found in any spelling and message', () => {
+  fc.assert(
+    fc.property(codes, bytes, keyboards, messages, (code, key, changes, message) => {
+      expect(readRecoveryCode(altered(code, changes, message)).reveal()).toEqual(
+        utf8(code.replaceAll('-', '')),
+      );
+      expect(parseKey64(altered(formatKey64(new Secret(key)).reveal(), changes, message)).reveal()).toEqual(
+        key,
+      );
+    }),
+    { numRuns: 300 },
+  );
+});
+
+test('two codes in a message are refused, and a mistake in one is named', () => {
+  const [one, other] = fc.sample(codes, 2) as [string, string];
+  expect(() => readRecoveryCode(`${one} or ${other}`)).toThrow('more than one code');
+  expect(() => readRecoveryCode(`My code: ${one[0] === '7' ? '8' : '7'}${one.slice(1)}.`)).toThrow('group 1');
+});
+
+test('a passcode is tried unchanged if it is typed as it was stored, or an earlier release stored it', async () => {
+  const texts = fc.oneof(
+    codes,
+    fc.string({ unit: fc.constantFrom(...`a17 .'"-‘’“”„«»—–\u06cc\u064a`), minLength: 1 }),
+  );
+  await fc.assert(
+    fc.asyncProperty(
+      texts.filter((text) => text.trim() !== ''),
+      async (typed) => {
+        const stored = normalisePasscode(typed);
+        for (const salt of [passcodeSalt(stored, systemRandom), utf8('HFp1 of 0.4     ')]) {
+          const inputs = await passcodeInputs(
+            utf8(typed),
+            async () => ({ core: { kdf: { salt } } }) as Registration,
+          );
+          expect(inputs.map((input) => input.reveal())).toEqual([stored.reveal()]);
+        }
+      },
+    ),
+    { numRuns: 500 },
+  );
+});
+
+test.each([
+  [`it's a "green" kiln--yes`, 'it’s a “green” kiln—yes'],
+  ['it’s a “green” kiln—yes', `it's a "green" kiln--yes`],
+  ['ein „grüner“ Ofen', 'ein “grüner” Ofen'],
+  ['\u06a9لید باغ 4719', '\u0643ليد باغ ٤٧١٩'],
+  [PIN, '8312 0465.'],
+])('%s opens as %s with one guess, and is no new passcode', async (stored, typed) => {
+  const { vault, key } = await plainAccount();
+  await vault.store(stored, key);
+  expect(await vault.recover(typed)).toMatchObject({ key });
+  expect((await vault.client.status(PASSCODE)).reports[0]).toMatchObject({ tried: 1 });
+  expect(await vault.client.recover(PASSCODE, normalisePasscode(stored))).toMatchObject({ kind: 'opened' });
+  await expect(vault.rotate(key, typed)).rejects.toMatchObject(refused('weak-passcode', { isOld: true }));
+});
+
+test('a recovery code in place of the passcode gets a hint, and a passcode that looks like one opens', async () => {
+  const { vault, key } = await plainAccount();
+  const code = await vault.addRecoveryCode(key);
+  for (const passcode of [PIN, fc.sample(codes, 1)[0]!]) {
+    await vault.store(passcode, key);
+    await expect(vault.recover(code.toLowerCase())).rejects.toMatchObject(
+      refused('malformed', { isRecoveryCode: true }),
+    );
+    expect(await vault.status()).toMatchObject({ guessesLeft: 10 });
+    expect(await vault.recover(passcode)).toMatchObject({ key });
+  }
+});
+
+test("a contact's link is found in a message", async () => {
+  const { vault, key } = await plainAccount();
+  const message = `Here: https://example.org/#contact/${await invite(vault, key, 'Bob')}/ (sent 30/12)`;
+  expect(await vault.recoverWithContacts([message])).toMatchObject({ kind: 'waiting' });
+});
+
+test('keys and secrets may be arrays of another realm', async () => {
+  const { vault, key } = await plainAccount();
+  const foreign = (hex: string) =>
+    runInNewContext('Uint8Array.from(bytes)', { bytes: Buffer.from(hex, 'hex') });
+  const value = generateKey();
+  await vault.setSecret(foreign(key), 'seed', foreign(value));
+  expect(Buffer.from((await vault.secrets(foreign(key))).get('seed')!).toString('hex')).toBe(value);
+});
