@@ -72,11 +72,14 @@ export {
 } from './fleet-keys/known-store.ts';
 export { LearnedFleet, type LearnOptions, learnFleet, type RefusedBundle } from './fleet-keys/learn.ts';
 export type { Key, VaultPolicy } from './front/account.ts';
+export { AccountManager } from './front/account-manager.ts';
 export { type ConnectOptions, connect, type LoginRequest } from './front/connect.ts';
 export type { ContactRules, Contacts, RecoveredByContacts } from './front/contacts.ts';
+export type { DeleteOptions, Deletion } from './front/delete.ts';
 export type { Interrupted } from './front/interrupted.ts';
 export type { AccountItem } from './front/items.ts';
 export type { Moved } from './front/move.ts';
+export type { Overview, RecoveryMethod } from './front/overview.ts';
 export { type FleetKeys, type FleetKeysOptions, loadFleetKeys, type Profile } from './front/profile.ts';
 export { nextReminder, type Reminder } from './front/reminders.ts';
 export type {
@@ -84,12 +87,14 @@ export type {
   CodeOptions,
   ContactOptions,
   KeyState,
+  MoveOptions,
   RemoveContactOptions,
   RotateOptions,
   StoreOptions,
   VaultStatus,
   WithKey,
 } from './front/results.ts';
+export type { Resumed } from './front/resume.ts';
 export type { Rotated } from './front/rotate.ts';
 export type { Stores } from './front/stores.ts';
 export { generateKey, Vault } from './front/vault.ts';

@@ -245,8 +245,7 @@ export class PasskeyClient extends VaultClient {
     const registrations = await Promise.all(ways.map((way) => this.registration(way)));
     return ways.flatMap((way, i) => {
       const registration = registrations[i];
-      if (registration === undefined) return [];
-      return { way, registration, ...(way.kind === 'passkey' && { passkey: passkeyOf(way, registration) }) };
+      return registration === undefined ? [] : activeWayOf(way, registration);
     });
   }
 
@@ -263,6 +262,10 @@ export class PasskeyClient extends VaultClient {
     }
     return fail('not-allowed', `an account has at most ${PASSKEYS_MAX} passkeys: remove one first`);
   }
+}
+
+export function activeWayOf(way: WayIn, registration: Registration): ActiveWay {
+  return { way, registration, ...(way.kind === 'passkey' && { passkey: passkeyOf(way, registration) }) };
 }
 
 /** Checks before the authenticator is used: a passkey that is refused later would stay on it. */

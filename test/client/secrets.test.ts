@@ -1,6 +1,5 @@
 /** The app's own secrets, with the fleet in memory. */
 import { expect, it } from 'vitest';
-import { moveAll } from '../../src/backup/device/move/with-key.ts';
 import { type Fetch, generateKey, PASSCODE, SECRETS, Secret } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/testing/index.ts';
 import { refused } from '../refusal.ts';
@@ -80,13 +79,7 @@ it('secrets and contacts move with the key, can be read halfway, and are deleted
   await expect(next.setSecret(key, 'more', bytes(1))).rejects.toEqual(
     refused('held-elsewhere', 'finish the move'),
   );
-  await moveAll(
-    old.client,
-    next.client,
-    backupKey,
-    async () => undefined,
-    () => undefined,
-  );
+  await next.move(key);
   expect([await old.client.activeWays(), (await next.secrets(key)).size]).toEqual([[], 1]);
   expect(await next.recoverWithContacts(codes)).toMatchObject({ kind: 'waiting' });
   await expect(next.delete(generateKey())).rejects.toEqual(refused('not-allowed'));

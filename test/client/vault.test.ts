@@ -29,7 +29,10 @@ describe('the fleet in memory', () => {
     const waiting = (days: number) => ({ policy: { coolingOffSeconds: days * 86_400 } });
     await stored(waiting(30));
     await expect(stored(waiting(31))).rejects.toEqual(refused('not-allowed'));
-    const { fleet, key } = await stored(waiting(1), new MemoryFleet({ coolingOff: { maxSeconds: 2 * 86_400 } }));
+    const { fleet, key } = await stored(
+      waiting(1),
+      new MemoryFleet({ coolingOff: { maxSeconds: 2 * 86_400 } }),
+    );
     const vault = await fleet.connect('alice');
     await vault.rotate(key, NEW_PIN);
     expect((await vault.client.registration(PASSCODE))?.core.policy).toMatchObject(waiting(2).policy);

@@ -166,7 +166,7 @@ describe('from the last key typed to the key in hand', () => {
       await expect.poll(taken).toContain('status');
       return PIN;
     };
-    const { authority } = await recoverKey(vault.client, { way: PASSCODE, ask }, () => undefined);
+    const { authority } = await recoverKey(vault, { way: PASSCODE, ask }, () => undefined);
     expect(authority).toMatchObject({ confirmed: false });
     expect([await vault.flush(), taken()]).toEqual([true, ['attempt', 'confirm']]);
   });

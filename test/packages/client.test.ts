@@ -104,7 +104,11 @@ function compile(
 
 describe('a program that uses the client package', () => {
   beforeAll(() =>
-    compile('nodenext', ['node'], ['sample.ts', 'verify.ts', 'vault.ts', 'example.ts', 'extras.ts', 'lost-device.ts']),
+    compile(
+      'nodenext',
+      ['node'],
+      ['sample.ts', 'verify.ts', 'vault.ts', 'example.ts', 'extras.ts', 'lost-device.ts'],
+    ),
   );
 
   it('compiles with its declarations and module resolution bundler too', () => {

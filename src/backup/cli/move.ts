@@ -30,9 +30,9 @@ export function move(): Command {
   return withSecretOptions(
     command(
       'move',
-      'move your backup key to the newer fleet, under the same passcode, and delete it from the old fleet',
+      'move your account to the newer fleet, with the same passcode and other recovery methods, and delete it from the old fleet',
       'holdfast move',
-      'holdfast move --recovery-code             # asks for the recovery code too, and moves both',
+      'holdfast move --recovery-code             # a fleet of the first release needs the recovery code too',
       'holdfast move --only-recovery-code        # you have forgotten the passcode; then: holdfast passcode change --recovery-code',
       'holdfast move --with-key                  # asks for the backup key, not the passcode; moves every way in that was made with it',
       'holdfast move --from old-profile.json     # from a fleet of the first release, on a device that never used it',
@@ -41,10 +41,7 @@ export function move(): Command {
   )
     .option('--with-key', 'move with the backup key itself: an age identity, or 64 digits')
     .addOption(secretOption('key', 'the backup key'))
-    .option(
-      '--only-recovery-code',
-      'move with the recovery code alone; the backup key under the passcode stays in the old fleet',
-    )
+    .option('--only-recovery-code', 'move with the recovery code in place of the passcode')
     .option(
       '--from <profile>',
       'the profile of a fleet of the first release that keeps your key, if this device does not remember it',

@@ -1,7 +1,7 @@
 /** What the calls of a `Vault` work with, and the checks that they share. */
 import { equalBytes, fail, HoldfastError, idToBytes, isId, Secret, toHex } from '#protocol/base';
 import { type Deposited, failWithCause } from '#protocol/client';
-import { type Fleet, PASSCODE, type Policy, type Registration } from '#protocol/formats';
+import { type EntryFleet, type Fleet, PASSCODE, type Policy, type Registration } from '#protocol/formats';
 import type { MemoStore } from '../memo-store.ts';
 import { type ClientCrypto, ownerOf } from '../open-secret.ts';
 import type { PasskeyClient } from '../passkeys.ts';
@@ -19,6 +19,8 @@ export interface Account {
   /** Bound to the signal of the call. */
   readonly client: PasskeyClient;
   readonly fleet: Fleet;
+  /** What the entry says of the fleet. */
+  readonly listed: EntryFleet;
   /** Whether the fleet takes registrations. */
   readonly isActive: boolean;
   readonly memos: MemoStore;

@@ -1,5 +1,6 @@
 /** What waits for the owner's objection, in all fleets of the account. `Vault` documents these calls. */
-import { fail } from '#protocol/base';
+import { equalBytes, fail } from '#protocol/base';
+import type { Owner } from '#protocol/client';
 import { PASSCODE } from '#protocol/formats';
 import {
   type Cancellation,
@@ -9,7 +10,7 @@ import {
   pendingChanges,
 } from '../announced.ts';
 import { ownerOf } from '../open-secret.ts';
-import { type Account, type BackupKey, inAllFleets, isFleetFailure, keeps, refuseKey } from './account.ts';
+import { type Account, type BackupKey, inAllFleets, isFleetFailure, refuseKey } from './account.ts';
 
 export async function announced(account: Account): Promise<readonly PendingChange[]> {
   const { results, errors } = await inEachFleet(account, (at) => announcedIn(at, account));
@@ -18,11 +19,18 @@ export async function announced(account: Account): Promise<readonly PendingChang
   return results;
 }
 
-export async function cancelAll(account: Account, key: BackupKey): Promise<number> {
-  const { results, errors } = await inEachFleet(account, (at) => cancelIn(at, account, key));
+export async function cancelAll(account: Account, owner: Owner): Promise<readonly Cancellation[]> {
+  const { results, errors } = await inEachFleet(account, (at) => cancelIn(at, account, owner));
+  if (errors.length === 0) return results;
+  // The next try would no longer list what was late.
   failIfLate(results);
-  if (errors.length > 0) throw errors[0];
-  return results.length;
+  throw errors[0];
+}
+
+export async function cancelWithKey(account: Account, key: BackupKey): Promise<number> {
+  const done = await cancelAll(account, ownerOf(key));
+  failIfLate(done);
+  return done.length;
 }
 
 /** A fleet that fails must not hide, or hold up, what waits in the others. */
@@ -58,10 +66,12 @@ async function announcedIn(at: Account, account: Account): Promise<readonly Pend
   }
 }
 
-async function cancelIn(at: Account, account: Account, key: BackupKey): Promise<readonly Cancellation[]> {
+async function cancelIn(at: Account, account: Account, owner: Owner): Promise<readonly Cancellation[]> {
   const waiting = await announcedIn(at, account);
   if (waiting.length === 0) return [];
   const { registration } =
-    (await at.client.activeWays()).find((one) => keeps(one.registration, key)) ?? refuseKey();
-  return cancelChanges(at.client, waiting, { registration, owner: ownerOf(key) });
+    (await at.client.activeWays()).find((one) =>
+      equalBytes(one.registration.core.ownerKey, owner.publicKey),
+    ) ?? refuseKey();
+  return cancelChanges(at.client, waiting, { registration, owner });
 }

@@ -1,10 +1,12 @@
 /** All that changes a vault. A page that only recovers never loads it. */
 
-export { announced, cancelAll } from './announcements.ts';
+export { announced, cancelAll, cancelWithKey } from './announcements.ts';
 export { editContacts, listContacts, newContactCode, recoverWithContacts } from './contacts.ts';
+export { deleteAccount, deleteWithKey, removeMethod } from './delete.ts';
 export { readEarlierKeys } from './earlier-keys.ts';
 export { checkKey, residualAccess } from './key-state.ts';
 export { move } from './move.ts';
+export { readMethods, readOverview } from './overview.ts';
 export { rotate } from './rotate.ts';
 export { readSecrets, setSecret } from './secrets.ts';
-export { addPasskey, deleteAll, store, storeCode } from './store.ts';
+export { addPasskey, store, storeCode } from './store.ts';

@@ -134,6 +134,7 @@ async function open(platform: Platform, options: ConnectOptions): Promise<Vault>
     return {
       client: client.withSignal(signal),
       fleet: at.fleet,
+      listed: at,
       isActive: at.state === 'active',
       memos,
       policy,

@@ -15,6 +15,9 @@ export interface Device {
   flush(): Promise<boolean>;
 }
 
+/** A page that only recovers never loads the other calls. */
+export const changes = () => import('./changes.ts');
+
 type Work<T> = (account: Account) => Promise<T>;
 
 export class Connection {

@@ -3,7 +3,7 @@
  * next call. A `Vault` must not: its app has told the person that the change failed. So it notes each change
  * before it begins, and afterwards finishes one only if a node has put it in force already.
  */
-import { fail, HoldfastError, type Id, utf8 } from '#protocol/base';
+import { fail, HoldfastError, type Id, unlessLost, utf8 } from '#protocol/base';
 import { type Deposited, failWithCause, type Memo, type UnreportedOwner } from '#protocol/client';
 import { hash, type WayIn } from '#protocol/formats';
 import { generationOf, saveKept } from '../kept-registration.ts';
@@ -120,6 +120,17 @@ export async function change(
     const message = `${error.message}. The change may be in force: call again, or ask for the status`;
     return fail(error.code, message, { ...error.evidence, mayBeInForce: true }, error);
   }
+}
+
+/** Settles what was cut short in a slot, and then changes it under a note. */
+export async function changeWay(
+  account: Account,
+  way: WayIn,
+  deposit: Parameters<typeof change>[3],
+): Promise<void> {
+  await settle(account, way).catch(unlessLost);
+  const status = await account.client.status(way).catch(unlessLost);
+  await change(account, way, { before: status?.registration?.generation ?? 0, continues: true }, deposit);
 }
 
 /** Far more than a person tries in a row. */

@@ -9,6 +9,7 @@ import { type Account, type BackupKey, requireDeposited } from './account.ts';
 import { unopenedAmong } from './consent.ts';
 import { addEarlierKeys } from './earlier-keys.ts';
 import { type AccountItem, itemsOf } from './items.ts';
+import type { MoveOptions } from './results.ts';
 import { addSecrets, secretsIn } from './secrets.ts';
 import {
   beginWithCopy,
@@ -33,7 +34,11 @@ export interface Moved {
   readonly left: readonly AccountItem[];
 }
 
-export async function move(account: Account, key: BackupKey): Promise<Moved> {
+export async function move(
+  account: Account,
+  key: BackupKey,
+  { beforeDeletion }: MoveOptions,
+): Promise<Moved> {
   const home = await account.home();
   const moved: Slot[] = [];
   const left: Slot[] = [];
@@ -47,7 +52,10 @@ export async function move(account: Account, key: BackupKey): Promise<Moved> {
     const copied = await copyAccount(source, home, key);
     // The key approves only while another slot names it, so the history goes first and the passcode last.
     const deletable = copied.some(({ way }) => way !== KEY_HISTORY) ? copied : [];
-    for (const slot of [...deletable].reverse()) requireDeposited(await deleteSlot(slot, key, home.fleet.id));
+    for (const slot of [...deletable].reverse()) {
+      await beforeDeletion?.(slot.way.kind);
+      requireDeposited(await deleteSlot(slot, key, home.fleet.id));
+    }
     moved.push(...deletable);
     left.push(...occupied.filter((slot) => !copied.includes(slot) && slot.way !== KEY_HISTORY));
   }

@@ -1,7 +1,10 @@
 /** The options and results of the calls of a `Vault`. */
+import type { Owner } from '#protocol/client';
+import type { Policy, ResetOrder } from '#protocol/formats';
 import type { Key } from './account.ts';
 import type { ContactRules } from './contacts.ts';
 import type { Interrupted } from './interrupted.ts';
+import type { AccountItem } from './items.ts';
 
 /** Whether a passcode opens the vault. */
 export type VaultStatus = (
@@ -43,6 +46,22 @@ export interface StoreOptions extends CallOptions {
    * owner has a week to object. After a theft use `rotate`: this leaves the old key its power.
    */
   readonly replace?: Key | boolean;
+  /** With the other key as `replace`: false leaves the contacts with that key. */
+  readonly keepContacts?: boolean;
+  /** With `replace: true`: the owner key of the other key, if this device keeps it. Then nothing waits. */
+  readonly owner?: Owner;
+  /** With `replace: true`: the tenant's order to reset the account, which names `owner`. */
+  readonly freed?: ResetOrder;
+  /** For this passcode, in place of the app's policy. */
+  readonly policy?: Partial<Policy>;
+  /** With `replace`: gets the result of `residualAccess` once the key is in force, or undefined if that fails. */
+  readonly report?: (ofOldKey: readonly AccountItem[] | undefined) => void;
+}
+
+/** Options of `Vault.move`. */
+export interface MoveOptions extends CallOptions {
+  /** Called before each deletion in a retiring fleet. All is copied by then. It must not call the vault. */
+  readonly beforeDeletion?: (kind: AccountItem['kind']) => unknown;
 }
 
 /** Options of `Vault.rotate`. */
@@ -64,6 +83,8 @@ export interface RotateOptions extends CallOptions, Pick<StoreOptions, 'about'> 
 export interface CodeOptions extends CallOptions {
   /** Shows the code. It takes effect only after this has resolved, so none is in force that nobody has seen. */
   readonly show?: (code: string) => unknown;
+  /** A code from `generateRecoveryCode` that the person has seen already, in place of a new one. */
+  readonly code?: string;
 }
 
 /** Options of `Vault.addContact`. */

@@ -20,7 +20,8 @@ import {
   isSuccessorOf,
   PIN_DIGITS_MIN,
   passcodeInputs,
-  sealLatestKeys, spellingsOf,
+  sealLatestKeys,
+  spellingsOf,
   withEarlierKeys,
 } from '#protocol/client';
 import {
@@ -102,7 +103,8 @@ export async function rotate(
   const { slots } = survey;
   const current = currentPasscode(survey, old);
   const exposed = withEarlierKeys([old, ...given], registrationsOf(slots));
-  for (const spelling of spellingsOf(fromUtf8(input.reveal()))) await refuseExposed(home, survey, exposed, spelling);
+  for (const spelling of spellingsOf(fromUtf8(input.reveal())))
+    await refuseExposed(home, survey, exposed, spelling);
   if (chosen !== undefined && distinctKeys([chosen, ...exposed]).length === exposed.length)
     fail('malformed', '`newKey` is a key that the account has had: make one with generateKey()');
 

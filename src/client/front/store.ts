@@ -10,16 +10,7 @@ import {
   type SlotStatus,
   type UnreportedOwner,
 } from '#protocol/client';
-import {
-  ALL_WAYS,
-  KEY_HISTORY,
-  PASSCODE,
-  PASSKEYS,
-  RECOVERY_CODE,
-  SINGLE_WAYS,
-  UNLIMITED_GUESSES,
-  type WayIn,
-} from '#protocol/formats';
+import { PASSCODE, PASSKEYS, RECOVERY_CODE, UNLIMITED_GUESSES } from '#protocol/formats';
 import { ownerFrom, ownerOf } from '../open-secret.ts';
 import { DEFAULT_POLICY } from '../options.ts';
 import type { NewPasskey } from '../passkeys.ts';
@@ -28,18 +19,19 @@ import {
   type BackupKey,
   ignoreFleetFailure,
   keeps,
-  refuseKey,
   requireDeposited,
   requireKey,
 } from './account.ts';
 import { endRecovery, handOverContacts } from './contacts.ts';
-import { change, loadNote, settle } from './interrupted.ts';
+import { deleteAccount } from './delete.ts';
+import { change, changeWay, loadNote, settle } from './interrupted.ts';
+import { residualAccess } from './key-state.ts';
+import type { StoreOptions } from './results.ts';
 import { deleteOriginals } from './rewrite.ts';
 import { handOverSecrets } from './secrets.ts';
-import { deleteSlot, isOccupied, readSlot } from './slots.ts';
+import { readSlot } from './slots.ts';
 
-interface Storing {
-  readonly about: readonly string[] | undefined;
+interface Storing extends Omit<StoreOptions, 'replace'> {
   readonly replace: BackupKey | boolean;
 }
 
@@ -51,20 +43,29 @@ export async function store(account: Account, passcode: string, key: BackupKey, 
   const old = typeof how.replace === 'boolean' ? undefined : how.replace;
   const tolerate = (error: unknown) => (how.replace ? unlessLost(error) : Promise.reject(error));
   await settle(account, PASSCODE).catch(tolerate);
+  const freed = how.freed?.statementsFor(account.fleet.id);
+  // Otherwise the stranger's other recovery methods would still control the account.
+  if (how.freed && freed)
+    await deleteAccount(account, {
+      freed: how.freed,
+      owners: [how.owner ?? ownerOf(key)],
+      keepPasscode: true,
+    });
   const unreported = (await loadNote(account, PASSCODE)).begun?.owners ?? [];
   const note = toHex(account.tools.random(16));
   const isStored = async (): Promise<boolean> => {
     const status = (await client.status(PASSCODE).catch(tolerate)) ?? { reports: [], locked: false };
     const { registration, reports } = status;
     const core = registration?.core.tombstone === false ? registration.core : undefined;
-    const owner = approver(account, status, old ? [key, old] : [key], unreported);
+    const owner = (freed && how.owner) ?? approver(account, status, old ? [key, old] : [key], unreported);
     if (core !== undefined && owner === undefined && how.replace !== true)
       fail('not-allowed', 'the vault has another key, which opens the backups so far: recover that one');
     const isNew = !keeps(registration, key);
     if (old && isNew) await handOverSecrets(account, old, [old, key]);
     const options = {
-      owner: owner ?? ownerOf(key),
-      policy: { ...DEFAULT_POLICY, ...core?.policy, ...asked },
+      owner: owner ?? how.owner ?? ownerOf(key),
+      ...(freed && { freed }),
+      policy: { ...DEFAULT_POLICY, ...core?.policy, ...asked, ...how.policy },
       note,
       pinDigits,
       // The latest earlier keys, if this key came from a rotation.
@@ -82,7 +83,8 @@ export async function store(account: Account, passcode: string, key: BackupKey, 
   // The client first finishes an announced deposit, or one that was not made by a `Vault`.
   if (!(await isStored()) && !(await isStored()))
     fail('stale-generation', 'another call stores a key at the same time');
-  await (old ? handOver(account, old, key) : endRecovery(account, key));
+  await (old ? handOver(account, old, key, how) : endRecovery(account, key));
+  if (how.replace) how.report?.(await residualAccess(account, key).catch(ignoreFleetFailure));
 }
 
 /**
@@ -110,12 +112,17 @@ function approver(
   return known.find(({ publicKey }) => equalBytes(publicKey, registration.core.ownerKey));
 }
 
-async function handOver(account: Account, old: BackupKey, key: BackupKey): Promise<void> {
+async function handOver(
+  account: Account,
+  old: BackupKey,
+  key: BackupKey,
+  { keepContacts = true }: Storing,
+): Promise<void> {
   try {
     // This key came from a rotation, which carries nothing over that a thief may have chosen.
     if ((await account.client.registration(PASSCODE))?.core.credential.length) return;
     await handOverSecrets(account, old, [key]);
-    await handOverContacts(account, old, key);
+    if (keepContacts) await handOverContacts(account, old, key);
   } catch (error) {
     if (!(error instanceof HoldfastError)) throw error;
     const message = `${error.message}. The new key is in force: call again with the same keys, to retire the old one`;
@@ -140,12 +147,6 @@ export async function storeCode(account: Account, key: BackupKey, code: string):
     .catch(ignoreFleetFailure);
 }
 
-async function changeWay(account: Account, way: WayIn, deposit: Parameters<typeof change>[3]): Promise<void> {
-  await settle(account, way).catch(unlessLost);
-  const status = await account.client.status(way).catch(unlessLost);
-  await change(account, way, { before: status?.registration?.generation ?? 0, continues: true }, deposit);
-}
-
 export async function addPasskey({ client }: Account, key: BackupKey, options: NewPasskey): Promise<void> {
   for (const way of PASSKEYS) {
     if ((await client.finish(way))?.kind !== 'deposited') continue;
@@ -153,28 +154,4 @@ export async function addPasskey({ client }: Account, key: BackupKey, options: N
     if ((await client.passkeys()).some((one) => one.way === way && one.name === options.name)) return;
   }
   requireDeposited(await client.addPasskey(key, options));
-}
-
-export async function deleteAll(account: Account, key: BackupKey): Promise<void> {
-  const held: { there: Account; way: WayIn; isOwn: boolean; holds: string }[] = [];
-  for (const there of [...account.elsewhere('active', 'retiring'), account]) {
-    for (const way of SINGLE_WAYS) await settle(there, way).catch(unlessLost);
-    // The passcode last: while it is in force, the status shows that the deletion is not done.
-    for (const way of [...ALL_WAYS].reverse()) {
-      const holds = await there.client.holds(way);
-      const registration = holds === 'registration' ? await there.client.registration(way) : undefined;
-      if (holds === 'lost' || registration) held.push({ there, way, isOwn: keeps(registration, key), holds });
-    }
-  }
-  if (!held.some(({ isOwn }) => isOwn) && held.some(({ holds }) => holds !== 'lost')) refuseKey();
-  // This key approves only while a registration names it.
-  for (const there of new Set(held.filter((one) => one.isOwn).map((one) => one.there))) {
-    const history = await readSlot(there, KEY_HISTORY);
-    if (isOccupied(history)) requireDeposited(await deleteSlot(history, key));
-  }
-  for (const { there, way } of [...held.filter((one) => !one.isOwn), ...held.filter((one) => one.isOwn)]) {
-    const remove = () => there.client.remove(way, { owner: ownerOf(key) });
-    if (SINGLE_WAYS.includes(way)) await changeWay(there, way, remove);
-    else requireDeposited(await remove());
-  }
 }

@@ -14,7 +14,8 @@ import type { LearnedFleet } from '../fleet-keys/learn.ts';
 import type { RecoverOptions } from '../options.ts';
 import type { NewPasskey, PasskeyClient, PasskeyOptions } from '../passkeys.ts';
 import { type Account, type Key, requireKey, secretOf, textOf } from './account.ts';
-import { Connection, type Device } from './connection.ts';
+import { AccountManager } from './account-manager.ts';
+import { Connection, changes, type Device } from './connection.ts';
 import type { Contacts, RecoveredByContacts } from './contacts.ts';
 import { askPasskey, checkPasscode, guessCode, guessPasscode, prepare, readStatus } from './guesses.ts';
 import type { AccountItem } from './items.ts';
@@ -24,6 +25,7 @@ import type {
   CodeOptions,
   ContactOptions,
   KeyState,
+  MoveOptions,
   RemoveContactOptions,
   RotateOptions,
   StoreOptions,
@@ -43,8 +45,6 @@ export function generateKey(): string {
   return toHex(systemRandom(32));
 }
 
-const changes = () => import('./changes.ts');
-
 /**
  * The vault of the person who is logged in. Its calls take turns, and identical concurrent calls run only once.
  * Besides the errors that it names, each can throw `no-quorum`, `overloaded`, `aborted` and `device-storage`.
@@ -54,6 +54,8 @@ const changes = () => import('./changes.ts');
 export class Vault {
   /** The client beneath, for everything else. It renews the login too. */
   readonly client: PasskeyClient;
+  /** The calls for a settings screen, which need no backup key. */
+  readonly account: AccountManager;
   /** The fleet entry that the client trusts. */
   readonly entry: FleetEntry;
   /** The fleet that `client` talks to. The calls of the vault follow the account if it moves. */
@@ -75,6 +77,7 @@ export class Vault {
     if (learned !== undefined) this.learned = learned;
     this.safetyNumber = safetyNumber(fleet.fleet.id);
     this.#connection = new Connection(device, fleet.fleet.id);
+    this.account = new AccountManager(this.#connection);
   }
 
   /**
@@ -101,10 +104,10 @@ export class Vault {
    * await vault.store(typed, key, { about: [name] });
    */
   async store(passcode: string, key: Key, options: StoreOptions = {}): Promise<void> {
-    const { about, replace: given = false } = options;
+    const { replace: given = false } = options;
     const [secret, replace] = [secretOf(key), typeof given === 'boolean' ? given : secretOf(given)];
     await this.#connection.call(['store', textOf(passcode), key, given], options, async (account) =>
-      (await changes()).store(account, passcode, secret, { about, replace }),
+      (await changes()).store(account, passcode, secret, { ...options, replace }),
     );
   }
 
@@ -181,8 +184,8 @@ export class Vault {
    * @example
    * const { left } = await vault.move(key);
    */
-  move(key: Key, options: CallOptions = {}): Promise<Moved> {
-    const work = async (account: Account) => (await changes()).move(account, secretOf(key));
+  move(key: Key, options: MoveOptions = {}): Promise<Moved> {
+    const work = async (account: Account) => (await changes()).move(account, secretOf(key), options);
     return this.#connection.callAndFollow(['move', key], options, work);
   }
 
@@ -243,9 +246,9 @@ export class Vault {
     const secret = secretOf(key);
     const make = async (account: Account): Promise<string> => {
       if (options.show !== undefined) await requireKey(account, secret);
-      return generateRecoveryCode(systemRandom).reveal();
+      return options.code ?? generateRecoveryCode(systemRandom).reveal();
     };
-    return this.#connection.callWithCode(['code', key], options, make, async (account, code) =>
+    return this.#connection.callWithCode(['code', key, options.code], options, make, async (account, code) =>
       (await changes()).storeCode(account, secret, code),
     );
   }
@@ -428,7 +431,7 @@ export class Vault {
    */
   cancel(key: Key, options: CallOptions = {}): Promise<number> {
     return this.#connection.call(['cancel', key], options, async (at) =>
-      (await changes()).cancelAll(at, secretOf(key)),
+      (await changes()).cancelWithKey(at, secretOf(key)),
     );
   }
 
@@ -442,7 +445,7 @@ export class Vault {
    */
   delete(key: Key, options: CallOptions = {}): Promise<void> {
     return this.#connection.call(['delete', key], options, async (at) =>
-      (await changes()).deleteAll(at, secretOf(key)),
+      (await changes()).deleteWithKey(at, secretOf(key)),
     );
   }
 

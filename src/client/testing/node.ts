@@ -16,7 +16,8 @@ import {
   signWithUnlock,
 } from '#protocol/formats';
 import {
-  appendEvent, DeviceRateLimit,
+  appendEvent,
+  DeviceRateLimit,
   type Effect,
   type EffectKind,
   handleRequest,

@@ -10,6 +10,7 @@ import { type Counters, type Registration, verifyProvenRegistration, withVote } 
 import {
   appendEvent,
   countedHistory,
+  DeviceRateLimit,
   type Effect,
   type EffectKind,
   type EventKind,
@@ -26,7 +27,6 @@ import {
   startWaiting,
   withProgress,
 } from '#protocol/member';
-import { DeviceRateLimit } from '#protocol/member';
 import { type DueAction, nextDueAction } from './due-slots.ts';
 import { guessMark } from './guess-mark.ts';
 import { LastCounted } from './last-counted.ts';
@@ -96,7 +96,7 @@ export class Driver {
       Math.max(parts.lockDelayMs, ...parts.rulesOf().guessDelaysMs),
       parts.monotonicMs,
     );
-    this.#rateLimit = new DeviceRateLimit(parts.monotonicMs);
+    this.#rateLimit = new DeviceRateLimit(parts.monotonicMs ?? (() => performance.now()));
     this.#nonces = new PasskeyNonces(parts.monotonicMs);
   }
 

@@ -47,13 +47,13 @@ const LENGTHS: Readonly<Record<string, number>> = {
 };
 const AGE_IDENTITY_LENGTH = 73;
 
+const symbolsIn = (text: string): number => text.replace(/[^\p{L}\p{N}]/gu, '').length;
+const isAgeIdentity = (text: string): boolean => /^\s*age-/i.test(text);
+
 /** Whether the text is only the beginning of the secret of this option. */
 function isPartial(text: string, option: string): boolean {
   const length = LENGTHS[option];
-  return (
-    length !== undefined &&
-    text.replace(/[^\p{L}\p{N}]/gu, '').length < (/^\s*age-/i.test(text) ? AGE_IDENTITY_LENGTH : length)
-  );
+  return length !== undefined && symbolsIn(text) < (isAgeIdentity(text) ? AGE_IDENTITY_LENGTH : length);
 }
 
 /** Returns the first line that is not blank, and the following ones if it was wrapped. */
@@ -63,7 +63,13 @@ function secretIn(bytes: Uint8Array, what: string, option: string): string {
   const lines = secretLines(bytes, name, { orLatin1: isCode });
   // A file of age identities has comments.
   const [first = '', ...rest] = isCode ? lines.filter((line) => !line.startsWith('#')) : lines;
-  return rest.reduce((text, line) => (isPartial(text, option) ? text.trim() + line.trim() : text), first);
+  const joined = rest.reduce(
+    (text, line) => (isPartial(text, option) ? text.trim() + line.trim() : text),
+    first,
+  );
+  // The readers of codes find one in a message.
+  const isMessage = isCode && !isAgeIdentity(joined) && symbolsIn(joined) > (LENGTHS[option] ?? 0);
+  return isMessage ? [first, ...rest].join('\n') : joined;
 }
 
 function readDescriptor(fd: number, option: string): Buffer {

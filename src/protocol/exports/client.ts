@@ -95,9 +95,9 @@ export {
   refuseCode,
   shortestPinOf,
 } from '../registration/passcode-encoding.ts';
+export { spellingsOf } from '../registration/passcode-spelling.ts';
 export { guessesNeeded } from '../registration/passcode-strength.ts';
 export { isSignedByPasskey, readPasskeyKey } from '../registration/passkey-signature.ts';
 export { canonicalCode, generateRecoveryCode, readRecoveryCode } from '../registration/recovery-code.ts';
 export { openSecret, sealSecret } from '../registration/secretbox.ts';
 export { answerWithShare, unsealShare } from '../registration/software-token.ts';
-export { spellingsOf } from '../registration/passcode-spelling.ts';

@@ -32,6 +32,7 @@ export { cancel } from '../quorum/member/cancel.ts';
 export { learn } from '../quorum/member/catch-up.ts';
 export { passedMs, SAVE_PROGRESS_MS, startWaiting, withProgress } from '../quorum/member/cooling-off.ts';
 export { keepOwnCopy } from '../quorum/member/copy.ts';
+export { DeviceRateLimit } from '../quorum/member/device-rate-limit.ts';
 export { handleRequest, type StatementRequest } from '../quorum/member/handler.ts';
 export { appendEvent, countedHistory, type NewEvent } from '../quorum/member/history.ts';
 export { erase, learnLock } from '../quorum/member/lock.ts';
@@ -113,4 +114,3 @@ export {
   startsId,
   verifyEvidence,
 } from '../quorum/rollback-evidence.ts';
-export { DeviceRateLimit } from '../quorum/member/device-rate-limit.ts';

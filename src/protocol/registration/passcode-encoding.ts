@@ -14,7 +14,7 @@ import type { Random } from '../base/ports.ts';
 import { Secret } from '../base/secret.ts';
 import { secretLines } from '../base/text/decode.ts';
 import { isPlain, normalisePasscode } from './passcode.ts';
-import { spellingsOf, SPELLINGS } from './passcode-spelling.ts';
+import { SPELLINGS, spellingsOf } from './passcode-spelling.ts';
 import { findCodes } from './recovery-code.ts';
 import type { Registration } from './registration.ts';
 import { SALT_BYTES } from './sizes.ts';

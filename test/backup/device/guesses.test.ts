@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { recoverKey } from '../../../src/backup/device/account/recovery.ts';
 import { countGuesses } from '../../../src/client/count-guesses.ts';
-import type { VaultClient } from '../../../src/client/vault-client.ts';
+import type { Vault } from '../../../src/client/index.ts';
 import type { SeenEvent } from '../../../src/protocol/quorum/client/events.ts';
 import { missingForLock } from '../../../src/protocol/quorum/client/missing-nodes.ts';
 import { recover } from '../../../src/protocol/quorum/client/recover.ts';
@@ -100,13 +100,15 @@ describe('while only a quorum is up', () => {
     const client = {
       prepare: async () => undefined,
       recover: async () => phone.run(recover(phone.client)),
-    } as unknown as VaultClient;
+    };
     const logged: string[] = [];
     const truth = expect.stringMatching(
       /^all guesses are used, and 1 of 3 nodes is missing.*--recovery-code.*--passkey/,
     );
     await expect(
-      recoverKey(client, { way: PASSCODE, ask: async () => '135790' }, (line) => logged.push(line)),
+      recoverKey({ client } as unknown as Vault, { way: PASSCODE, ask: async () => '135790' }, (line) =>
+        logged.push(line),
+      ),
     ).rejects.toMatchObject({ code: 'rate-limited', message: truth });
     expect(logged).toEqual([truth]);
   });

@@ -148,7 +148,7 @@ describe(
       expect(await restores(carol, 'carol')).toBe('Dear Bob,');
     });
 
-    it('a move keeps a recovery code that the person did not have at hand, and deletes the old one when the code has moved', async () => {
+    it('a move takes along a recovery code that the person does not have at hand', async () => {
       const before = await fleets.home('dora', 'laptop', fleets.profiles.before);
       await backUpAt(before, 'dora');
       const code = await addRecoveryCode(before);
@@ -156,10 +156,10 @@ describe(
       const at = { from: idOf(fleets.old), to: idOf(fleets.new) };
       expect(await move(home)).toEqual([
         { way: 'passcode', ...at, done: true },
-        { way: 'recovery-code', ...at, done: false },
+        { way: 'recovery-code', ...at, done: true },
       ]);
       expect(await restoresElsewhere('dora', fleets.profiles.both, code)).toBe('Dear Bob,');
-      expect(await move(home, code)).toEqual([{ way: 'recovery-code', ...at, done: true }]);
+      expect(await move(home, code)).toEqual([]);
       expect(await restoresElsewhere('dora', fleets.profiles.after, code)).toBe('Dear Bob,');
     });
 
@@ -214,7 +214,7 @@ describe(
       ).toEqual([]);
     });
 
-    it('a passkey alone in the old fleet is reported, and moves with the backup key', async () => {
+    it('a passkey alone in the old fleet is reported, and moves with the passcode of the new fleet', async () => {
       const before = await fleets.home('kate', 'laptop', fleets.profiles.before);
       await backUpAt(before, 'kate');
       const key = new Secret(
@@ -225,10 +225,10 @@ describe(
       );
       const home = await fleets.home('kate', 'laptop', fleets.profiles.both);
       await setPasscode(home, typing(PIN), progress.log, {}, { replace: true, given: key });
-      expect(await moveKey(home, { passcode: nothingAsked }, progress.log)).toMatchObject([
+      expect(await moveKey(home, { recoveryCode: nothingAsked }, progress.log)).toMatchObject([
         { way: 'passkey', done: false },
       ]);
-      expect(await moveWithKey(home, key, progress.log)).toMatchObject([{ way: 'passkey', done: true }]);
+      expect(await move(home)).toMatchObject([{ way: 'passkey', done: true }]);
     });
 
     it('the holder of the backup key moves every way in without the passcode, and passcode and code stay the same', async () => {

@@ -1,7 +1,7 @@
 /** How often one device may guess at a recovery code (src/protocol/quorum/member/device-rate-limit.ts). */
 import { expect, it } from 'vitest';
 import { DeviceRateLimit } from '../../../src/protocol/quorum/member/device-rate-limit.ts';
-import { anyId } from './server/store/records.ts';
+import { anyId } from '../../node/server/store/records.ts';
 
 const [slot, thief, owner] = [anyId(), anyId(), anyId()];
 

@@ -6,21 +6,18 @@
 import {
   type ActiveWay,
   ALL_WAYS,
-  CONTACTS,
-  countGuesses,
   type GuessCounts,
   medianTimeMs,
+  type Overview,
   PASSCODE,
   type Passkey,
   type PendingChange,
-  pendingChanges,
-  RECOVERY_CODE,
   type Registration,
   type SeenEvent,
   type Vault,
   type WayIn,
 } from '#client';
-import { equalBytes, requireRecord, systemClock, unlessLost } from '#protocol/base';
+import { equalBytes, systemClock } from '#protocol/base';
 import type { Deposit } from '../../format/header.ts';
 import { wayName } from '../format.ts';
 import type { Log } from '../ui.ts';
@@ -56,28 +53,19 @@ export interface AccountStatus extends GuessCounts {
   readonly history: readonly HistoryEvent[];
 }
 
-/** @param asked the passkeys of the account, which callers may need too @throws `no-quorum` */
-export async function readAccountStatus(
-  session: AccountSession,
-  asked: Promise<readonly Passkey[]>,
-): Promise<AccountStatus> {
-  const { client } = session;
-  const history = client.events(PASSCODE).then(({ events }) => events);
-  const [passcode, events, recoveryCode, passkeys] = await Promise.all([
-    readPasscodeStatus(session, history),
-    history,
-    client.status(RECOVERY_CODE).catch(unlessLost),
-    asked,
-  ]);
-  // Most accounts have none, and nodes of earlier releases do not know that slot.
-  const mayHaveContacts = events.some(({ slot }) => slot === client.slot(CONTACTS));
-  const contacts = mayHaveContacts && (await client.registration(CONTACTS).catch(unlessLost));
+export const passkeysOf = (methods: readonly ActiveWay[]): readonly Passkey[] =>
+  methods.flatMap(({ passkey }) => passkey ?? []);
+
+export function describeAccount(session: AccountSession, overview: Overview): AccountStatus {
+  const { methods, waiting, events } = overview;
+  const has = (kind: WayIn['kind']): boolean => methods.some(({ way }) => way.kind === kind);
+  const passkeys = passkeysOf(methods);
   return {
-    ...passcode,
-    ...(contacts && { contacts: true }),
-    recoveryCode: recoveryCode?.registration?.core.tombstone === false && !recoveryCode.lost,
+    ...describePasscode(session, overview),
+    ...(has('contacts') && { contacts: true }),
+    recoveryCode: has('recovery-code'),
     passkeys: passkeys.map(({ name }) => name),
-    waiting: await pendingChanges(client, events),
+    waiting,
     history: toAccountEvents(session, events, passkeys),
   };
 }
@@ -116,12 +104,10 @@ export function opensKeyOf({ core }: Registration, ownerKey: Uint8Array): boolea
   return equalBytes(core.ownerKey, ownerKey);
 }
 
-async function readPasscodeStatus(
-  { client, fleet }: AccountSession,
-  history: Promise<readonly SeenEvent[]>,
-): Promise<Omit<AccountStatus, 'recoveryCode' | 'passkeys' | 'waiting' | 'history'>> {
-  const status = requireRecord(await client.status(PASSCODE));
-  const { reports, registration, locked } = status;
+function describePasscode(
+  { fleet }: AccountSession,
+  { passcode: { reports, registration, locked }, guesses }: Overview,
+): Omit<AccountStatus, 'recoveryCode' | 'passkeys' | 'waiting' | 'history'> {
   const nodes = fleet.nodes.flatMap(({ id, name }) =>
     reports
       .filter(({ signer }) => signer === id)
@@ -131,12 +117,10 @@ async function readPasscodeStatus(
     .filter(({ id }) => !reports.some(({ signer }) => signer === id))
     .map(({ name }) => name);
   const generation = registration?.generation ?? 0;
-  if (registration === undefined || registration.core.tombstone) {
+  if (guesses === undefined) {
     return { registered: false, generation, guessesLeft: 0, guessesUsed: 0, locked: false, nodes, silent };
   }
-  const { lockAwaits, ...counts } = countGuesses(fleet, status, await history);
-  const { guessesLeft: left, guessesUsed: used } = counts;
-  const waitMs = left > 0 && (used > 0 || counts.guessesSkipped) ? await client.wait(PASSCODE) : 0;
+  const { lockAwaits, waitMs, ...counts } = guesses;
   const allowedAt = new Date(systemClock() + waitMs).toISOString();
   const nextGuess = { secondsLeft: Math.ceil(waitMs / 1000), allowedAt };
   return {
@@ -155,12 +139,8 @@ async function readPasscodeStatus(
  * Warns of a recovery code and of passkeys from before a new backup key. They open the earlier backups, and
  * whoever has one still controls the account (docs/spec/protocol.md, "Accounts that change hands").
  */
-export function warnOfEarlierKey([passcode, ...others]: readonly ActiveWay[], log: Log): void {
-  if (passcode?.way.kind !== 'passcode') return;
-  const earlier = others.filter(
-    ({ registration }) => !opensKeyOf(registration, passcode.registration.core.ownerKey),
-  );
-  const has = (kind: WayIn['kind']) => earlier.some(({ way }) => way.kind === kind);
+export function warnOfEarlierKey(kinds: readonly WayIn['kind'][], log: Log): void {
+  const has = (kind: WayIn['kind']) => kinds.includes(kind);
   const warn = (what: string, next: string) =>
     log(
       `warning: ${what} from before your new key: it opens only earlier backups, and whoever has it can change this account. ${next}`,
@@ -172,6 +152,8 @@ export function warnOfEarlierKey([passcode, ...others]: readonly ActiveWay[], lo
     warn('there is a recovery contact', 'Name your contacts again: holdfast contact add NAME');
   if (has('secrets'))
     log('warning: the secrets that an app keeps in this account open only with the earlier key');
+  if (kinds.length > 0)
+    log('if somebody else may have the earlier key, or a rotation was cut short: holdfast rotate');
 }
 
 /** Returns the part of a backup's header that says where its key is. */

@@ -32,8 +32,8 @@ export function manageContacts(
   log: Log,
   change?: ContactChange,
 ): Promise<Contacts> {
-  return withSession(home, log, async ({ client, vault }) => {
-    const key = (await recoverKey(client, unlock, log)).key.reveal();
+  return withSession(home, log, async ({ vault }) => {
+    const key = (await recoverKey(vault, unlock, log)).key.reveal();
     const before = await vault.contacts(key);
     if (change === undefined) return before;
     const { name, show, confirm, ...rules } = change;

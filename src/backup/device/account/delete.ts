@@ -1,19 +1,12 @@
 /**
  * Deletes the backup key from the fleet. Afterwards only those who have the key can open existing backups.
  */
-import {
-  ALL_WAYS,
-  type Owner,
-  type RemoveOptions,
-  type ResetOrder,
-  type VaultClient,
-  type WayIn,
-} from '#client';
+import { type Owner, PASSCODE, RECOVERY_CODE, type ResetOrder, type WayIn } from '#client';
 import { type DeviceSession, withSession } from '../fleet/connect.ts';
 import { describeSeconds, wayName } from '../format.ts';
 import type { DeviceHome } from '../home.ts';
 import { deduplicate, type Log } from '../ui.ts';
-import { expectDeposited } from './deposit-outcome.ts';
+import { explainChange } from './change-errors.ts';
 import { ownerIn } from './local-keys.ts';
 import { askEachOnce, type Prompts, promptFor, recoverKey } from './recovery.ts';
 
@@ -32,7 +25,7 @@ export interface Deletion {
  * @param ask how to ask for each way in that the person has
  * @param freed the tenant's reset order, if a stranger registered the account. It takes
  *   effect after its waiting time, even against an objection.
- * @throws errors of recovering, before anything is deleted in that fleet
+ * @throws errors of recovering, before anything is deleted
  */
 export async function deleteKey(
   home: DeviceHome,
@@ -41,68 +34,42 @@ export async function deleteKey(
   freed?: ResetOrder,
 ): Promise<readonly Deletion[]> {
   const log = deduplicate(rawLog);
-  const prompts = { ...askEachOnce(ask), ...(freed && { freed }) };
-  const own = ownerIn(await home.load());
-  return withSession(home, log, async (first) => {
-    const deletions = [...(await deleteIn(home, first, own, prompts, log))];
-    for (const { fleet } of first.otherFleets) {
-      deletions.push(
-        ...(await withSession(home, log, (other) => deleteIn(home, other, own, prompts, log), fleet.id)),
+  const prompts = askEachOnce(ask);
+  return withSession(home, log, async (session) => {
+    const owners = [...(await openEach(session, prompts, log))];
+    for (const { fleet } of session.otherFleets)
+      owners.push(...(await withSession(home, log, (other) => openEach(other, prompts, log), fleet.id)));
+    const own = ownerIn(session.profile);
+    const options = { owners: own ? [...owners, own] : owners, ...(freed && { freed }) };
+    const results = await session.vault.account.delete(options).catch(explainChange);
+    const deletions = (freed ? results : results.toReversed()).map(({ way, secondsLeft }): Deletion => {
+      if (secondsLeft === undefined) return { way: way.kind, done: true };
+      log(
+        `announced: to delete the backup key under your ${wayName(way)}, run this command again in ${describeSeconds(secondsLeft)}`,
       );
-    }
-    // While a deletion waits in any fleet, the next run of the command needs the owner key.
-    if (deletions.every(({ done }) => done)) {
-      const { owner: _, ...rest } = await home.load();
-      await home.save(rest);
-    }
+      return { way: way.kind, done: false, secondsLeft };
+    });
+    await forgetDeleted(home, deletions, log);
     return deletions;
   });
 }
 
-async function deleteIn(
-  home: DeviceHome,
-  { client, profile }: DeviceSession,
-  own: Owner | undefined,
-  ask: Prompts & { readonly freed?: ResetOrder },
-  log: Log,
-): Promise<readonly Deletion[]> {
-  const reset = ask.freed?.statementsFor(client.fleet);
-  const held: WayIn[] = [];
-  let owner = own;
-  for (const way of ALL_WAYS) {
-    const holds = await client.holds(way);
-    if (holds === 'nothing' || (holds === 'votes' && !reset)) continue;
-    held.push(way);
-    const typed = promptFor(way, ask);
-    if (typed !== undefined && holds === 'registration')
-      owner = (await recoverKey(client, { way, ask: typed }, log)).authority.opened.owner;
+/** Opens each recovery method of this fleet that the person has. @returns their owner keys */
+async function openEach({ vault }: DeviceSession, prompts: Prompts, log: Log): Promise<readonly Owner[]> {
+  const owners: Owner[] = [];
+  for (const way of [PASSCODE, RECOVERY_CODE]) {
+    const ask = promptFor(way, prompts);
+    if (ask !== undefined && (await vault.client.holds(way)) === 'registration')
+      owners.push((await recoverKey(vault, { way, ask }, log)).authority.opened.owner);
   }
-  const deletions: Deletion[] = [];
-  // Deleting the passcode uses up the order, so it comes last.
-  for (const way of reset ? held.reverse() : held) {
-    log(`deleting the backup key under your ${wayName(way)}`);
-    deletions.push(
-      await remove(client, way, { ...(owner && { owner }), ...(reset && { freed: reset }) }, log),
-    );
-  }
-  if (deletions.every(({ way, done }) => way !== 'passcode' || done)) {
-    const { backup: _, ...rest } = profile;
-    await home.save(rest);
-    if (rest.key)
-      log('this device still keeps the key, which opens your backups. To remove it: holdfast key --forget');
-  }
-  return deletions;
+  return owners;
 }
 
-async function remove(client: VaultClient, way: WayIn, by: RemoveOptions, log: Log): Promise<Deletion> {
-  const outcome = await client.remove(way, by);
-  if (outcome.kind === 'waiting') {
-    const { secondsLeft } = outcome;
-    log(
-      `announced: to delete the backup key under your ${wayName(way)}, run this command again in ${describeSeconds(secondsLeft)}`,
-    );
-    return { way: way.kind, done: false, secondsLeft };
-  }
-  expectDeposited(outcome);
-  return { way: way.kind, done: true };
+async function forgetDeleted(home: DeviceHome, deletions: readonly Deletion[], log: Log): Promise<void> {
+  if (deletions.some(({ way, done }) => way === 'passcode' && !done)) return;
+  const { backup: _, owner, ...rest } = await home.load();
+  // While a deletion waits, the next run of the command needs the owner key.
+  await home.save({ ...rest, ...(owner && deletions.some(({ done }) => !done) && { owner }) });
+  if (rest.key)
+    log('this device still keeps the key, which opens your backups. To remove it: holdfast key --forget');
 }

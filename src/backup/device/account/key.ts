@@ -38,11 +38,7 @@ export interface ExportedKey {
 
 /** @throws errors of recovering, unless this device keeps a key */
 export async function exportKey(home: DeviceHome, unlock: Unlock, log: Log): Promise<ExportedKey> {
-  const recovering = withSession(
-    home,
-    log,
-    async ({ client }) => (await recoverKey(client, unlock, log)).key,
-  );
+  const recovering = withSession(home, log, async ({ vault }) => (await recoverKey(vault, unlock, log)).key);
   const key = await recovering.catch(async (error) => {
     const localKey = await unlock.localKey?.();
     if (localKey === undefined || !isTolerable(error)) throw error;
@@ -66,8 +62,8 @@ export async function exportKey(home: DeviceHome, unlock: Unlock, log: Log): Pro
  */
 export function storeKeyLocally(home: DeviceHome, unlock: Unlock, log: Log): Promise<void> {
   return withSession(home, log, async (session) => {
-    const { client, profile } = session;
-    const found = await recoverKey(client, unlock, log);
+    const { vault, profile } = session;
+    const found = await recoverKey(vault, unlock, log);
     const { key } = found;
     if (profile.backup !== undefined && !(await recipientsOf(key)).has(profile.backup.recipient))
       fail('not-allowed', 'this device backs up under another key: restore from a backup first');

@@ -4,16 +4,7 @@
  * opens no backup.
  */
 
-import {
-  ALL_WAYS,
-  type Authority,
-  claimOf,
-  type Owner,
-  ownerFrom,
-  ownerScalar,
-  type Registration,
-  type VaultClient,
-} from '#client';
+import { claimOf, type Owner, ownerFrom, ownerScalar, type Registration, type Vault } from '#client';
 import { equalBytes, fromBase64url, Secret, toBase64url } from '#protocol/base';
 import type { Deposit } from '../../format/header.ts';
 import { type BackupKey, decodeKey, generateBackupKey, x25519RecipientOf } from '../../format/key.ts';
@@ -88,22 +79,15 @@ export function earlierKeysIn({ earlierKeys = [] }: Profile): readonly BackupKey
 }
 
 /** @returns undefined if no active registration names this device's owner key */
-export async function authorityIn(profile: Profile, client: VaultClient): Promise<Authority | undefined> {
+export async function controllingOwner(profile: Profile, vault: Vault): Promise<Owner | undefined> {
   const owner = ownerIn(profile);
-  const registration = owner && (await registrationOf(owner, client));
-  return owner && registration && { registration, opened: { owner } };
+  return owner && (await registrationOf(owner, vault)) && owner;
 }
 
 /** @returns an active registration that names this owner key */
-export async function registrationOf(
-  { publicKey }: Owner,
-  client: VaultClient,
-): Promise<Registration | undefined> {
-  for (const way of ALL_WAYS) {
-    const { registration } = await client.status(way);
-    if (registration !== undefined && equalBytes(registration.core.ownerKey, publicKey)) return registration;
-  }
-  return undefined;
+export async function registrationOf({ publicKey }: Owner, vault: Vault): Promise<Registration | undefined> {
+  const registrations = (await vault.account.methods()).map(({ registration }) => registration);
+  return registrations.find(({ core }) => equalBytes(core.ownerKey, publicKey));
 }
 
 /**

@@ -1,27 +1,24 @@
 /** Sets the first passcode of the account, and changes it. */
 
 import {
-  ALL_WAYS,
   choosePasscode,
   DEFAULT_POLICY,
-  type DepositOptions,
   ownerOf,
   PASSCODE,
   type Policy,
-  type RemoveOptions,
   type ResetOrder,
-  type VaultClient,
+  type StoreOptions,
 } from '#client';
 import type { NewSecretPrompt } from '#platform/prompts';
-import { fail, type Secret, unlessLost } from '#protocol/base';
+import { fail, unlessLost } from '#protocol/base';
 import type { Deposit } from '../../format/header.ts';
 import { type BackupKey, generateBackupKey, recipientOf } from '../../format/key.ts';
 import { type DeviceSession, withSession } from '../fleet/connect.ts';
 import type { DeviceHome } from '../home.ts';
 import { CONFIRMED, type ConfirmLoss, type Log } from '../ui.ts';
 import { depositAt, opensKeyOf, warnOfEarlierKey } from './account.ts';
-import { depositKey } from './deposit.ts';
-import { ownerIn, withBackupKey, withPendingDeposit } from './local-keys.ts';
+import { explainChange } from './change-errors.ts';
+import { localKey, ownerIn, withBackupKey, withPendingDeposit } from './local-keys.ts';
 import { recoverKey, type Unlock } from './recovery.ts';
 
 export interface ReplaceOptions {
@@ -58,7 +55,7 @@ export async function setPasscode(
   if (!replace && known !== undefined)
     return fail('not-allowed', 'this account has a passcode: holdfast passcode change');
   const set = async (session: DeviceSession) => {
-    const { client, profile } = session;
+    const { client, vault, profile } = session;
     // An earlier deposit was just finished: an interrupted one, or one that was announced. (Otherwise the
     // command that a person repeats after the waiting time would make yet another key, and wait again.)
     const { backup: now } = profile;
@@ -73,27 +70,38 @@ export async function setPasscode(
       );
     }
     client.requireRegistering();
-    if (replaces !== undefined && !(given && opensKeyOf(replaces, ownerOf(given).publicKey)))
+    const isOtherKey = replaces !== undefined && !(given && opensKeyOf(replaces, ownerOf(given).publicKey));
+    const kept = localKey(profile);
+    // A given key that is not the account's may be mistyped, so it waits.
+    const old =
+      isOtherKey && !given && kept && opensKeyOf(replaces, ownerOf(kept).publicKey) ? kept : undefined;
+    if (isOtherKey) {
+      if (old === undefined && (await vault.account.methods()).some(({ way }) => way.kind === 'secrets'))
+        log(SECRETS_STAY);
       await confirm(
         `${given ? NOT_THE_KEY : 'This replaces your backup key with a new one.'} ${KEY_LOSS_WARNING}`,
       );
-    const input = await askNewPasscode(askNew, profile.user);
+    }
+    const passcode = await askNewPasscode(askNew, profile.user);
     log(`depositing ${given === undefined ? 'a new' : 'your'} backup key with the fleet`);
-    const key = given ?? generateBackupKey();
     // A new backup key has a new owner key. The previous owner key approves it, if this device has it.
-    const owner = given === undefined || freed ? ownerIn(profile) : ownerOf(given);
-    const reset = freed?.statementsFor(client.fleet);
-    const options = {
+    const owner = given === undefined || freed ? ownerIn(profile) : undefined;
+    const backup = await depositPasscode(home, session, given ?? generateBackupKey(), passcode, {
       policy: { ...DEFAULT_POLICY, ...policy },
+      replace: old?.reveal() ?? replace,
+      keepContacts: false,
       ...(owner && { owner }),
-      ...(reset && { freed: reset }),
-    };
-    if (reset !== undefined) await removeOthers(client, { freed: reset, ...(owner && { owner }) });
-    const backup = await depositPasscode(home, session, key, input, options);
-    // The new key is active, so a failure here must not end the command as if the deposit had failed.
-    const warnUnknown = () =>
-      log('the nodes did not say whether other ways in still open the earlier key: see holdfast status');
-    if (replace) await client.activeWays().then((ways) => warnOfEarlierKey(ways, log), warnUnknown);
+      ...(freed && { freed }),
+      report: (items) =>
+        items === undefined
+          ? log(
+              'the nodes did not say whether other recovery methods still open the earlier key: see holdfast status',
+            )
+          : warnOfEarlierKey(
+              items.map(({ kind }) => kind),
+              log,
+            ),
+    });
     if (profile.key && given === undefined)
       log('this device still keeps your earlier key: restore uses it for the backups made so far');
     return backup;
@@ -103,6 +111,8 @@ export async function setPasscode(
   return withSession(home, log, set, 'active');
 }
 
+const SECRETS_STAY =
+  'warning: an app keeps secrets in this account, and the new key will not open them. To take them along, use holdfast rotate instead';
 const NOT_THE_KEY =
   'This is not the backup key of your account (is a digit wrong?), and it replaces that key.';
 const KEY_LOSS_WARNING =
@@ -124,17 +134,15 @@ export function changePasscode(
   confirm: ConfirmLoss = async (loss) => log(`warning: ${loss}`),
 ): Promise<Deposit> {
   return withSession(home, log, async (session) => {
-    const { client, profile } = session;
+    const { client, vault, profile } = session;
     client.requireRegistering();
-    const { key, authority } = await recoverKey(client, unlock, log);
+    const { key } = await recoverKey(vault, unlock, log);
     const replaces = await client.registration(PASSCODE);
-    if (replaces !== undefined && !opensKeyOf(replaces, ownerOf(key).publicKey)) await confirm(OTHER_KEY);
-    const input = await askNewPasscode(askNew, profile.user);
+    const isOtherKey = replaces !== undefined && !opensKeyOf(replaces, ownerOf(key).publicKey);
+    if (isOtherKey) await confirm(OTHER_KEY);
+    const passcode = await askNewPasscode(askNew, profile.user);
     log('depositing the backup key under the new passcode');
-    return depositPasscode(home, session, key, input, {
-      policy: replaces?.core.policy ?? DEFAULT_POLICY,
-      authority,
-    });
+    return depositPasscode(home, session, key, passcode, { replace: isOtherKey });
   });
 }
 
@@ -143,29 +151,21 @@ async function depositPasscode(
   home: DeviceHome,
   session: DeviceSession,
   key: BackupKey,
-  input: Secret<Uint8Array>,
-  options: DepositOptions,
+  passcode: string,
+  options: StoreOptions,
 ): Promise<Deposit> {
-  const { client, profile } = session;
+  const { vault, profile } = session;
   const backup = depositAt(session, await recipientOf(key));
   await home.save(await withPendingDeposit(profile, key, backup));
-  await depositKey(client, PASSCODE, key, input, options);
+  await vault.store(passcode, key.reveal(), options).catch(explainChange);
   await home.save(await withBackupKey(profile, key, backup));
   return backup;
 }
 
-/**
- * Removes the other ways in, which somebody else made. Otherwise their owner key would still control the
- * account.
- */
-async function removeOthers(client: VaultClient, by: RemoveOptions): Promise<void> {
-  for (const way of ALL_WAYS) {
-    if (way !== PASSCODE && (await client.holds(way)) !== 'nothing') await client.remove(way, by);
-  }
-}
-
 /** @throws `weak-passcode` */
-export async function askNewPasscode(askNew: NewSecretPrompt, user: string): Promise<Secret<Uint8Array>> {
+export async function askNewPasscode(askNew: NewSecretPrompt, user: string): Promise<string> {
   const check = (typed: string) => choosePasscode(typed, [user]);
-  return check(await askNew(check));
+  const passcode = await askNew(check);
+  await check(passcode);
+  return passcode;
 }

@@ -2,19 +2,18 @@
  * The passkeys that open the account. A terminal has no authenticator, so a page adds them and opens backups
  * with them.
  */
-import { PASSCODE, type Passkey } from '#client';
+import type { Passkey } from '#client';
 import { escapeInvisible, fail } from '#protocol/base';
 import { withSession } from '../fleet/connect.ts';
 import type { DeviceHome } from '../home.ts';
 import { CONFIRMED, type Log } from '../ui.ts';
-import { opensKeyOf } from './account.ts';
-import { expectDeposited } from './deposit-outcome.ts';
-import { authorityIn } from './local-keys.ts';
-import { recoverKey, type Unlock } from './recovery.ts';
+import { opensKeyOf, passkeysOf } from './account.ts';
+import { explainChange } from './change-errors.ts';
+import { obtainOwner, type Unlock } from './recovery.ts';
 
 /** @throws `no-quorum` */
 export function listPasskeys(home: DeviceHome, log: Log): Promise<readonly Passkey[]> {
-  return withSession(home, log, ({ client }) => client.passkeys());
+  return withSession(home, log, async ({ vault }) => passkeysOf(await vault.account.methods()));
 }
 
 /**
@@ -30,8 +29,9 @@ export function removePasskey(
   log: Log,
   confirm = CONFIRMED,
 ): Promise<void> {
-  return withSession(home, log, async ({ client, profile }) => {
-    const all = await client.passkeys();
+  return withSession(home, log, async ({ vault, profile }) => {
+    const { methods, passcode } = await vault.account.overview();
+    const all = passkeysOf(methods);
     const exact = all.filter((passkey) => passkey.name === name);
     // Nobody can type an invisible character, or tell the Unicode forms of an accent apart.
     const found =
@@ -46,7 +46,7 @@ export function removePasskey(
         'not-found',
         `${found.length === 0 ? 'no passkey' : 'more than one passkey'} of this account is called "${name}"`,
       );
-    const { registration, locked } = await client.status(PASSCODE);
+    const { registration, locked } = passcode;
     const isSpare =
       !locked &&
       registration?.core.tombstone === false &&
@@ -55,9 +55,6 @@ export function removePasskey(
       ? ''
       : ' No passcode opens the same backup key: unless you have another way in, its backups are lost for good.';
     await confirm(`This passkey will no longer open your backups.${last}`);
-    const { owner } = (
-      (await authorityIn(profile, client)) ?? (await recoverKey(client, unlock, log)).authority
-    ).opened;
-    expectDeposited(await client.remove(passkey.way, { owner }));
+    await vault.account.remove(passkey, await obtainOwner(vault, profile, unlock, log)).catch(explainChange);
   });
 }

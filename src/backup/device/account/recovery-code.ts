@@ -3,14 +3,13 @@
  * limited to ten.
  */
 
-import { generateRecoveryCode, ownerOf, RECOVERY_CODE } from '#client';
+import { ownerOf, RECOVERY_CODE } from '#client';
 import type { Prompt } from '#platform/prompts';
-import { systemRandom } from '#protocol/base';
 import { withSession } from '../fleet/connect.ts';
 import type { DeviceHome } from '../home.ts';
 import { CONFIRMED, type Log } from '../ui.ts';
 import { depositAt, opensKeyOf } from './account.ts';
-import { depositRecoveryCode } from './deposit.ts';
+import { explainChange } from './change-errors.ts';
 import { withBackupKey } from './local-keys.ts';
 import { recoverKey, type Unlock } from './recovery.ts';
 
@@ -36,17 +35,18 @@ export function makeRecoveryCode(
   confirm = CONFIRMED,
 ): Promise<void> {
   return withSession(home, log, async (session) => {
-    const { client, profile } = session;
+    const { client, vault, profile } = session;
     client.requireRegistering();
-    const { key, recipient, authority } = await recoverKey(client, unlock, log);
-    if (askEarlier !== undefined) await recoverKey(client, { way: RECOVERY_CODE, ask: askEarlier }, log);
+    const { key, recipient } = await recoverKey(vault, unlock, log);
+    if (askEarlier !== undefined) await recoverKey(vault, { way: RECOVERY_CODE, ask: askEarlier }, log);
     const earlier = await client.registration(RECOVERY_CODE);
     if (earlier !== undefined)
       await confirm(opensKeyOf(earlier, ownerOf(key).publicKey) ? REPLACED : `${REPLACED} ${EARLIER_KEY}`);
-    const code = generateRecoveryCode(systemRandom).reveal();
-    show(code);
-    log('depositing the backup key under the recovery code');
-    await depositRecoveryCode(client, key, code, authority.registration.core.policy);
+    const showFirst = (code: string): void => {
+      show(code);
+      log('depositing the backup key under the recovery code');
+    };
+    await vault.addRecoveryCode(key.reveal(), { show: showFirst }).catch(explainChange);
     await home.save(await withBackupKey(profile, key, depositAt(session, recipient)));
   });
 }

@@ -4,21 +4,24 @@ import { setTimeout } from 'node:timers/promises';
 import {
   type Authority,
   failWithCause,
+  type Owner,
   ownerOf,
   PASSCODE,
   passcodeInputs,
   type Recovered,
+  type Registration,
   readRecoveryCode,
-  type VaultClient,
+  type Vault,
   type WayIn,
 } from '#client';
 import type { Prompt } from '#platform/prompts';
-import { fail, Secret, systemClock, utf8 } from '#protocol/base';
+import { fail, fromUtf8, Secret, systemClock, utf8 } from '#protocol/base';
 import { type BackupKey, decodeKey, recipientOf } from '../../format/key.ts';
 import { describeUnsettled, describeWait, wayName } from '../format.ts';
+import type { Profile } from '../state.ts';
 import type { Log } from '../ui.ts';
 import { opensKeyOf } from './account.ts';
-import { registrationOf } from './local-keys.ts';
+import { controllingOwner, registrationOf } from './local-keys.ts';
 
 /** Asks only once, and repeats the answer. */
 export function askOnce(ask: Prompt): Prompt {
@@ -81,17 +84,17 @@ export interface RecoveredKey {
  * @throws `wrong-passcode`, `rate-limited`, `locked`, `not-found`, `no-quorum`; `malformed` for invalid input
  */
 export async function recoverKey(
-  client: VaultClient,
+  vault: Vault,
   { way, ask, localKey }: Unlock,
   log: Log,
 ): Promise<RecoveredKey> {
   const local = await localKey?.();
-  const known = local && (await currentKey(client, local));
+  const known = local && (await currentKey(vault, local));
   if (known) return known;
-  if (way.kind === 'passkey') return recoveredElsewhere(client, decodeKey(await ask()));
-  void client.prepare(way);
-  const inputs = await inputsOf(client, way, ask);
-  const { recovered, input } = await guess(client, way, inputs, log);
+  if (way.kind === 'passkey') return recoveredElsewhere(vault, decodeKey(await ask()));
+  void vault.client.prepare(way);
+  const inputs = await inputsOf(vault, way, ask);
+  const { recovered, input } = await guess(vault, way, inputs, log);
   const authority = expectOpened(recovered, way, systemClock());
   if (authority.liars.length > 0)
     log(`warning: ${authority.liars.length} of the nodes gave false answers: tell the operator`);
@@ -99,14 +102,21 @@ export async function recoverKey(
   return { key, recipient: await recipientOf(key), authority, input };
 }
 
+/** Returns the owner key of the account. Asks the person only if this device does not have it. */
+export async function obtainOwner(vault: Vault, profile: Profile, unlock: Unlock, log: Log): Promise<Owner> {
+  return (
+    (await controllingOwner(profile, vault)) ?? (await recoverKey(vault, unlock, log)).authority.opened.owner
+  );
+}
+
 /**
  * Takes a key that a page has recovered with a passkey.
  * @throws `not-found` if this fleet keeps another key for the account, or none: the person may be signed in
  *   there as somebody else
  */
-async function recoveredElsewhere(client: VaultClient, key: BackupKey): Promise<RecoveredKey> {
+async function recoveredElsewhere(vault: Vault, key: BackupKey): Promise<RecoveredKey> {
   return (
-    (await knownKey(client, key)) ??
+    (await knownKey(vault, key)) ??
     fail(
       'not-found',
       'the fleet keeps no such backup key for this account: sign in to the web client as the user of this device',
@@ -119,24 +129,24 @@ async function recoveredElsewhere(client: VaultClient, key: BackupKey): Promise<
  *   opens this one. (Otherwise `passcode change` would put the earlier key in place of the current one, which
  *   is then lost.)
  */
-async function currentKey(client: VaultClient, key: BackupKey): Promise<RecoveredKey | undefined> {
-  const passcode = await client.registration(PASSCODE);
-  return passcode === undefined || opensKeyOf(passcode, ownerOf(key).publicKey)
-    ? knownKey(client, key)
-    : undefined;
+async function currentKey(vault: Vault, key: BackupKey): Promise<RecoveredKey | undefined> {
+  const passcode = await vault.client.registration(PASSCODE);
+  if (passcode === undefined) return knownKey(vault, key);
+  return opensKeyOf(passcode, ownerOf(key).publicKey) ? asRecovered(key, passcode) : undefined;
 }
 
 /** @returns undefined if this fleet keeps another key for the account, or none */
-async function knownKey(client: VaultClient, key: BackupKey): Promise<RecoveredKey | undefined> {
-  const owner = ownerOf(key);
-  const registration = await registrationOf(owner, client);
-  return (
-    registration && {
-      key,
-      recipient: await recipientOf(key),
-      authority: { registration, opened: { owner }, liars: [] },
-    }
-  );
+async function knownKey(vault: Vault, key: BackupKey): Promise<RecoveredKey | undefined> {
+  const registration = await registrationOf(ownerOf(key), vault);
+  return registration && asRecovered(key, registration);
+}
+
+async function asRecovered(key: BackupKey, registration: Registration): Promise<RecoveredKey> {
+  return {
+    key,
+    recipient: await recipientOf(key),
+    authority: { registration, opened: { owner: ownerOf(key) }, liars: [] },
+  };
 }
 
 /** Nodes settle the last guess within minutes. A person does not wait longer than this. */
@@ -151,11 +161,14 @@ type Settled = Exclude<Recovered, { kind: 'last-guess' }>;
  * Makes a guess. If all are used, the last one may have been right, so it waits for the nodes to settle that.
  * @throws `rate-limited` if they do not
  */
-async function recoverSettled(client: VaultClient, way: WayIn, input: Input, log: Log): Promise<Settled> {
+async function recoverSettled(vault: Vault, way: WayIn, input: Input, log: Log): Promise<Settled> {
   const startedMs = performance.now();
   let missed = 0;
   for (let looks = 0; ; looks += 1) {
-    const recovered = await client.recover(way, input, { confirmLater: true });
+    // `Vault.recover` takes text, and earlier releases have registered passcodes that are none.
+    const recovered = await (way.kind === 'passcode'
+      ? vault.client.recover(way, input, { confirmLater: true })
+      : vault.recoverWithCode(fromUtf8(input.reveal())));
     if (recovered.kind !== 'last-guess') return recovered;
     missed = recovered.awaits === undefined ? 0 : missed + 1;
     const state = `all guesses are used, and ${describeUnsettled(recovered.awaits)}`;
@@ -171,21 +184,18 @@ async function recoverSettled(client: VaultClient, way: WayIn, input: Input, log
 }
 
 /** Finds what is wrong with the input before it costs a guess. */
-async function inputsOf(client: VaultClient, way: WayIn, ask: Prompt): Promise<readonly [Input, ...Input[]]> {
+async function inputsOf(vault: Vault, way: WayIn, ask: Prompt): Promise<readonly [Input, ...Input[]]> {
   if (way.kind === 'recovery-code') return [readRecoveryCode(await ask())];
-  return passcodeInputs(ask.raw ? await ask.raw() : utf8(await ask()), () => client.registration(PASSCODE));
+  return passcodeInputs(ask.raw ? await ask.raw() : utf8(await ask()), () =>
+    vault.client.registration(PASSCODE),
+  );
 }
 
 const NOT_PLAIN = 'warning: this passcode has invisible characters, or is not UTF-8';
 
 /** Tries the second form of a passcode only aloud, and never with the last guess. */
-async function guess(
-  client: VaultClient,
-  way: WayIn,
-  [input, clean]: readonly [Input, ...Input[]],
-  log: Log,
-) {
-  const recovered = await recoverSettled(client, way, input, log);
+async function guess(vault: Vault, way: WayIn, [input, clean]: readonly [Input, ...Input[]], log: Log) {
+  const recovered = await recoverSettled(vault, way, input, log);
   if (clean !== undefined && recovered.kind === 'opened')
     log(`${NOT_PLAIN}. Choose one that you can type: holdfast passcode change`);
   if (clean === undefined || recovered.kind !== 'wrong' || !recovered.sure) return { recovered, input };
@@ -196,7 +206,7 @@ async function guess(
   log(
     `${NOT_PLAIN}, and is wrong as it came. Trying it as plain text with a second guess: if that is right, you get both back`,
   );
-  return { recovered: await recoverSettled(client, way, clean, log), input: clean };
+  return { recovered: await recoverSettled(vault, way, clean, log), input: clean };
 }
 
 /** Says when the next guess is allowed, in words and as evidence. */

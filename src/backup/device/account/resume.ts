@@ -3,7 +3,7 @@
  * nodes know about, a registration, or an announced replacement. It makes no guess and asks for nothing.
  */
 
-import { type Deposited, PASSCODE, RECOVERY_CODE, type Vault, type VaultClient, type WayIn } from '#client';
+import { PASSCODE, type Resumed, type Vault, type VaultClient } from '#client';
 import { equalBytes } from '#protocol/base';
 import { isTolerable } from '../fleet/candidate-fleets.ts';
 import { describeSeconds, wayName } from '../format.ts';
@@ -11,7 +11,6 @@ import type { DeviceHome } from '../home.ts';
 import type { Profile } from '../state.ts';
 import type { Log } from '../ui.ts';
 import { depositAt } from './account.ts';
-import { recipientOfNote } from './deposit-outcome.ts';
 
 /** Few commands find a pending operation, and this module loads the code of age. */
 const loadOwner = () => import('./local-keys.ts');
@@ -20,21 +19,27 @@ const loadOwner = () => import('./local-keys.ts');
 export async function resumePending(
   home: DeviceHome,
   profile: Profile,
-  session: Pick<Vault, 'client' | 'entry'>,
+  vault: Vault,
   log: Log,
 ): Promise<Profile> {
-  await finish(session.client, RECOVERY_CODE, log);
-  const outcome = await finish(session.client, PASSCODE, log);
-  const settled = await adoptPendingKey(home, profile, session.client, log);
+  const resumed = await vault.account.resume();
+  for (const one of resumed) {
+    const state = describe(one);
+    if (state !== undefined) log(state);
+  }
+  const outcome = resumed.find(({ way }) => way === PASSCODE)?.outcome;
+  const settled = await adoptPendingKey(home, profile, vault.client, log);
   if (settled !== undefined || outcome?.kind !== 'deposited') return settled ?? profile;
   // If the key moved, a deletion in the old fleet does not change where the key is now.
-  if (profile.backup !== undefined && profile.backup.fleet !== session.client.fleet) return profile;
-  const recipient = recipientOfNote(outcome.note);
+  if (profile.backup !== undefined && profile.backup.fleet !== vault.client.fleet) return profile;
+  // A deletion has no note. That of an earlier release begins with the recipient, which `begun` has now.
+  const recipient = outcome.note?.split(' ')[0];
+  if (recipient?.startsWith('age1') === false) return profile;
   if (recipient === profile.backup?.recipient) return profile;
   const { backup: _, ...rest } = profile;
   const { withCurrentKey } = await loadOwner();
   const now =
-    recipient === undefined ? rest : withCurrentKey(profile, { backup: depositAt(session, recipient) });
+    recipient === undefined ? rest : withCurrentKey(profile, { backup: depositAt(vault, recipient) });
   await home.save(now);
   log(
     `finished an earlier change: ${recipient === undefined ? 'the backup key is deleted' : PASSCODE_ACTIVE}`,
@@ -70,28 +75,24 @@ async function adoptPendingKey(
   return now;
 }
 
-async function finish(client: VaultClient, way: WayIn, log: Log): Promise<Deposited | undefined> {
-  const outcome = await tolerating(log, async () => {
-    await client.push(way);
-    return await client.finish(way);
-  });
-  const waits = outcome !== undefined && describe(outcome, wayName(way));
-  if (waits) log(waits);
-  return outcome;
-}
+const notFinished = ({ message }: Error): string =>
+  `an earlier change is saved, and not finished yet: ${message}`;
 
 async function tolerating<T>(log: Log, work: () => Promise<T>): Promise<T | undefined> {
   try {
     return await work();
   } catch (error) {
     if (!isTolerable(error)) throw error;
-    log(`an earlier change is saved, and not finished yet: ${error.message}`);
+    log(notFinished(error));
     return undefined;
   }
 }
 
-function describe(outcome: Deposited, name: string): string | undefined {
+function describe({ way, outcome }: Resumed): string | undefined {
+  const name = wayName(way);
   switch (outcome.kind) {
+    case 'failed':
+      return notFinished(outcome.error);
     case 'deposited':
       return undefined;
     case 'waiting':

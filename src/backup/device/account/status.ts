@@ -2,16 +2,30 @@
 import { withSession } from '../fleet/connect.ts';
 import type { DeviceHome } from '../home.ts';
 import type { Log } from '../ui.ts';
-import { type AccountStatus, readAccountStatus, warnOfEarlierKey } from './account.ts';
+import { type AccountStatus, describeAccount, opensKeyOf, warnOfEarlierKey } from './account.ts';
 
 export type { AccountStatus };
 
 /** @throws `no-quorum` */
 export function readStatus(home: DeviceHome, log: Log): Promise<AccountStatus> {
   return withSession(home, log, async (session) => {
-    const ways = await session.client.activeWays();
-    warnOfEarlierKey(ways, log);
-    const passkeys = ways.flatMap(({ passkey }) => passkey ?? []);
-    return readAccountStatus(session, Promise.resolve(passkeys));
+    const overview = await session.vault.account.overview();
+    const [first, ...others] = overview.methods;
+    if (first?.way.kind === 'passcode') {
+      const earlier = others.filter(
+        ({ registration }) => !opensKeyOf(registration, first.registration.core.ownerKey),
+      );
+      warnOfEarlierKey(
+        earlier.map(({ way }) => way.kind),
+        log,
+      );
+    }
+    if (overview.unmoved.length > 0)
+      log('warning: a part of this account is still in a fleet that is being retired: holdfast move');
+    for (const fleet of overview.unreached)
+      log(
+        `warning: the older fleet ${fleet.slice(0, 8)} does not answer, so this leaves out what it may still have`,
+      );
+    return describeAccount(session, overview);
   });
 }

@@ -55,7 +55,7 @@ export async function openBackup<T>(
         'not-allowed',
         'this backup belongs to another account: set this device up for its owner (holdfast setup), or give --home',
       );
-    const found = await recoverKey(client, { ...unlock, ask }, progress.log);
+    const found = await recoverKey(session.vault, { ...unlock, ask }, progress.log);
     const { key, authority } = found;
     const backup = await selectVersion(all, key);
     if (backup === undefined && versions.length === 0)

@@ -52,7 +52,7 @@ export async function toolsKey(home: DeviceHome, unlock: Unlock, log: Log, keep:
     if (local !== undefined) return local;
   }
   return withSession(home, log, async (session) => {
-    const found = await recoverKey(session.client, unlock, log);
+    const found = await recoverKey(session.vault, unlock, log);
     const tools = toolsKeyOf(found.key);
     // With the owner key, this device notices when the account gets another backup key.
     if (keep) await home.save({ ...(await adoptKey(session, found)), tools: toBase64url(tools.reveal()) });

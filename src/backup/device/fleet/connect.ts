@@ -45,7 +45,7 @@ export async function withSession<T>(
     const session = await openSession(home, trusted, fleet, fetch, log, policy);
     if (session.fleet.state === 'retiring') log(retirementWarning(session.fleet.since));
     try {
-      return await work({ ...session, profile: await resumePending(home, profile, session, log) });
+      return await work({ ...session, profile: await resumePending(home, profile, session.vault, log) });
     } finally {
       if (!(await session.client.flush()))
         log('warning: too few nodes have recorded this success: the next command tells them again');

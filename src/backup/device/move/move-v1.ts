@@ -1,5 +1,5 @@
 /**
- * Moves the backup key out of a fleet of release 0.1 (v1-fleet.ts), in the same steps as move.ts. Its
+ * Moves the backup key out of a fleet of release 0.1 (v1-fleet.ts). Its
  * registrations name no owner key and keep nothing for the holder of the backup key, so each way in must be
  * typed.
  */
@@ -10,7 +10,7 @@ import type { NewSecretPrompt } from '#platform/prompts';
 import { fail, HoldfastError } from '#protocol/base';
 import { recipientsOf } from '../../format/key.ts';
 import { depositAt, opensKeyOf } from '../account/account.ts';
-import { depositKey } from '../account/deposit.ts';
+import { explainChange } from '../account/change-errors.ts';
 import { withBackupKey } from '../account/local-keys.ts';
 import { askNewPasscode } from '../account/passcode.ts';
 import { askEachOnce, type Prompts, promptFor, type RecoveredKey, recoverKey } from '../account/recovery.ts';
@@ -19,7 +19,8 @@ import { withWeb } from '../fleet/http.ts';
 import { readFleetKeys } from '../fleet/keys.ts';
 import type { DeviceHome } from '../home.ts';
 import { deduplicate, type Log } from '../ui.ts';
-import { type CopiedWay, copyTo, finishMove, type Move, moveKey, moveOf } from './move.ts';
+import { type Move, moveKey } from './move.ts';
+import { type CopiedWay, copyTo, finishMove, moveOf } from './v1-copy.ts';
 import { HOW_TO_MOVE, isInV1Fleet } from './v1-fleet.ts';
 
 const LOCKED =
@@ -133,12 +134,12 @@ async function moveWays(
       fail('locked', LOCKED);
     }
     const ask = promptFor(way, prompts);
-    const found = ask && (await recoverKey(source.client, { way, ask }, log));
+    const found = ask && (await recoverKey(source.vault, { way, ask }, log));
     const isOwn =
       found === undefined ||
       way === PASSCODE ||
       (await hasPasscodeFor(target, found, prompts.newPasscode, log));
-    if (ask && found && isOwn) moved.push({ way, found: await copyTo(target.client, way, found, ask, log) });
+    if (ask && found && isOwn) moved.push({ way, found: await copyTo(target.vault, way, found, ask, log) });
     moves.push({ ...moveOf(way, source, target, found !== undefined && isOwn, isOwn), older: true });
   }
   await finishMove(home, source, target, moved, log);
@@ -150,7 +151,7 @@ async function moveWays(
  * @returns false if its passcode opens another key
  */
 async function hasPasscodeFor(
-  { client, profile }: DeviceSession,
+  { client, vault, profile }: DeviceSession,
   { key }: RecoveredKey,
   askNew: NewSecretPrompt,
   log: Log,
@@ -158,7 +159,7 @@ async function hasPasscodeFor(
   const passcode = await client.registration(PASSCODE);
   if (passcode !== undefined) return opensKeyOf(passcode, ownerOf(key).publicKey);
   log('the new fleet needs a passcode for your backup key');
-  await depositKey(client, PASSCODE, key, await askNewPasscode(askNew, profile.user));
+  await vault.store(await askNewPasscode(askNew, profile.user), key.reveal()).catch(explainChange);
   return true;
 }
 
@@ -178,7 +179,7 @@ async function adoptMovedKey(
   if (!isInV1Fleet(profile) || ask === undefined) return [];
   if ((await target.client.registration(way)) === undefined)
     fail('not-found', 'neither the old nor the new fleet keeps a backup key for you');
-  const { key, recipient } = await recoverKey(target.client, { way, ask }, log);
+  const { key, recipient } = await recoverKey(target.vault, { way, ask }, log);
   if (!(await recipientsOf(key)).has(profile.backup?.recipient ?? ''))
     log(
       'warning: the new fleet keeps another backup key, which does not open the backups that this device made so far',

@@ -49,7 +49,7 @@ export function Change({ action, passkey, endsAtOnce = false, onDone }: ChangePr
   const atOnce: Partial<Record<Action, (owner: Ownership) => Promise<void>>> = {
     object: (found) => objectToAll(account, found),
     delete: (found) => account.vault.delete(found.key.reveal()).then(() => go('overview')),
-    move: (found) => moveAccount(session, account, found),
+    move: (found) => moveAccount(session, found),
     ...(passkey && { unkey: (found: Ownership) => removePasskey(account, found, passkey) }),
   };
   const decided = atOnce[action];

@@ -6,10 +6,10 @@
  */
 
 import { useEffect, useState } from 'preact/hooks';
-import { canonicalCode, generateRecoveryCode, ownerOf, RECOVERY_CODE } from '#client';
+import { canonicalCode, generateRecoveryCode } from '#client';
 import { systemRandom } from '#protocol/base';
 import type { BackupKey } from '../../format/key.ts';
-import { expectDeposited, setRecoveryCode } from '../account.ts';
+import { removeRecoveryCode } from '../account.ts';
 import { useApp } from '../components/context.ts';
 import { Field } from '../components/field.tsx';
 import { Actions, Busy, Button, Form, Notice, Page } from '../components/page.tsx';
@@ -34,7 +34,7 @@ export function NewCode({ backupKey, step, maySkip = false, onDone }: NewCodePro
   const deposit = () =>
     task.run(async () => {
       setCodeUnchecked(backupKey, true);
-      await setRecoveryCode(vault, backupKey, code);
+      await vault.addRecoveryCode(backupKey.reveal(), { code });
       setStage('show');
     });
   useEffect(() => void (replaces || deposit()), []);
@@ -45,11 +45,8 @@ export function NewCode({ backupKey, step, maySkip = false, onDone }: NewCodePro
       setCodeUnchecked(backupKey, false);
       await onDone();
     });
-  const checked = () => finish(async () => replaces && setRecoveryCode(vault, backupKey, code));
-  const skip = () =>
-    finish(async () =>
-      expectDeposited(await vault.client.remove(RECOVERY_CODE, { owner: ownerOf(backupKey) })),
-    );
+  const checked = () => finish(async () => replaces && vault.addRecoveryCode(backupKey.reveal(), { code }));
+  const skip = () => finish(() => removeRecoveryCode(vault, backupKey));
   return (
     <Page
       title={stage === 'check' ? words.check.title : words.code.title}

@@ -1,0 +1,35 @@
+/** Gives the errors of a change the command's own words and next steps. */
+import { fail, HoldfastError } from '#protocol/base';
+import { describeSeconds } from '../format.ts';
+
+const HELD_ELSEWHERE =
+  'another fleet holds a backup key of this account, or has not ruled that out. Move the key here with holdfast move. If the key is lost, free the account with holdfast delete --announce, or with --freed if a stranger registered it';
+
+/** @throws the same code */
+export function explainChange(error: unknown): never {
+  if (!(error instanceof HoldfastError)) throw error;
+  const { code, evidence } = error;
+  switch (code) {
+    case 'cooling-off': {
+      const wait = describeSeconds(Number(evidence['secondsLeft']));
+      return fail(
+        code,
+        `the change is announced: it takes effect in ${wait} unless the owner objects`,
+        evidence,
+      );
+    }
+    case 'cancelled':
+      return fail(code, 'the owner of the account objected');
+    case 'held-elsewhere':
+      return fail(code, HELD_ELSEWHERE);
+    case 'no-quorum':
+      return fail(
+        code,
+        `${error.message}. If this device has begun the change, the next command continues it`,
+        evidence,
+        error,
+      );
+    default:
+      throw error;
+  }
+}

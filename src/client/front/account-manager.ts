@@ -1,0 +1,104 @@
+/** The calls behind a full settings screen, as the command and the web client have it. */
+import type { Owner } from '#protocol/client';
+import type { Cancellation } from '../announced.ts';
+import type { ActiveWay } from '../passkeys.ts';
+import { type Connection, changes } from './connection.ts';
+import type { DeleteOptions, Deletion } from './delete.ts';
+import type { Overview, RecoveryMethod } from './overview.ts';
+import type { CallOptions } from './results.ts';
+import type { Resumed } from './resume.ts';
+
+/**
+ * Shows and manages a whole account without its backup key: with a login, or with the owner key. Its calls take
+ * turns with those of the vault, and throw the same errors.
+ * @example
+ * const { methods, waiting } = await vault.account.overview();
+ */
+export class AccountManager {
+  readonly #connection: Connection;
+
+  /** @internal Applications use `Vault.account`. */
+  constructor(connection: Connection) {
+    this.#connection = connection;
+  }
+
+  /**
+   * Reads the state and the history of the account. It uses no guess.
+   * @param options a signal
+   * @returns the guesses, the recovery methods, what is announced, and the events
+   * @throws `record-lost`
+   * @example
+   * const isAttacked = (await vault.account.overview()).waiting.length > 0;
+   */
+  overview(options: CallOptions = {}): Promise<Overview> {
+    return this.#connection.inTurn(options, async (account) => (await changes()).readOverview(account));
+  }
+
+  /**
+   * Lists the recovery methods and the secrets, also those in retiring fleets that answer.
+   * @param options a signal
+   * @returns those of this fleet first, beginning with the passcode
+   * @throws only as every call
+   * @example
+   * const passkeys = (await vault.account.methods()).flatMap(({ passkey }) => passkey ?? []);
+   */
+  methods(options: CallOptions = {}): Promise<readonly RecoveryMethod[]> {
+    return this.#connection.inTurn(options, async (account) => (await changes()).readMethods(account));
+  }
+
+  /**
+   * Removes one recovery method. Some browsers remove a passkey from its authenticator too.
+   * @param method from `methods`
+   * @param owner the owner key
+   * @param options a signal
+   * @throws `cooling-off` for another owner key
+   * @example
+   * const lost = (await vault.account.methods()).find(({ passkey }) => passkey?.name === 'blue YubiKey');
+   * if (lost !== undefined) await vault.account.remove(lost, ownerOf(new Secret(key)));
+   */
+  remove(method: ActiveWay, owner: Owner, options: CallOptions = {}): Promise<void> {
+    return this.#connection.inTurn(options, async (at) => (await changes()).removeMethod(at, method, owner));
+  }
+
+  /**
+   * Objects to all that is announced, in all fleets.
+   * @param owner the owner key
+   * @param options a signal
+   * @returns the outcome of each objection. Unlike `Vault.cancel`, it does not throw just because one was late.
+   * @throws `not-allowed` for another owner key
+   * @example
+   * const done = await vault.account.cancel(ownerOf(new Secret(key)));
+   */
+  cancel(owner: Owner, options: CallOptions = {}): Promise<readonly Cancellation[]> {
+    return this.#connection.inTurn(options, async (account) => (await changes()).cancelAll(account, owner));
+  }
+
+  /**
+   * Deletes the account in all fleets, or announces that. If it throws or something waits, call it again.
+   * @param options who approves it
+   * @returns one item for each recovery method, and one for the secrets
+   * @throws `cancelled` if the owner has objected
+   * @example
+   * const isGone = (await vault.account.delete()).every(({ secondsLeft }) => secondsLeft === undefined);
+   */
+  delete(options: DeleteOptions = {}): Promise<readonly Deletion[]> {
+    return this.#connection.inTurn(options, async (account) =>
+      (await changes()).deleteAccount(account, options),
+    );
+  }
+
+  /**
+   * Continues the changes that this device began in this fleet, also those whose call threw. A vault never does
+   * that by itself. Call it after `connect` if your app tells people that an interrupted change goes on.
+   * @param options a signal
+   * @returns what became of each; without any, it sends no request
+   * @throws nothing for a change that fails again
+   * @example
+   * const isWaiting = (await vault.account.resume()).some(({ outcome }) => outcome.kind === 'waiting');
+   */
+  resume(options: CallOptions = {}): Promise<readonly Resumed[]> {
+    return this.#connection.inTurnHere(options, async (account) =>
+      (await import('./resume.ts')).resume(account),
+    );
+  }
+}
