@@ -1,98 +1,179 @@
 /**
- * Types the commands at the top of compose.yaml, with Docker Compose on podman, in a network of their own that
- * leads nowhere. The image's base is the Debian of the hosts, which has its packages already.
- * @needs containers
+ * Follows docs/use/containers.md with Docker Compose on Podman, in sources in which nothing else was run. The
+ * tests build on each other. Building the release takes most of the time, so without --long the image gets
+ * the one in HOLDFAST_BUILT_RELEASE, if that is set.
+ * @needs chromium
  * @suite costly
  */
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
-import { parse, stringify } from 'yaml';
-import { Machine, type Person } from './machines.ts';
-import { ROOT, readPage } from './pages.ts';
-import { DEBIAN, Sandbox, whyNoSandbox } from './sandbox.ts';
+import { execFileSync } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { type Machine, user } from './machines.ts';
+import { codeBlocks, commandsUnder, ROOT } from './pages.ts';
+import { BASE, overrideFor, PodmanHost, whyNoPodman } from './podman.ts';
 
-const COMPOSE = join(ROOT, 'node_modules/.conda/bin/docker-compose');
-const SOCKET = '/run/podman.sock';
+const GUIDE = 'docs/use/containers.md';
+/** Neither root nor a user of the image. */
+const OWNER = 4321;
+const LIMIT_MS = 1_800_000;
+const PATIENTLY = { timeout: 300_000, interval: 2_000 };
+const obstacle = await whyNoPodman();
 
-/** The command in the comment of compose.yaml that begins so. */
-const typed = (start: string): string =>
-  (new RegExp(`^# {3}(${start}.*?)(?: {3}|$)`, 'm').exec(readPage('compose.yaml'))?.[1] ?? 'false').replace(
-    'docker compose',
-    COMPOSE,
-  );
+let host: PodmanHost;
+let clone: string;
+let shell: Machine;
 
-const passcode: Person = (shown) => (/(?:[Pp]asscode|Again): $/.test(shown) ? '830947' : undefined);
-
-/** Starts podman. @returns a shell beside it, in a clone whose changes stay in the folder */
-async function startPodman(folder: string): Promise<Machine> {
-  for (const name of ['clone', 'changes', 'work', 'containers']) mkdirSync(join(folder, name));
-  const files = {
-    // The machine may lack the controllers of cgroup2, and may allow lower limits than podman's defaults.
-    CONTAINERS_CONF: `[containers]\ncgroups = "disabled"\ndefault_ulimits = []\nlog_driver = "k8s-file"
-[engine]\ncgroup_manager = "cgroupfs"\nevents_logger = "file"\nruntime = "crun"
-[network]\nnetwork_backend = "netavark"\nnetwork_config_dir = "/run/networks"\n`,
-    CONTAINERS_STORAGE_CONF: `[storage]\ndriver = "overlay"\nrunroot = "/run/storage"\ngraphroot = "/var/lib/containers/storage"\n`,
-  };
-  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
-  const env = Object.fromEntries(Object.keys(files).map((name) => [name, join(folder, name)]));
-  const start = `cd "$0" && ip link set lo up && mount -t tmpfs shm /dev/shm
-    mount -t overlay -o "lowerdir=$1,upperdir=changes,workdir=work" overlay clone
-    mkdir -p /var/lib/containers && mount --bind containers /var/lib/containers
-    mkdir /sys/fs/cgroup/podman && echo $$ >/sys/fs/cgroup/podman/cgroup.procs
-    exec podman system service --time=0 unix://${SOCKET}`;
-  const podman = new Sandbox(['unshare', '--net', 'sh', '-ec', start, folder, ROOT], env);
-  onTestFinished(() => podman.end());
-  const pid = () => podman.pids('podman')[0];
-  await expect.poll(() => existsSync(`/proc/${pid()}/root${SOCKET}`) || podman.output).toBe(true);
-  const shell = new Machine(join(folder, 'home'), join(folder, 'clone'));
-  const variables = Object.entries({ ...env, DOCKER_HOST: `unix://${SOCKET}`, TMPDIR: '/dev/shm' });
-  shell.prefix = ['nsenter', `--target=${pid()}`, '--all', 'env', ...variables.map((one) => one.join('='))];
-  return shell;
+/** The worst checkout that Windows or an archive gives: no history, CRLF line ends, and no executable bits. */
+function copySources(to: string): void {
+  const list = ['ls-files', '--cached', '--others', '--exclude-standard', ':!test'];
+  const paths = execFileSync('git', list, { cwd: ROOT, encoding: 'utf8' }).trim().split('\n');
+  for (const path of paths.filter((one) => existsSync(join(ROOT, one)))) {
+    const bytes = readFileSync(join(ROOT, path));
+    mkdirSync(dirname(join(to, path)), { recursive: true });
+    writeFileSync(join(to, path), bytes.includes(0) ? bytes : bytes.toString().replaceAll('\n', '\r\n'));
+  }
+  execFileSync('chown', ['-R', `${OWNER}:${OWNER}`, to]);
 }
 
-test('compose.yaml runs a healthy fleet, which backs up and restores', { timeout: 1_500_000 }, async ({
-  skip,
-}) => {
-  const obstacle = existsSync(COMPOSE) ? await whyNoSandbox() : 'it needs docker-compose from conda-forge';
-  skip(obstacle !== undefined, obstacle);
-  const folder = mkdtempSync(join(tmpdir(), 'holdfast-podman-'));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-  const shell = await startPodman(folder);
+/** @returns the build arguments for the release that was built already, if this run may use one */
+function builtRelease(): object {
+  const built = process.env['HOLDFAST_BUILT_RELEASE'];
+  if (built === undefined || process.env['HOLDFAST_LONG']) return {};
+  const [RELEASE, KEYS] = ['dist/holdfast.tar', 'dist/release-keys'];
+  cpSync(built, join(clone, RELEASE));
+  const sign = [join(ROOT, 'scripts/release/sign-trial.ts'), join(clone, RELEASE)];
+  writeFileSync(join(clone, KEYS), execFileSync(process.execPath, sign));
+  return { RELEASE, KEYS, TRIAL: 'yes' };
+}
 
-  const base = /^ARG BASE=(.*)@/m.exec(readPage('Dockerfile'))?.[1];
-  await shell.type(`podman import --quiet ${DEBIAN} docker.io/library/${base} && scripts/image build`);
-  await shell.type(`rm -rf .holdfast && ${typed('./scripts/fleet')}`);
-  // Root plays a user who is not root. podman's own limits may be higher than this machine allows.
-  const ulimits = { nofile: 4096, nproc: 4096 };
-  const names = Object.keys(parse(readPage('compose.yaml')).services);
-  const services = Object.fromEntries(names.map((name) => [name, { ulimits }]));
-  writeFileSync(join(shell.home, 'compose.override.yaml'), stringify({ services }));
-  await shell.type('cp ~/compose.override.yaml . && chown -R 1000:1000 .holdfast');
-  await shell.type(typed('export').replace('$(id -u):$(id -g)', '1000:1000'));
+beforeAll(async () => {
+  if (obstacle !== undefined) return;
+  host = new PodmanHost();
+  await host.start();
+  clone = join(host.folder, 'My Projects/holdfast-main');
+  copySources(clone);
+  writeFileSync(join(clone, 'compose.override.yaml'), overrideFor('compose.fleet.yaml', builtRelease()));
+  const authorities = process.env['NODE_EXTRA_CA_CERTS'];
+  if (authorities) writeFileSync(join(clone, 'extra-ca.pem'), readFileSync(authorities));
+  shell = host.terminal(clone);
+  await shell.type('echo "registry=$(npm config get registry)" >>.npmrc');
+}, LIMIT_MS);
+beforeEach(({ skip }) => skip(obstacle !== undefined, obstacle));
+afterAll(() => host?.end(), LIMIT_MS);
 
-  const logs = async () => (await shell.type(`${COMPOSE} logs`)).replace(/ +\|/g, '');
-  const ready = async () => {
-    const text = await logs();
-    return new Set(text.match(/^node-\d(?=.*"msg":"ready")/gm)).size === 5 || text.slice(-4000);
-  };
-  await expect.poll(ready, { timeout: 300_000, interval: 2_000 }).toBe(true);
-  expect(await logs()).toMatch(/^core-1\S* release .*, signed by trial/m);
-  // Without systemd, nothing runs podman's health checks by the clock.
-  await expect.poll(() => shell.try('podman healthcheck run holdfast-node-1-1')).toMatchObject({ code: 0 });
-  expect(await shell.type('podman image inspect holdfast')).toContain('container-health.mjs');
+async function follow(heading: string): Promise<void> {
+  for (const line of commandsUnder(GUIDE, heading)) await shell.type(line, user());
+}
 
-  const setup = typed('docker compose run --rm person setup');
-  await shell.type(setup);
-  await shell.type(typed('docker compose run --rm person backup'), passcode);
-  await shell.type(`${COMPOSE} kill core-1`);
-  const home = '--home "$PWD/.holdfast/second-device"';
-  await shell.type(`${setup} ${home}`);
-  const restore = `restore "$PWD/.holdfast/backups" --to "$PWD/.holdfast/restored" ${home}`;
-  await shell.type(`${COMPOSE} run --rm person ${restore}`, passcode);
-  await shell.type('diff -r docs .holdfast/restored');
-  await expect
-    .poll(() => shell.try('podman healthcheck run holdfast-node-1-1'))
-    .not.toMatchObject({ code: 0 });
+/** Starts the fleet in a terminal of its own, where it stays. @returns the screen once it is ready */
+function up(): Promise<string> {
+  const [line] = commandsUnder(GUIDE, 'Start the fleet');
+  return new Promise((resolve, reject) => {
+    const watch = (screen: string): undefined => {
+      if (/Holdfast is ready.*Guide:/s.test(screen)) resolve(screen);
+    };
+    // At a terminal, Compose would redraw its progress ten times a second.
+    const ended = host.terminal(clone).try(`${line} </dev/null 2>&1 | cat`, watch);
+    ended.then(({ screen }) => reject(new Error(screen.slice(-6000))), reject);
+  });
+}
+
+async function restore(): Promise<void> {
+  await shell.type('rm -rf trial/phone trial/restored');
+  await follow('Restore on another device');
+  await shell.type('diff -r docs trial/restored');
+}
+
+async function runSdkProgram(): Promise<void> {
+  await follow('Use the SDK');
+  writeFileSync(join(clone, 'trial/app/app.mjs'), codeBlocks(GUIDE, 'js').join(''));
+  expect(await shell.type('node trial/app/app.mjs')).toBe('opened\n');
+}
+
+// Without systemd, nothing runs Podman's health checks by the clock.
+const health = async (service: string) =>
+  (await shell.try(`podman healthcheck run holdfast-${service}-1`)).code;
+
+describe('docker compose up', { timeout: LIMIT_MS }, () => {
+  test('builds the image, makes a healthy fleet, and says how to use it', async () => {
+    const screen = await up();
+    expect(screen).toMatch(/core-1.*release .*, signed by trial/);
+    expect(screen).toContain('This is a trial image');
+    expect(screen).toContain('http://localhost:18419');
+    for (const heading of ['Use the command', 'Use the SDK'])
+      expect(screen).toContain(commandsUnder(GUIDE, heading)[0]);
+    for (const service of ['node-1', 'accounts']) await expect.poll(() => health(service), PATIENTLY).toBe(0);
+  });
+
+  test('the command backs up into the clone, as its owner', async () => {
+    await follow('Use the command');
+    expect(statSync(join(clone, 'trial/usb')).uid).toBe(OWNER);
+  });
+
+  test('the web client backs up and restores', async () => {
+    const program = join(import.meta.dirname, 'web-client-program.ts');
+    await shell.type(`node '${program}' http://localhost:18419 examples trial/web.tar`);
+    await shell.type('tar -xf trial/web.tar -C trial && diff -r examples trial/examples');
+  });
+
+  test('a program on the host backs up and restores with the SDK', async () => {
+    await runSdkProgram();
+    await shell.type('cp examples/message-history.ts trial/app/history.mts');
+    const on = (device: string) =>
+      `node trial/app/history.mts profile/profile.json dana trial/${device} trial/cloud`;
+    await shell.type(`${on('old')} say Hello && ${on('old')} backup <<<830947`);
+    expect(await shell.type(`${on('new')} restore <<<830947 && ${on('new')} show`)).toContain('Hello');
+  });
+
+  test('after down and up the command restores, also with a dead core', async () => {
+    await shell.type('docker compose down');
+    await up();
+    await shell.type('docker compose kill core-1');
+    await restore();
+    await expect.poll(() => health('node-1'), PATIENTLY).not.toBe(0);
+  });
+});
+
+describe.runIf(process.env['HOLDFAST_LONG'])('less usual steps', { timeout: LIMIT_MS }, () => {
+  test('plain docker build gives an image that says that it is a trial', async () => {
+    await shell.type(`docker build --format docker --build-arg BASE=${BASE} --tag plain .`);
+    expect(await shell.type('docker image inspect plain')).toContain('a trial image');
+    const limits = '--ulimit nofile=4096 --ulimit nproc=4096';
+    expect(await shell.type(`docker run --rm ${limits} plain --version`)).toContain('This is a trial image');
+  });
+
+  test('KEYS without RELEASE gives an error, not a trial image', async () => {
+    const { code, screen } = await shell.try(`docker build --build-arg BASE=${BASE} --build-arg KEYS=keys .`);
+    expect(screen).toContain('only one of the build arguments');
+    expect(code).not.toBe(0);
+  });
+
+  test('a fleet that lost a volume is refused, and keeps its tokens', async () => {
+    await shell.type('docker compose down && docker volume rm holdfast_fleet');
+    await expect(up()).rejects.toThrow('some volumes of this fleet were removed');
+    await shell.type('docker volume export holdfast_core-1 | tar -t | grep token.object');
+  });
+
+  test('down --volumes leaves nothing', async () => {
+    await shell.type('docker compose down --volumes && rm -r trial profile');
+    expect(await shell.type('docker volume ls --quiet && docker ps --all --quiet')).toBe('');
+  });
+
+  test('a first start that is killed twice finishes at the next, even at two at once', async () => {
+    const transcript = '/var/lib/containers/storage/volumes/holdfast_fleet/_data/transcript.jsonl';
+    for (const steps of [1, 15]) {
+      await shell.type('docker compose up --detach ceremony');
+      await shell.type(`until sed -n ${steps}p ${transcript} | grep -q .; do sleep 0.1; done`);
+      await shell.type('docker kill holdfast-ceremony-1');
+    }
+    const ceremony = () => host.terminal(clone).type('docker compose run --rm ceremony');
+    const screens = await Promise.all([ceremony(), ceremony()]);
+    expect(screens.filter((screen) => screen.includes('Holding the key ceremony'))).toHaveLength(1);
+    await shell.type('docker compose up --detach');
+    await follow('Use the command');
+    await restore();
+    // The SDK's state on the host is still that of the deleted fleet.
+    await runSdkProgram();
+  });
 });

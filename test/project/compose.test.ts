@@ -1,276 +1,78 @@
 /**
- * Compares compose.yaml with other sources; test/docs/compose.test.ts runs it. Its services are the programs of
- * the fleet that its first line makes, with each node as a core and a server. Each sees the files that it needs,
- * and no others. The containers are those of the Dockerfile and of `scripts/image fleet`.
+ * What Docker Compose makes of compose.yaml, and what a checkout needs on other systems.
+ * test/docs/compose.test.ts runs the containers.
  * @needs containers
  */
-import { execFileSync, spawn } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import * as v from 'valibot';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { parse } from 'yaml';
-import { type Config, readConfig } from '../../src/node/core/config.ts';
-import {
-  type FleetLayout,
-  type Member,
-  membersOf,
-  requireLayout,
-} from '../../src/operator/ceremony/development/layout.ts';
-import { freePorts } from '../../src/operator/ceremony/development/ports.ts';
-import { readAccountsConfig } from '../../src/operator/dev/accounts/config.ts';
-import { createFleet } from '../../src/operator/dev/fleet/create.ts';
-import { holdfast, MAIN } from '../cli/holdfast.ts';
-import { end } from '../end.ts';
+import { execFileSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { chooseParameters } from '../../src/operator/ceremony/development/run.ts';
+import { ROOT, readPage } from '../docs/pages.ts';
 
-const project = join(import.meta.dirname, '../..');
-const text = (name: string) => readFileSync(join(project, name), 'utf8');
+const COMPOSE = join(ROOT, 'node_modules/.conda/bin/docker-compose');
 
-const healthcheck = v.union([
-  v.strictObject({ disable: v.literal(true) }),
-  v.strictObject({ test: v.tupleWithRest([v.literal('CMD')], v.string()) }),
-]);
-/** Strict, so that a person looks at every key of compose that this test does not know. */
-const service = v.strictObject({
-  image: v.string(),
-  network_mode: v.picklist(['service:accounts', 'bridge', 'none']),
-  user: v.string(),
-  read_only: v.literal(true),
-  tmpfs: v.string(),
-  cap_drop: v.strictTuple([v.literal('ALL')]),
-  cap_add: v.optional(v.array(v.string())),
-  working_dir: v.optional(v.string()),
-  depends_on: v.optional(
-    v.strictObject({ users: v.strictObject({ condition: v.literal('service_completed_successfully') }) }),
-  ),
-  security_opt: v.strictTuple([v.literal('no-new-privileges:true')]),
-  restart: v.string(),
-  ports: v.optional(v.array(v.string())),
-  ulimits: v.strictObject({ core: v.literal(0) }),
-  entrypoint: v.optional(v.array(v.string())),
-  command: v.optional(v.array(v.string()), []),
-  profiles: v.optional(v.strictTuple([v.literal('person')])),
-  environment: v.optional(v.record(v.string(), v.string()), {}),
-  volumes: v.array(v.string()),
-  healthcheck,
-});
-type Service = v.InferOutput<typeof service>;
-const compose = v.looseObject({ name: v.literal('holdfast'), services: v.record(v.string(), service) });
-
-/** The image's own user, as whom `scripts/image fleet` runs it. */
-const USER = '10001:10001';
-/** Of the first line in the comment of compose.yaml. */
-const FIRST_PORT = 18_400;
-
-/** Where `docker compose up` runs: the project's folder, with the fleet in .holdfast. */
-const here = mkdtempSync(join(tmpdir(), 'holdfast-compose-'));
-const folder = join(here, '.holdfast');
-const interpolated = text('compose.yaml')
-  .replaceAll(/\$\{PWD\}/g, here)
-  .replaceAll(/\$\{HOLDFAST_TOKENS:-([^}]*)\}/g, '$1')
-  .replaceAll(/\$\{HOLDFAST_USER:\?[^}]*\}/g, USER);
-const { services } = v.parse(compose, parse(interpolated, { merge: true }));
-const isRoot = process.getuid?.() === 0;
-let layout: FleetLayout;
-
-beforeAll(async () => {
-  await createFleet(folder, 5, () => undefined, 'pinned', FIRST_PORT);
-  layout = requireLayout(folder);
-  const { command, working_dir: cwd } = services['users'] as Service;
-  if (isRoot)
-    execFileSync(process.execPath, [join(project, 'scripts/container-users.mjs'), ...command], { cwd });
-});
-afterAll(() => rmSync(here, { recursive: true }));
-
-const serviceOf = ({ name }: Member): Service => services[name] as Service;
-const nodes = ['node-1', 'node-2', 'node-3', 'node-4', 'node-5'];
-const coreOf = (node: string): string => node.replace('node', 'core');
-
-/** Volumes by their path in the container. */
-function volumesOf({ volumes }: Service) {
-  return volumes.map((line) => {
-    const [from = '', to = '', mode = 'rw'] = line.split(':');
-    return { from: join(here, from), to, writable: mode === 'rw' };
-  });
+interface Service {
+  readonly user: string;
+  readonly cap_add?: readonly string[];
+  readonly ports?: readonly { host_ip: string; published: string; target: number }[];
+  readonly volumes: readonly { type: string; source: string; read_only?: true }[];
 }
 
-const mount = (path: string, writable: boolean) => ({ from: path, to: path, writable });
-
-/** The path on this machine of a path in the container. */
-function seen(container: Service, path: string): { path: string; writable: boolean } | undefined {
-  const volume = volumesOf(container).find(({ to }) => path === to || path.startsWith(`${to}/`));
-  return volume && { path: join(volume.from, path.slice(volume.to.length)), writable: volume.writable };
+function servicesOf(file: string, env: NodeJS.ProcessEnv = {}): Record<string, Service> {
+  const words = ['--file', file, '--profile', 'person', 'config', '--format', 'json'];
+  return JSON.parse(execFileSync(COMPOSE, words, { cwd: ROOT, env, encoding: 'utf8' })).services;
 }
 
-const memberOf = (name: string) => membersOf(layout).find((member) => member.name === name) as Member;
-const configOf = (name: string): Config => readConfig(memberOf(name).config);
-
-const program = join(project, 'node_modules/.conda/bin/docker-compose');
-it.runIf(existsSync(program))('docker-compose accepts compose.yaml', () => {
-  execFileSync(program, ['config', '--quiet'], { cwd: project, env: { HOLDFAST_USER: '0:0', PWD: project } });
-});
-
-it('compose.yaml leaves no variable for compose to take from elsewhere', () =>
-  expect(interpolated).not.toMatch(/\$\{|\.env|env_file/));
-
-it('compose.yaml has the programs of a pinned fleet of five as its services', () => {
-  const programs = Object.keys(services).filter((name) => services[name]?.profiles === undefined);
-  expect(programs.sort()).toEqual(
-    [...membersOf(layout).map(({ name }) => name), ...nodes.map(coreOf), 'users'].sort(),
-  );
-});
-
-it('the account service starts as the fleet starts it, and sees no folder of a node', () => {
-  const member = memberOf('accounts');
-  const { command, environment, entrypoint } = serviceOf(member);
-  expect(entrypoint).toEqual(['node', join(here, 'src/cli/main.ts')]);
-  // Ports of a container are open to its host only if the program listens at the container's address.
-  expect(command).toEqual([...member.command, '--host', '0.0.0.0']);
-  // The account service refuses to run in production, and the image sets that.
-  expect(environment).toEqual({ ...member.environment, NODE_ENV: 'development' });
-  // It also serves the web client, which is made from what people set their devices up with.
-  const files = ['fleet-entry.json', 'profile.json', 'ca.pem'].map((file) => join(folder, file));
-  const checkout = ['package.json', 'node_modules', 'src', 'share'].map((part) => join(here, part));
-  expect(volumesOf(serviceOf(member))).toEqual([
-    mount(member.folder, true),
-    ...[...files, ...checkout].map((file) => mount(file, false)),
-  ]);
-});
-
-describe.each(nodes)('%s', (name) => {
-  const [core, server] = [services[coreOf(name)], services[name]] as [Service, Service];
-  const own = join(folder, name);
-  const shared = join(own, 'shared/node.json');
-
-  it('is a core and a server of different users, and only the core sees the token and the PIN', () => {
-    const started = (part: string) => ({
-      image: 'holdfast',
-      command: ['node', part, '--config', shared],
-      depends_on: { users: {} },
-    });
-    expect(core).toMatchObject({ ...started('core'), user: USER });
-    expect(server).toMatchObject({ ...started('server'), user: '10002:10002' });
-    expect([core.environment, server.environment]).toEqual([memberOf(name).environment, {}]);
-    expect([core.cap_add, server.cap_add]).toEqual([undefined, undefined]);
-    expect(volumesOf(core)).toEqual([mount(own, true), mount(join(own, 'tokens'), true)]);
-    expect(volumesOf(server)).toEqual([mount(join(own, 'shared'), false), mount(join(own, 'data'), true)]);
+describe.runIf(existsSync(COMPOSE))('compose.yaml', () => {
+  it('needs no variable', () => {
+    expect(servicesOf('compose.yaml')).toEqual(servicesOf('compose.fleet.yaml'));
+    expect(readPage('compose.fleet.yaml')).not.toContain('$');
   });
 
-  it.runIf(isRoot)('has a configuration that names only files which their container sees', () => {
-    const config = readConfig(shared);
-    const softhsm = readFileSync(core.environment['SOFTHSM2_CONF'] ?? '', 'utf8');
-    const tokens = /^directories\.tokendir = (.*)$/m.exec(softhsm)?.[1];
-    const socket = config.core?.socket;
-    const reads = (container: Service, file = '') => existsSync(seen(container, file)?.path ?? '');
-    const writes = (container: Service, file = '') => seen(container, file)?.writable;
-    for (const file of [config.entryFile, config.token.pinFile, tokens])
-      expect(reads(core, file), file).toBe(true);
-    for (const file of [tokens, socket, config.core?.dataDir]) expect(writes(core, file), file).toBe(true);
-    for (const file of [config.entryFile, config.public.tlsCertificateFile])
-      expect(reads(server, file), file).toBe(true);
-    expect([writes(server, config.dataDir), writes(server, socket)]).toEqual([true, false]);
-    expect([config.transparency, config.tenants[0]?.accountServices[0]?.jwksFile]).toEqual([
-      undefined,
-      undefined,
-    ]);
+  it('runs the fleet in .holdfast while HOLDFAST_USER is set', () => {
+    const env = { HOLDFAST_USER: '1000:1000', HOLDFAST_TOKENS: '../tokens', PWD: ROOT };
+    expect(servicesOf('compose.yaml', env)).toEqual(servicesOf('compose.fleet-on-host.yaml', env));
   });
 
-  it('has the health check of the image', () => {
-    const check = serviceOf(memberOf(name)).healthcheck;
-    const inImage = JSON.parse(
-      /^HEALTHCHECK .* CMD (\[.*\])$/m.exec(text('Dockerfile'))?.[1] ?? '',
-    ) as string[];
-    expect(check).toEqual({ test: ['CMD', ...inImage.slice(0, -1), shared] });
-    // The Dockerfile puts scripts/container-* there.
-    expect(inImage[1]?.replace('/opt/holdfast', 'scripts')).toSatisfy((file: string) =>
-      existsSync(join(project, file)),
+  it('publishes only the ports for clients, and only on loopback', async () => {
+    const { nodes, accountsPort, vaultPagePort } = await chooseParameters(5, 'pinned', 18_400);
+    const wanted = [...nodes.map(({ publicPort }) => publicPort), accountsPort, vaultPagePort];
+    expect(Object.values(servicesOf('compose.yaml')).flatMap(({ ports = [] }) => ports)).toMatchObject(
+      wanted.map((port) => ({ host_ip: '127.0.0.1', published: `${port}`, target: port })),
     );
   });
+
+  it('gives a token only to its core, and a folder of the host only to the command', () => {
+    const services = servicesOf('compose.yaml');
+    const having = (fits: (volume: Service['volumes'][number]) => boolean) =>
+      Object.keys(services).filter((name) => services[name]?.volumes.some(fits));
+    expect(having(({ type }) => type !== 'volume')).toEqual(['person']);
+    for (const n of [1, 2, 3, 4, 5]) {
+      const [core, server] = [`core-${n}`, `node-${n}`];
+      expect(having(({ source }) => source === core)).toEqual(['ceremony', core]);
+      expect(having(({ source }) => source === `store-${n}`)).toEqual(['ceremony', server]);
+      expect(having((one) => one.source === `shared-${n}` && !one.read_only)).toEqual(['ceremony', core]);
+      expect([services[core]?.user, services[server]?.user]).toEqual(['10001:10001', '10002:10002']);
+      expect(services[core]?.cap_add ?? services[server]?.cap_add).toBeUndefined();
+    }
+  });
 });
 
-it('this machine reaches the web client and the account service at their own addresses, and nothing else', () => {
-  const { port, origins, vaultPage } = readAccountsConfig(memberOf('accounts').config);
-  const open = Object.values(services).flatMap(({ ports = [] }) => ports);
-  expect(open).toEqual([port, vaultPage?.port].map((one) => `127.0.0.1:${one}:${one}`));
-  expect(origins).toEqual([`http://localhost:${vaultPage?.port}`]);
-  expect(text('compose.yaml')).toContain(`open the web client at ${origins[0]}, `);
-});
+describe('a checkout on Windows or macOS', () => {
+  const git = (...words: string[]) => execFileSync('git', words, { cwd: ROOT, encoding: 'utf8' });
 
-it('the account service and the web client listen where the command says, so that a container can publish their ports', async () => {
-  const { command } = serviceOf(memberOf('accounts'));
-  // Neither the address nor the ports of somebody's own fleet, if they run one as compose.yaml says.
-  const { config } = memberOf('accounts');
-  const said = JSON.parse(readFileSync(config, 'utf8')) as { vaultPage: object };
-  const [port, pagePort] = await freePorts(2);
-  const copy = join(dirname(config), 'elsewhere.json');
-  writeFileSync(copy, JSON.stringify({ ...said, port, vaultPage: { ...said.vaultPage, port: pagePort } }));
-  const elsewhere = command.map((word) => ({ '0.0.0.0': '127.0.0.2', [config]: copy })[word] ?? word);
-  const child = spawn(process.execPath, [MAIN, ...elsewhere], { stdio: 'ignore' });
-  const asked = async (path: string) =>
-    (await fetch(`http://127.0.0.2:${path}`).catch(() => undefined))?.status;
-  try {
-    await expect.poll(() => asked(`${pagePort}/vault.json`), { timeout: 60_000 }).toBe(200);
-    expect(await asked(`${port}/health`)).toBe(200);
-  } finally {
-    await end(child);
-  }
-});
+  it('needs no symbolic link, and no name that these systems refuse or confuse', () => {
+    expect(git('ls-files', '--stage').match(/^120000 .*/gm)).toBeNull();
+    const paths = git('ls-files', '-z').toLowerCase().split('\0');
+    const refused = /[<>:"\\|?*]|[. ](\/|$)|(^|\/)(con|prn|aux|nul|com\d|lpt\d)([./]|$)/;
+    expect(paths.filter((path) => refused.test(path))).toEqual([]);
+    expect(new Set(paths).size).toBe(paths.length);
+    // Windows allows 260 characters, including the folder of the clone.
+    expect(paths.filter((path) => path.length > 200)).toEqual([]);
+  });
 
-it('no two services listen on one port of the network that they share, and they reach each other', () => {
-  for (const [name, { network_mode: network }] of Object.entries(services))
-    expect(network, name).toBe({ accounts: 'bridge', users: 'none' }[name] ?? 'service:accounts');
-  const configs = nodes.map(configOf);
-  const accounts = readAccountsConfig(memberOf('accounts').config);
-  const listening = configs.flatMap((config) => [
-    config.public.port,
-    config.peer.port,
-    config.metrics?.port ?? 0,
-  ]);
-  const ports = [...listening, accounts.port];
-  expect(new Set(ports).size).toBe(5 * 3 + 1);
-  for (const { self, peers, tenants } of configs) {
-    const others = configs
-      .filter((other) => other.self !== self)
-      .map((other) => [other.self, `127.0.0.1:${other.peer.port}`]);
-    expect(peers).toEqual(Object.fromEntries(others));
-    expect(tenants[0]?.accountServices[0]?.jwksUrl).toBe(
-      `http://127.0.0.1:${accounts.port}/.well-known/jwks.json`,
-    );
-  }
-});
-
-it.each([
-  ['core', 'core-1'],
-  ['server', 'node-1'],
-])('scripts/image runs the same container for the %s', (part, name) => {
-  const script = text('scripts/image').replaceAll('$folder', join(folder, 'node-1'));
-  const { volumes, environment, user } = services[name] as Service;
-  const options = [
-    `--user ${user}`,
-    ...Object.entries(environment).map(([key, value]) => `--env "${key}=${value}"`),
-    ...volumes.map((line) => `--volume "${join(here, line)}"`),
-  ];
-  expect(script).toContain(`  start "$1" ${part} ${options.join(' ')}\n`);
-  // buildah ignores the image's entry point, so the script names it.
-  const [program] = JSON.parse(/^ENTRYPOINT (\[.*\])$/m.exec(text('Dockerfile'))?.[1] ?? '') as string[];
-  expect(script).toContain(`-- ${program} node "$2" --config "$work/fleet/$1/shared/node.json"`);
-});
-
-it.each(['node core', 'node server', 'accounts start'])(
-  'compose.yaml uses the command holdfast %s, which exists',
-  async (words) => {
-    expect(Object.values(services).some(({ command }) => command.join(' ').startsWith(words))).toBe(true);
-    expect((await holdfast(...words.split(' '), '--help')).out).toContain(`Usage: holdfast ${words} `);
-  },
-);
-
-it('the comment in compose.yaml gives the commands that create the fleet, the image and the containers', async () => {
-  const said = text('compose.yaml').split('\nname:')[0] ?? '';
-  expect(said).toContain(`./scripts/fleet up --pinned --nodes 5 --ports ${FIRST_PORT} `);
-  expect(said).toContain(
-    /^# {3}(docker build .* -t holdfast \.) /m.exec(text('Dockerfile'))?.[1] ?? 'nothing',
-  );
-  const { out } = await holdfast('dev', 'up', '--help');
-  for (const option of ['--pinned', '--ports']) expect(out).toContain(option);
+  it('keeps the line ends of scripts', () => {
+    expect(git('-c', 'core.autocrlf=true', 'cat-file', '--filters', ':scripts/setup.sh')).not.toContain('\r');
+  });
 });

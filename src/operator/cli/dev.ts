@@ -7,6 +7,7 @@ import { type Cell, print, printJson, printTable, say } from '#platform/output';
 import { fail, NO_ID } from '#protocol/base';
 import { memberOf, requireLayout } from '../ceremony/development/layout.ts';
 import type { ReportedEvent } from '../dev/accounts/notices.ts';
+import { createFleet } from '../dev/fleet/create.ts';
 import { type Stopped, stop } from '../dev/fleet/processes.ts';
 import { prepareSpares, publishTokens, type ReplaceOptions, replaceNode } from '../dev/fleet/replace.ts';
 import { startFleet, startMember, stopFleet } from '../dev/fleet/start.ts';
@@ -98,6 +99,15 @@ export function devCommands(): Command {
       showStopped(new Map([[name, await stop(memberOf(layout, name), kill)]]), json);
     });
   group.command('vm <file>', { hidden: true }).action(runVm);
+  // For scripts/container-trial, where other containers run the fleet.
+  group
+    .command('create', { hidden: true })
+    .addOption(folderOption())
+    .addOption(nodesOption())
+    .addOption(portsOption())
+    .action(({ dir, nodes, ports }: UpOptions) =>
+      createFleet(resolve(dir), nodes, showStepProgress, 'pinned', ports),
+    );
   const progress = { report: showStepProgress, say };
   command('spare', 'make a spare token for each of these running nodes, and wait until it has their shares')
     .argument('<node...>', 'node-1, node-2, ...')

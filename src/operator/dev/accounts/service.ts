@@ -10,7 +10,7 @@
  * A pass (RFC 7519) is signed with ES256, is valid for 15 minutes, and names the client key by its thumbprint
  * (`cnf.jkt`, RFC 9449, section 6.1).
  */
-import { mkdir, open, readFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -24,6 +24,7 @@ import {
   SignJWT,
 } from 'jose';
 import { readBody } from '#platform/http';
+import { writeAtomically } from '#platform/system';
 import { codes, fail, HoldfastError } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { Notices } from './notices.ts';
@@ -202,13 +203,7 @@ async function signingKey(dataDir: string): Promise<JWK> {
   const { privateKey } = await generateKeyPair('ES256', { extractable: true });
   const jwk = await exportJWK(privateKey);
   const key = { ...jwk, alg: 'ES256', kid: await calculateJwkThumbprint(jwk) };
-  await mkdir(dataDir, { recursive: true, mode: 0o700 });
-  const handle = await open(file, 'wx', 0o600);
-  try {
-    await handle.writeFile(JSON.stringify(key));
-  } finally {
-    await handle.close();
-  }
+  writeAtomically(file, JSON.stringify(key));
   return key;
 }
 
