@@ -53,6 +53,8 @@ services:
     volumes:
       - fleet:/fleet
       - profile:/profile
+      # Otherwise "down --volumes" would keep it, and the device would go on using the key of a deleted fleet.
+      - person:/home/person
       - core-1:/fleet/node-1
       - shared-1:/fleet/node-1/shared
       - store-1:/fleet/node-1/data
