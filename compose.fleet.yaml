@@ -28,11 +28,14 @@ x-program: &program
 
 x-core: &core
   <<: *program
+  # The logs of ten containers would bury the addresses that "accounts" prints.
+  attach: false
   user: "10001:10001"
   command: [node, core, --config, /shared/node.json]
 
 x-server: &server
   <<: *program
+  attach: false
   user: "10002:10002"
   command: [node, server, --config, /shared/node.json]
   healthcheck:

@@ -98,8 +98,7 @@ const health = async (service: string) =>
 describe('docker compose up', { timeout: LIMIT_MS }, () => {
   test('builds the image, makes a healthy fleet, and says how to use it', async () => {
     const screen = await up();
-    expect(screen).toMatch(/core-1.*release .*, signed by trial/);
-    expect(screen).toContain('This is a trial image');
+    expect(await shell.type('docker compose logs core-1')).toMatch(/This is a trial image.*signed by trial/s);
     expect(screen).toContain('http://localhost:18419');
     for (const heading of ['Use the command', 'Use the SDK'])
       expect(screen).toContain(commandsUnder(GUIDE, heading)[0]);
