@@ -38,6 +38,7 @@ export {
   type Fork,
   KDF_MIN,
   type KdfParameters,
+  KEY_HISTORY,
   PASSCODE,
   type Policy,
   parseEntry,

@@ -68,7 +68,10 @@ it('a removed contact helps no more, the others keep their codes, and nodes see 
   const before = await seen();
   await expect(owner.removeContact(key, 'Bob')).rejects.toEqual(refused('not-allowed', '2 of 1'));
   await expect(owner.addContact(key, ' ', { show })).rejects.toEqual(refused('malformed'));
-  await owner.removeContact(key, 'Bob', { needed: 1 });
+  const unknown: string[] = [];
+  for (const name of ['Bob', 'Rob'])
+    await owner.removeContact(key, name, { needed: 1, onUnknown: () => unknown.push(name) });
+  expect(unknown).toEqual(['Rob']);
   expect([(await seen()).length, before.includes('Bob')]).toEqual([before.length, false]);
   expect(await asker.recoverWithContacts([bob])).toMatchObject({ kind: 'too-few', accepted: 0 });
   const next = generateKey();

@@ -169,12 +169,25 @@ it(
     const { link } = await terminal.json<{ link: string }>(add, { passcode: PIN });
 
     const page = await devices.new();
+    await page.goto(`${url}/${new URL(link).hash.slice(0, -1)}`);
+    await heading(page, words.damaged);
+    await page.goto('about:blank');
     await page.goto(`${url}/${new URL(link).hash}`);
     await heading(page, words.keep);
+    await page.getByText(/Helps erin .* at http.* Made on 2/).waitFor();
     const faults = await faultsOf(page);
     await page.goto('about:blank');
     await signIn(page, url, 'erin');
     expect(await page.locator('.pair button').first().textContent()).toBe(texts.overview.restore);
+    await page.goto(`${url}/#change/contacts`);
+    await type(page, PIN);
+    await page.getByLabel(words.name).fill('Bob');
+    await press(page, words.add);
+    await heading(page, words.replace('Bob'));
+    await press(page, texts.account.replace);
+    await page.getByText(words.notYet).waitFor();
+    await page.getByRole('link', { name: texts.home }).click();
+    await page.getByText(words.unsaved('Bob')).waitFor();
     await page.goto(`${url}/#change/contacts`);
     await type(page, PIN);
     await page.getByLabel(words.name).fill('Eve');
@@ -184,12 +197,20 @@ it(
     const code = String(await page.locator('.contact-code').textContent());
     await press(page, words.given);
     await page.getByText(words.rule(2, 2, 3600)).waitFor();
+    await press(page, `Bob: ${texts.account.removeOne}`);
+    await page.getByText('Then 1 of 1 must help, instead of 2.').waitFor();
+    await press(page, texts.cancel);
 
     const recover = async (codes: string) =>
       (await terminal.run(['contact', 'recover'], { codes, 'new-passcode': '551902' })).err;
     expect(await recover(link)).toContain('from 1 of your contacts, and at least 2 must help');
     expect(await recover(`${link}, ${code}`)).toContain('cooling-off');
-    expect((await terminal.run(['status'])).out).toContain(
+    const { out } = await terminal.run(['status']);
+    expect(out).toMatch(/You asked your contacts for help. Go on in \d+ minutes/);
+    expect(out).not.toContain('ANNOUNCED');
+    const other = new Device(join(root, 'other'));
+    await other.json(['setup', '--profile', join(fleet.folder, 'profile.json'), '--user', 'erin']);
+    expect((await other.run(['status'])).out).toContain(
       'ANNOUNCED: a recovery with the help of your contacts',
     );
     await page.goto(`${url}/#overview`);
@@ -198,6 +219,14 @@ it(
     await type(page, PIN, texts.change.object.action);
     await heading(page, texts.saved);
     expect(await recover(`${link},${code}`)).toContain('cancelled');
+    await page.goto(`${url}/#ask-contacts`);
+    await type(page, link);
+    await page.getByText(words.more(1)).waitFor();
+    await type(page, code);
+    await page.getByText(/^Asked/).waitFor();
+    await page.goto(`${url}/#overview`);
+    await page.getByText(/^You asked your contacts for help. Come back/).waitFor();
+    expect(await page.getByText(words.announced).count()).toBe(0);
     await terminal.json(['contact', 'add', 'Max', '--wait', '1'], { passcode: PIN });
     await expect.poll(() => recover(`${link},${code}`), { timeout: BUSY_MS, interval: 1000 }).toBe('');
 
@@ -215,7 +244,12 @@ it(
     if (await asked.isVisible()) await setTimeout(2000).then(() => press(page, texts.next));
     await choosePasscode(page, PIN);
     await heading(page, texts.overview.title);
-    await terminal.json(['contact', 'list'], { passcode: PIN });
+    await page.goto(`${url}/#change/contacts`);
+    await type(page, PIN);
+    await press(page, `Max: ${texts.account.removeOne}`);
+    await press(page, texts.account.removeOne);
+    await page.getByText(words.rule(1, 1, 1)).waitFor();
+    expect(await terminal.json(['contact', 'list'], { passcode: PIN })).toMatchObject({ names: ['Bob'] });
     expect(faults).toEqual([]);
   },
   BUSY_MS,

@@ -1,6 +1,6 @@
 /** `holdfast cancel`. */
 import type { Command } from 'commander';
-import { print, printJson, say } from '#platform/output';
+import { EXIT, print, printJson, say } from '#platform/output';
 import { cancelAnnounced } from '../device/account/cancel.ts';
 import { describeAnnounced, wayName } from '../device/format.ts';
 import { type CommonOptions, command, homeOf, type UnlockOptions, withUnlockOptions } from './options.ts';
@@ -10,6 +10,9 @@ const OUTCOMES = {
   cancelled: 'is cancelled, for good',
   late: 'came into force already',
 } as const;
+
+const GIVEN_OUT =
+  "warning: TOO LATE: your backup key has been given out already, to whoever asked with your contacts' codes. Unless that was you, secure your login, and replace the key: holdfast rotate";
 
 export function cancel(): Command {
   return withUnlockOptions(
@@ -27,6 +30,10 @@ export function cancel(): Command {
       },
       say,
     );
+    if (done.some(({ way, outcome }) => way.kind === 'contacts' && outcome === 'late')) {
+      say(GIVEN_OUT);
+      process.exitCode = EXIT.failure;
+    }
     if (options.json) return printJson(done.map((one) => ({ ...one, way: one.way.kind })));
     if (done.length === 0) print('Nothing is announced for your account.');
     for (const { way, outcome } of done)

@@ -11,6 +11,9 @@ export interface ConfirmOptions {
 
 export const yesOption = (): Option => new Option('--yes', 'do not ask for confirmation at a terminal');
 
+export const isScript = (options: CommonOptions & ConfirmOptions): boolean =>
+  options.yes === true || Object.keys(options).some((name) => name.endsWith('Fd'));
+
 /**
  * Scripts are never asked: they have no terminal, or give a secret on a descriptor.
  * @param options all options of the command
@@ -20,9 +23,8 @@ export function confirmLoss(
   options: CommonOptions & ConfirmOptions,
   inScript: ConfirmLoss = async (loss) => say(`warning: ${loss}`),
 ): ConfirmLoss {
-  const isScript = options.yes || Object.keys(options).some((name) => name.endsWith('Fd'));
   return async (loss) => {
-    const answer = isScript ? undefined : await confirmed(`${loss}\nGo on?`);
+    const answer = isScript(options) ? undefined : await confirmed(`${loss}\nGo on?`);
     if (answer === undefined) await inScript(loss);
     // A no is not an error: the command ends as after Ctrl-C.
     else if (!answer) throw new Stopped('SIGINT');

@@ -1,10 +1,13 @@
 /** `holdfast contact add|list|remove|recover`. */
+
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { Contacts } from '#client';
 import { plainLine, print, printJson, say } from '#platform/output';
 import { askFor, askForNew, seconds } from '#platform/prompts';
+import { systemClock } from '#protocol/base';
 import { manageContacts, recoverByContacts } from '../device/account/contacts.ts';
 import { askOnce } from '../device/account/recovery.ts';
+import { contactLink, newContactCard } from '../device/contacts/link.ts';
 import { describeSeconds } from '../device/format.ts';
 import { type ConfirmOptions, confirmLoss, yesOption } from './confirm.ts';
 import {
@@ -55,9 +58,9 @@ function add(): Command {
     .option('--wait <seconds>', 'how long a recovery waits, so that you can cancel it', seconds)
     .addOption(yesOption())
     .action(async (name: string, options: ChangeOptions) => {
-      const { webClient } = await homeOf(options).load();
+      const { webClient, user } = await homeOf(options).load();
       const contacts = await change(name, options, (code) => {
-        const link = webClient && new URL(`#contact/${code}`, webClient).href;
+        const link = webClient && contactLink(webClient, newContactCard(code, user, systemClock()));
         if (options.json) printJson({ code, ...(link && { link }) });
         else print(`\n  ${link ?? code}\n`);
       });

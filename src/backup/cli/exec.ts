@@ -45,7 +45,7 @@ export function exec(): Command {
         const home = homeOf(options);
         const key = await (earlier === undefined
           ? toolsKey(home, unlockOf(options), say, keep)
-          : earlierToolsKey(home, say, earlier));
+          : earlierToolsKey(home, unlockOf(options), say, earlier));
         endWaiting();
         const passwordFor = (tool: string) => passwordOf(key, tool, repository);
         process.exitCode = await runWithPasswords(

@@ -2,10 +2,18 @@
  * `holdfast key`: prints the backup key, which no other command does, and chooses whether this device keeps
  * it.
  */
-import type { Command } from 'commander';
+
+import { type Command, Option } from 'commander';
 import { print, printJson, say } from '#platform/output';
-import { type ExportedKey, exportKey, forgetKey, storeKeyLocally } from '../device/account/key.ts';
+import {
+  type ExportedKey,
+  exportAllKeys,
+  exportKey,
+  forgetKey,
+  storeKeyLocally,
+} from '../device/account/key.ts';
 import { deviceClaim } from '../device/account/local-keys.ts';
+import { adoptCurrentKey } from '../device/rotation/current-key.ts';
 import { type ConfirmOptions, confirmLoss, yesOption } from './confirm.ts';
 import { type CommonOptions, command, homeOf, type UnlockOptions, withUnlockOptions } from './options.ts';
 import { unlockOf } from './unlock.ts';
@@ -13,6 +21,8 @@ import { unlockOf } from './unlock.ts';
 interface Options extends CommonOptions, UnlockOptions, ConfirmOptions {
   readonly digits?: true;
   readonly x25519?: true;
+  readonly all?: true;
+  readonly adopt?: true;
   readonly keep?: true;
   readonly forget?: true;
   readonly claim?: true;
@@ -31,6 +41,13 @@ export function key(): Command {
       '--x25519',
       'print the identities for backups made with --x25519, or by earlier releases, for age before 1.3',
     )
+    .option('--all', 'print the earlier keys too, one on each line, the newest first')
+    .addOption(
+      new Option(
+        '--adopt',
+        "print no key, and let this device back up under the account's current one, as after a rotation",
+      ).conflicts(['keep', 'forget']),
+    )
     .option(
       '--keep',
       'keep the key on this device instead of printing it; any backup then also moves it to a newer fleet',
@@ -41,17 +58,26 @@ export function key(): Command {
       '--claim',
       'print the claim that two people of your organisation need to free your account, if a stranger registered it',
     )
-    .action(async ({ digits, x25519, keep, forget, claim, ...options }: Options) => {
+    .action(async ({ digits, x25519, keep, forget, claim, all, adopt, ...options }: Options) => {
       if (claim) return printClaim(options);
       if (forget) return forgetLocalKey(options);
+      if (adopt) return adoptKey(options);
       if (keep) return keepKey(options);
-      const shown = await exportKey(homeOf(options), unlockOf(options), say);
+      const [home, unlock] = [homeOf(options), unlockOf(options)];
+      const keys = all ? await exportAllKeys(home, unlock, say) : [await exportKey(home, unlock, say)];
       say('warning: anyone who sees this key can open all your backups; no passcode protects it any more');
-      const { recipient } = shown;
-      if (x25519) return printX25519(shown.x25519, options);
-      const value = (digits ? shown.digits : shown.identity).reveal();
-      if (options.json) printJson({ [digits ? 'key64' : 'identity']: value, recipient });
-      else print(value);
+      if (x25519)
+        return printX25519(
+          keys.flatMap((one) => one.x25519),
+          options,
+        );
+      const textOf = (one: ExportedKey): string => (digits ? one.digits : one.identity).reveal();
+      if (!options.json) return print(keys.map(textOf).join('\n'));
+      const [current, ...earlier] = keys.map((one) => ({
+        [digits ? 'key64' : 'identity']: textOf(one),
+        recipient: one.recipient,
+      }));
+      printJson({ ...current, ...(all && { earlier }) });
     });
 }
 
@@ -71,6 +97,12 @@ async function printClaim(options: Options): Promise<void> {
   const claim = await deviceClaim(homeOf(options));
   if (options.json) printJson({ claim });
   else print(claim);
+}
+
+async function adoptKey(options: Options): Promise<void> {
+  const recipient = await adoptCurrentKey(homeOf(options), unlockOf(options), say);
+  if (options.json) printJson({ recipient });
+  else print('This device backs up under the current key of your account.');
 }
 
 async function keepKey(options: Options): Promise<void> {

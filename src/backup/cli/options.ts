@@ -3,7 +3,7 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
 import type { Policy } from '#client';
 import { plainPath, say } from '#platform/output';
-import { askFor, beginWaiting, type Prompt, stoppable, tellWaiting } from '#platform/prompts';
+import { askFor, beginWaiting, type Prompt, seconds, stoppable, tellWaiting } from '#platform/prompts';
 import { formatBytes } from '../device/format.ts';
 import { DeviceHome } from '../device/home.ts';
 import type { Progress } from '../device/ui.ts';
@@ -82,6 +82,16 @@ export function askForRecoveryCode(fd: number | undefined): Prompt {
 export interface PolicyOptions {
   readonly coolingOff?: number;
   readonly grace?: number;
+}
+
+export function withPolicyOptions(cmd: Command): Command {
+  return cmd
+    .option(
+      '--cooling-off <seconds>',
+      'how long a stranger who wants to replace the passcode has to wait',
+      seconds,
+    )
+    .option('--grace <seconds>', 'how long a locked key is kept before it is destroyed', seconds);
 }
 
 /** Returns what differs from the client's default policy. */

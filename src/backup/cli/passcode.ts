@@ -3,7 +3,7 @@
 import type { Command } from 'commander';
 import { parseResetOrder } from '#client';
 import { print, printJson, say } from '#platform/output';
-import { askFor, askForNew, seconds } from '#platform/prompts';
+import { askFor, askForNew } from '#platform/prompts';
 import { readText } from '#platform/system';
 import { readBackupKey } from '../device/account/key.ts';
 import { changePasscode, setPasscode } from '../device/account/passcode.ts';
@@ -17,6 +17,7 @@ import {
   policyOf,
   secretOption,
   type UnlockOptions,
+  withPolicyOptions,
   withUnlockOptions,
 } from './options.ts';
 import { unlockOf } from './unlock.ts';
@@ -34,15 +35,17 @@ interface SetOptions extends CommonOptions, ConfirmOptions, PolicyOptions {
 }
 
 function set(): Command {
-  return command(
-    'set',
-    'make a backup key and protect it with a passcode, without a backup yet',
-    'holdfast passcode set',
+  return withPolicyOptions(
+    command(
+      'set',
+      'make a backup key and protect it with a passcode, without a backup yet',
+      'holdfast passcode set',
+    ),
   )
     .addOption(secretOption('passcode', 'the new passcode'))
     .option(
       '--new-key',
-      'replace the backup key of this account with a new one. There is a waiting time, unless this device has used the old key. The old recovery code and passkeys stay until you replace them. If you cannot open your backups, try "holdfast passcode change --passkey" first',
+      'replace the backup key of this account with a new one, which opens no earlier backup. After a theft, use "holdfast rotate" instead. There is a waiting time, unless this device has used the old key. The old recovery code and passkeys stay until you replace them. If you cannot open your backups, try "holdfast passcode change --passkey" first',
     )
     .option(
       '--with-key',
@@ -53,12 +56,6 @@ function set(): Command {
       '--freed <file>',
       'with --new-key, if a stranger registered your account: the file that two people of your organisation signed',
     )
-    .option(
-      '--cooling-off <seconds>',
-      'how long a stranger who wants to replace the passcode has to wait',
-      seconds,
-    )
-    .option('--grace <seconds>', 'how long a locked key is kept before it is destroyed', seconds)
     .addOption(yesOption())
     .action(async (options: SetOptions) => {
       const { passcodeFd, newKey, freed, withKey, keyFd, ...common } = options;

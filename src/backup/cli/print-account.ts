@@ -1,4 +1,5 @@
 /** Prints what the nodes say of an account, for `holdfast status`. */
+
 import { plainLine, print, printTable } from '#platform/output';
 import { systemClock } from '#protocol/base';
 import {
@@ -10,6 +11,8 @@ import {
   TIME_UNKNOWN,
 } from '../device/account/events.ts';
 import type { AccountStatus } from '../device/account/status.ts';
+import { splitAnnounced } from '../device/contacts/request.ts';
+import { ownRequest } from '../device/contacts/request-note.ts';
 import {
   describeAnnounced,
   describeSkipped,
@@ -17,6 +20,7 @@ import {
   describeWait,
   formatDate,
 } from '../device/format.ts';
+import type { DeviceHome } from '../device/home.ts';
 import type { Profile } from '../device/state.ts';
 
 const EVENTS_SHOWN = 12;
@@ -33,7 +37,7 @@ function nextAfterLock({ recoveryCode, passkeys, contacts }: AccountStatus, { ke
   return 'There is no recovery code and no passkey. Perhaps another device of yours keeps the key: run holdfast status there. If none does, begin with a new key, which opens no backup made so far: holdfast passcode set --new-key.';
 }
 
-export function printAccount(account: AccountStatus, profile: Profile): void {
+export function printAccount(account: AccountStatus, profile: Profile, home: DeviceHome): void {
   const {
     registered,
     generation,
@@ -72,8 +76,7 @@ export function printAccount(account: AccountStatus, profile: Profile): void {
   );
   if (passkeys.length > 0) print(`Passkeys: ${plainLine(passkeys.join(', '))}.`);
   if (account.contacts) print('There are recovery contacts (holdfast contact list).');
-  for (const { way } of waiting)
-    print(`ANNOUNCED: ${describeAnnounced(way)}. If it is not yours: holdfast cancel`);
+  printAnnounced(waiting, home);
   const freeing = pendingReset(history);
   if (freeing !== undefined) {
     const day = new Date(freeing.timeMs).toISOString().slice(0, 10);
@@ -102,6 +105,18 @@ export function printAccount(account: AccountStatus, profile: Profile): void {
   for (const event of events.slice(0, EVENTS_SHOWN)) print(describe(event));
   const gaps = describeHistoryGaps(events);
   if (gaps !== undefined) print(gaps);
+}
+
+function printAnnounced(waiting: AccountStatus['waiting'], home: DeviceHome): void {
+  const { others, secondsLeft } = splitAnnounced(waiting, ownRequest.read(home), systemClock());
+  if (secondsLeft !== undefined) {
+    const when = secondsLeft > 0 ? describeWait(secondsLeft, systemClock()) : 'now';
+    print(
+      `You asked your contacts for help. Go on ${when}, here and with the same codes: holdfast contact recover`,
+    );
+  }
+  for (const { way } of others)
+    print(`ANNOUNCED: ${describeAnnounced(way)}. If it is not yours: holdfast cancel`);
 }
 
 function describe(event: HistoryEvent): string {

@@ -175,6 +175,8 @@ async function open<T>(
 }
 
 const UNKNOWN_MAKER = 'this backup has no record, so nobody can tell whether one of your devices made it';
+const EARLIER_KEY =
+  'this backup has an earlier backup key. If that key was stolen, the thief can have read or made it, whatever its date';
 
 /** Says why this is not the newest version, or may not be genuine. @returns fields for the JSON output */
 async function reportSelection(home: DeviceHome, from: string, backup: OpenedBackup, isNamed: boolean) {
@@ -185,8 +187,10 @@ async function reportSelection(home: DeviceHome, from: string, backup: OpenedBac
   if (version.damage !== undefined)
     say(`warning: version ${version.name}: ${version.damage}. Its files do not depend on it`);
   if (record === undefined) say(`warning: ${UNKNOWN_MAKER}`);
+  if (backup.hasEarlierKey) say(`warning: ${EARLIER_KEY}`);
   return {
     version: version.name,
+    ...(backup.hasEarlierKey && { earlierKey: true }),
     genuine: record !== undefined,
     passedOver: skipped.map(({ name, why }) => ({ version: name, why })),
   };

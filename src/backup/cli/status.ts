@@ -28,14 +28,17 @@ export function status(): Command {
     const profile = await home.load();
     const { readStatus } = await import('../device/account/status.ts');
     const account = await readStatus(home, say);
+    const { warnIfReplaced } = await import('../device/backups/key-check.ts');
+    const isReplaced = profile.backup !== undefined && (await warnIfReplaced(home, say));
     if (common.json)
       printJson({
         ...account,
+        ...(isReplaced && { keyReplaced: true }),
         backups,
         ...key64,
         waiting: account.waiting.map((one) => ({ ...one, way: one.way.kind })),
       });
-    else (await import('./print-account.ts')).printAccount(account, profile);
+    else (await import('./print-account.ts')).printAccount(account, profile, home);
   });
 }
 

@@ -1,21 +1,31 @@
 /** `holdfast backups`. */
+
 import type { Command } from 'commander';
-import { plainLine, plainPath, print, printJson, printTable } from '#platform/output';
+import { plainLine, plainPath, print, printJson, printTable, say } from '#platform/output';
 import { type ListedVersion, listBackups } from '../device/backups/list.ts';
 import type { OpenedBackup } from '../device/backups/select-version.ts';
 import { describeGaps, formatBytes, formatDate, shortRecipient } from '../device/format.ts';
-import { type CommonOptions, command, homeOf } from './options.ts';
+import type { BackupKey } from '../format/key.ts';
+import { type CommonOptions, command, homeOf, type UnlockOptions, withUnlockOptions } from './options.ts';
+import { unlockOf } from './unlock.ts';
+
+interface Options extends CommonOptions, UnlockOptions {
+  readonly unlock?: true;
+}
 
 export function backups(): Command {
-  return command(
-    'backups',
-    'list the backups in a folder or bucket, newest first; asks for nothing',
-    'holdfast backups /mnt/usb',
-    'holdfast backups s3://my-bucket/laptop',
+  return withUnlockOptions(
+    command(
+      'backups',
+      'list the backups in a folder or bucket, newest first; asks for nothing',
+      'holdfast backups /mnt/usb',
+      'holdfast backups s3://my-bucket/laptop',
+    ),
   )
+    .option('--unlock', 'ask for the passcode, to read the records under all your keys')
     .argument('<from>', 'a folder, or s3://BUCKET/PREFIX')
-    .action(async (from: string, common: CommonOptions) => {
-      const found = await listBackups(homeOf(common), from);
+    .action(async (from: string, common: Options) => {
+      const found = await listBackups(homeOf(common), from, await recoveredKeys(common));
       if (common.json) return printJson(found);
       printTable(
         ['version', 'date', 'folder', 'device', 'files', 'size', 'key', ''],
@@ -23,9 +33,17 @@ export function backups(): Command {
       );
       if (found.some(({ record }) => record === undefined))
         print(
-          '\nThis device cannot read some records: other keys or an earlier release made those backups, or they were never finished.',
+          '\nThis device cannot read some records: other keys or an earlier release made those backups, or they were never finished. Try --unlock.',
         );
     });
+}
+
+async function recoveredKeys(options: Options): Promise<readonly BackupKey[]> {
+  const { unlock, passcodeFd, recoveryCode, recoveryCodeFd, passkey } = options;
+  if ((unlock ?? passcodeFd ?? recoveryCode ?? recoveryCodeFd ?? passkey) === undefined) return [];
+  // The code that talks to nodes takes long to load.
+  const { recoverAllKeys } = await import('../device/rotation/current-key.ts');
+  return recoverAllKeys(homeOf(options), unlockOf(options), say);
 }
 
 function faultsOf({ bytes, record }: ListedVersion): string {
@@ -41,7 +59,14 @@ function cellsOf(listed: ListedVersion): string[] {
   const what = record
     ? [plainPath(record.folder), plainLine(record.device), String(record.files)]
     : ['?', '?', '?'];
-  return [version, formatDate(atMs), ...what, formatBytes(bytes), key, faultsOf(listed)];
+  return [
+    version,
+    formatDate(atMs),
+    ...what,
+    formatBytes(bytes),
+    listed.earlierKey ? `${key} (earlier)` : key,
+    faultsOf(listed),
+  ];
 }
 
 /** Such as `/home/alice/Documents of laptop, 2026-12-18 16:52`. */

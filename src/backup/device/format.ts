@@ -87,3 +87,9 @@ export function describeAnnounced(way: Pick<WayIn, 'kind'>): string {
     ? 'a recovery with the help of your contacts, or their deletion'
     : `a replacement of your ${wayName(way)}, or its deletion`;
 }
+
+/** Says how many contacts must help after a change. */
+export function describeThreshold(neededBefore: number, needed: number, contacts: number): string {
+  if (contacts === 0) return 'Then you have no recovery contacts.';
+  return `Then ${needed} of ${contacts} must help${needed === neededBefore ? '' : `, instead of ${neededBefore}`}.`;
+}

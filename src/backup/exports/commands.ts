@@ -39,6 +39,10 @@ export const keyCommands: Commands = {
     about: 'change your passcode',
     load: async () => (await import('../cli/passcode.ts')).passcode(),
   },
+  rotate: {
+    about: 'replace your key after losing a device',
+    load: async () => (await import('../cli/rotate.ts')).rotate(),
+  },
   'recovery-code': {
     about: 'make, check or use a recovery code',
     load: async () => (await import('../cli/recovery-code.ts')).recoveryCode(),

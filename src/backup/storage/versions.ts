@@ -147,13 +147,14 @@ export function describeFault(error: unknown): string {
   throw error;
 }
 
-/** @returns undefined if the version has no record, or one that this key does not open */
+/** @returns undefined if the version has no record, or one that none of these keys opens */
 export async function loadRecord(
   { name, at }: Pick<Version, 'name' | 'at'>,
-  key: RecordKey,
+  ...keys: readonly RecordKey[]
 ): Promise<BackupRecord | undefined> {
   try {
-    return openRecord(key, name, await readSmall(at, RECORD_FILE, RECORD_BYTES_MAX));
+    const sealed = await readSmall(at, RECORD_FILE, RECORD_BYTES_MAX);
+    return keys.map((key) => openRecord(key, name, sealed)).find((record) => record !== undefined);
   } catch (error) {
     describeFault(error);
     return undefined;

@@ -5,7 +5,9 @@
 import { render } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { openBrowserStores } from '#client/browser';
+import { contactCardIn } from '../device/contacts/link.ts';
 import { type Account as AccountState, readAccount } from './account.ts';
+import { ForContact } from './components/contact-card.tsx';
 import { AppContext, type Place } from './components/context.ts';
 import { FleetKeys } from './components/fleet-keys.tsx';
 import { Icon } from './components/icon.tsx';
@@ -16,7 +18,7 @@ import { Account } from './pages/account.tsx';
 import { AskContacts } from './pages/ask-contacts.tsx';
 import { BackUp } from './pages/back-up.tsx';
 import { LinkedChange } from './pages/change.tsx';
-import { contactCodeIn, ForContact } from './pages/contacts.tsx';
+import { LostDevice } from './pages/lost-device.tsx';
 import { Overview } from './pages/overview.tsx';
 import { Restore } from './pages/restore.tsx';
 import { Setup } from './pages/setup.tsx';
@@ -33,6 +35,7 @@ const PAGES = {
   anew: StartOver,
   'ask-contacts': AskContacts,
   'back-up': BackUp,
+  'lost-device': LostDevice,
   restore: Restore,
   account: Account,
   change: LinkedChange,
@@ -174,6 +177,6 @@ const root = document.getElementById('app');
 // A policy in the page cannot forbid frames, and not every web server sends one. (Attack: another site shows
 // this page below its own.)
 const framed = window.top !== window ? new UserError(texts.failed.framed) : undefined;
-const contactCode = contactCodeIn(location.hash);
-const app = contactCode === undefined ? <App /> : <ForContact code={contactCode} />;
+const card = contactCardIn(location.hash);
+const app = card === undefined ? <App /> : <ForContact card={card} />;
 if (root !== null) render(framed ? <Loading failed={framed} /> : app, root);

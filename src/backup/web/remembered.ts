@@ -51,6 +51,9 @@ export async function rememberBackup(vault: Vault, key: BackupKey): Promise<Depo
   return backup;
 }
 
+/** No more backups are made here for the key that this account had when it was read. */
+export const forgetBackup = (account: Account): void => localStorage.removeItem(nameOf(account, ''));
+
 export const lastBackup = (account: Account): LastBackup | undefined => parse(load(account, '-last'));
 
 export const rememberLastBackup = (account: Account, last: LastBackup): void =>

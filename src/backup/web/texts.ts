@@ -7,6 +7,7 @@ import { CHECK_SUMMARIES, type Check } from '#client';
 import { type HoldfastError, sentence } from '#protocol/base';
 import { describeEvent } from '../device/account/events.ts';
 import { describeSeconds } from '../device/format.ts';
+import { lostDeviceTexts } from './texts-lost-device.ts';
 
 const number = new Intl.NumberFormat('en');
 const day = new Intl.DateTimeFormat('en', { dateStyle: 'medium', timeStyle: 'short' });
@@ -134,6 +135,8 @@ export const texts = {
     empty: 'Forget my old key',
   },
 
+  lost: lostDeviceTexts,
+
   open: {
     passcode: 'Your passcode',
     code: 'Your recovery code',
@@ -167,6 +170,9 @@ export const texts = {
     downloadingLead: (name: string) => `When ${name} has downloaded, move it somewhere safe.`,
     nothing: 'This folder is empty.',
     stale: 'Backups are paused: the vault could not be confirmed. Try again tomorrow.',
+    replaced: 'Your key was replaced on another device. Unlock with your new passcode.',
+    notSaved: 'Nothing was saved under the old key. Save again.',
+    earlier: 'This opens only an earlier key. Use your newest passcode.',
     again: 'Back up more',
   },
 
@@ -182,6 +188,8 @@ export const texts = {
     incomplete: (count: number) => `Missing or changed during this backup: ${counted(count, 'file')}.`,
     unlock: 'Unlock your backup',
     ready: 'Ready to restore',
+    earlier: 'Made with an earlier key',
+    earlierLead: 'If that key was stolen, the thief can have read or made this backup, whatever its date.',
     vouched: 'Made by one of your devices',
     about: (atMs: number | undefined, { files, bytes }: { readonly files: number; readonly bytes: number }) =>
       `${atMs === undefined ? '' : `${day.format(atMs)} · `}${counted(files, 'file')}, ${size(bytes)}`,
@@ -314,6 +322,21 @@ export const texts = {
     give: (name: string) => `Give this to ${name}`,
     giveLead: 'Let them scan it, or send the link, or print it. You see it only now.',
     given: 'They have it',
+    notYet: 'This code is not in force until you press “They have it”.',
+    unsaved: (name: string) =>
+      `You did not finish adding ${name}, so that code is not in force. Add them again.`,
+    understood: 'OK',
+    remove: (name: string) => `Remove ${name}?`,
+    replace: (name: string) => `Replace the code of ${name}?`,
+    codeEnds: 'The code that they have stops working.',
+    changed: 'Your contacts were changed elsewhere, so nobody was removed. This is the list now.',
+    about: (owner: string | undefined, service: string, date: string | undefined) =>
+      `Helps ${owner ?? 'its owner'} back into their backups at ${service}${date ? ` · Made on ${date}` : ''}`,
+    intact: 'The code is complete, with no typing errors.',
+    damaged: 'This link is damaged',
+    damagedLead: 'Its code is incomplete or mistyped. Ask the person who gave it to you for a new one.',
+    asked: (seconds: number) =>
+      `You asked your contacts for help. ${seconds > 0 ? `Come back in this browser in ${describeSeconds(seconds)}` : 'The wait is over: go on'}, with the same codes.`,
     qr: 'The link as a QR code',
     copy: 'Copy link',
     keep: 'You are a recovery contact',

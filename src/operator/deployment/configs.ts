@@ -84,7 +84,13 @@ export function nodeConfig(
     peers: Object.fromEntries(
       sites.filter(({ name }) => name !== site.name).map((one) => [one.name, one.peer]),
     ),
-    tenants: [{ name: login.tenant, accountServices: [merged(accountService, login.node)] }],
+    tenants: [
+      {
+        name: login.tenant,
+        accountServices: [merged(accountService, login.node)],
+        ...(login.minWaitSeconds !== undefined && { coolingOff: { minSeconds: login.minWaitSeconds } }),
+      },
+    ],
     metrics: { host: site.metrics.replace(/^\[|\]?:\d+$/g, ''), port: ports.metrics },
   };
   return [IN_RUNTIME[runtime], node, site.node].reduce(merged, generated);

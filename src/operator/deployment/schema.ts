@@ -167,6 +167,10 @@ export const deploymentSchema = v.strictObject({
     clientId: described(word, 'The public client that you registered there.'),
     audience: described(word, '`aud` of its access tokens.'),
     tenant: described(v.optional(v.nonEmptyText(64), 'default'), 'The name of the tenant. Permanent.'),
+    minWaitSeconds: described(
+      v.optional(v.int(0)),
+      'The shortest waiting time that users may choose, also for a recovery by contacts. `holdfast init` writes a day. Raising it later blocks changes in accounts with a shorter one.',
+    ),
     caFile: described(
       v.optional(path),
       "PEM: the authority of the provider's certificate, if it is your own.",

@@ -72,6 +72,7 @@ login: # an OpenID provider
   issuer: ${FILL_IN}
   clientId: ${FILL_IN}
   audience: ${FILL_IN} # of its access tokens
+  minWaitSeconds: 86400 # Owners get at least a day to object to a recovery or a replacement.
   # caFile: ca.pem # if your own authority certifies the provider
 ${authority ? `tls: { caFile: ${CA_FILE}, caKeyFile: ${CA_KEY_FILE} } # Your` : '# tls: { caFile: ca.pem } # if your'} own authority certifies the nodes
 # tls: { acme: { email: ADDRESS } } # or if they are to get and renew certificates by themselves

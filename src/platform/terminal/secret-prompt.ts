@@ -42,6 +42,7 @@ unless you also have a recovery code (holdfast recovery-code generate) or a pass
  */
 const LENGTHS: Readonly<Record<string, number>> = {
   '--recovery-code-fd': 30,
+  '--earlier-code-fd': 30,
   '--key64-fd': 64,
   '--key-fd': 64,
 };

@@ -1,9 +1,10 @@
 /** Typical mistakes in a deployment file are named, with their line, when it is read. */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { stringify } from 'yaml';
+import { parse, stringify } from 'yaml';
 import { clientProfile, nodeConfig, tokenConfig } from '../../../src/operator/deployment/configs.ts';
 import { readDeployment } from '../../../src/operator/deployment/read.ts';
 import { jsonSchema, template } from '../../../src/operator/deployment/template.ts';
@@ -23,7 +24,7 @@ test('the template is short, and every value to fill in is named with its line',
   const text = template({ sites: 3, organisation: 'Acme: "A" #1' });
   expect(text.split('\n').length).toBeLessThanOrEqual(40);
   expect(() => read(text)).toThrow(
-    /holdfast.yaml:2: name: not filled in yet. Lines with FILL IN: 2, 5, 8, .*, 34$/,
+    /holdfast.yaml:2: name: not filled in yet. Lines with FILL IN: 2, 5, 8, .*, 35$/,
   );
 });
 
@@ -93,4 +94,10 @@ test('keys that are passed through join the generated ones', () => {
   expect(config).toHaveProperty('tenants', [
     { name: 'default', accountServices: [accountService], eventsUrl: 'https://events.example' },
   ]);
+});
+
+test('the tenant of a new deployment demands a wait of a day', () => {
+  const { minWaitSeconds } = parse(template({ sites: 3 })).login;
+  const config = nodeConfig(read(changed('login.minWaitSeconds', minWaitSeconds)), 'node-1', {});
+  expect(config).toMatchObject({ tenants: [{ coolingOff: { minSeconds: 86_400 } }] });
 });

@@ -1,5 +1,6 @@
 /** A device that recovered the backup key makes its backups with it from then on. */
 
+import { isTolerable } from '../fleet/candidate-fleets.ts';
 import type { DeviceSession } from '../fleet/connect.ts';
 import { whyStale } from '../fleet/keys.ts';
 import { isV1Registration } from '../move/v1-fleet.ts';
@@ -24,4 +25,20 @@ export async function adoptKey(
       })
     : await withBackupKey(session.profile, key, deposit);
   return whyStale(session) === undefined ? rest : { ...rest, overStale: true };
+}
+
+/** Ask before `adoptKey`: an old recovery code, or a retiring fleet, may give a key that a thief has too. */
+export async function isEarlierKey(
+  { vault, fleet, profile }: DeviceSession,
+  { key, recipient, authority: { registration } }: RecoveredKey,
+): Promise<boolean> {
+  if (isV1Registration(registration)) return false;
+  if (fleet.state === 'active' && registration.core.place.way.kind === 'passcode') return false;
+  try {
+    return (await vault.checkKey(key.reveal())) === 'replaced';
+  } catch (error) {
+    if (!isTolerable(error)) throw error;
+    // Without an answer, a device stays with the key that it has.
+    return profile.backup !== undefined && profile.backup.recipient !== recipient;
+  }
 }

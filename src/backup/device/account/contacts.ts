@@ -1,4 +1,5 @@
 /** Recovery contacts for the command. The SDK does the work. */
+
 import {
   type ContactRules,
   type Contacts,
@@ -10,8 +11,10 @@ import {
 import type { NewSecretPrompt } from '#platform/prompts';
 import { fail, Secret, systemClock } from '#protocol/base';
 import { recipientOf } from '../../format/key.ts';
+import { askContacts } from '../contacts/request.ts';
+import { ownRequest } from '../contacts/request-note.ts';
 import { type DeviceSession, withSession } from '../fleet/connect.ts';
-import { describeWait } from '../format.ts';
+import { describeThreshold, describeWait } from '../format.ts';
 import type { DeviceHome } from '../home.ts';
 import type { ConfirmLoss, Log } from '../ui.ts';
 import { depositAt, opensKeyOf } from './account.ts';
@@ -39,12 +42,24 @@ export function manageContacts(
     const { name, show, confirm, ...rules } = change;
     const isNamed = before.names.includes(name);
     if (show === undefined && !isNamed) fail('not-found', `no contact of this account is called "${name}"`);
-    if (isNamed) await confirm('The code that this contact has now stops working.');
+    if (isNamed) await confirm(describeLoss(before, change));
     if (before.ofEarlierKey)
       await confirm('Your earlier contacts stop working. They open an earlier backup key.');
     await (show ? vault.addContact(key, name, { ...rules, show }) : vault.removeContact(key, name, rules));
     return vault.contacts(key);
   });
+}
+
+/** @throws `not-allowed` if too few would be left, before the person is asked in vain */
+function describeLoss(before: Contacts, { show, needed = before.needed }: ContactChange): string {
+  const left = before.names.length - (show ? 0 : 1);
+  if (left > 0 && needed > left)
+    fail(
+      'not-allowed',
+      `${needed} contacts must help, and you would have ${left}: add another first, or give --needed ${left}`,
+    );
+  const reused = show ? 'You have a contact of this name already. ' : '';
+  return `${reused}The code that this contact has now stops working. ${describeThreshold(before.needed, needed, left)}`;
 }
 
 /**
@@ -60,7 +75,7 @@ export function recoverByContacts(
 ): Promise<void> {
   return withSession(home, log, async (session) => {
     const { vault, profile } = session;
-    const { key: digits, opened } = expectOpened(await ask(session, askCodes, log));
+    const { key: digits, opened } = expectOpened(await ask(home, session, askCodes, log));
     const about = [profile.user];
     const current = await vault.client.registration(PASSCODE);
     if (current !== undefined && !opensKeyOf(current, opened.owner.publicKey))
@@ -71,10 +86,15 @@ export function recoverByContacts(
   });
 }
 
-async function ask({ vault }: DeviceSession, askCodes: () => Promise<readonly string[]>, log: Log) {
+async function ask(
+  home: DeviceHome,
+  { vault }: DeviceSession,
+  askCodes: () => Promise<readonly string[]>,
+  log: Log,
+) {
   const codes = [...(await askCodes())];
   for (let accepted = 0; ; ) {
-    const got = await vault.recoverWithContacts(codes);
+    const got = await askContacts(vault, codes, systemClock, (request) => ownRequest.save(home, request));
     if (got.kind !== 'too-few' || got.accepted === accepted) return got;
     ({ accepted } = got);
     log(`${accepted} of the ${got.needed} contacts that must help`);
@@ -89,9 +109,13 @@ function expectOpened<T extends RecoveredByContacts>(got: T): Extract<T, { kind:
     case 'waiting': {
       const secondsLeft = Math.ceil(got.waitMs / 1000);
       const when = describeWait(secondsLeft, systemClock());
-      return fail('cooling-off', `the recovery is announced. Give the same codes on this device ${when}`, {
-        secondsLeft,
-      });
+      return fail(
+        'cooling-off',
+        `your codes are right, and the recovery waits. Give the same codes on this device ${when}`,
+        {
+          secondsLeft,
+        },
+      );
     }
     case 'too-few':
       return fail(

@@ -7,6 +7,7 @@ import { bech32 } from '@scure/base';
 import { fail, Secret } from '#protocol/base';
 import {
   type BackupKey,
+  decodeKey,
   encodeKey,
   HYBRID,
   identityOf,
@@ -18,9 +19,11 @@ import {
 import { isTolerable } from '../fleet/candidate-fleets.ts';
 import { withSession } from '../fleet/connect.ts';
 import type { DeviceHome } from '../home.ts';
+import { recoverAllKeys } from '../rotation/current-key.ts';
 import { CONFIRMED, type Log } from '../ui.ts';
-import { adoptKey } from './adopt-key.ts';
+import { adoptKey, isEarlierKey } from './adopt-key.ts';
 import { formatKey64, parseKey64 } from './key64.ts';
+import { earlierKeysIn } from './local-keys.ts';
 import { recoverKey, type Unlock } from './recovery.ts';
 
 export interface ExportedKey {
@@ -47,6 +50,20 @@ export async function exportKey(home: DeviceHome, unlock: Unlock, log: Log): Pro
     );
     return localKey;
   });
+  return formatsOf(key);
+}
+
+/** @returns the current key, the earlier ones in the fleet, and those that only this device keeps */
+export async function exportAllKeys(
+  home: DeviceHome,
+  unlock: Unlock,
+  log: Log,
+): Promise<readonly ExportedKey[]> {
+  const keys = [...(await recoverAllKeys(home, unlock, log)), ...earlierKeysIn(await home.load())];
+  return Promise.all([...new Set(keys.map(encodeKey))].map(decodeKey).map(formatsOf));
+}
+
+async function formatsOf(key: BackupKey): Promise<ExportedKey> {
   return {
     identity: identityOf(key),
     x25519: [x25519IdentityOf(key), legacyIdentityOf(key)],
@@ -65,8 +82,13 @@ export function storeKeyLocally(home: DeviceHome, unlock: Unlock, log: Log): Pro
     const { vault, profile } = session;
     const found = await recoverKey(vault, unlock, log);
     const { key } = found;
+    if (await isEarlierKey(session, found)) {
+      log('warning: this is an earlier backup key. It is kept only to open the backups of its time');
+      const earlierKeys = [...new Set([...(profile.earlierKeys ?? []), encodeKey(key)])];
+      return home.save({ ...profile, earlierKeys });
+    }
     if (profile.backup !== undefined && !(await recipientsOf(key)).has(profile.backup.recipient))
-      fail('not-allowed', 'this device backs up under another key: restore from a backup first');
+      fail('not-allowed', 'this device backs up under another key: first run holdfast key --adopt');
     await home.save({ ...(await adoptKey(session, found)), key: encodeKey(key) });
   });
 }
@@ -79,7 +101,7 @@ export async function forgetKey(home: DeviceHome, confirm = CONFIRMED): Promise<
   const { key, tools, earlierKeys, earlierTools } = await home.load();
   if (earlierKeys ?? earlierTools)
     await confirm(
-      'This device keeps earlier backup keys, which your passcode does not open. What was backed up with them may be lost for good.',
+      'This device keeps earlier backup keys, which your passcode may not open. What was backed up with them may be lost for good.',
     );
   else if (key ?? tools)
     await confirm(

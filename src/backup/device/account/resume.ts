@@ -8,6 +8,7 @@ import { equalBytes } from '#protocol/base';
 import { isTolerable } from '../fleet/candidate-fleets.ts';
 import { describeSeconds, wayName } from '../format.ts';
 import type { DeviceHome } from '../home.ts';
+import { isFromRotation } from '../rotation/state.ts';
 import type { Profile } from '../state.ts';
 import type { Log } from '../ui.ts';
 import { depositAt } from './account.ts';
@@ -35,6 +36,14 @@ export async function resumePending(
   // A deletion has no note. That of an earlier release begins with the recipient, which `begun` has now.
   const recipient = outcome.note?.split(' ')[0];
   if (recipient?.startsWith('age1') === false) return profile;
+  // The deposit of a rotation has no note either.
+  if (
+    recipient === undefined &&
+    isFromRotation(await tolerating(log, () => vault.client.registration(PASSCODE)))
+  ) {
+    log('the new passcode of an interrupted rotation is in force: holdfast rotate does the rest');
+    return profile;
+  }
   if (recipient === profile.backup?.recipient) return profile;
   const { backup: _, ...rest } = profile;
   const { withCurrentKey } = await loadOwner();

@@ -6,25 +6,34 @@
  *   HOME/key-check.json   what the fleet said last, for backups that cannot reach it
  */
 
-import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { systemClock } from '#protocol/base';
 import * as v from '#protocol/schema';
+import { ownRequest } from '../contacts/request-note.ts';
 import { isTolerable } from '../fleet/candidate-fleets.ts';
-import { withSession } from '../fleet/connect.ts';
+import { type DeviceSession, withSession } from '../fleet/connect.ts';
 import { describeSeconds, shortRecipient } from '../format.ts';
 import type { DeviceHome } from '../home.ts';
 import { checkV1Key } from '../move/v1-key-check.ts';
+import { noteFile } from '../notes.ts';
 import { deduplicate, type Log } from '../ui.ts';
-import { assessKey, type KeyHealth } from './key-health.ts';
+import { assessKey, type KeyHealth, replacedKey } from './key-health.ts';
 
 /** A laptop may be offline for a holiday. After this long, nobody knows whether its key still exists. */
 const UNCONFIRMED_MS = 30 * 86_400_000;
 
-const lastCheck = v.object({ key: v.string(), atMs: v.int(), risks: v.array(v.string()) });
+const lastCheck = noteFile(
+  'key-check.json',
+  v.object({
+    key: v.string(),
+    atMs: v.int(),
+    risks: v.array(v.string()),
+    isReplaced: v.optional(v.boolean(), false),
+  }),
+);
 
 /**
- * Also finishes what this device began. If no fleet can be asked, the backup continues.
+ * Also finishes what this device began. If no fleet can be asked, the backup continues, unless one has
+ * said before that the key was replaced.
  * @returns what endangers the key
  * @throws `superseded`, `not-found`, `locked` if nothing would open the backup
  */
@@ -41,16 +50,25 @@ export async function checkKeyStatus(home: DeviceHome, log: Log): Promise<KeyHea
   return health.keeps;
 }
 
+/** Warns if the account has another key than this device. @returns whether it has */
+export async function warnIfReplaced(home: DeviceHome, log: Log): Promise<boolean> {
+  const { keeps, refusal } = await checkKey(home, () => undefined);
+  if (keeps === 'other') log(`warning: ${refusal?.message}`);
+  return keeps === 'other';
+}
+
 const risksOf = ({ refusal, risks }: KeyHealth): readonly string[] =>
   refusal === undefined ? risks : [refusal.message];
 
 async function checkKey(home: DeviceHome, log: Log): Promise<KeyHealth> {
   try {
     const health = (await checkV1Key(home, log)) ?? (await askFleets(home, log));
-    await saveLastCheck(home, risksOf(health));
+    const isReplaced = health.keeps === 'nothing' ? await isKnownReplaced(home) : health.keeps === 'other';
+    await saveLastCheck(home, risksOf(health), isReplaced);
     return health;
   } catch (error) {
     if (!isTolerable(error)) throw error;
+    if (await isKnownReplaced(home)) return replacedKey();
     const unasked = `could not ask the fleet whether it still keeps your backup key: ${error.message}`;
     // These do not pass by themselves.
     if (['pass-refused', 'wrong-fleet', 'configuration'].includes(error.code))
@@ -61,16 +79,18 @@ async function checkKey(home: DeviceHome, log: Log): Promise<KeyHealth> {
 }
 
 function askFleets(home: DeviceHome, log: Log): Promise<KeyHealth> {
+  const assess = (session: DeviceSession) => assessKey(session, ownRequest.read(home));
   return withSession(
     home,
     log,
     async (active) => {
-      const health = await assessKey(active);
-      if (health.keeps === 'own') return health;
+      const health = await assess(active);
+      // The active fleet decides. A rotation may have failed to delete the stolen key in an earlier one.
+      if (health.keeps !== 'nothing') return health;
       // The key may be in a fleet that is being retired, until the person moves it.
       for (const { fleet } of active.otherFleets) {
-        const there = await withSession(home, log, assessKey, fleet.id);
-        if (there.keeps === 'own') return there;
+        const there = await withSession(home, log, assess, fleet.id);
+        if (there.keeps !== 'nothing') return there;
       }
       return health;
     },
@@ -78,21 +98,21 @@ function askFleets(home: DeviceHome, log: Log): Promise<KeyHealth> {
   );
 }
 
-const fileOf = (home: DeviceHome): string => join(home.path, 'key-check.json');
 const keyOf = async (home: DeviceHome): Promise<string> =>
   shortRecipient((await home.load()).backup?.recipient ?? '');
 
-async function saveLastCheck(home: DeviceHome, risks: readonly string[]): Promise<void> {
-  const text = JSON.stringify({ key: await keyOf(home), atMs: systemClock(), risks });
-  try {
-    writeFileSync(fileOf(home), text, { mode: 0o600 });
-  } catch {
-    // A full local disk must not prevent a backup to another place.
-  }
+/** Tells whether a fleet has said that the account has another key than this device. It asks none. */
+export async function isKnownReplaced(home: DeviceHome): Promise<boolean> {
+  const last = lastCheck.read(home);
+  return last?.isReplaced === true && last.key === (await keyOf(home));
+}
+
+async function saveLastCheck(home: DeviceHome, risks: readonly string[], isReplaced = false): Promise<void> {
+  lastCheck.save(home, { key: await keyOf(home), atMs: systemClock(), risks: [...risks], isReplaced });
 }
 
 async function risksFromLastCheck(home: DeviceHome): Promise<readonly string[]> {
-  const last = readLast(home);
+  const last = lastCheck.read(home);
   if (last?.key !== (await keyOf(home))) {
     await saveLastCheck(home, []);
     return [];
@@ -103,12 +123,4 @@ async function risksFromLastCheck(home: DeviceHome): Promise<readonly string[]> 
   return sinceMs < UNCONFIRMED_MS
     ? known
     : [...known, `no fleet has confirmed for ${since} that it keeps your key: run holdfast status`];
-}
-
-function readLast(home: DeviceHome): v.Output<typeof lastCheck> | undefined {
-  try {
-    return v.parse(lastCheck, JSON.parse(readFileSync(fileOf(home), 'utf8')));
-  } catch {
-    return undefined;
-  }
 }

@@ -5,8 +5,10 @@ import { HoldfastError, RECORD_LOST, unlessLost } from '#protocol/base';
 import { opensKeyOf } from '../account/account.ts';
 import { pendingReset } from '../account/events.ts';
 import { ownerIn } from '../account/local-keys.ts';
+import type { OwnRequest } from '../contacts/request.ts';
 import type { DeviceSession } from '../fleet/connect.ts';
 import { describeAnnounced, describeSkipped, wayName } from '../format.ts';
+import { isFromRotation } from '../rotation/state.ts';
 
 export interface KeyHealth {
   /** What the fleet keeps of the account: the key of this device, another one, or nothing. */
@@ -17,8 +19,15 @@ export interface KeyHealth {
   readonly risks: readonly string[];
 }
 
-const OTHER =
-  'this account has another backup key now, so your passcode would not open this backup. To use that key on this device, run: holdfast passcode change';
+const OTHER_KEY =
+  'this account has another backup key now, and the one of this device may be stolen, so it makes no backups. Take the new key over with the new passcode: holdfast key --adopt (holdfast passcode change does that too)';
+
+export const replacedKey = (): KeyHealth => ({
+  keeps: 'other',
+  refusal: new HoldfastError('superseded', OTHER_KEY),
+  risks: [],
+});
+
 const NOTHING =
   'no fleet keeps the backup key of this device any more, so no passcode would open this backup. Begin with a new key: holdfast passcode set --new-key';
 const LOST = `${RECORD_LOST}, and no passcode would open this backup. To see what to do: holdfast status`;
@@ -27,8 +36,8 @@ const LOCKED_OUT = `${LOCKED}, and there is no recovery code and no passkey, so 
 
 export const RETIRING = 'your backup key is in a fleet that will be shut down. Move it: holdfast move';
 
-/** @throws `no-quorum` */
-export async function assessKey(session: DeviceSession): Promise<KeyHealth> {
+/** @param own what this device has asked of the contacts, which is no risk @throws `no-quorum` */
+export async function assessKey(session: DeviceSession, own?: OwnRequest): Promise<KeyHealth> {
   const { client, profile, fleet } = session;
   const owner = ownerIn(profile);
   // Devices of earlier releases may have no owner key to compare.
@@ -41,10 +50,10 @@ export async function assessKey(session: DeviceSession): Promise<KeyHealth> {
   if (status === undefined || status.lost) return { keeps: 'own', risks: [LOST] };
   const { registration, locked } = status;
   const passcode = registration?.core.tombstone === false ? registration : undefined;
-  if (passcode !== undefined && !isOwn(passcode))
-    return { keeps: 'other', refusal: new HoldfastError('superseded', OTHER), risks: [] };
+  if (owner === undefined ? isFromRotation(passcode) : passcode !== undefined && !isOwn(passcode))
+    return replacedKey();
   const risks = [
-    ...(await pendingChangeRisks(session, events)),
+    ...(await pendingChangeRisks(session, events, own)),
     ...(fleet.state === 'retiring' ? [RETIRING] : []),
   ];
   const counts = locked ? undefined : countGuesses(fleet, status, events);
@@ -83,8 +92,10 @@ export async function assessKey(session: DeviceSession): Promise<KeyHealth> {
 async function pendingChangeRisks(
   { client }: DeviceSession,
   events: readonly SeenEvent[],
+  own: OwnRequest | undefined,
 ): Promise<readonly string[]> {
-  const ways = new Map((await pendingChanges(client, events)).map(({ way }) => [way.kind, way]));
+  const others = (await pendingChanges(client, events)).filter(({ digest }) => digest !== own?.digest);
+  const ways = new Map(others.map(({ way }) => [way.kind, way]));
   const risks = [...ways.values()].map(
     (way) =>
       `somebody announced ${way.kind === 'contacts' ? describeAnnounced(way) : `a replacement or deletion of your ${wayName(way)}`}. If it was not you: holdfast cancel`,

@@ -5,21 +5,23 @@ import { fail } from '#protocol/base';
 import type { Deposit } from '../../format/header.ts';
 import { type BackupKey, recipientsOf } from '../../format/key.ts';
 import type { Version } from '../../storage/versions.ts';
-import { adoptKey } from '../account/adopt-key.ts';
+import { adoptKey, isEarlierKey } from '../account/adopt-key.ts';
 import { earlierKeysIn } from '../account/local-keys.ts';
 import { askOnce, recoverKey, type Unlock } from '../account/recovery.ts';
-import { candidateFleets, tryFleets, tryFleetsAfterV1 } from '../fleet/candidate-fleets.ts';
+import { candidateFleets, isTolerable, tryFleets, tryFleetsAfterV1 } from '../fleet/candidate-fleets.ts';
 import { type DeviceSession, withFleetKeys, withSession } from '../fleet/connect.ts';
 import type { DeviceHome } from '../home.ts';
 import { namesV1Fleet } from '../move/v1-fleet.ts';
+import { earlierKeysOf, lastRotation } from '../rotation/state.ts';
 import type { Profile } from '../state.ts';
 import { deduplicate, type Log, type Progress } from '../ui.ts';
+import { isKnownReplaced } from './key-check.ts';
 import { versionsAt } from './restore.ts';
-import { type OpenedBackup, selectVersion } from './select-version.ts';
+import { type OpenedBackup, selectEarlierVersion, selectVersion } from './select-version.ts';
 
 /**
- * Recovers the key of a backup, and works with it. Afterwards this device makes its backups with the same
- * key. Asks neither the person nor the fleet if this device keeps the key.
+ * Recovers the key of a backup, and works with it. Afterwards this device makes its backups with the
+ * account's current key. Asks neither the person nor the fleet if this device keeps the key.
  * @param wanted the name of a version; by default the newest of this account that has the key
  * @throws `wrong-passcode`, `locked`, `not-found`, `no-quorum`, and errors of `work`
  */
@@ -40,7 +42,13 @@ export async function openBackup<T>(
   if (versions.length === 0 && !isAnyDamaged)
     fail('path', 'no fleet keeps the key of this backup: restore it with its 64-digit key (--key64)');
   const profile = await home.load();
-  const local = await openWithLocalKey(all, versions, profile, await unlock.localKey?.(), progress.log);
+  const local = await openWithLocalKey(
+    all,
+    versions,
+    profile,
+    await unlock.localKey?.(),
+    await isKnownReplaced(home),
+  );
   if (local !== undefined) return { result: await work(local), nodesThatLied: 0 };
   const ask = askOnce(unlock.ask);
   const newest = newestOf(versions, profile);
@@ -55,9 +63,15 @@ export async function openBackup<T>(
         'not-allowed',
         'this backup belongs to another account: set this device up for its owner (holdfast setup), or give --home',
       );
+    // The new passcode would be a wrong guess in a fleet that a rotation could not empty.
+    if (session.fleet.state === 'retiring' && (await wasRotated(home, log)))
+      fail('not-found', 'a rotation has taken this account to a newer fleet');
     const found = await recoverKey(session.vault, { ...unlock, ask }, progress.log);
     const { key, authority } = found;
-    const backup = await selectVersion(all, key);
+    const isEarlier = await isEarlierKey(session, found);
+    const backup =
+      (await (isEarlier ? selectEarlierVersion(all, [key]) : selectVersion(all, key))) ??
+      (await selectEarlierVersion(all, await earlierKeysOf(session.vault, key)));
     if (backup === undefined && versions.length === 0)
       fail('storage-unfaithful', `${all[0]?.damage}, and your key does not open this backup`);
     if (backup === undefined)
@@ -66,7 +80,7 @@ export async function openBackup<T>(
         'the fleet keeps another key for you now, not the key of this backup. If you wrote the old one down (64 digits), give --key64',
       );
     const result = await work(backup);
-    await home.save(await adoptKey(session, found));
+    if (!isEarlier) await home.save(await adoptKey(session, found));
     return { result, nodesThatLied: authority.liars.length };
   };
   const log = deduplicate(progress.log);
@@ -85,6 +99,21 @@ export async function openBackup<T>(
   return tryFleets(fleets, (fleet) => withSession(home, log, open, fleet));
 }
 
+/** @returns false also if the active fleet does not answer */
+async function wasRotated(home: DeviceHome, log: Log): Promise<boolean> {
+  try {
+    return await withSession(
+      home,
+      log,
+      async ({ vault, fleet }) => fleet.state === 'active' && (await lastRotation(vault)) !== 'none',
+      'active',
+    );
+  } catch (error) {
+    if (isTolerable(error)) return false;
+    throw error;
+  }
+}
+
 type FleetVersion = Version & { readonly header: Deposit };
 
 /** Returns the newest version of this device's account, or else the newest of all. */
@@ -97,22 +126,27 @@ async function openWithLocalKey(
   versions: readonly FleetVersion[],
   profile: Profile,
   localKey: BackupKey | undefined,
-  log: Log,
+  isReplaced: boolean,
 ): Promise<OpenedBackup | undefined> {
-  // (Attack: the storage presents a backup of an earlier key as the newest, or somebody who stole that key
-  // makes one.)
-  const current = [profile.backup?.recipient, profile.backup?.x25519];
-  const earlier = versions.some(({ header }) => current.includes(header.recipient))
-    ? []
-    : earlierKeysIn(profile);
-  for (const key of [...(localKey ? [localKey] : []), ...earlier]) {
-    const newest = newestOf(versions, profile);
-    if (newest !== undefined && !(await recipientsOf(key)).has(newest.header.recipient)) continue;
-    const backup = await selectVersion(all, key);
-    if (backup === undefined) continue;
-    if (key !== localKey)
-      log('this backup has an earlier backup key, which this device keeps. Your passcode does not open it');
-    return backup;
+  const newest = newestOf(versions, profile);
+  const wanted = newest ? [newest] : [];
+  if (localKey !== undefined && !isReplaced && (await areFor([localKey], wanted))) {
+    const backup = await selectVersion(all, localKey);
+    if (backup !== undefined) return backup;
   }
-  return undefined;
+  // An earlier key counts only if no version may have the current one. (Attack: the storage presents a backup
+  // of an earlier key as the newest, or somebody who stole that key makes one.)
+  const earlier = [...(localKey && isReplaced ? [localKey] : []), ...earlierKeysIn(profile)];
+  const current = [profile.backup?.recipient, profile.backup?.x25519];
+  if (!isReplaced && versions.some(({ header }) => current.includes(header.recipient))) return undefined;
+  const ofAccount = versions.filter(({ header }) => header.slot === newest?.header.slot);
+  return (await areFor(earlier, isReplaced ? ofAccount : wanted))
+    ? selectEarlierVersion(all, earlier)
+    : undefined;
+}
+
+/** Tells whether the header of each version names one of the keys. */
+async function areFor(keys: readonly BackupKey[], versions: readonly FleetVersion[]): Promise<boolean> {
+  const recipients = await Promise.all(keys.map(recipientsOf));
+  return versions.every(({ header }) => recipients.some((some) => some.has(header.recipient)));
 }

@@ -13,6 +13,8 @@ import { shortRecipient } from '../format.ts';
 export interface OpenedBackup {
   readonly version: Version;
   readonly key: BackupKey;
+  /** Set if the account has replaced that key. Whoever stole it can make such a backup, with a genuine record. */
+  readonly hasEarlierKey?: true;
   /** Undefined for a backup of an earlier release, or if the record is not genuine. */
   readonly record: BackupRecord | undefined;
   /** The newer versions. Of another device with another key, only its newest. */
@@ -81,6 +83,36 @@ export async function selectVersion(
     skipped,
     others: [...newest.values()].filter((one) => one !== chosen),
   };
+}
+
+/**
+ * Selects a version of the latest key that has any, whatever the dates say. (Attack: a thief makes the
+ * newest backup with a key that was rotated out.)
+ * @param keys earlier keys, the newest first
+ */
+export async function selectEarlierVersion(
+  versions: readonly Version[],
+  keys: readonly BackupKey[],
+): Promise<OpenedBackup | undefined> {
+  for await (const key of likelyFirst(versions, keys)) {
+    const backup = await selectVersion(versions, key);
+    if (backup !== undefined) return { ...backup, hasEarlierKey: true };
+  }
+  return undefined;
+}
+
+/** Puts off the keys that no header names, because trying a key reads all records. */
+async function* likelyFirst(
+  versions: readonly Version[],
+  keys: readonly BackupKey[],
+): AsyncGenerator<BackupKey> {
+  const unnamed: BackupKey[] = [];
+  for (const key of keys) {
+    const recipients = await recipientsOf(key);
+    if (versions.some(({ header }) => header === undefined || recipients.has(header.recipient))) yield key;
+    else unnamed.push(key);
+  }
+  yield* unnamed;
 }
 
 function opens(key: BackupKey, { at }: Version): Promise<boolean> {

@@ -9,15 +9,18 @@
  * When the account gets a new backup key, repositories still have the passwords of the earlier one until the
  * person changes them.
  */
+
 import { hkdfSync } from 'node:crypto';
 import { fail, fromBase64url, Secret, toBase64url, toHex, utf8 } from '#protocol/base';
 import { derivedKey } from '../../format/hashes.ts';
-import type { BackupKey } from '../../format/key.ts';
-import { adoptKey } from '../account/adopt-key.ts';
+import { type BackupKey, decodeKey, encodeKey } from '../../format/key.ts';
+import { adoptKey, isEarlierKey } from '../account/adopt-key.ts';
 import { earlierKeysIn, localKey } from '../account/local-keys.ts';
 import { recoverKey, type Unlock } from '../account/recovery.ts';
+import { isTolerable } from '../fleet/candidate-fleets.ts';
 import { withSession } from '../fleet/connect.ts';
 import type { DeviceHome } from '../home.ts';
+import { recoverAllKeys } from '../rotation/current-key.ts';
 import type { Profile } from '../state.ts';
 import { deduplicate, type Log } from '../ui.ts';
 import { checkKeyStatus } from './key-check.ts';
@@ -54,6 +57,12 @@ export async function toolsKey(home: DeviceHome, unlock: Unlock, log: Log, keep:
   return withSession(home, log, async (session) => {
     const found = await recoverKey(session.vault, unlock, log);
     const tools = toolsKeyOf(found.key);
+    if (await isEarlierKey(session, found)) {
+      log(
+        'warning: these passwords are from an earlier backup key, and are not kept. Make no new backups with them',
+      );
+      return tools;
+    }
     // With the owner key, this device notices when the account gets another backup key.
     if (keep) await home.save({ ...(await adoptKey(session, found)), tools: toBase64url(tools.reveal()) });
     return tools;
@@ -61,27 +70,47 @@ export async function toolsKey(home: DeviceHome, unlock: Unlock, log: Log, keep:
 }
 
 const SUPERSEDED =
-  'these passwords are derived from a backup key that the fleet no longer keeps, so no passcode would give them on a new device. Take the new key over (holdfast passcode change). Then give this repository its new password: see "Use restic, borg and others" in docs/use/other-tools.md. Until then, give --earlier 1';
+  'these passwords are derived from a backup key that was replaced or deleted. Take the new key over (holdfast key --adopt). Then give this repository its new password: see "Use restic, borg and others" in docs/use/other-tools.md. Until then, give --earlier 1';
 
 /**
- * Returns a tools key that this device kept before the account got another backup key.
+ * Returns the tools key of an earlier backup key. Those that this device keeps count first, and need no
+ * question, unless the person names a recovery method.
  * @param back 1 for the last one
  * @throws `not-found`
  */
-export async function earlierToolsKey(home: DeviceHome, log: Log, back: number): Promise<ToolsKey> {
+export async function earlierToolsKey(
+  home: DeviceHome,
+  unlock: Unlock,
+  log: Log,
+  back: number,
+): Promise<ToolsKey> {
+  if (!Number.isInteger(back) || back < 1) fail('not-found', 'earlier keys are counted from 1');
   const profile = await home.load();
   const local = localToolsKey(profile);
   const isEarlier = local !== undefined && (await checkKeyStatus(home, deduplicate(log))) !== 'own';
-  const all = [...(isEarlier ? [local] : []), ...earlierToolsKeys(profile)];
-  return all[back - 1] ?? fail('not-found', 'this device keeps no such earlier key', { kept: all.length });
+  const kept = [...(isEarlier ? [local] : []), ...earlierToolsKeys(profile)];
+  const prefersKept = unlock.localKey !== undefined;
+  const found = kept[back - 1];
+  if (prefersKept && found !== undefined) return found;
+  const [, ...earlier] = await recoverAllKeys(home, unlock, log).catch((error: unknown) => {
+    if (found === undefined || !isTolerable(error)) throw error;
+    log(`warning: counting only the keys that this device keeps: ${error.message}`);
+    return [];
+  });
+  const stored = earlier.map(toolsKeyOf);
+  const all = distinct(prefersKept ? [...kept, ...stored] : [...stored, ...kept]);
+  return all[back - 1] ?? fail('not-found', 'there is no such earlier key', { kept: all.length });
 }
+
+const distinct = (keys: readonly ToolsKey[]): readonly ToolsKey[] =>
+  [...new Set(keys.map(encodeKey))].map(decodeKey);
 
 /** The newest first. */
 function earlierToolsKeys(profile: Profile): readonly ToolsKey[] {
-  const derived = earlierKeysIn(profile).map((key) => toBase64url(toolsKeyOf(key).reveal()));
-  return [...new Set([...(profile.earlierTools ?? []), ...derived])].map(
-    (one) => new Secret(fromBase64url(one)),
-  );
+  return distinct([
+    ...(profile.earlierTools ?? []).map(decodeKey),
+    ...earlierKeysIn(profile).map(toolsKeyOf),
+  ]);
 }
 
 function localToolsKey(profile: Profile): ToolsKey | undefined {

@@ -10,6 +10,7 @@ export type Place =
   | 'anew'
   | 'ask-contacts'
   | 'back-up'
+  | 'lost-device'
   | 'restore'
   | 'account'
   | `change/${string}`;

@@ -1,13 +1,18 @@
 /** What needs the person's attention, the most urgent first, each with what to do about it. */
+
 import type { ComponentChildren } from 'preact';
 import type { Tone } from '#platform/look';
+import { splitAnnounced } from '../../device/contacts/request.ts';
+import { now } from '../clock.ts';
+import { ownRequest, unfinishedRotation } from '../notes.ts';
 import { isCodeUnchecked, setCodeUnchecked } from '../remembered.ts';
 import { texts } from '../texts.ts';
 import { useApp } from './context.ts';
 import { Button, Notice } from './page.tsx';
+import { UnsavedInvitation } from './unsaved-invitation.tsx';
 
 export function Notices() {
-  const { account, go, reload } = useApp();
+  const { account, session, go, reload } = useApp();
   const { status, relyingParty, retiring, unmoved, waitSeconds } = account;
   const { guessesLeft, guessesUsed, recoveryCode } = status;
   const words = texts.overview;
@@ -21,16 +26,26 @@ export function Notices() {
   if (waitSeconds !== undefined) return advice('info', words.begun(waitSeconds));
   const isUsedUp = guessesLeft === 0;
   const canOpen = !isUsedUp || recoveryCode || relyingParty !== undefined;
-  const isRecovery = status.waiting.every(({ way }) => way.kind === 'contacts');
+  const { others, secondsLeft } = splitAnnounced(status.waiting, ownRequest.read(session), now());
+  const isRecovery = others.every(({ way }) => way.kind === 'contacts');
   const makeCode = !retiring && link(words.makeCode, 'change/code');
   return (
     <>
-      {status.waiting.length > 0 &&
+      {unfinishedRotation.read(session) &&
+        advice('bad', texts.lost.unfinished, link(texts.lost.finish, 'lost-device'))}
+      {others.length > 0 &&
         advice(
           'bad',
           isRecovery ? texts.contacts.announced : words.announced,
           link(texts.change.object.action, 'change/object'),
         )}
+      {secondsLeft !== undefined &&
+        advice(
+          'info',
+          texts.contacts.asked(secondsLeft),
+          secondsLeft === 0 && link(texts.next, 'ask-contacts'),
+        )}
+      <UnsavedInvitation />
       {isUsedUp && !status.locked && advice('warn', words.unsettled(status.lockAwaits?.missing))}
       {isUsedUp && canOpen && !retiring && link(words.choose, 'change/passcode')}
       {!canOpen && status.contacts && link(texts.contacts.ask, 'ask-contacts')}

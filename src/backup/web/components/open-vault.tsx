@@ -36,12 +36,13 @@ export function OpenVault({ action, destroys = false, onOpened }: OpenVaultProps
   // While the person types, so that the guess needs one round trip less.
   useEffect(() => void vault.prepare(), [vault, left]);
 
-  const opened = ({ opened: { secret } }: Opened) => onOpened({ key: new Secret(secret) });
+  const opened = ({ opened: { secret } }: Opened, passcode?: string) =>
+    onOpened({ key: new Secret(secret), ...(passcode && { passcode }) });
   const submit = () =>
     task.run(async () => {
       setMessage(undefined);
       const result = await (byCode ? vault.recoverWithCode(typed) : vault.recover(typed));
-      if (result.kind === 'opened') return opened(result);
+      if (result.kind === 'opened') return opened(result, byCode ? undefined : typed);
       if (result.kind === 'unfinished' && result.agreed) throw new UserError(texts.open.unsure, result);
       if ('waitMs' in result) setUntilMs(Date.now() + result.waitMs);
       const isWrong = result.kind === 'wrong' && result.sure;

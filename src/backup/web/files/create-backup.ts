@@ -20,6 +20,8 @@ export interface BackupJob {
   readonly files: readonly ChosenFile[];
   readonly header: Deposit;
   readonly recordKey: RecordKey;
+  /** Throws if the key must not be used. It runs after the picker, which opens only right after a click. */
+  readonly checkKey: () => Promise<void>;
   /** Called with the length of each chunk that is read from the files. */
   readonly onRead: (bytes: number) => void;
   readonly signal: AbortSignal;
@@ -76,6 +78,7 @@ export function saveToStore(job: BackupJob, store: Store): Promise<Saved> {
 
 async function writeVersion(target: Target, job: BackupJob): Promise<{ version: string; bytes: number }> {
   const { files, header, recordKey, signal } = job;
+  await job.checkKey();
   const version = newVersion();
   const archive = await writeArchive(target.subfolder(version), job);
   const record = {

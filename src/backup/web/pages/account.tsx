@@ -1,7 +1,9 @@
 /** What opens the account, and what happened to it. Each change asks for something that opens it now. */
+
 import { readableHistory, TIME_UNKNOWN } from '../../device/account/events.ts';
 import { type Place, useApp } from '../components/context.ts';
 import { Actions, Button, Item, Page } from '../components/page.tsx';
+import { UnsavedInvitation } from '../components/unsaved-invitation.tsx';
 import { texts } from '../texts.ts';
 
 export function Account() {
@@ -18,6 +20,7 @@ export function Account() {
   const { locked, recoveryCode } = status;
   return (
     <Page title={words.title}>
+      <UnsavedInvitation />
       <section class="stack tight">
         <h2>{words.waysIn}</h2>
         <div class="card list">
@@ -50,6 +53,7 @@ export function Account() {
           </Item>
         </div>
       </section>
+      <Button onClick={() => go('lost-device')}>{texts.lost.title}</Button>
       <section class="stack tight">
         <h2>{words.history}</h2>
         <ol class="card plain">

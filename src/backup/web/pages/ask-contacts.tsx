@@ -1,9 +1,13 @@
 /** For a person who cannot get in: the codes of their contacts, the waiting time, and then a new passcode. */
+
 import { useState } from 'preact/hooks';
+import { askContacts } from '../../device/contacts/request.ts';
+import { now } from '../clock.ts';
 import { useApp } from '../components/context.ts';
 import { Field } from '../components/field.tsx';
 import { Actions, Busy, Button, Form, Notice, Page } from '../components/page.tsx';
 import { Failure, UserError, useTask } from '../components/task.tsx';
+import { ownRequest } from '../notes.ts';
 import { texts } from '../texts.ts';
 import { ChoosePasscode } from './choose-passcode.tsx';
 
@@ -18,7 +22,9 @@ export function AskContacts() {
   const submit = () =>
     task.run(async () => {
       setNews(undefined);
-      const got = await account.vault.recoverWithContacts([...codes, typed]);
+      const got = await askContacts(account.vault, [...codes, typed], now, (request) =>
+        ownRequest.save(session, request),
+      );
       if (got.kind === 'unfinished') throw new UserError(texts.failed.noQuorum, got);
       if (got.kind === 'nothing' || got.kind === 'cancelled') throw new UserError(words[got.kind]);
       if (got.kind === 'opened') return setKey(got.key);

@@ -1,5 +1,7 @@
 /** Backing up: files are chosen, encrypted for the person's key, and saved where they like. */
+
 import { useState } from 'preact/hooks';
+import { ownerOf } from '#client';
 import { recordKeyOf } from '../../format/record.ts';
 import type { Ownership } from '../account-actions.ts';
 import { now } from '../clock.ts';
@@ -12,30 +14,40 @@ import { Failure, UserError } from '../components/task.tsx';
 import { TransferCard, useTransfer } from '../components/transfer.tsx';
 import { bytesIn, type ChosenFile, countFiles } from '../files/chosen.ts';
 import { type Saved, saveToDisk, saveToStore } from '../files/create-backup.ts';
+import { isKeyReplaced } from '../files/key-check.ts';
 import type { Store } from '../files/store.ts';
-import { rememberBackup, rememberedBackup, rememberedRecordKey, rememberLastBackup } from '../remembered.ts';
+import {
+  forgetBackup,
+  rememberBackup,
+  rememberedBackup,
+  rememberedRecordKey,
+  rememberLastBackup,
+} from '../remembered.ts';
 import { texts } from '../texts.ts';
 
 export function BackUp() {
-  const { account, go } = useApp();
-  const [{ header, recordKey }, setKeys] = useState(() => ({
+  const { account, session, reload, go } = useApp();
+  const [{ header, recordKey, ownerKey }, setKeys] = useState(() => ({
     header: rememberedBackup(account),
     recordKey: rememberedRecordKey(account),
+    ownerKey: account.registration?.core.ownerKey,
   }));
+  const [wasReplaced, setReplaced] = useState(false);
   const [chosen, setChosen] = useState<{ files: readonly ChosenFile[]; lacksEmptyFolders: boolean }>();
   const [saved, setSaved] = useState<Saved>();
   const [toStore, setToStore] = useState(false);
   const transfer = useTransfer();
   const words = texts.backUp;
 
-  if (header === undefined || recordKey === undefined) {
+  if (header === undefined || recordKey === undefined || ownerKey === undefined) {
     const open = async ({ key }: Ownership) => {
+      if ((await account.vault.checkKey(key.reveal())) === 'replaced') throw new UserError(words.earlier);
       const found = await rememberBackup(account.vault, key);
       if (found === undefined) throw new UserError(words.stale);
-      setKeys({ header: found, recordKey: recordKeyOf(key) });
+      setKeys({ header: found, recordKey: recordKeyOf(key), ownerKey: ownerOf(key).publicKey });
     };
     return (
-      <Page title={words.title} lead={words.unlock} icon="lock">
+      <Page title={words.title} lead={wasReplaced ? words.replaced : words.unlock} icon="lock">
         <OpenVault action={texts.next} onOpened={open} />
       </Page>
     );
@@ -59,9 +71,17 @@ export function BackUp() {
   const choose = (files: readonly ChosenFile[], lacksEmptyFolders: boolean) =>
     setChosen({ files, lacksEmptyFolders });
   const files = chosen?.files ?? [];
+  const checkKey = async () => {
+    if (!(await isKeyReplaced(session, ownerKey))) return;
+    forgetBackup(account);
+    await reload();
+    setReplaced(true);
+    setKeys({ header: undefined, recordKey: undefined, ownerKey: undefined });
+    throw new UserError(words.notSaved);
+  };
   const start = (store?: Store) =>
     transfer.run(bytesIn(files), async (onRead, signal) => {
-      const job = { files, header, recordKey, onRead, signal };
+      const job = { files, header, recordKey, checkKey, onRead, signal };
       setSaved(await (store === undefined ? saveToDisk(job) : saveToStore(job, store)));
       setChosen(undefined);
       rememberLastBackup(account, { atMs: now(), files: countFiles(files), bytes: bytesIn(files) });

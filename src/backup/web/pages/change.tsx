@@ -75,6 +75,9 @@ export function Change({ action, passkey, endsAtOnce = false, onDone }: ChangePr
         tone={action === 'delete' ? 'bad' : undefined}
       >
         <Failure error={task.error} />
+        {action === 'object' && task.error !== undefined && (
+          <Button onClick={() => go('lost-device')}>{texts.lost.title}</Button>
+        )}
         {task.busy ? (
           <Busy text={texts.protect.working} />
         ) : (

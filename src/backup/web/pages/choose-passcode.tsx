@@ -19,11 +19,12 @@ interface Strength {
 
 interface ChoosePasscodeProps {
   readonly step?: string;
+  readonly lead?: string;
   /** If it fails, the passcode stays typed, so that the person can try again. */
   readonly onChosen: (passcode: string) => Promise<void>;
 }
 
-export function ChoosePasscode({ step, onChosen }: ChoosePasscodeProps) {
+export function ChoosePasscode({ step, lead, onChosen }: ChoosePasscodeProps) {
   const { name } = useApp().session;
   const [typed, setTyped] = useState('');
   const [again, setAgain] = useState('');
@@ -41,7 +42,7 @@ export function ChoosePasscode({ step, onChosen }: ChoosePasscodeProps) {
     });
   const rating = strength?.problem === undefined && strength ? words.rating(strength.guesses) : words.hint;
   return (
-    <Page title={words.title} lead={words.lead} icon="keypad" step={step}>
+    <Page title={words.title} lead={lead ?? words.lead} icon="keypad" step={step}>
       <Form onSubmit={submit}>
         <div class="stack tight">
           <SecretField

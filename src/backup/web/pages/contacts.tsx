@@ -1,12 +1,17 @@
 /** The owner's list of recovery contacts, and the link that each of them keeps. */
 import { useEffect, useState } from 'preact/hooks';
 import type { Contacts as ContactList } from '#client';
+import { newContactCard } from '../../device/contacts/link.ts';
+import { describeThreshold } from '../../device/format.ts';
 import type { BackupKey } from '../../format/key.ts';
+import { now } from '../clock.ts';
+import { ContactCard } from '../components/contact-card.tsx';
 import { useApp } from '../components/context.ts';
 import { Field } from '../components/field.tsx';
 import { Actions, Busy, Button, Form, Item, Notice, Page } from '../components/page.tsx';
-import { QrCode } from '../components/qr-code.tsx';
-import { Failure, useTask, useWarningOnLeave } from '../components/task.tsx';
+import { Failure, UserError, useTask, useWarningOnLeave } from '../components/task.tsx';
+import { UnsavedInvitation } from '../components/unsaved-invitation.tsx';
+import { unsavedContact } from '../notes.ts';
 import { texts } from '../texts.ts';
 
 const words = texts.contacts;
@@ -16,6 +21,14 @@ interface Invitation {
   readonly onGiven: () => void;
 }
 
+/** A change that ends the code of a contact. */
+interface Question {
+  readonly title: string;
+  readonly threshold: string;
+  readonly action: string;
+  readonly onAgreed: () => unknown;
+}
+
 export function Contacts({
   backupKey,
   onDone,
@@ -23,7 +36,11 @@ export function Contacts({
   readonly backupKey: BackupKey;
   readonly onDone: () => unknown;
 }) {
-  const { vault } = useApp().account;
+  const {
+    account: { vault },
+    session,
+  } = useApp();
+  const [question, setQuestion] = useState<Question>();
   const [list, setList] = useState<ContactList>();
   const [name, setName] = useState('');
   const [isSecondNeeded, setSecondNeeded] = useState(false);
@@ -39,32 +56,45 @@ export function Contacts({
       setList(await vault.contacts(key));
     });
   useEffect(() => void change(), []);
-  const show = (code: string) =>
-    new Promise<void>((onGiven) => setInvitation({ code, onGiven })).then(() => setInvitation(undefined));
+  const newName = name.trim();
+  const show = async (code: string) => {
+    unsavedContact.save(session, newName);
+    await new Promise<void>((onGiven) => setInvitation({ code, onGiven }));
+    setInvitation(undefined);
+  };
   const { names = [], needed = 0, waitSeconds = 0 } = list ?? {};
-  const add = () =>
-    change(() =>
-      vault.addContact(key, name.trim(), { show, needed: Math.max(1, needed + Number(isSecondNeeded)) }),
-    );
-  const remove = (one: string) =>
-    change(() => vault.removeContact(key, one, { needed: Math.min(needed, names.length - 1) }));
-  if (invitation !== undefined) {
-    return (
-      <Page title={words.give(name)} lead={words.giveLead} icon="paper">
-        <ContactCard code={invitation.code} />
-        <Actions>
-          <Button kind="primary" onClick={invitation.onGiven}>
-            {words.given}
-          </Button>
-        </Actions>
-      </Page>
-    );
-  }
+  const add = () => {
+    const then = Math.max(1, needed + Number(isSecondNeeded));
+    const onAgreed = () =>
+      change(async () => {
+        await vault.addContact(key, newName, { show, needed: then });
+        unsavedContact.clear(session);
+      });
+    if (!names.includes(newName)) return onAgreed();
+    const threshold = describeThreshold(needed, then, names.length);
+    return setQuestion({ title: words.replace(newName), threshold, action: texts.account.replace, onAgreed });
+  };
+  const remove = (one: string) => {
+    const then = Math.min(needed, names.length - 1);
+    const onAgreed = () =>
+      change(async () => {
+        // Another device may have changed the list, and with it what the person has agreed to.
+        const fresh = await vault.contacts(key);
+        setList(fresh);
+        if (JSON.stringify(fresh) !== JSON.stringify(list)) throw new UserError(words.changed);
+        await vault.removeContact(key, one, { needed: then });
+      });
+    const threshold = describeThreshold(needed, then, names.length - 1);
+    setQuestion({ title: words.remove(one), threshold, action: texts.account.removeOne, onAgreed });
+  };
+  if (question !== undefined) return <Confirm {...question} onClose={() => setQuestion(undefined)} />;
+  if (invitation !== undefined) return <Invite {...invitation} name={newName} />;
   return (
     <Page
       title={words.title}
       lead={names.length > 0 ? words.rule(needed, names.length, waitSeconds) : words.lead}
     >
+      {!task.busy && <UnsavedInvitation />}
       {list?.ofEarlierKey && <Notice tone="warn">{words.earlier}</Notice>}
       {names.length > 0 && (
         <div class="card list">
@@ -108,35 +138,40 @@ export function Contacts({
   );
 }
 
-/** The code is after the `#`, so no server gets it. */
-function ContactCard({ code }: { readonly code: string }) {
-  const [copied, setCopied] = useState(false);
-  const link = `${location.origin}${location.pathname}#contact/${code}`;
-  const { code: buttons } = texts.protect;
+function Invite({ name, code, onGiven }: Invitation & { readonly name: string }) {
+  const { session } = useApp();
   return (
-    <section class="card">
-      <QrCode text={link} label={words.qr} />
-      <p class="contact-code">{code}</p>
-      <p class="printed">{words.keepLead}</p>
-      <div class="actions pair">
-        <Button onClick={() => print()}>{buttons.print}</Button>
-        <Button onClick={() => navigator.clipboard.writeText(link).then(() => setCopied(true))}>
-          {copied ? buttons.copied : words.copy}
+    <Page title={words.give(name)} lead={words.giveLead} icon="paper">
+      <ContactCard card={newContactCard(code, session.name, now())} />
+      <Actions>
+        <Notice tone="info">{words.notYet}</Notice>
+        <Button kind="primary" onClick={onGiven}>
+          {words.given}
         </Button>
-      </div>
-    </section>
+      </Actions>
+    </Page>
   );
 }
 
-/** @returns the code, if the address is a contact's link */
-export const contactCodeIn = (hash: string): string | undefined =>
-  /^#contact\/([0-9A-Z-]{35})$/.exec(hash)?.[1];
-
-/** What a contact sees who opens their link. It needs no sign-in. */
-export function ForContact({ code }: { readonly code: string }) {
+function Confirm({
+  title,
+  threshold,
+  action,
+  onAgreed,
+  onClose,
+}: Question & { readonly onClose: () => void }) {
+  const agree = () => {
+    onClose();
+    onAgreed();
+  };
   return (
-    <Page title={words.keep} lead={words.keepLead} icon="person">
-      <ContactCard code={code} />
+    <Page title={title} lead={`${words.codeEnds} ${threshold}`} icon="person" tone="warn">
+      <Actions>
+        <Button kind="danger" onClick={agree}>
+          {action}
+        </Button>
+        <Button onClick={onClose}>{texts.cancel}</Button>
+      </Actions>
     </Page>
   );
 }

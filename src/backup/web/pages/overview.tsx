@@ -60,6 +60,7 @@ export function Overview() {
           <Icon name="more" />
         </Item>
       </a>
+      <Button onClick={() => go('lost-device')}>{texts.lost.title}</Button>
     </Page>
   );
 }

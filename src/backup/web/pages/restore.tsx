@@ -2,10 +2,19 @@
  * Restoring: the backup is chosen, the vault gives its key, and the person learns who made the backup before
  * anything is decrypted.
  */
+
 import { useState } from 'preact/hooks';
-import { type OpenedBackup, selectVersion } from '../../device/backups/select-version.ts';
+import { ownerOf } from '#client';
+import { opensKeyOf } from '../../device/account/account.ts';
+import {
+  type OpenedBackup,
+  selectEarlierVersion,
+  selectVersion,
+} from '../../device/backups/select-version.ts';
+import { earlierKeysOf } from '../../device/rotation/state.ts';
 import type { BackupKey } from '../../format/key.ts';
 import type { Version } from '../../storage/versions.ts';
+import type { Account } from '../account.ts';
 import { FilePicker } from '../components/choose-files.tsx';
 import { useApp } from '../components/context.ts';
 import { OpenVault } from '../components/open-vault.tsx';
@@ -34,7 +43,7 @@ export function Restore() {
       const found = await find();
       setVersions(opener ? undefined : found);
       if (opener === undefined) return;
-      const selected = await selectVersion(found, opener);
+      const selected = await selectWith(account, found, opener);
       if (selected === undefined) throw new UserError(words.damaged);
       setBackup({ ...selected, bytes: await archiveBytes(selected) });
     });
@@ -69,6 +78,18 @@ export function Restore() {
       )}
     </Page>
   );
+}
+
+/** Prefers the current key's backups. An old recovery code may have given an earlier key. */
+async function selectWith(
+  { vault, registration }: Account,
+  versions: readonly Version[],
+  key: BackupKey,
+): Promise<OpenedBackup | undefined> {
+  const isKnown = registration !== undefined && opensKeyOf(registration, ownerOf(key).publicKey);
+  const isEarlier = !isKnown && (await vault.checkKey(key.reveal())) === 'replaced';
+  const own = await (isEarlier ? selectEarlierVersion(versions, [key]) : selectVersion(versions, key));
+  return own ?? selectEarlierVersion(versions, await earlierKeysOf(vault, key));
 }
 
 interface RestoreFilesProps {
@@ -110,12 +131,13 @@ function RestoreFiles({ backup, onOther }: RestoreFilesProps) {
         <section class="card list">
           <Item
             icon="shield"
-            tone="good"
-            name={words.vouched}
+            tone={backup.hasEarlierKey ? 'warn' : 'good'}
+            name={backup.hasEarlierKey ? words.earlier : words.vouched}
             state={words.about(version.startedMs, record)}
           />
         </section>
       )}
+      {backup.hasEarlierKey && <Notice tone="warn">{words.earlierLead}</Notice>}
       {skipped.length > 0 && <Notice tone="warn">{words.skipped(skipped.length)}</Notice>}
       {gaps > 0 && <Notice tone="warn">{words.incomplete(gaps)}</Notice>}
       <Failure error={transfer.error} />

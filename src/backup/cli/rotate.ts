@@ -1,0 +1,133 @@
+/** `holdfast rotate`. */
+import type { Command } from 'commander';
+import { EXIT, plainLine, print, printJson, say } from '#platform/output';
+import { askFor, askForNew, confirmed } from '#platform/prompts';
+import { fail } from '#protocol/base';
+import { wayName } from '../device/format.ts';
+import {
+  type MakeCode,
+  type RotationDialog,
+  type RotationResult,
+  rotateKey,
+} from '../device/rotation/rotate.ts';
+import { describeItem } from '../device/rotation/state.ts';
+import { type ConfirmOptions, confirmLoss, isScript, yesOption } from './confirm.ts';
+import {
+  type CommonOptions,
+  command,
+  homeOf,
+  type PolicyOptions,
+  policyOf,
+  secretOption,
+  type UnlockOptions,
+  withPolicyOptions,
+  withUnlockOptions,
+} from './options.ts';
+import { unlockOf } from './unlock.ts';
+
+interface Options extends CommonOptions, UnlockOptions, ConfirmOptions, PolicyOptions {
+  readonly newPasscodeFd?: number;
+  readonly finish?: true;
+  readonly earlierCodeFd?: number;
+  readonly deleteUnopened?: true;
+  readonly dropOldestKeys?: true;
+}
+
+const BEFORE = `First end the lost device's login at your account service: with it, a thief can lock your new passcode.
+This replaces your backup key. Choose a passcode that you have never used. It opens all your backups.
+Your recovery code, passkeys and recovery contacts stop working.`;
+
+const ROTATED = 'Your backup key is replaced. The new passcode opens all your backups.';
+const RESUMED = `This only finished an earlier rotation, and made no further key. Its passcode opens all your backups.
+If you have lost another device since then, run holdfast rotate again, with yet another passcode.`;
+const AFTER = `Whoever has the lost device can still read the backups made so far.
+On each of your other devices, run: holdfast key --adopt
+Repositories of restic and the like keep their old passwords until you change them: holdfast exec --earlier 1`;
+
+export function rotate(): Command {
+  const cmd = command(
+    'rotate',
+    "replace your backup key after a device was lost or stolen. End that device's login first. If this is interrupted, run it again",
+    'holdfast rotate',
+    'holdfast rotate --recovery-code',
+  );
+  return withPolicyOptions(withUnlockOptions(cmd))
+    .addOption(secretOption('new-passcode', 'the new passcode'))
+    .option('--finish', 'only finish an interrupted rotation; asks for nothing but its new passcode')
+    .addOption(secretOption('earlier-code', 'the recovery code of a still earlier key'))
+    .option('--delete-unopened', 'agree to lose what belongs to a still earlier key that you cannot open')
+    .option('--drop-oldest-keys', 'agree to lose the oldest keys, if the account has no room for more')
+    .addOption(yesOption())
+    .action(async (options: Options) => {
+      const home = homeOf(options);
+      await home.load();
+      await confirmLoss(options)(BEFORE);
+      await rotateKey(home, dialogOf(options), policyOf(options));
+    });
+}
+
+/** A script answers no. */
+const agrees = async (options: Options, question: string): Promise<boolean> =>
+  !isScript(options) && (await confirmed(question)) === true;
+
+function dialogOf(options: Options): RotationDialog {
+  const unread = options.earlierCodeFd === undefined ? [] : [options.earlierCodeFd];
+  const requireConsent = async (loss: string, hint: string): Promise<void> => {
+    if (!(await agrees(options, `Careful: ${loss}. Go on?`))) fail('not-allowed', `${loss}. ${hint}`);
+  };
+  return {
+    unlock: options.finish ? undefined : unlockOf(options),
+    askNew: askForNew('New passcode', options.newPasscodeFd, '--new-passcode-fd'),
+    log: say,
+    async askEarlierCode() {
+      const fd = unread.pop();
+      const question =
+        'Your recovery code may be the only way to a still earlier key. Do you have that code?';
+      if (fd === undefined && !(await agrees(options, question))) return undefined;
+      return askFor('Earlier recovery code', fd, '--earlier-code-fd')();
+    },
+    async confirmUnopened(kinds) {
+      if (options.deleteUnopened) return;
+      const names = kinds.map((kind) => wayName({ kind })).join(', ');
+      await requireConsent(
+        `the rotation would delete what it cannot open or carry over (${names}). Secrets, or the backups of a still earlier key, may be lost for good`,
+        'Give that recovery code with --earlier-code-fd, or first open that passkey with "holdfast key --keep --passkey". To agree to the loss, give --delete-unopened',
+      );
+    },
+    async confirmDrop() {
+      if (options.dropOldestKeys) return;
+      await requireConsent(
+        'this account has no room for more earlier keys, so your passcode would no longer open the oldest backups',
+        'Save the keys (holdfast key --all), and give --drop-oldest-keys',
+      );
+    },
+    async report(result, makeCode) {
+      if (options.json) printJson(result);
+      else printResult(result);
+      warnOfUnfinished(result);
+      await offerCode(options, makeCode);
+    },
+  };
+}
+
+function printResult({ resumed, ended }: RotationResult): void {
+  print(resumed ? RESUMED : ROTATED);
+  for (const item of ended) print(`Ended: ${plainLine(describeItem(item))}`);
+  print(AFTER);
+}
+
+function warnOfUnfinished({ unfinished }: RotationResult): void {
+  for (const { fleet, message } of unfinished) {
+    say(
+      `warning: NOT FINISHED: the old key may still have power in fleet ${fleet.slice(0, 8)}: ${plainLine(message)}. Later, run: holdfast rotate --finish`,
+    );
+    process.exitCode = EXIT.incomplete;
+  }
+}
+
+async function offerCode(options: Options, makeCode: MakeCode): Promise<void> {
+  if (options.json || !(await agrees(options, 'Make a new recovery code now, in place of any other?')))
+    return say('Next, make a new recovery code: holdfast recovery-code generate');
+  await makeCode((code) => print(`\n  ${code}\n`));
+  say('The recovery code above is in force. Write it down or print it.');
+}

@@ -1,0 +1,46 @@
+/**
+ * Lets a device tell its own recovery by contacts from somebody else's, of which it must warn. The web client
+ * runs this file too.
+ */
+import type { PendingChange, Vault } from '#client';
+import * as v from '#protocol/schema';
+import { isTolerable } from '../fleet/candidate-fleets.ts';
+
+export const requestSchema = v.object({ digest: v.string(), untilMs: v.number() });
+export type OwnRequest = v.Output<typeof requestSchema>;
+
+/** As `Vault.recoverWithContacts`. @param remember called if this call has announced the recovery */
+export async function askContacts(
+  vault: Vault,
+  codes: readonly string[],
+  clock: () => number,
+  remember: (request: OwnRequest) => void,
+): ReturnType<Vault['recoverWithContacts']> {
+  const before = await announcedDigests(vault);
+  const got = await vault.recoverWithContacts(codes);
+  if (got.kind !== 'waiting' || before === undefined) return got;
+  const [digest, another] = (await announcedDigests(vault))?.filter((one) => !before.includes(one)) ?? [];
+  // If somebody else asked at the same time, both count as a stranger's.
+  if (digest !== undefined && another === undefined) remember({ digest, untilMs: clock() + got.waitMs });
+  return got;
+}
+
+async function announcedDigests(vault: Vault): Promise<readonly string[] | undefined> {
+  try {
+    return (await vault.announced()).filter(({ way }) => way.kind === 'contacts').map(({ digest }) => digest);
+  } catch (error) {
+    if (isTolerable(error)) return undefined;
+    throw error;
+  }
+}
+
+/** @returns what others have announced, and the time that this device's request still waits, if it stands */
+export function splitAnnounced(
+  waiting: readonly PendingChange[],
+  own: OwnRequest | undefined,
+  nowMs: number,
+): { readonly others: readonly PendingChange[]; readonly secondsLeft?: number } {
+  const others = waiting.filter(({ digest }) => digest !== own?.digest);
+  if (own === undefined || others.length === waiting.length) return { others };
+  return { others, secondsLeft: Math.max(0, own.untilMs - nowMs) / 1000 };
+}

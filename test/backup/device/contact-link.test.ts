@@ -1,0 +1,30 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { contactCardIn, contactLink, newContactCard } from '../../../src/backup/device/contacts/link.ts';
+import { generateRecoveryCode } from '../../../src/client/index.ts';
+import { systemRandom } from '../../../src/protocol/exports/base.ts';
+import { findCodes } from '../../../src/protocol/registration/recovery-code.ts';
+
+const code = generateRecoveryCode(systemRandom).reveal();
+
+it("a contact's link carries any name, fits into a list with commas, and serves as the code", () => {
+  const names = fc.oneof(
+    fc.string({ minLength: 1 }),
+    fc.string({ unit: 'binary', minLength: 1 }),
+    fc.uuid(),
+    fc.emailAddress(),
+  );
+  fc.assert(
+    fc.property(names, (owner) => {
+      const card = newContactCard(code, owner, 0);
+      const link = contactLink('https://vault.example/', card);
+      expect(contactCardIn(new URL(link).hash)).toEqual(card);
+      expect(link).not.toMatch(/[,\s]/);
+      expect(findCodes(link)).toContain(findCodes(code)[0]);
+    }),
+  );
+});
+
+it('a link of release 0.4 still opens', () => {
+  expect(contactCardIn(`#contact/${code}`)).toEqual({ code });
+});

@@ -1,0 +1,44 @@
+/**
+ * An app for lost-device.test.ts, with the SDK of any checkout.
+ *
+ * node lost-device-program.ts CHECKOUT PROFILE STORAGE USER PASSCODE secret NAME
+ * node lost-device-program.ts CHECKOUT PROFILE STORAGE USER PASSCODE rotate NEW_PASSCODE UNWRITABLE_NODE...
+ */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setDefaultCACertificates } from 'node:tls';
+
+const [checkout = '', file = '', storage = '', user, passcode = '', action, value = '', ...unwritable] =
+  process.argv.slice(2);
+const sdk: typeof import('../../src/client/node/index.ts') = await import(
+  join(checkout, 'src/client/node/index.ts')
+);
+const profile = JSON.parse(readFileSync(file, 'utf8'));
+setDefaultCACertificates(
+  readFileSync(profile.caFile, 'utf8').match(/-----BEGIN.*?END CERTIFICATE-----/gs) ?? [],
+);
+
+const vault = await sdk.connect({
+  profile,
+  storage: sdk.fileStorage(storage),
+  async login({ clientKey }) {
+    const answer = await fetch(`${profile.accounts}/login`, {
+      method: 'POST',
+      body: JSON.stringify({ user, clientKey }),
+    });
+    return ((await answer.json()) as { pass: string }).pass;
+  },
+  fetch: (url, init) =>
+    url.endsWith('/register') && unwritable.some((node) => url.startsWith(node))
+      ? Promise.reject(new TypeError('offline'))
+      : fetch(url, init),
+});
+const got = await vault.recover(passcode);
+if (got.kind !== 'opened') throw new Error(got.kind);
+if (action === 'rotate')
+  process.stdout.write(`${(await vault.rotate(got.key, value)).unfinished.length} unfinished`);
+else {
+  await vault.setSecret(got.key, value, Buffer.from(value));
+  const values = [...(await vault.secrets(got.key)).values()].map((bytes) => String(Buffer.from(bytes)));
+  process.stdout.write(values.sort().join(' '));
+}

@@ -1,0 +1,303 @@
+/**
+ * A person whose device was stolen gets safe and loses nothing: by the command, and in the web client on a phone.
+ * @suite costly
+ */
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Page } from 'playwright-core';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+import { buildVaultPage } from '../../scripts/pages/vault.ts';
+import { choosePasscode, signIn, writeDown } from '../../scripts/pages/vault-steps.ts';
+import { texts } from '../../src/backup/web/texts.ts';
+import { TwoFleets } from '../backup/device/two-fleets.ts';
+import { ran } from '../cli/holdfast.ts';
+import { Device, type Secrets } from '../cli/person.ts';
+import { commitOf } from '../compat/releases.ts';
+import { Devices, giveFolders, heading, press, type } from './devices.ts';
+import { checkOut, isCommit } from './earlier-releases.ts';
+import { faultsOf } from './web/axe.ts';
+
+const PROJECT = join(import.meta.dirname, '../..');
+const VICTIM = join(PROJECT, 'test/backup/device/victim.ts');
+const [PIN, NEW_PIN, THIRD_PIN, WRONG_PIN] = ['830947', '592716', '640275', '938461'];
+const BOTH = { passcode: PIN, 'new-passcode': NEW_PIN };
+const PHONE = { width: 360, height: 740 };
+const IS_LONG = process.env['HOLDFAST_LONG'] === '1';
+vi.setConfig({ testTimeout: 600_000, hookTimeout: 300_000 });
+
+let fleets: TwoFleets;
+beforeAll(async () => {
+  fleets = await TwoFleets.up();
+  mkdirSync(fleets.path('documents'));
+});
+afterAll(() => fleets?.down());
+
+const newFolder = (): string => mkdtempSync(fleets.path('folder-'));
+const usb = (user: string): string => fleets.path(`${user}-usb`);
+
+async function device(user: string, profile = fleets.profiles.before, home = newFolder()): Promise<Device> {
+  const made = new Device(home);
+  await made.json(['setup', '--profile', profile, '--user', user]);
+  return made;
+}
+
+/** A copy of a device that reaches only the newer fleet, because it does not trust the other's certificates. */
+function cutOff({ home }: Device): Device {
+  const copy = newFolder();
+  cpSync(home, copy, { recursive: true });
+  const file = join(copy, 'device.json');
+  writeFileSync(
+    file,
+    JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), caFile: fleets.new.profile.caFile }),
+  );
+  return new Device(copy);
+}
+
+function backUp(user: string, letter: string): string[] {
+  writeFileSync(fleets.path('documents', 'letter'), letter);
+  return ['backup', fleets.path('documents'), '--to', usb(user)];
+}
+
+async function restore(on: Device, user: string, secrets: Secrets, ...more: string[]) {
+  const to = newFolder();
+  const { err } = await on.run(['restore', usb(user), '--to', to, ...more], secrets);
+  expect(err).not.toContain('error:');
+  return {
+    letter: readFileSync(join(to, 'letter'), 'utf8'),
+    isEarlier: err.includes('an earlier backup key'),
+  };
+}
+
+const makeCode = async (on: Device): Promise<string> =>
+  (await on.json<{ recoveryCode: string }>(['recovery-code', 'generate'], { passcode: PIN })).recoveryCode;
+const refusal = (words: string) => ({ code: 1, err: expect.stringContaining(words) });
+
+/** Runs lost-device-program.ts with the SDK in a checkout. @returns what it prints */
+async function app(checkout: string, profile: string, ...args: string[]): Promise<string> {
+  const { code, out, err } = await ran(process.execPath, [
+    join(import.meta.dirname, 'lost-device-program.ts'),
+    checkout,
+    profile,
+    newFolder(),
+    ...args,
+  ]);
+  expect(code, err).toBe(0);
+  return out.trim();
+}
+
+it('the new passcode opens all backups, other devices stop, and no backup of the thief is preferred', async () => {
+  const [laptop, desktop, spare] = [await device('ada'), await device('ada'), await device('ada')];
+  const { version } = await laptop.json<{ version: string }>(backUp('ada', 'first'), { passcode: PIN });
+  const code = await makeCode(laptop);
+  await desktop.json(['key', '--keep'], { passcode: PIN });
+  await desktop.json(['contact', 'add', 'Mallory']);
+  const password = ['--', 'sh', '-c', '$HOLDFAST_PASSWORD_COMMAND restic'];
+  const [oldKey, { out }] = [await desktop.json(['key']), await desktop.run(['exec', ...password])];
+  const thief = cutOff(desktop);
+
+  expect(await laptop.run(['rotate'], { ...BOTH, 'new-passcode': PIN })).toMatchObject(
+    refusal('old passcode'),
+  );
+  expect(await desktop.run(['rotate'], { 'new-passcode': PIN })).toMatchObject(refusal('old passcode'));
+  expect((await laptop.run(['rotate'], { ...BOTH, passcode: WRONG_PIN })).err).toContain('9 guesses');
+  expect(await laptop.run(['rotate'], BOTH)).toMatchObject({
+    code: 0,
+    out: expect.stringMatching(/is replaced.*Ended: recovery code\nEnded: recovery contact “Mallory”/s),
+    err: expect.stringMatching(/login.*recovery-code generate/s),
+  });
+  const passcode = { passcode: NEW_PIN };
+  expect(await restore(spare, 'ada', passcode)).toEqual({ letter: 'first', isEarlier: true });
+  expect(await spare.json(['key', '--all'], passcode)).toMatchObject({ earlier: [oldKey] });
+  expect(await spare.run(['exec', '--earlier', '1', ...password], passcode)).toMatchObject({ code: 0, out });
+  expect(await spare.json(['backups', usb('ada')], passcode)).toMatchObject([{ earlierKey: true }]);
+  expect(await laptop.json(['backups', usb('ada')])).toMatchObject([{ record: { files: 1 } }]);
+
+  expect(await desktop.json(['status'])).toMatchObject({ keyReplaced: true });
+  for (const stale of [desktop, cutOff(desktop)])
+    expect(await stale.run(backUp('ada', 'never'))).toMatchObject(refusal('holdfast key --adopt'));
+  await laptop.json(backUp('ada', 'second'));
+  expect(await laptop.json([...backUp('ada', 'second'), '--keep', '2'])).toMatchObject({ removed: [] });
+  await thief.json(backUp('ada', 'forged'));
+  expect(await restore(spare, 'ada', passcode)).toEqual({ letter: 'second', isEarlier: false });
+  expect(await desktop.run(['check', usb('ada')])).toMatchObject(refusal('--passcode-fd'));
+  const current = await desktop.json<object>(['key', '--adopt'], passcode);
+  expect(await restore(desktop, 'ada', {}, '--version', version, '--salvage')).toEqual({
+    letter: 'first',
+    isEarlier: true,
+  });
+  for (const one of [desktop, spare]) expect(await one.json(backUp('ada', 'third'))).toMatchObject(current);
+
+  const byCode = { 'recovery-code': code, 'new-passcode': NEW_PIN };
+  for (const secrets of [BOTH, byCode])
+    expect(await spare.json(['rotate'], secrets)).toMatchObject({ ...current, resumed: true });
+  expect(await desktop.json(['rotate'], { 'new-passcode': THIRD_PIN })).toMatchObject({ resumed: false });
+  expect(await restore(desktop, 'ada', {})).toEqual({ letter: 'third', isEarlier: true });
+  for (let i = 0; i < 6; i += 1) expect((await spare.run(['rotate'], BOTH)).code).not.toBe(0);
+  expect(await spare.json(['status'])).toMatchObject({ guessesLeft: 1 });
+  await spare.json(['check', usb('ada'), '--version', version], { passcode: THIRD_PIN });
+});
+
+it.each(IS_LONG ? Array.from({ length: 24 }, (_, i) => i + 1) : [3])(
+  'the same command line finishes a rotation that was killed at its save number %i',
+  async (save) => {
+    const user = `bob-${save}`;
+    const laptop = await device(user);
+    await laptop.json(backUp(user, 'first'), { passcode: PIN });
+    await makeCode(laptop);
+    await laptop.run(['rotate'], BOTH, [VICTIM, String(save)]);
+    const next = save % 2 === 0 ? await device(user) : laptop;
+    const { code, err } = await next.run(['rotate'], BOTH);
+    expect({ code, err }).toEqual({ code: 0, err: expect.not.stringContaining('is deleted') });
+    expect(await next.json(['status'])).toMatchObject({ guessesLeft: 10, recoveryCode: false });
+    expect(await restore(laptop, user, { passcode: NEW_PIN })).toEqual({ letter: 'first', isEarlier: true });
+  },
+);
+
+/** Leaves an account whose only backup has a key that only the returned recovery code opens. */
+async function withStillEarlierKey(laptop: Device, user: string): Promise<string> {
+  await laptop.json(backUp(user, 'oldest'), { passcode: PIN });
+  const code = await makeCode(laptop);
+  await laptop.json(['passcode', 'set', '--new-key'], { passcode: PIN });
+  return code;
+}
+
+it('a still earlier key is never adopted, and comes along with its code, or goes only with consent', async () => {
+  const [laptop, other] = [await device('carol'), await device('carl')];
+  const code = await withStillEarlierKey(laptop, 'carol');
+  expect(await restore(laptop, 'carol', { 'recovery-code': code })).toMatchObject({ isEarlier: true });
+  await laptop.json([...backUp('carol', 'unused'), '--dry-run']);
+  expect(await laptop.run(['rotate', '--yes'], BOTH)).toMatchObject(refusal('--delete-unopened'));
+  await laptop.json(['rotate'], { ...BOTH, 'earlier-code': code });
+  expect(await restore(laptop, 'carol', { passcode: NEW_PIN })).toMatchObject({ letter: 'oldest' });
+
+  await withStillEarlierKey(other, 'carl');
+  await other.json(['rotate', '--delete-unopened', '--cooling-off', '7200'], BOTH);
+  expect((await (await device('carl')).run(['passcode', 'set', '--new-key'], { passcode: PIN })).err).toMatch(
+    /in (2 hours|1\d\d minutes)/,
+  );
+});
+
+it('a retiring fleet that still has the old key is reported, and overrules nothing', async () => {
+  const { both } = fleets.profiles;
+  const laptop = await device('dora');
+  await laptop.json(backUp('dora', 'first'), { passcode: PIN });
+  await device('dora', both, laptop.home);
+  const unwritable = fleets.old.entry.fleets.flatMap(({ nodes }) => nodes.map(({ url }) => url));
+  expect(await app(PROJECT, both, 'dora', PIN, 'rotate', NEW_PIN, ...unwritable)).toBe('1 unfinished');
+  expect(await laptop.run(backUp('dora', 'never'))).toMatchObject(refusal('superseded'));
+  expect(await restore(await device('dora', both), 'dora', { passcode: NEW_PIN })).toMatchObject({
+    letter: 'first',
+  });
+  expect(await cutOff(laptop).run(['rotate'], BOTH)).toMatchObject({
+    code: 9,
+    err: expect.stringContaining('NOT FINISHED'),
+  });
+  expect(await laptop.json(['rotate', '--finish'], { 'new-passcode': NEW_PIN })).toMatchObject({
+    unfinished: [],
+  });
+  await laptop.json(backUp('dora', 'second'));
+});
+
+it.runIf(isCommit(commitOf('0.4')))(
+  'loses nothing with release 0.4 before and after a rotation',
+  async () => {
+    const release = checkOut(commitOf('0.4'));
+    const oldApp = (...args: string[]) => app(release, fleets.profiles.before, 'erin', ...args);
+    const laptop = await device('erin');
+    const oldCommand = async (args: string[], secrets: Secrets) =>
+      expect(await laptop.run(args, secrets, [join(release, 'src/cli/main.ts')])).toMatchObject({ code: 0 });
+    await oldCommand(backUp('erin', 'first'), { passcode: PIN });
+    await oldApp(PIN, 'secret', 'before');
+    await laptop.json(['rotate'], BOTH);
+    expect(await oldApp(NEW_PIN, 'secret', 'after')).toBe('after before');
+    await oldCommand(['passcode', 'change'], { passcode: NEW_PIN, 'new-passcode': THIRD_PIN });
+    expect(await restore(await device('erin'), 'erin', { passcode: THIRD_PIN })).toMatchObject({
+      letter: 'first',
+    });
+    await laptop.json(['rotate'], { passcode: THIRD_PIN, 'new-passcode': '551902' });
+    expect(await oldApp('551902', 'secret', 'last')).toBe('after before last');
+    expect(await restore(laptop, 'erin', { passcode: '551902' })).toMatchObject({ letter: 'first' });
+  },
+);
+
+it('cancel advises a rotation once the key has been given out', async () => {
+  const [laptop, thief] = [await device('gus'), await device('gus')];
+  await laptop.json(['passcode', 'set'], { passcode: PIN });
+  const { code } = await laptop.json<{ code: string }>(['contact', 'add', 'Bob', '--wait', '1'], {
+    passcode: PIN,
+  });
+  const ask = async () => (await thief.run(['contact', 'recover'], { codes: code })).err;
+  await expect.poll(ask, { timeout: 60_000, interval: 500 }).toContain('--new-passcode-fd');
+  expect(await laptop.run(['cancel'])).toMatchObject(refusal('holdfast rotate'));
+});
+
+async function sees(page: Page, title: string): Promise<void> {
+  await heading(page, title);
+  expect(await faultsOf(page)).toEqual([]);
+  // The audit leaves another size.
+  await page.setViewportSize(PHONE);
+}
+
+it('on a phone, "I lost a device" does the same, also if the connection breaks', async () => {
+  buildVaultPage(PROJECT, join(PROJECT, 'share/vault'));
+  const url = `http://localhost:${(fleets.old.config('accounts')['vaultPage'] as { port: number }).port}`;
+  const devices = await Devices.start();
+  onTestFinished(() => devices.stop());
+  const laptop = await device('fay');
+  const oldCode = await withStillEarlierKey(laptop, 'fay');
+  const [phone, tablet] = [await devices.new(), await devices.new()];
+  for (const page of [phone, tablet]) {
+    await page.setViewportSize(PHONE);
+    await giveFolders(page, true);
+    await signIn(page, url, 'fay');
+  }
+  await press(tablet, texts.overview.backUp);
+  await type(tablet, PIN);
+  await tablet.getByLabel(texts.backUp.files).setInputFiles(fleets.path('documents', 'letter'));
+
+  const words = texts.lost;
+  await press(phone, words.title);
+  await sees(phone, words.title);
+  await press(phone, words.ready);
+  await type(phone, PIN);
+  await choosePasscode(phone, PIN);
+  await phone.getByText('This is the old passcode').waitFor();
+  await choosePasscode(phone, NEW_PIN);
+  await sees(phone, words.consent.title);
+  let hasActivated = false;
+  await phone.route('**/v1/*', (route) => {
+    const isActivation = route.request().url().endsWith('/activate');
+    hasActivated ||= isActivation;
+    return hasActivated && !isActivation ? route.abort() : route.continue();
+  });
+  await type(phone, oldCode, words.consent.keep);
+  await phone.getByText(texts.failed.unfinished).waitFor();
+  await phone.unrouteAll();
+  await phone.goto(url);
+  await sees(phone, texts.overview.title);
+  await press(phone, words.finish);
+  await press(phone, words.ready);
+  await type(phone, NEW_PIN);
+  await sees(phone, words.resumed);
+  expect(await phone.getByRole('listitem').allTextContents()).toEqual(['recovery code']);
+  await press(phone, words.again);
+  await choosePasscode(phone, THIRD_PIN);
+  await sees(phone, words.done);
+  await press(phone, texts.overview.makeCode);
+  const code = await writeDown(phone);
+
+  await press(phone, texts.overview.restore);
+  await phone.getByLabel(texts.restore.chooseFolder).setInputFiles(usb('fay'));
+  await type(phone, THIRD_PIN);
+  await sees(phone, texts.restore.ready);
+  await phone.getByText(texts.restore.earlier).waitFor();
+  await press(phone, texts.restore.start);
+  await heading(phone, texts.restore.done);
+  expect(await restore(laptop, 'fay', { 'recovery-code': code })).toMatchObject({ letter: 'oldest' });
+
+  await press(tablet, texts.backUp.start);
+  await tablet.getByText(texts.backUp.replaced).waitFor();
+  await type(tablet, THIRD_PIN);
+  await press(tablet, texts.backUp.start);
+  await heading(tablet, texts.backUp.done);
+});
