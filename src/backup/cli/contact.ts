@@ -105,8 +105,14 @@ function recover(): Command {
       const ask = askFor("A contact's code or link", codesFd, '--codes-fd');
       const askCodes = codesFd === undefined ? ask : askOnce(ask);
       const askNew = askForNew('New passcode', newPasscodeFd, '--new-passcode-fd');
-      await recoverByContacts(homeOf(options), async () => (await askCodes()).split(','), askNew, say);
+      await recoverByContacts(homeOf(options), async () => splitCodes(await askCodes()), askNew, say);
       if (options.json) printJson({ recovered: true });
       else print('Your passcode is changed. Backups made so far open with the new one.');
     });
+}
+
+/** A comma in a sentence separates no codes. The vault finds those in a message. */
+function splitCodes(text: string): readonly string[] {
+  const parts = text.split(',');
+  return parts.some((part) => /\S\s+\S/.test(part)) ? [text] : parts;
 }

@@ -268,9 +268,7 @@ export const texts = {
     waiting: (seconds: number) =>
       `This account has a key already. Yours replaces it in ${describeSeconds(seconds)}: come back then.`,
     superseded: 'A passcode was just set elsewhere. Use that one.',
-    earlier: 'An earlier change was finished first. Make yours again.',
     changed: 'Your last change was saved after all. Type the new one.',
-    refused: 'The vault refused this.',
     keyGivenOut:
       'Too late: whoever asked may have your key already. If that was not you, replace the key: choose “I lost a device”.',
     late: 'Too late to stop it. Contact support.',

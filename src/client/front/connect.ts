@@ -154,7 +154,7 @@ async function open(platform: Platform, options: ConnectOptions): Promise<Vault>
   const device = {
     name: toHex(clientKey.publicKey),
     isFleetNamed: isNamed,
-    account: accountAt,
+    account: (signal?: AbortSignal, id: Id = fleet) => accountAt(id, signal),
     flush: async () =>
       (await Promise.all([...opened.values()].map(({ client }) => client.flush()))).every(Boolean),
   };

@@ -10,7 +10,8 @@ export interface Device {
   readonly name: string;
   /** Whether the app chose the fleet. */
   readonly isFleetNamed: boolean;
-  account(fleet: Id, signal?: AbortSignal): Account;
+  /** @param fleet by default the one that `connect` found */
+  account(signal?: AbortSignal, fleet?: Id): Account;
   /** As `Vault.flush`, for all fleets. */
   flush(): Promise<boolean>;
 }
@@ -28,7 +29,7 @@ export class Connection {
   constructor(device: Device, fleet: Id) {
     this.#device = device;
     this.#fleet = fleet;
-    this.#name = `${device.name} ${device.account(fleet).client.slot(PASSCODE)}`;
+    this.#name = `${device.name} ${device.account().client.slot(PASSCODE)}`;
   }
 
   /** @param call its name and arguments: identical concurrent calls run only once */
@@ -70,7 +71,7 @@ export class Connection {
 
   /** Asks no fleet where the account is. */
   inTurnHere<T>({ signal }: CallOptions, work: Work<T>): Promise<T> {
-    return inTurn(this.#name, async () => work(this.#device.account(this.#fleet, signal)), signal);
+    return inTurn(this.#name, async () => work(this.#device.account(signal, this.#fleet)), signal);
   }
 
   flush(): Promise<boolean> {

@@ -1,6 +1,5 @@
 /** The vault of one person, for apps: keys and passcodes are strings, and the defaults are the safe ones. */
-import { isBytes } from '@noble/hashes/utils.js';
-import { fail, systemRandom, toHex } from '#protocol/base';
+import { fail, isBytes, systemRandom, toHex } from '#protocol/base';
 import {
   generateRecoveryCode,
   type Recovered,
@@ -70,7 +69,7 @@ export class Vault {
 
   /** @internal Applications call `connect`. */
   constructor(device: Device, entry: FleetEntry, fleet: EntryFleet, learned?: LearnedFleet) {
-    this.client = device.account(fleet.fleet.id).client;
+    this.client = device.account().client;
     this.entry = entry;
     this.fleet = fleet;
     this.otherFleets = fleetsBeside(entry, fleet.fleet.id);

@@ -6,7 +6,7 @@
 import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js';
 import { fail } from './errors.ts';
 
-export { bytesToHex as toHex, concatBytes } from '@noble/hashes/utils.js';
+export { bytesToHex as toHex, concatBytes, isBytes } from '@noble/hashes/utils.js';
 
 /** 64 lower-case hex digits: 32 bytes. */
 export type Id = string & { readonly __id: true };

@@ -9,6 +9,7 @@ export {
   type Id,
   idFromBytes,
   idToBytes,
+  isBytes,
   isId,
   NO_ID,
   startsWith,

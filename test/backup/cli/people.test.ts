@@ -415,7 +415,9 @@ describe(
       const memos = join(dave.home, 'memos');
       const begun = () =>
         existsSync(memos) &&
-        (readdirSync(memos, { recursive: true }) as string[]).some((name) => name.endsWith('.json'));
+        (readdirSync(memos, { recursive: true }) as string[]).some(
+          (name) => name.endsWith('.json') && readFileSync(join(memos, name), 'utf8').includes('"deposit"'),
+        );
       await dave.kill(['passcode', 'set'], { passcode: PIN }, begun);
       await dave.json(backup('dave'), { passcode: NEW_PIN });
       const [made] = await dave.json<{ record?: object }[]>(['backups', path('dave-backup')]);
@@ -452,8 +454,8 @@ describe(
     it('even if the command that switched keys was killed before it saved the change', async () => {
       const frank = await device('frank', 'laptop');
       const { recipient } = await frank.json<{ recipient: string }>(backup('frank'), { passcode: PIN });
-      // It saves the fleet's keys, the key to come, the deposit twice, and then that nothing is left to send.
-      await frank.run(['passcode', 'set', '--new-key'], { passcode: NEW_PIN }, [VICTIM, '5']);
+      // It saves the fleet's keys, the key to come, a note, the deposit twice, and that nothing is left to send.
+      await frank.run(['passcode', 'set', '--new-key'], { passcode: NEW_PIN }, [VICTIM, '6']);
       expect(await statusOf(await device('frank', 'other'))).toMatchObject({ generation: 2 });
       expect((await frank.json<{ recipient: string }>(backup('frank'))).recipient).not.toBe(recipient);
       await frank.json(restoreTo('frank'), { passcode: NEW_PIN });

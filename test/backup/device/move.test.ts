@@ -24,7 +24,6 @@ import { holdfastJson } from '../../cli/holdfast.ts';
 import { Device } from '../../cli/person.ts';
 import { SoftwareAuthenticator } from '../../client/authenticator.ts';
 import type { TestFleet } from '../../e2e/fleet.ts';
-import { stride } from '../../sweep.ts';
 import { newestIn } from '../newest.ts';
 import { restoreBackup } from './restore.ts';
 import { TwoFleets } from './two-fleets.ts';
@@ -345,9 +344,9 @@ describe(
 
 it('a move that is killed after any save loses nothing, and the next one finishes it', async () => {
   let ended = false;
-  let step = 1 - stride(3);
+  let step = 0;
   while (!ended) {
-    step += stride(3);
+    step += 1;
     const user = `killed-${step}`;
     const home = await person(user);
     const { code, err } = await new Device(home.path).run(['move'], { passcode: PIN }, [VICTIM, `${step}`]);
@@ -360,5 +359,6 @@ it('a move that is killed after any save loses nothing, and the next one finishe
     expect(await restoresElsewhere(user, fleets.profiles.after), `step ${step}`).toBe('Dear Bob,');
     expect(step).toBeLessThan(60);
   }
-  expect(step).toBeGreaterThan(8);
+  // A move saves little. test/client/rotation/move.test.ts cuts it after each write to a fleet.
+  expect(step).toBeGreaterThan(4);
 }, 1_500_000);
