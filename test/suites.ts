@@ -8,6 +8,7 @@
  * - The full suite has all others, and those marked `@suite full`.
  * - It also has those marked `@suite costly`, which take from half a minute to two minutes of CPU. They start first.
  * - A file marked `@suite alone` is in neither. It needs a core of its own (.ci/run).
+ * - Nor is one marked `@suite nightly`: a long scenario on real parts that the full suite runs too (.ci/nightly).
  *
  * `node test/suites.ts FILE...` prints the flags of scripts/setup.sh that these files need.
  */
@@ -20,7 +21,7 @@ export const ALL_TESTS = 'test/**/*.test.ts';
 
 const IMPORT = /(?<=^|'; )(?:import|export)(?! type )(?:[^;'=]* from)? '([^']+)';/gm;
 const NEEDS = /^ \* @needs (.+)$/gm;
-const SUITE = /^ \* @suite (quick|full|costly|alone)\b/m;
+const SUITE = /^ \* @suite (quick|full|costly|alone|nightly)\b/m;
 
 interface Source {
   /** The files of the project that it loads. */
@@ -64,7 +65,7 @@ function suiteOf(file: string): string {
 
 /** Estimates how long a file runs: 2 if it is costly, follows a guide or installs packages, 1 if it is slow, and else 0. */
 export function lengthOf(file: string): number {
-  if (suiteOf(file) === 'costly' || /test\/(packages|docs)\//.test(file)) return 2;
+  if (/costly|nightly/.test(suiteOf(file)) || /test\/(packages|docs)\//.test(file)) return 2;
   const hasFleet = sourcesOf(file).some(({ isFleet }) => isFleet);
   return Number(hasFleet || /test\/(e2e|model|compat|simulation)\//.test(file));
 }

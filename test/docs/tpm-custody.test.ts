@@ -1,6 +1,6 @@
 /**
  * With real agents, TPMs and nodes, but without virtual machines.
- * @suite costly
+ * @suite nightly
  */
 import { typeTpmCustody } from './tpm-custody.ts';
 import { PROCESSES } from './tpm-hosts.ts';

@@ -1,6 +1,6 @@
 /**
  * Laws 2 and 7 on real processes: nodes that are down, away, or killed while they work.
- * @suite costly
+ * @suite nightly
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { normalisePasscode, PASSCODE, Secret } from '../../src/client/index.ts';

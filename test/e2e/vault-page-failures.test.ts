@@ -1,7 +1,7 @@
 /**
  * The web client on bad days: lost devices, used-up guesses, passkeys that fail, dead nodes, and a move that
  * breaks off.
- * @suite costly
+ * @suite nightly
  */
 import { randomBytes } from 'node:crypto';
 import { copyFileSync, readFileSync } from 'node:fs';

@@ -1,6 +1,6 @@
 /**
  * The first visit to the web client, with a wrong clock, a reload, lost answers and odd names.
- * @suite costly
+ * @suite nightly
  */
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -3,7 +3,7 @@
  * with npm's defaults, on a machine without a compiler. npm asks its registry for what its cache lacks.
  *
  * @needs packages
- * @suite costly
+ * @suite nightly
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import {
