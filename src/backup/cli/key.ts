@@ -77,7 +77,8 @@ export function key(): Command {
         [digits ? 'key64' : 'identity']: textOf(one),
         recipient: one.recipient,
       }));
-      printJson({ ...current, ...(all && { earlier }) });
+      if (all) printJson({ ...current, earlier });
+      else printJson(current);
     });
 }
 
