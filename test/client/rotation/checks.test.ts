@@ -1,0 +1,158 @@
+/**
+ * The checks of a rotation that generated sequences rarely reach: each needs a node that lags, or a thief who acts
+ * at one certain request.
+ *
+ * @suite full
+ */
+import '../fast-signatures.ts';
+import { expect, test, vi } from 'vitest';
+import {
+  CONTACTS,
+  DEFAULT_POLICY,
+  generateKey,
+  ownerOf,
+  PASSCODE,
+  RECOVERY_CODE,
+  SECRETS,
+  type Vault,
+  type WayIn,
+} from '../../../src/client/index.ts';
+import { Coordinator } from '../../../src/client/testing/coordinator.ts';
+import { MemoryFleet } from '../../../src/client/testing/index.ts';
+import { isSettled } from '../../../src/protocol/quorum/client/settled.ts';
+import { NEW_PIN, PIN } from '../device.ts';
+import { connectThrough, kindsInForce, offline, plainAccount, refused, SEED, secret } from './account.ts';
+
+const approvedBy = (key: string) => ({ owner: ownerOf(secret(key)) });
+
+async function plant({ client }: Vault, way: WayIn, key: string, approver = key): Promise<void> {
+  const how = { kdf: { kind: 'none' }, ...approvedBy(approver) } as const;
+  expect(await client.deposit(way, secret(key), secret(generateKey()), how)).toMatchObject({
+    kind: 'deposited',
+  });
+}
+
+/** The thief acts once, while the owner writes the history: the new key is in force, and the next reading is due. */
+function connectWithThief(fleet: MemoryFleet, act: () => Promise<unknown>): Promise<Vault> {
+  let acting: Promise<unknown> | undefined;
+  return connectThrough(fleet, ({ op, kind }) => {
+    if (op === 'activate' && kind === 'key-history') acting ??= act();
+    return acting;
+  });
+}
+
+test('a node that has missed the rotation does not make the old key current', async () => {
+  const { fleet, vault, key } = await plainAccount();
+  fleet.stop(1);
+  await vault.rotate(key, NEW_PIN);
+  const catchUp = vi.spyOn(Coordinator.prototype, 'catchUp').mockReturnValue();
+  fleet.start(1);
+  catchUp.mockRestore();
+  fleet.stop(3);
+  const lagging = vault.fleet.nodes[0]!.url;
+  const other = await connectThrough(fleet, ({ url }) => url.startsWith(lagging) || offline());
+  await expect(other.checkKey(key)).rejects.toMatchObject({
+    code: 'no-quorum',
+    message: expect.stringMatching(/disagree/),
+  });
+});
+
+test('two nodes that lag in different slots leave the account unsettled', async () => {
+  const { fleet } = (await new MemoryFleet().connect('alice')).fleet;
+  const missedBy = (lagging: number) => ({
+    generation: 2,
+    reports: fleet.nodes.map(({ id }, node) => {
+      const generation = node === lagging ? 1 : 2;
+      return { signer: id, generation, voted: generation };
+    }),
+  });
+  for (const one of fleet.nodes.keys())
+    for (const other of fleet.nodes.keys()) {
+      const reading = [missedBy(one), missedBy(other)];
+      expect(isSettled(fleet, reading, reading)).toBe(one === other);
+    }
+});
+
+test('a thief who moves to the slot that was read already, in each reading, is found', async () => {
+  const { fleet, vault: thief, key } = await plainAccount();
+  let hideout: WayIn = CONTACTS;
+  await plant(thief, hideout, key);
+  const moveTo = async (way: WayIn) => {
+    await plant(thief, way, key);
+    await thief.client.remove(hideout, approvedBy(key));
+    hideout = way;
+  };
+  let readingsLeft = 0;
+  const vault = await connectThrough(fleet, async ({ op, kind }) => {
+    if (op === 'activate' && kind === 'key-history') readingsLeft = 2;
+    if (op !== 'status') return;
+    if (kind === 'contacts' && readingsLeft > 0) {
+      readingsLeft -= 1;
+      await moveTo(RECOVERY_CODE);
+    }
+    // Each reading ends with the passcode.
+    if (kind === 'passcode' && hideout === RECOVERY_CODE) await moveTo(CONTACTS);
+  });
+  await vault.rotate(key, NEW_PIN);
+  expect(await kindsInForce(fleet)).toEqual(['passcode', 'key-history']);
+});
+
+test("a thief's registration that names the new owner key is deleted", async () => {
+  const { fleet, vault: thief, key } = await plainAccount();
+  await thief.addRecoveryCode(key);
+  const { client } = thief;
+  const vault = await connectWithThief(fleet, async () => {
+    const { ownerKey } = (await client.registration(PASSCODE))!.core;
+    const code = (await client.registration(RECOVERY_CODE))!;
+    const forged = { ...code, core: { ...code.core, ownerKey } };
+    expect(await client.depositPlaceholder(forged, approvedBy(key))).toMatchObject({ kind: 'deposited' });
+  });
+  await vault.rotate(key, NEW_PIN);
+  expect(await kindsInForce(fleet)).toEqual(['passcode', 'key-history']);
+});
+
+test('a slot of an unknown key needs consent also if it appears between two readings', async () => {
+  const { fleet, vault: thief, key } = await plainAccount();
+  await thief.addRecoveryCode(key);
+  const vault = await connectWithThief(fleet, () => plant(thief, RECOVERY_CODE, generateKey(), key));
+  await expect(vault.rotate(key, NEW_PIN)).rejects.toMatchObject(
+    refused('not-allowed', { unopened: 'recovery-code', mayBeInForce: true }),
+  );
+  expect(await kindsInForce(fleet)).toContain('recovery-code');
+});
+
+test('secrets that the thief deletes between two readings come along', async () => {
+  const { fleet, vault: thief, key } = await plainAccount();
+  await thief.setSecret(key, 'seed', SEED);
+  const vault = await connectWithThief(fleet, async () => {
+    expect(await thief.client.remove(SECRETS, approvedBy(key))).toMatchObject({ kind: 'deposited' });
+  });
+  const done = await vault.rotate(key, NEW_PIN);
+  expect((await vault.secrets(done.key)).get('seed')).toEqual(SEED);
+});
+
+test('the waiting time that a thief has shortened is not carried over', async () => {
+  const { vault, key, device } = await plainAccount();
+  await (await device({ policy: { coolingOffSeconds: 0 } })).store(PIN, key);
+  await vault.rotate(key, NEW_PIN);
+  expect((await vault.client.registration(PASSCODE))?.core.policy).toEqual(DEFAULT_POLICY);
+});
+
+test('a fleet that does not confirm that the account is gone is unfinished', async () => {
+  const { fleet, vault: old, key, device } = await plainAccount();
+  fleet.replace();
+  await (await device({ fleet: 'active' })).store(PIN, key);
+  const isOld = (url: string) => old.fleet.nodes.some((node) => url.startsWith(node.url));
+  const vault = await connectThrough(fleet, ({ op, url }) => op === 'owners' && isOld(url) && offline());
+  expect(await vault.rotate(key, NEW_PIN)).toMatchObject({
+    unfinished: [{ fleet: old.client.fleet, code: 'no-quorum' }],
+  });
+});
+
+test('it stops if the thief takes the passcode back between two readings', async () => {
+  const { fleet, vault: thief, key } = await plainAccount();
+  await thief.addRecoveryCode(key);
+  const vault = await connectWithThief(fleet, () => thief.store(PIN, key, { replace: true }));
+  await expect(vault.rotate(key, NEW_PIN)).rejects.toMatchObject(refused('stale-generation'));
+  expect(await vault.checkKey(key)).toBe('current');
+});
