@@ -7,7 +7,7 @@ const NAMES: Readonly<Record<WayIn['kind'], string>> = {
   passkey: 'passkey',
   contacts: 'recovery contacts',
   secrets: 'app secrets',
-  'key-history': 'earlier keys',
+  'key-history': 'key history',
 };
 
 export function wayName({ kind }: Pick<WayIn, 'kind'>): string {

@@ -143,6 +143,8 @@ async function open(platform: Platform, options: ConnectOptions): Promise<Vault>
       elsewhere: (...states) =>
         fleetsBeside(entry, id)
           .filter(({ state }) => states.some((one) => one === state))
+          // The fleet that began to retire last has the latest passcode.
+          .sort((a, b) => b.since - a.since)
           .map((other) => accountAt(other.fleet.id, signal)),
       home: async () => {
         const find = () => findFleet({ ...session, memos: memoryMemos() }, ['active']);

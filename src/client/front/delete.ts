@@ -14,15 +14,7 @@ import { ownerOf } from '../open-secret.ts';
 import type { RemoveOptions } from '../options.ts';
 import type { ActiveWay } from '../passkeys.ts';
 import { forgetPasskey } from '../webauthn.ts';
-import {
-  type Account,
-  type BackupKey,
-  ignoreFleetFailure,
-  inAllFleets,
-  keeps,
-  refuseKey,
-  requireDeposited,
-} from './account.ts';
+import { type Account, type BackupKey, inAllFleets, keeps, refuseKey, requireDeposited } from './account.ts';
 import { changeWay, settle } from './interrupted.ts';
 import { isSameMethod, methodsIn } from './overview.ts';
 import type { CallOptions } from './results.ts';
@@ -118,15 +110,9 @@ function timeLeft(error: unknown): Pick<Deletion, 'secondsLeft'> {
 
 /** Also removes the original that a move has left: the next move would bring it back. */
 export async function removeMethod(account: Account, method: ActiveWay, owner: Owner): Promise<void> {
-  let isRemoved = false;
   for (const at of [account, ...account.elsewhere('retiring')]) {
-    const methods: readonly ActiveWay[] | undefined = await methodsIn(at).catch(
-      isRemoved ? ignoreFleetFailure : undefined,
-    );
-    const found = methods?.find((one) => isSameMethod(one, method));
-    if (found === undefined) continue;
-    await remove(at, found.way, { owner });
-    isRemoved = true;
+    const found = (await methodsIn(at)).find((one) => isSameMethod(one, method));
+    if (found !== undefined) await remove(at, found.way, { owner });
   }
   if (method.passkey !== undefined) await forgetPasskey(method.passkey.relyingParty, method.passkey.id);
 }

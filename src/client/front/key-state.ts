@@ -1,7 +1,7 @@
 /** Tells which keys an account has. `Vault` documents these calls. */
 import { fail, RECORD_LOST } from '#protocol/base';
 import { KEY_HISTORY, PASSCODE } from '#protocol/formats';
-import { type Account, type BackupKey, inAllFleets, keeps } from './account.ts';
+import { type Account, type BackupKey, inAllFleets } from './account.ts';
 import { type AccountItem, itemsOf } from './items.ts';
 import type { KeyState } from './results.ts';
 import { isMadeWith, isOccupied, readSlot, readSlots, type Slot } from './slots.ts';
@@ -11,7 +11,7 @@ export async function checkKey(account: Account, key: BackupKey): Promise<KeySta
   for (const at of inAllFleets(await account.home())) {
     const { registration, isLost } = await readSlot(at, PASSCODE);
     if (isLost) fail('record-lost', RECORD_LOST);
-    if (registration !== undefined) return keeps(registration, key) ? 'current' : 'replaced';
+    if (registration !== undefined) return isMadeWith(registration, key) ? 'current' : 'replaced';
   }
   return 'nothing';
 }

@@ -57,7 +57,7 @@ export async function move(
       requireDeposited(await deleteSlot(slot, key, home.fleet.id));
     }
     moved.push(...deletable);
-    left.push(...occupied.filter((slot) => !copied.includes(slot) && slot.way !== KEY_HISTORY));
+    left.push(...occupied.filter((slot) => !copied.includes(slot)));
   }
   return { fleet: home.fleet.id, moved: itemsOf(moved, [key]), left: itemsOf(left, [key]) };
 }
@@ -104,7 +104,8 @@ export async function copyAccount(
   const [from, to] = [slotOf(source, SECRETS), slotOf(target, SECRETS)];
   const secrets = secretsIn(from, keys);
   if (unopenedAmong([to, from], keys).length > 0) stay.push(from);
-  else if (secrets !== undefined) await write(to, addSecrets(to, key, keys, secrets, policy));
+  const isWritable = !isOccupied(to) || secretsIn(to, keys) !== undefined;
+  if (secrets !== undefined && isWritable) await write(to, addSecrets(to, key, keys, secrets, policy));
   return own.filter((slot) => !stay.includes(slot));
 }
 

@@ -29,7 +29,7 @@ export interface Revocation {
   readonly key: BackupKey;
   /** The new key, and then the earlier ones. */
   readonly keys: readonly BackupKey[];
-  /** The secrets at home before the rotation, in case the thief deletes them meanwhile. */
+  /** The secrets before the rotation, in case the thief deletes them meanwhile. */
   readonly secrets: AppSecrets;
   readonly deleteUnopened: boolean;
 }

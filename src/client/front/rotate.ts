@@ -12,7 +12,6 @@ import {
 } from '#protocol/base';
 import {
   choosePasscode,
-  type Deposited,
   distinctKeys,
   EARLIER_KEYS_MAX,
   failWithCause,
@@ -24,14 +23,7 @@ import {
   spellingsOf,
   withEarlierKeys,
 } from '#protocol/client';
-import {
-  KEY_HISTORY,
-  PASSCODE,
-  type Policy,
-  type Registration,
-  SECRETS,
-  SINGLE_WAYS,
-} from '#protocol/formats';
+import { KEY_HISTORY, PASSCODE, type Policy, type Registration, SINGLE_WAYS } from '#protocol/formats';
 import { type Input, ownerOf } from '../open-secret.ts';
 import { DEFAULT_POLICY } from '../options.ts';
 import {
@@ -51,7 +43,7 @@ import { forgetChange } from './interrupted.ts';
 import type { AccountItem } from './items.ts';
 import type { RotateOptions } from './results.ts';
 import { emptyFleet, openVotes, type Revocation, revokeAtHome } from './revoke.ts';
-import { secretsIn } from './secrets.ts';
+import { secretsOfAll } from './secrets.ts';
 import {
   basedOn,
   beginWithCopy,
@@ -61,6 +53,7 @@ import {
   registrationsOf,
   type Slot,
   slotOf,
+  withinLimits,
 } from './slots.ts';
 
 /** The result of `Vault.rotate`. */
@@ -76,8 +69,6 @@ export interface Rotated {
   /** Other fleets in which the old key may still have power, each with the error. Repeat the call later. */
   readonly unfinished: readonly { readonly fleet: Id; readonly code: Code; readonly message: string }[];
 }
-
-const DAY_SECONDS = 86_400;
 
 /** The account before the call has changed anything. */
 interface Survey {
@@ -113,7 +104,7 @@ export async function rotate(
     ? await findSuccessor(current, old, input, chosen)
     : (chosen ?? new Secret(home.tools.random(32)));
   const keys = keysToKeep([key, old], given, slots, options.dropOldestKeys === true);
-  const secrets = secretsIn(slotOf(slots, SECRETS), keys) ?? new Map();
+  const secrets = secretsOfAll(slots, keys);
   const revocation = { home, old, key, keys, secrets, deleteUnopened: options.deleteUnopened === true };
   requireConsent(unopenedAmong(slots, keys), revocation.deleteUnopened);
 
@@ -304,12 +295,9 @@ async function registerNewKey(
     pinDigits: home.policy.pinDigits ?? PIN_DIGITS_MIN,
     basedOn: generation,
   };
-  const deposit = (coolingOffSeconds: number): Promise<Deposited> =>
-    client.deposit(PASSCODE, key, input, { ...options, policy: { ...policy, coolingOffSeconds } });
-  let done = await deposit(policy.coolingOffSeconds);
-  // The tenant may allow less than the default. Refusals are not signed, so a day is the least that they can ask for.
-  const allowed = done.kind === 'refused' ? Number(done.agreed?.evidence['maxSeconds']) : 0;
-  if (allowed >= DAY_SECONDS && allowed < policy.coolingOffSeconds) done = await deposit(allowed);
+  const done = await withinLimits(policy, (allowed) =>
+    client.deposit(PASSCODE, key, input, { ...options, policy: allowed }),
+  );
   if (done.kind === 'waiting')
     fail('cooling-off', 'somebody else is replacing this key', { secondsLeft: done.secondsLeft });
   // If another write came between, the next reading shows which one is in force.

@@ -46,6 +46,17 @@ export function secretsIn({ registration }: Slot, keys: readonly BackupKey[]): A
   return registration && tryVerify(() => openAppSecrets(keys, registration));
 }
 
+/** Adds the secrets whose names are missing, as far as they fit. */
+function withMissing(secrets: AppSecrets, added: AppSecrets): AppSecrets {
+  return [...added].reduce((all, secret) => mergeAppSecrets(all, new Map([secret])) ?? all, secrets);
+}
+
+/** @param slots of several fleets. Of two values for one name, the first counts. */
+export function secretsOfAll(slots: readonly Slot[], keys: readonly BackupKey[]): AppSecrets {
+  const each = slots.filter(({ way }) => way === SECRETS).flatMap((slot) => secretsIn(slot, keys) ?? []);
+  return each.reduce(withMissing, new Map());
+}
+
 /**
  * Puts the secrets of a slot under this key, and adds those whose names it lacks, if they fit.
  * @param keys to open the slot
@@ -59,8 +70,7 @@ export function addSecrets(
   policy: Policy,
 ): Promise<Deposited> | undefined {
   const stored = secretsIn(slot, keys) ?? new Map();
-  const missing = new Map([...added].filter(([name]) => !stored.has(name)));
-  const all = mergeAppSecrets(stored, missing) ?? stored;
+  const all = withMissing(stored, added);
   const underKey = isMadeWith(slot.registration, key) ? stored.size : 0;
   return all.size === underKey ? undefined : write(slot, [key], all, policy);
 }

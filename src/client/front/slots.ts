@@ -79,16 +79,45 @@ export function isMadeWith(
   if (registration === undefined) return false;
   const { unlockKey, kdf, secret, kept } = registration.core;
   const opened = openKept(key, { slot: registration.slot, unlockKey, salt: kdf.salt, secret }, kept);
-  return opened !== undefined && isPrivateKeyOf(opened.unlock, unlockKey) && keeps(registration, key);
+  if (opened === undefined || !keeps(registration, key)) return false;
+  // A thief may have encrypted bytes that are no scalars. Every later use of them would throw.
+  const [unlock, oprf] = [opened.unlock, opened.oprfKey].map(pointOf);
+  return oprf !== undefined && unlock !== undefined && equalBytes(unlock, unlockKey);
 }
 
-function isPrivateKeyOf(scalar: Secret<Uint8Array>, publicKey: Uint8Array): boolean {
+function pointOf(scalar: Secret<Uint8Array>): Uint8Array | undefined {
   try {
-    return equalBytes(publicKeyOf(scalar), publicKey);
+    return publicKeyOf(scalar);
   } catch {
-    // A thief may have encrypted bytes that are no scalar.
-    return false;
+    return undefined;
   }
+}
+
+const DAY_SECONDS = 86_400;
+
+/**
+ * Repeats a deposit with the nearest waiting time that the tenant allows: its limits change, and differ between
+ * fleets. Refusals are not signed, so they never shorten it to less than a day.
+ */
+export async function withinLimits(
+  policy: Policy,
+  deposit: (policy: Policy) => Promise<Deposited>,
+): Promise<Deposited> {
+  const done = await deposit(policy);
+  const { minSeconds, maxSeconds } = (done.kind === 'refused' && done.agreed?.evidence) || {};
+  if (typeof minSeconds !== 'number' || typeof maxSeconds !== 'number') return done;
+  const coolingOffSeconds = Math.min(
+    Math.max(policy.coolingOffSeconds, minSeconds),
+    Math.max(maxSeconds, DAY_SECONDS),
+  );
+  return coolingOffSeconds === policy.coolingOffSeconds ? done : deposit({ ...policy, coolingOffSeconds });
+}
+
+function copyWithinLimits(
+  old: Registration,
+  deposit: (old: Registration) => Promise<Deposited>,
+): Promise<Deposited> {
+  return withinLimits(old.core.policy, (policy) => deposit({ ...old, core: { ...old.core, policy } }));
 }
 
 type Target = Pick<Slot, 'at' | 'way' | 'generation'> & Partial<Pick<Slot, 'isLost'>>;
@@ -105,17 +134,17 @@ export function writeData(
   policy: Policy,
 ): Promise<Deposited> {
   const { client, tools } = slot.at;
-  return client.deposit(slot.way, key, new Secret(tools.random(32)), {
-    policy: { ...policy, guesses: UNLIMITED_GUESSES },
-    kdf: { kind: 'none' },
-    credential,
-    ...basedOn(slot),
-  });
+  const options = { kdf: { kind: 'none' }, credential, ...basedOn(slot) } as const;
+  return withinLimits({ ...policy, guesses: UNLIMITED_GUESSES }, (allowed) =>
+    client.deposit(slot.way, key, new Secret(tools.random(32)), { ...options, policy: allowed }),
+  );
 }
 
 /** Deals a registration again into this slot. What opened it before opens the copy. */
 export function writeCopy(slot: Target, registration: Registration, key: BackupKey): Promise<Deposited> {
-  return slot.at.client.depositAgain(slot.way, registration, key, undefined, basedOn(slot));
+  return copyWithinLimits(registration, (old) =>
+    slot.at.client.depositAgain(slot.way, old, key, undefined, basedOn(slot)),
+  );
 }
 
 export function deleteSlot(slot: Target, approver: BackupKey, movedTo?: Id): Promise<Deposited> {
@@ -139,7 +168,7 @@ export async function beginWithCopy(
     if (done.kind !== 'waiting') return done;
     await forgetChange(slot.at, PASSCODE);
   }
-  return client.depositAgain(PASSCODE, registration, key, note);
+  return copyWithinLimits(registration, (old) => client.depositAgain(PASSCODE, old, key, note));
 }
 
 /**
@@ -151,9 +180,11 @@ export function overwriteVotes(
   keys: readonly BackupKey[],
   approver: BackupKey,
 ): Promise<Deposited> {
+  if (slot.registration === undefined) return deleteSlot(slot, approver);
   const { at, registration } = slot;
-  if (registration === undefined) return deleteSlot(slot, approver);
   const maker = keys.find((key) => isMadeWith(registration, key));
   if (maker !== undefined && at.isActive) return writeCopy(slot, registration, maker);
-  return at.client.depositPlaceholder(registration, { owner: ownerOf(approver), ...basedOn(slot) });
+  return copyWithinLimits(registration, (old) =>
+    at.client.depositPlaceholder(old, { owner: ownerOf(approver), ...basedOn(slot) }),
+  );
 }

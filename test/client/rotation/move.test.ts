@@ -5,7 +5,8 @@
  */
 import '../fast-signatures.ts';
 import { expect, test } from 'vitest';
-import { generateKey } from '../../../src/client/index.ts';
+import { generateKey, ownerOf, PASSCODE } from '../../../src/client/index.ts';
+import { MemoryFleet } from '../../../src/client/testing/index.ts';
 import { stride } from '../../sweep.ts';
 import { SoftwareAuthenticator } from '../authenticator.ts';
 import { DAY_MS, NEW_PIN, PIN } from '../device.ts';
@@ -15,10 +16,12 @@ import {
   connectThrough,
   cutAfter,
   fullAccount,
+  invite,
   offline,
   plainAccount,
   refused,
   SEED,
+  secret,
 } from './account.ts';
 
 test('cut after any write, every method works, the owner can object in both fleets, and the next call finishes', async () => {
@@ -108,9 +111,11 @@ test('a secret with two values stays in both fleets, until the person agrees to 
   fleet.replace();
   await attempt((await connectThrough(fleet, cutAfter(4))).move(key));
   await old.setSecret(key, 'seed', Uint8Array.of(9), { replace: true });
+  await old.setSecret(key, 'wallet', SEED);
   const vault = await device();
   await vault.setSecret(key, 'other', SEED);
   expect(await vault.move(key)).toMatchObject({ left: [{ kind: 'secrets' }] });
+  expect([...(await vault.secrets(key)).keys()]).toEqual(['seed', 'other', 'wallet']);
   await expect(vault.rotate(key, NEW_PIN)).rejects.toMatchObject(
     refused('not-allowed', { unopened: 'secrets' }),
   );
@@ -135,4 +140,46 @@ test('while the old fleet is silent, nobody is told that nothing waits', async (
   await expect(vault.cancel(key)).rejects.toMatchObject(silent);
   await expect(vault.announced()).rejects.toMatchObject(silent);
   expect(await (await device()).announced()).toEqual([]);
+});
+
+test.each(['move', 'rotate'])('%s adapts waiting times that the tenant no longer allows', async (call) => {
+  const coolingOff = { minSeconds: 0 };
+  const [fleet, key] = [new MemoryFleet({ coolingOff }), generateKey()];
+  const old = await fleet.connect('alice', { policy: { coolingOffSeconds: 0 } });
+  await old.store(PIN, key);
+  await old.setSecret(key, 'seed', SEED);
+  await invite(old, key, 'Bob', 3600);
+  fleet.replace();
+  coolingOff.minSeconds = 86_400;
+  const vault = await fleet.connect('alice');
+  const done = await (call === 'move' ? vault.move(key) : vault.rotate(key, NEW_PIN));
+  expect(await old.client.activeWays()).toEqual([]);
+  expect((await vault.secrets(Object(done).key ?? key)).get('seed')).toEqual(SEED);
+});
+
+test('a rotation keeps the secrets that the thief deletes in the old fleet meanwhile', async () => {
+  const { fleet, vault: thief, key } = await fullAccount();
+  fleet.replace();
+  const vault = await connectThrough(fleet, ({ op }) => op === 'events' && thief.delete(key));
+  expect((await vault.secrets((await vault.rotate(key, NEW_PIN)).key)).get('seed')).toEqual(SEED);
+});
+
+test('a removal is no success while the old fleet is silent', async () => {
+  const { fleet, vault: old, key } = await fullAccount();
+  fleet.replace();
+  await attempt((await connectThrough(fleet, cutAfter(10))).move(key));
+  const { account } = await connectThrough(
+    fleet,
+    ({ url }) => old.fleet.nodes.some((node) => url.startsWith(node.url)) && offline(),
+  );
+  const [, code] = await account.methods();
+  await expect(account.remove(code!, ownerOf(secret(key)))).rejects.toMatchObject(refused('no-quorum'));
+});
+
+test("a passcode that only names a key's owner does not make that key current", async () => {
+  const { vault, key } = await plainAccount();
+  await vault.client.depositPlaceholder((await vault.client.registration(PASSCODE))!, {
+    owner: ownerOf(secret(key)),
+  });
+  expect(await vault.checkKey(key)).toBe('replaced');
 });

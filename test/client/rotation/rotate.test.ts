@@ -5,6 +5,7 @@
  */
 import '../fast-signatures.ts';
 import { expect, test } from 'vitest';
+import { isMadeWith } from '../../../src/client/front/slots.ts';
 import {
   ALL_WAYS,
   CONTACTS,
@@ -14,6 +15,8 @@ import {
   PASSCODE,
   RECOVERY_CODE,
 } from '../../../src/client/index.ts';
+import { systemRandom } from '../../../src/protocol/exports/base.ts';
+import { openKept, sealKept } from '../../../src/protocol/registration/kept-keys.ts';
 import { KEY_HISTORY } from '../../../src/protocol/registration/slot.ts';
 import { sample } from '../../sweep.ts';
 import { DAY_MS, NEW_PIN, PIN } from '../device.ts';
@@ -272,3 +275,19 @@ test("while it is unfinished, no call takes over a thief's contacts or their wai
   await vault.rotate(key, NEW_PIN);
   expect(await vault.contacts(newKey)).toEqual({ names: ['Bob'], needed: 1, waitSeconds: 7 * 86_400 });
 });
+
+test.each(['oprfKey', 'unlock'])(
+  'a registration that keeps an invalid %s counts as foreign',
+  async (name) => {
+    const { vault, key } = await plainAccount();
+    const registration = (await vault.client.registration(PASSCODE))!;
+    const { slot, core } = registration;
+    const keptFor = { ...core, slot, salt: core.kdf.salt };
+    const keys = { ...openKept(secret(key), keptFor, core.kept)!, [name]: secret('00'.repeat(32)) };
+    const forged = {
+      ...registration,
+      core: { ...core, kept: sealKept(secret(key), keptFor, keys, systemRandom) },
+    };
+    expect([registration, forged].map((one) => isMadeWith(one, secret(key)))).toEqual([true, false]);
+  },
+);

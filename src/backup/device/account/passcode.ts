@@ -72,12 +72,13 @@ export async function setPasscode(
     client.requireRegistering();
     const isOtherKey = replaces !== undefined && !(given && opensKeyOf(replaces, ownerOf(given).publicKey));
     const kept = localKey(profile);
+    const hasSecrets =
+      isOtherKey && (await vault.account.methods()).some(({ way }) => way.kind === 'secrets');
     // A given key that is not the account's may be mistyped, so it waits.
     const old =
-      isOtherKey && !given && kept && opensKeyOf(replaces, ownerOf(kept).publicKey) ? kept : undefined;
+      hasSecrets && !given && kept && opensKeyOf(replaces, ownerOf(kept).publicKey) ? kept : undefined;
     if (isOtherKey) {
-      if (old === undefined && (await vault.account.methods()).some(({ way }) => way.kind === 'secrets'))
-        log(SECRETS_STAY);
+      if (hasSecrets && old === undefined) log(SECRETS_STAY);
       await confirm(
         `${given ? NOT_THE_KEY : 'This replaces your backup key with a new one.'} ${KEY_LOSS_WARNING}`,
       );

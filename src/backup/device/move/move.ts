@@ -104,13 +104,15 @@ async function moveTo(
   const foreign = left.length === 0 ? [] : await target.vault.residualAccess(key.reveal());
   const isSameSlot = (one: AccountItem) => (other: AccountItem) =>
     one.kind === other.kind && one.fleet === other.fleet;
-  const items = [...moved, ...left].filter(({ kind }) => kind !== 'key-history');
+  const items = [...moved.filter(({ kind }) => kind !== 'key-history'), ...left];
   return items
     .filter((one) => one.kind !== 'contacts' || items.find(isSameSlot(one)) === one)
     .map((one) => {
       const move = { way: one.kind, from: one.fleet, to, done: moved.includes(one) };
       if (move.done) return move;
-      return foreign.some(isSameSlot(one)) ? { ...move, otherKey: true } : { ...move, conflict: true };
+      return one.kind === 'key-history' || foreign.some(isSameSlot(one))
+        ? { ...move, otherKey: true }
+        : { ...move, conflict: true };
     });
 }
 
