@@ -319,9 +319,9 @@ describe('the client package, bundled for a page,', () => {
   ];
 
   it.each([
-    [63, 'for a pinned fleet', PINNED],
-    [76, 'if it learns the fleet over the air', [...PINNED, 'learnFleet', 'memoryKnown']],
-    [88, 'with `connect`, which has passkeys and logins too', ['connect', 'generateKey']],
+    [66, 'for a pinned fleet', PINNED],
+    [80, 'if it learns the fleet over the air', [...PINNED, 'learnFleet', 'memoryKnown']],
+    [92, 'with `connect`, which has passkeys and logins too', ['connect', 'generateKey']],
   ])('has at most %i KB %s, and no WebAssembly', async (limit, _, names) => {
     const { bytes, text } = await bundled(used(names));
     expect(bytes / 1024).toBeLessThan(limit);

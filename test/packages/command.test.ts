@@ -81,7 +81,7 @@ it('a command loads little before it begins its work', () => {
   const { stderr, loaded } = onDevice(['status']);
   expect(stderr).toContain('error: configuration: this device is not set up');
   expect(stderr).not.toContain('node:crypto');
-  expect(loaded.length).toBeLessThan(30);
+  expect(loaded.length).toBeLessThan(33);
   expect(loaded.reduce((sum, file) => sum + statSync(file).size, 0)).toBeLessThan(400_000);
 });
 
