@@ -32,6 +32,7 @@ import { verifyP256 } from '../../../src/protocol/registration/unlock.ts';
 import { auditImage } from '../../../src/transparency/audit/attestation.ts';
 import { fetchFromAgent } from '../../../src/transparency/auditor/sources.ts';
 import { holdfast, MAIN } from '../../cli/holdfast.ts';
+import { isSince } from '../../compat/releases.ts';
 import { checkOut, INTEROPERABLE, isCommit } from '../../e2e/earlier-releases.ts';
 import { makersIn, SoftwareHost, smallImage } from '../../node/appliance/software-host.ts';
 import { refused } from '../../refusal.ts';
@@ -142,13 +143,14 @@ describe('enrolment', () => {
 
   test.for(INTEROPERABLE)(
     'leaves an entry that clients of release $version accept',
-    ({ commit }, { skip }) => {
+    ({ commit, version }, { skip }) => {
       skip(!isCommit(commit), 'this clone lacks that release');
       const program = `import { readFileSync } from 'node:fs';
       import { parseEntry } from ${JSON.stringify(join(checkOut(commit), 'src/client/index.ts'))};
       console.log(parseEntry(readFileSync('clients/fleet-entry.json', 'utf8')).ignored.join());`;
       const printed = execFileSync(process.execPath, ['--input-type=module', '-e', program], { cwd: folder });
-      expect(String(printed)).toBe('fleets.nodes.host\n');
+      // Releases before 0.4 do not know appliances, and ignore that member.
+      expect(String(printed)).toBe(isSince(version, '0.4') ? '\n' : 'fleets.nodes.host\n');
     },
   );
 
