@@ -14,7 +14,8 @@ import { type AnchorState, NO_ANCHOR } from './anchor.ts';
 import type { Image } from './image.ts';
 import type { SealedPin } from './sealed-pin.ts';
 import { digestOf, type Terms, termsSchema } from './terms.ts';
-import { sha256, type Tpm } from './tpm.ts';
+import type { Tpm } from './tpm.ts';
+import { sha256 } from './tpm-objects.ts';
 
 const { slot, serial, hardware, pins } = hsmLocation.entries;
 /** Where the token is. The image decides on the module. */

@@ -1,14 +1,16 @@
 /** Checks that a TPM is genuine, and holds an attestation key. Ceremonies do that, and an agent for its spare. */
+import 'reflect-metadata';
 import { X509Certificate } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import * as x509 from '@peculiar/x509';
 import { compress } from '#platform/openssl';
 import { concatBytes, fail, fromBase64url } from '#protocol/base';
 import { hash } from '#protocol/formats';
 import * as v from '#protocol/schema';
 import { runTool } from './tool.ts';
-import { attestationKeyName } from './tpm.ts';
+import { attestationKeyName } from './tpm-objects.ts';
 
 /** In base64url: DER, and x || y. */
 export const endorsementSchema = v.object({ certificate: v.string(), attestationKey: v.string() });
@@ -26,11 +28,34 @@ const certificatesIn = (pem: string): X509Certificate[] =>
 export const rootsOf = (makers: string): string[] =>
   certificatesIn(makers).flatMap((one) => (one.verify(one.publicKey) ? hash(one.raw) : []));
 
+/** From the TCG's EK Credential Profile: the extended key usage, and an attribute of the alternative name. */
+const TCG_KP_EK_CERTIFICATE = '2.23.133.8.1';
+const TCG_AT_TPM_MANUFACTURER = '2.23.133.2.1';
+/** Google's newer certificates have neither, and name the virtual machine in this extension. */
+const GCE_INSTANCE_INFO = '1.3.6.1.4.1.11129.2.1.21';
+
+/** (Attack: the operator has the private key of another certificate under a vendor's root, such as a web server's.) */
+function isForEndorsementKey({ ca, keyUsage: extendedKeyUsage, raw }: X509Certificate): boolean {
+  if (ca) return false;
+  if (extendedKeyUsage !== undefined) return extendedKeyUsage.includes(TCG_KP_EK_CERTIFICATE);
+  // The profile makes the extended key usage optional.
+  const parsed = new x509.X509Certificate(raw);
+  const usages = parsed.getExtension(x509.KeyUsagesExtension)?.usages;
+  const onlyDecrypts =
+    usages === x509.KeyUsageFlags.keyEncipherment || usages === x509.KeyUsageFlags.keyAgreement;
+  const names = parsed.getExtension(x509.SubjectAlternativeNameExtension)?.names.items ?? [];
+  const namesTpm = names.some(
+    ({ type, value }) => type === 'dn' && value.includes(`${TCG_AT_TPM_MANUFACTURER}=`),
+  );
+  return onlyDecrypts && (namesTpm || parsed.getExtension(GCE_INSTANCE_INFO) !== null);
+}
+
 /** @param makers PEM: roots, and the authorities between them and TPMs */
 export function isEndorsed(certificate: string, makers: string, roots = rootsOf(makers)): boolean {
   const named = certificatesIn(makers);
   // No dates: a TPM outlives its certificate, and a transcript must verify for good.
   let current: X509Certificate | undefined = parseCertificate(fromBase64url(certificate));
+  if (!isForEndorsementKey(current)) return false;
   for (const _ of named) {
     const below: X509Certificate = current;
     current = named.find((one) => one.ca && below.checkIssued(one) && below.verify(one.publicKey));

@@ -16,7 +16,8 @@ import type { Agent } from './agent.ts';
 import { batchQuotes } from './quotes.ts';
 import { filesSchema } from './settings.ts';
 import { waitedSchema } from './terms.ts';
-import { sha256, type Tpm } from './tpm.ts';
+import type { Tpm } from './tpm.ts';
+import { sha256 } from './tpm-objects.ts';
 
 /** What the operator may ask of the host itself. */
 export interface Controls {

@@ -1,20 +1,31 @@
 /** Predicts from a unified kernel image what the TPM holds once it has booted (protocol/trust/quote.ts). */
 import { fail, type Id, idFromBytes } from '#protocol/base';
-import { sha256 } from './tpm.ts';
+import { sha256, ZERO_DIGEST } from './tpm-objects.ts';
 
 /** In the order in which systemd-stub measures them. */
 export const SECTIONS = ['.linux', '.osrel', '.cmdline', '.initrd'] as const;
 
+/** What the firmware measures before an image, by the TCG's PC Client Platform Firmware Profile. */
+const EV_EFI_ACTION = Buffer.from('Calling EFI Application from Boot Option');
+const EV_SEPARATOR = Buffer.alloc(4);
+
+// The offsets of fields in a PE32+ file, by their names in Microsoft's PE format.
+const E_LFANEW = 0x3c;
+const PE_SIGNATURE_BYTES = 4;
+const COFF_HEADER = { numberOfSections: 2, sizeOfOptionalHeader: 16, end: 20 } as const;
+const OPTIONAL_HEADER = { sizeOfHeaders: 60, checkSum: 64, subsystem: 68, certificateTable: 144 } as const;
+const DATA_DIRECTORY = { size: 4, end: 8 } as const;
+const SECTION_HEADER = { virtualSize: 8, sizeOfRawData: 16, pointerToRawData: 20, end: 40 } as const;
+
 const extended = (digests: readonly Buffer[]): Buffer =>
-  digests.reduce((pcr, digest) => sha256(pcr, digest), Buffer.alloc(32));
+  digests.reduce((pcr, digest) => sha256(pcr, digest), ZERO_DIGEST);
 
 /** @returns for each of IMAGE_PCRS, the digests by which a boot extends it @throws `malformed` */
 export function eventsOf(image: Buffer): Buffer[][] {
   try {
-    // The first two are in the TCG's PC Client Platform Firmware Profile.
     const started = [
-      sha256(Buffer.from('Calling EFI Application from Boot Option')),
-      sha256(Buffer.alloc(4)),
+      sha256(EV_EFI_ACTION),
+      sha256(EV_SEPARATOR),
       authenticode(image),
       authenticode(sectionOf(image, '.linux')),
     ];
@@ -35,14 +46,17 @@ export const measurementOf = (imagePcrs: Uint8Array): Id => idFromBytes(sha256(i
 
 /** Reads the headers of a PE32+ file. */
 function headersOf(file: Buffer) {
-  const coff = file.readUInt32LE(0x3c) + 4;
-  const optional = coff + 20;
-  const table = optional + file.readUInt16LE(coff + 16);
-  const sections = Array.from({ length: file.readUInt16LE(coff + 2) }, (_, i) => {
-    const at = table + 40 * i;
-    const name = file.toString('latin1', at, at + 8).replaceAll('\0', '');
-    const [size, stored, start] = [8, 16, 20].map((field) => file.readUInt32LE(at + field));
-    return { name, size, start, stored } as { name: string; size: number; start: number; stored: number };
+  const coff = file.readUInt32LE(E_LFANEW) + PE_SIGNATURE_BYTES;
+  const optional = coff + COFF_HEADER.end;
+  const table = optional + file.readUInt16LE(coff + COFF_HEADER.sizeOfOptionalHeader);
+  const sections = Array.from({ length: file.readUInt16LE(coff + COFF_HEADER.numberOfSections) }, (_, i) => {
+    const header = file.subarray(table + SECTION_HEADER.end * i);
+    return {
+      name: header.toString('latin1', 0, SECTION_HEADER.virtualSize).replaceAll('\0', ''),
+      size: header.readUInt32LE(SECTION_HEADER.virtualSize),
+      stored: header.readUInt32LE(SECTION_HEADER.sizeOfRawData),
+      start: header.readUInt32LE(SECTION_HEADER.pointerToRawData),
+    };
   });
   return { optional, sections };
 }
@@ -56,19 +70,16 @@ function sectionOf(file: Buffer, wanted: string): Buffer {
 /** The digest by which firmware measures a program: all but its checksum and signatures. */
 function authenticode(file: Buffer): Buffer {
   const { optional, sections } = headersOf(file);
-  const [checksum, signatures, headerBytes] = [
-    optional + 64,
-    optional + 144,
-    file.readUInt32LE(optional + 60),
-  ];
+  const signatures = optional + OPTIONAL_HEADER.certificateTable;
+  const headerBytes = file.readUInt32LE(optional + OPTIONAL_HEADER.sizeOfHeaders);
   const hashedBytes = sections.reduce((sum, { stored }) => sum + stored, headerBytes);
   return sha256(
-    file.subarray(0, checksum),
-    file.subarray(checksum + 4, signatures),
-    file.subarray(signatures + 8, headerBytes),
+    file.subarray(0, optional + OPTIONAL_HEADER.checkSum),
+    file.subarray(optional + OPTIONAL_HEADER.subsystem, signatures),
+    file.subarray(signatures + DATA_DIRECTORY.end, headerBytes),
     ...sections
       .toSorted((a, b) => a.start - b.start)
       .map(({ start, stored }) => file.subarray(start, start + stored)),
-    file.subarray(hashedBytes, file.length - file.readUInt32LE(signatures + 4)),
+    file.subarray(hashedBytes, file.length - file.readUInt32LE(signatures + DATA_DIRECTORY.size)),
   );
 }

@@ -4,7 +4,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { oneAtATime } from '#platform/system';
 import { NONCES_MAX, type Quote, STATEMENT_TYPE, type Statement } from '#protocol/attestation';
 import { fail, type Id, toBase64url } from '#protocol/base';
-import { sha256, type Tpm } from './tpm.ts';
+import type { Tpm } from './tpm.ts';
+import { sha256 } from './tpm-objects.ts';
 
 const REST_MS = 500;
 

@@ -3,12 +3,22 @@
  * `noda`: otherwise a few power cuts lock the TPM out.
  */
 
-import { createHash } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { oneAtATime } from '#platform/system';
-import { FIRMWARE_PCRS, IMAGE_PCRS, pcrSelection } from '#protocol/attestation';
+import { FIRMWARE_PCRS, IMAGE_PCRS, SHA256_DIGEST_SIZE } from '#protocol/attestation';
 import { fail } from '#protocol/base';
+import {
+  COUNTER_BYTES,
+  COUNTER_INDEX,
+  COUNTER_NAME,
+  parseAttestationKey,
+  parseSignature,
+  policyCounter,
+  policyPcr,
+  uint64,
+  ZERO_DIGEST,
+} from './tpm-objects.ts';
 
 /** Runs `tpm2` with these arguments in the TPM's folder, and returns its standard output. */
 export type Tpm2 = (args: readonly string[], input?: Uint8Array) => Promise<Buffer>;
@@ -20,44 +30,19 @@ export interface Sealed {
   readonly private: Buffer;
 }
 
-export const sha256 = (...parts: readonly Uint8Array[]): Buffer =>
-  createHash('sha256').update(Buffer.concat(parts)).digest();
-const hex = (text: string): Buffer => Buffer.from(text, 'hex');
-const u64 = (value: bigint): Buffer => hex(value.toString(16).padStart(16, '0'));
-
 const QUOTED = [...FIRMWARE_PCRS, ...IMAGE_PCRS];
 /** Zero until the agent has tried to unseal. So a secret opens once in a boot. */
 const ONCE_PCR = 15;
+const POLICY_PCRS = [...QUOTED, ONCE_PCR];
+const FIRMWARE_BYTES = SHA256_DIGEST_SIZE * FIRMWARE_PCRS.length;
 const bank = (pcrs: readonly number[]): string => `sha256:${pcrs.join(',')}`;
 
-const COUNTER = '0x01484600';
+const COUNTER = `0x${COUNTER_INDEX.toString(16)}`;
 const COUNTER_ATTRIBUTES = 'nt=counter|authread|authwrite|no_da';
-/** The digest of its TPMS_NV_PUBLIC, with these attributes and `written`. */
-const COUNTER_NAME = Buffer.concat([hex('000b'), sha256(hex('01484600000b2204001400000008'))]);
+/** The NV index of the certificate for RSA 2048, by the TCG's EK Credential Profile. */
 const ENDORSEMENT_CERTIFICATE = '0x01c00002';
 const FIXED = 'fixedtpm|fixedparent|noda';
 const KEY = `${FIXED}|sensitivedataorigin|userwithauth|restricted`;
-
-/**
- * The name of an attestation key with the template that `Tpm.open` uses. A TPM activates a credential for it
- * only if its key has these attributes: it cannot leave, and signs no quote that the TPM did not make.
- * @param point x || y
- */
-export function attestationKeyName(point: Uint8Array): Buffer {
-  const template = hex('0023000b00050472000000100018000b00030010');
-  const size = hex('0020');
-  return Buffer.concat([
-    hex('000b'),
-    sha256(template, size, point.subarray(0, 32), size, point.subarray(32)),
-  ]);
-}
-
-/** Reads the two numbers of P-256 that follow each other as TPM2B, and pads them. */
-function pair(bytes: Buffer): Buffer {
-  const second = 2 + bytes.readUInt16BE(0);
-  const numbers = [bytes.subarray(2, second), bytes.subarray(second + 2)];
-  return Buffer.concat(numbers.flatMap((one) => [Buffer.alloc(32 - one.length), one]));
-}
 
 export class Tpm {
   readonly #folder: string;
@@ -78,7 +63,8 @@ export class Tpm {
     await tpm.#run(`createprimary -C e -G ecc256:ecdsa-sha256:null -a ${KEY}|sign -c ak -o ak.pub`);
     await tpm.#run(`createprimary -C o -G ecc256:null:aes128cfb -a ${KEY}|decrypt -c parent`);
     await tpm.#run(`pcrread ${bank(QUOTED)} -o pcrs`);
-    if (tpm.pcrs.length !== 32 * QUOTED.length) fail('configuration', 'the TPM has no bank of SHA-256');
+    if (tpm.pcrs.length !== SHA256_DIGEST_SIZE * QUOTED.length)
+      fail('configuration', 'the TPM has no bank of SHA-256');
     return tpm;
   }
 
@@ -88,18 +74,18 @@ export class Tpm {
   }
 
   get imagePcrs(): Buffer {
-    return this.pcrs.subarray(32 * FIRMWARE_PCRS.length);
+    return this.pcrs.subarray(FIRMWARE_BYTES);
   }
 
   /** x || y. */
   get attestationKey(): Buffer {
-    return pair(this.#read('ak.pub').subarray(22));
+    return parseAttestationKey(this.#read('ak.pub'));
   }
 
   quote(digest: Buffer): Promise<{ attest: Buffer; signature: Buffer }> {
     return this.#inTurn(async () => {
       await this.#run(`quote -c ak -l ${bank(QUOTED)} -q ${digest.toString('hex')} -m attest -s signature`);
-      return { attest: this.#read('attest'), signature: pair(this.#read('signature').subarray(4)) };
+      return { attest: this.#read('attest'), signature: parseSignature(this.#read('signature')) };
     });
   }
 
@@ -130,10 +116,10 @@ export class Tpm {
       // Attack: an ordinary index with a high value stands in for the counter, and no seal ever expires.
       if (!(await isOurs())) {
         await this.#run(`nvundefine ${COUNTER}`).catch(() => undefined);
-        await this.#run(`nvdefine ${COUNTER} -s 8 -a ${COUNTER_ATTRIBUTES}`);
+        await this.#run(`nvdefine ${COUNTER} -s ${COUNTER_BYTES} -a ${COUNTER_ATTRIBUTES}`);
         await this.#run(`nvincrement ${COUNTER}`);
       }
-      return (await this.#run(`nvread ${COUNTER} -s 8`)).readBigUInt64BE();
+      return (await this.#run(`nvread ${COUNTER} -s ${COUNTER_BYTES}`)).readBigUInt64BE();
     });
   }
 
@@ -143,13 +129,7 @@ export class Tpm {
 
   /** Seals at most 128 bytes for this firmware, and for an image with these values of its PCRs. */
   seal(secret: Uint8Array, imagePcrs: Uint8Array, limit: bigint): Promise<Sealed> {
-    // PolicyNV with offset 0 and "unsigned, at most" (part 3, section 23.9).
-    const policy = sha256(
-      this.#policyOf(imagePcrs),
-      hex('00000149'),
-      sha256(u64(limit), hex('00000009')),
-      COUNTER_NAME,
-    );
+    const policy = policyCounter(this.#policyOf(imagePcrs), limit);
     return this.#inTurn(async () => {
       this.#write('policy', policy);
       await this.#run(`create -C parent -L policy -a ${FIXED}|adminwithpolicy -i - -u pub -r priv`, secret);
@@ -163,8 +143,8 @@ export class Tpm {
       this.#write('priv', sealed.private);
       await this.#run('load -C parent -u pub -r priv -c sealed');
       return this.#inSession(async () => {
-        await this.#run(`policypcr -S session -l ${bank([...QUOTED, ONCE_PCR])}`);
-        await this.#run(`policynv -S session -i - ${COUNTER} ule`, u64(sealed.limit));
+        await this.#run(`policypcr -S session -l ${bank(POLICY_PCRS)}`);
+        await this.#run(`policynv -S session -i - ${COUNTER} ule`, uint64(sealed.limit));
         return this.#run('unseal -c sealed -p session:session');
       });
     });
@@ -173,7 +153,7 @@ export class Tpm {
   /** Nothing can be unsealed after this, until the next boot. */
   async endUnsealing(): Promise<void> {
     this.imageKey = await this.#inTurn(() => this.#deriveImageKey()).catch(() => undefined);
-    await this.#inTurn(() => this.#run(`pcrextend ${ONCE_PCR}:sha256=${'0'.repeat(64)}`));
+    await this.#inTurn(() => this.#run(`pcrextend ${ONCE_PCR}:sha256=${ZERO_DIGEST.toString('hex')}`));
   }
 
   /** A primary key follows from its template, so none that lacks the policy is the same. */
@@ -183,16 +163,15 @@ export class Tpm {
       `createprimary -C o -G hmac -L policy -a ${FIXED}|sensitivedataorigin|adminwithpolicy|sign -c mac`,
     );
     return this.#inSession(async () => {
-      await this.#run(`policypcr -S session -l ${bank([...QUOTED, ONCE_PCR])}`);
+      await this.#run(`policypcr -S session -l ${bank(POLICY_PCRS)}`);
       return this.#run('hmac -c mac -g sha256 -p session:session policy');
     });
   }
 
-  /** PolicyPCR (part 3, section 23.7). */
+  /** Holds for this firmware and that image, until `endUnsealing`. */
   #policyOf(imagePcrs: Uint8Array): Buffer {
-    const zeros = Buffer.alloc(32);
-    const values = sha256(this.pcrs.subarray(0, 32 * FIRMWARE_PCRS.length), imagePcrs, zeros);
-    return sha256(zeros, hex('0000017f'), pcrSelection([...QUOTED, ONCE_PCR]), values);
+    const firmwarePcrs = this.pcrs.subarray(0, FIRMWARE_BYTES);
+    return policyPcr(POLICY_PCRS, Buffer.concat([firmwarePcrs, imagePcrs, ZERO_DIGEST]));
   }
 
   async #inSession<T>(use: () => Promise<T>): Promise<T> {

@@ -2,13 +2,20 @@
  * Checks a TPM 2.0 quote of an appliance (docs/spec/formats.md, "Quote"). The TPM signs what was booted, and the
  * digest of a statement by the appliance's agent. So the statement is true if the image is a good one.
  */
-import { concatBytes, equalBytes, fromBase64url, type Id, idToBytes, utf8 } from '../base/bytes.ts';
+import { equalBytes, fromBase64url, type Id, idToBytes, utf8 } from '../base/bytes.ts';
 import { fail } from '../base/errors.ts';
 import * as v from '../base/schema.ts';
 import type { EntryNode } from '../fleet/entry.ts';
 import { id, tokenStorage, waysBack } from '../fleet/entry-fields.ts';
 import { type Quote, quoteSchema } from '../fleet/quote-format.ts';
 import { hash, type Verify } from '../statements/signed.ts';
+import {
+  parseAttest,
+  quoteInfo,
+  SHA256_DIGEST_SIZE,
+  TPM_GENERATED_VALUE,
+  TPM_ST_ATTEST_QUOTE,
+} from './tpm-structures.ts';
 
 export const STATEMENT_TYPE = 'holdfast/appliance/v1';
 export const NONCES_MAX = 256;
@@ -20,13 +27,6 @@ export const FIRMWARE_PCRS = [0, 2];
  * replaces the command line, and with it the root. That changes only PCR 12.)
  */
 export const IMAGE_PCRS = [4, 11, 12, 13];
-const PCR_BYTES = 32;
-
-/** TPML_PCR_SELECTION of the SHA-256 bank (TPM 2.0 Library, part 2, section 10.9.7). */
-export function pcrSelection(pcrs: readonly number[]): Uint8Array {
-  const bits = pcrs.reduce((all, pcr) => all | (1 << pcr), 0);
-  return Uint8Array.of(0, 0, 0, 1, 0x00, 0x0b, 3, bits & 0xff, (bits >> 8) & 0xff, bits >> 16);
-}
 
 /** What an agent says of the token whose PIN its TPM keeps (node/appliance/custody.ts). */
 export const heldToken = v.object({
@@ -67,12 +67,6 @@ export interface Attested extends Statement {
   readonly firmware: Id;
 }
 
-/** TPM_GENERATED_VALUE, TPM_ST_ATTEST_QUOTE, and the start of the signer's name: 34 bytes, SHA-256. */
-const HEAD = Uint8Array.of(0xff, 0x54, 0x43, 0x47, 0x80, 0x18, 0, 34, 0x00, 0x0b);
-const DIGEST_SIZE = Uint8Array.of(0, 32);
-/** Where the digest of that name ends, and then where extraData, clockInfo and firmwareVersion do. */
-const [NAME_END, DATA_END, CLOCK_END] = [42, 76, 101];
-
 /** @throws `malformed` */
 export function parseQuote(text: string): Quote {
   return decode(quoteSchema, text, 'the quote');
@@ -92,21 +86,16 @@ export function verifyQuote(quote: Quote, attestationKey: Uint8Array, nonce: Id,
   const [attest, pcrs] = [fromBase64url(quote.attest), fromBase64url(quote.pcrs)];
   if (!isSignedByHost(quote, { attestationKey }, verify))
     fail('not-signed', 'the quote comes from another TPM than the enrolled one');
-  // All sizes are fixed (part 2, section 10.12.12), so build what must have been signed, and compare.
-  const expected = concatBytes(
-    HEAD,
-    attest.subarray(HEAD.length, NAME_END),
-    DIGEST_SIZE,
-    idToBytes(hash(utf8(quote.statement))),
-    attest.subarray(DATA_END, CLOCK_END),
-    pcrSelection([...FIRMWARE_PCRS, ...IMAGE_PCRS]),
-    DIGEST_SIZE,
-    idToBytes(hash(pcrs)),
-  );
-  if (!equalBytes(attest, expected)) fail('not-signed', 'the TPM signed something else than the quote says');
+  const { magic, type, extraData, attested } = parseAttest(attest);
+  const isOfQuote =
+    magic === TPM_GENERATED_VALUE &&
+    type === TPM_ST_ATTEST_QUOTE &&
+    equalBytes(extraData, idToBytes(hash(utf8(quote.statement)))) &&
+    equalBytes(attested, quoteInfo([...FIRMWARE_PCRS, ...IMAGE_PCRS], idToBytes(hash(pcrs))));
+  if (!isOfQuote) fail('not-signed', 'the TPM signed something else than the quote says');
   const stated = decode(statement, quote.statement, 'the statement of the quote');
   if (!stated.nonces.includes(nonce)) fail('not-signed', 'the quote is for another nonce, so it is a replay');
-  const split = FIRMWARE_PCRS.length * PCR_BYTES;
+  const split = FIRMWARE_PCRS.length * SHA256_DIGEST_SIZE;
   return { ...stated, firmware: hash(pcrs.subarray(0, split)), image: hash(pcrs.subarray(split)) };
 }
 
