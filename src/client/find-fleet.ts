@@ -17,6 +17,12 @@ type State = Exclude<EntryFleet['state'], 'retired'>;
 /** For one fleet. If it is gone, the key may still be in another one. */
 const PATIENCE_MS = 10_000;
 
+/** Puts the active fleets first, and then the one that began to retire last: it has the latest passcode. */
+export const newestFirst = (fleets: readonly EntryFleet[]): readonly EntryFleet[] => [
+  ...fleets.filter(({ state }) => state === 'active'),
+  ...fleets.filter(({ state }) => state !== 'active').sort((a, b) => b.since - a.since),
+];
+
 /**
  * Finds the fleet that keeps the key of this account. Call it before you make a `VaultClient` on a device
  * that knows no backup, and pass the result on as `fleet`.
@@ -35,7 +41,7 @@ export async function findFleet(
   const { entry, account } = accountIn(options);
   const home = homeOf(entry, account.account)?.fleet.id;
   const others = among.flatMap((wanted) =>
-    entry.fleets.filter(({ state, fleet }) => state === wanted && fleet.id !== home),
+    newestFirst(entry.fleets).filter(({ state, fleet }) => state === wanted && fleet.id !== home),
   );
   const first =
     home ??
@@ -50,7 +56,9 @@ export async function findFleet(
   };
   const there = await hasAccount(session);
   if (there === true) return first;
-  const candidates = session.elsewhere.filter(({ fleet }) => others.some((one) => one.fleet.id === fleet.id));
+  const candidates = others.flatMap((one) =>
+    session.elsewhere.filter(({ fleet }) => one.fleet.id === fleet.id),
+  );
   const owned = await Promise.all(candidates.map(hasAccount));
   const found =
     candidates[owned.indexOf(true)] ?? (there === undefined ? session : candidates[owned.indexOf(undefined)]);

@@ -15,15 +15,11 @@ import {
   fetchEvents,
   fetchGuessDelay,
   fetchHasOwner,
-  fetchStatus,
-  isHidden,
   type Objected,
   type Objector,
   pushActivation,
   pushConfirmation,
   type Recovered,
-  recover,
-  requireShown,
   type SlotStatus,
 } from '#protocol/client';
 import {
@@ -39,11 +35,11 @@ import {
 import { abortable } from './abort.ts';
 import type { Depositor } from './depositor.ts';
 import type { LearnedFleet } from './fleet-keys/learn.ts';
-import { keepSeen, statusWithRepair } from './kept-registration.ts';
-import { emptyIfUnknown, objectorOf, type WithOldNames, withOldNames } from './old-names.ts';
+import { objectorOf, type WithOldNames, withOldNames } from './old-names.ts';
 import type { Input } from './open-secret.ts';
 import { openSession } from './open-session.ts';
 import type { ClientOptions, DepositOptions, RecoverOptions, RemoveOptions } from './options.ts';
+import { Recoveries, readContents, readSlotStatus, type SlotClient } from './recoveries.ts';
 import { type Inputs, runMachine, type Session, version1Of } from './run-machine.ts';
 
 /**
@@ -65,8 +61,7 @@ export class VaultClient {
   readonly #verify: Verify;
   readonly #learned: LearnedFleet | undefined;
   readonly #state: EntryFleet['state'];
-  /** `confirming` is what `confirmLater` left. Other operations wait for it, because they share its memo. */
-  #shared = { prepared: new Map<Id, Promise<SlotStatus>>(), confirming: Promise.resolve(true) };
+  #recoveries = new Recoveries();
   #signal: AbortSignal | undefined;
 
   /**
@@ -98,7 +93,7 @@ export class VaultClient {
   withSignal(signal: AbortSignal | undefined): this {
     if (signal === undefined) return this;
     const bound = new (this.constructor as new (options: ClientOptions) => this)(this.#options);
-    [bound.#session, bound.#shared, bound.#signal] = [this.#session, this.#shared, signal];
+    [bound.#session, bound.#recoveries, bound.#signal] = [this.#session, this.#recoveries, signal];
     return bound;
   }
 
@@ -129,7 +124,7 @@ export class VaultClient {
    * const { registration, locked } = await client.status(PASSCODE);
    */
   async status(way: WayIn): Promise<WithOldNames<SlotStatus>> {
-    return withOldNames(await this.#status(way));
+    return withOldNames(await readSlotStatus(this.#at(way)));
   }
 
   /**
@@ -205,9 +200,7 @@ export class VaultClient {
    * void client.prepare(PASSCODE);
    */
   async prepare(way: WayIn): Promise<void> {
-    const status = this.push(way).then(() => this.#status(way));
-    this.#shared.prepared.set(this.slot(way), status);
-    await status.catch(() => this.#shared.prepared.delete(this.slot(way)));
+    return this.#recoveries.prepare(this.#at(way));
   }
 
   /**
@@ -223,20 +216,7 @@ export class VaultClient {
    * if (got.kind === 'opened') decrypt(backup, got.opened.secret);
    */
   async recover(way: WayIn, input: Input, options: RecoverOptions = {}): Promise<Recovered> {
-    const preparing = this.#shared.prepared.get(this.slot(way));
-    this.#shared.prepared.delete(this.slot(way));
-    if (preparing === undefined) await this.push(way);
-    const seen: SlotStatus[] = [];
-    const onStatus = (status: SlotStatus) => void seen.push(status);
-    const shortcuts = { prepared: await preparing, confirmLater: options.confirmLater, onStatus };
-    const recovered = await this.run(way, (client) => recover(client, shortcuts), {
-      input,
-      blind: options.blind,
-    });
-    for (const status of seen) await keepSeen(this.#session.memos, this.#session.fleet, status);
-    if (options.confirmLater && recovered.kind === 'opened' && !recovered.confirmed)
-      this.#shared.confirming = this.run(way, pushConfirmation, { signal: undefined }).catch(() => false);
-    return recovered;
+    return this.#recoveries.recover(this.#at(way), input, options);
   }
 
   /**
@@ -247,7 +227,7 @@ export class VaultClient {
    * if (!(await client.flush())) tryAgainLater();
    */
   flush(): Promise<boolean> {
-    return this.#shared.confirming;
+    return this.#recoveries.confirming;
   }
 
   /**
@@ -319,10 +299,7 @@ export class VaultClient {
    * const mayDelete = (await client.holds(RECOVERY_CODE)) !== 'nothing';
    */
   async holds(way: WayIn): Promise<'registration' | 'lost' | 'votes' | 'nothing'> {
-    const status = await this.run(way, fetchStatus).catch(emptyIfUnknown(way));
-    if (status.registration?.core.tombstone === false) return 'registration';
-    if (isHidden(this.#session, status)) return 'lost';
-    return status.reports.some(({ voted, generation }) => voted > generation) ? 'votes' : 'nothing';
+    return readContents(this.#at(way));
   }
 
   /** @internal Replaces a registration by one that names the same owner key, and that nothing opens. */
@@ -400,7 +377,7 @@ export class VaultClient {
     start: (client: Client) => ClientMachine<T>,
     inputs: Inputs = {},
   ): Promise<T> {
-    await abortable(() => this.#shared.confirming, this.#signal);
+    await abortable(() => this.#recoveries.confirming, this.#signal);
     const client = { fleet: this.#session.fleet, place: this.#place(way), verify: this.#verify };
     return runMachine(this.#session, client, start(client), { signal: this.#signal, ...inputs });
   }
@@ -408,16 +385,12 @@ export class VaultClient {
   /** Pages that only recover never load the code for deposits, so it is imported here. */
   async #depositor(way: WayIn): Promise<Depositor> {
     const { Depositor } = await import('./depositor.ts');
-    return new Depositor(this, this.#session, this.#place(way), (start, inputs) =>
-      this.run(way, start, inputs),
-    );
+    return new Depositor(this, this.#session, this.#place(way), this.#at(way).run);
   }
 
-  async #status(way: WayIn): Promise<SlotStatus> {
-    const { fleet, memos } = this.#session;
-    const at = { fleet, place: this.#place(way) };
-    const asked = statusWithRepair(memos, at, (start) => this.run(way, start));
-    return requireShown(at, await asked.catch(emptyIfUnknown(way)));
+  #at(way: WayIn): SlotClient {
+    const slot = { id: this.slot(way), session: this.#session, place: this.#place(way) };
+    return { ...slot, run: (start, inputs) => this.run(way, start, inputs), push: () => this.push(way) };
   }
 
   #place(way: WayIn): SlotAddress {

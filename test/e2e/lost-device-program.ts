@@ -3,6 +3,7 @@
  *
  * node lost-device-program.ts CHECKOUT PROFILE STORAGE USER PASSCODE secret NAME
  * node lost-device-program.ts CHECKOUT PROFILE STORAGE USER PASSCODE rotate NEW_PASSCODE UNWRITABLE_NODE...
+ * node lost-device-program.ts CHECKOUT PROFILE STORAGE USER PASSCODE fill NEW_PASSCODE
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -35,7 +36,11 @@ const vault = await sdk.connect({
 });
 const got = await vault.recover(passcode);
 if (got.kind !== 'opened') throw new Error(got.kind);
-if (action === 'rotate')
+if (action === 'fill')
+  await vault.rotate(got.key, value, {
+    earlierKeys: Array.from({ length: 149 }, () => crypto.getRandomValues(new Uint8Array(32))),
+  });
+else if (action === 'rotate')
   process.stdout.write(`${(await vault.rotate(got.key, value)).unfinished.length} unfinished`);
 else {
   await vault.setSecret(got.key, value, Buffer.from(value));

@@ -95,7 +95,7 @@ it('the new passcode opens all backups, other devices stop, and no backup of the
   const [oldKey, { out }] = [await desktop.json(['key']), await desktop.run(['exec', ...password])];
   const thief = cutOff(desktop);
 
-  expect(await laptop.run(['rotate'], { ...BOTH, 'new-passcode': PIN })).toMatchObject(
+  expect(await laptop.run(['rotate'], { passcode: '8 3094.7', 'new-passcode': PIN })).toMatchObject(
     refusal('old passcode'),
   );
   expect(await desktop.run(['rotate'], { 'new-passcode': PIN })).toMatchObject(refusal('old passcode'));
@@ -152,6 +152,58 @@ it.each(IS_LONG ? Array.from({ length: 24 }, (_, i) => i + 1) : [3])(
     expect(await restore(laptop, user, { passcode: NEW_PIN })).toEqual({ letter: 'first', isEarlier: true });
   },
 );
+
+async function useUpGuesses(thief: Device): Promise<void> {
+  for (let guess = 0; guess < 10; guess += 1) await thief.run(['key'], { passcode: `${WRONG_PIN}${guess}` });
+  expect(await thief.json(['status'])).toMatchObject({ guessesLeft: 0 });
+}
+
+it('after a cut the old key stays out, and the device finishes although the new passcode is locked', async () => {
+  const [laptop, other] = [await device('hal'), await device('hal')];
+  await laptop.json(backUp('hal', 'first'), { passcode: PIN });
+  const byCode = { 'recovery-code': await makeCode(laptop), 'new-passcode': THIRD_PIN };
+  const isInForce = async () => (await other.json<{ generation: number }>(['status'])).generation > 1;
+  for (let save = 6; save < 10 && !(await isInForce()); save += 1)
+    await laptop.run(['rotate'], BOTH, [VICTIM, String(save)]);
+  expect(await other.run(['passcode', 'change'], byCode)).toMatchObject(refusal('rotate --finish'));
+  await useUpGuesses(other);
+  expect(await laptop.json(['rotate'], BOTH)).toMatchObject({ resumed: true });
+  expect(JSON.parse(readFileSync(join(laptop.home, 'rotation.json'), 'utf8'))).toEqual([]);
+  expect(await restore(other, 'hal', { passcode: NEW_PIN })).toMatchObject({ letter: 'first' });
+});
+
+it('the oldest keys go only with consent', async () => {
+  const laptop = await device('ida');
+  await laptop.json(['passcode', 'set'], { passcode: THIRD_PIN });
+  await app(PROJECT, fleets.profiles.before, 'ida', THIRD_PIN, 'fill', PIN);
+  expect(await laptop.run(['rotate', '--yes'], BOTH)).toMatchObject(refusal('--drop-oldest-keys'));
+  expect(await laptop.json(['rotate', '--drop-oldest-keys'], BOTH)).toMatchObject({ resumed: false });
+});
+
+it('a new key takes the secrets out of a retiring fleet, or warns that it cannot', async () => {
+  const { before, both } = fleets.profiles;
+  const [laptop, newKey] = [await device('jo'), ['passcode', 'set', '--new-key']];
+  await laptop.json(['passcode', 'set'], { passcode: PIN });
+  await app(PROJECT, before, 'jo', PIN, 'secret', 'before');
+  await laptop.json(['key', '--keep'], { passcode: PIN });
+  expect((await (await device('jo', both)).run(newKey)).err).toContain('keeps secrets');
+  await (await device('jo', both, laptop.home)).json(newKey, { passcode: NEW_PIN });
+  expect(await app(PROJECT, both, 'jo', NEW_PIN, 'secret', 'after')).toBe('after before');
+});
+
+it('commands see what is announced in a retiring fleet, and name it if it is silent', async () => {
+  const [laptop, thief] = [await device('kim'), await device('kim')];
+  await laptop.json(['passcode', 'set'], { passcode: PIN });
+  await device('kim', fleets.profiles.both, laptop.home);
+  await laptop.json(['passcode', 'set', '--new-key'], { passcode: NEW_PIN });
+  await thief.run(['passcode', 'set', '--new-key'], { passcode: THIRD_PIN });
+  expect((await laptop.run(backUp('kim', 'first'))).err).toContain('somebody announced');
+  for (const command of [['cancel'], ['key', '--adopt'], ['recovery-code', 'generate']])
+    expect(await cutOff(laptop).run(command, { passcode: NEW_PIN })).toMatchObject({
+      code: 0,
+      err: expect.stringContaining('does not answer'),
+    });
+});
 
 /** Leaves an account whose only backup has a key that only the returned recovery code opens. */
 async function withStillEarlierKey(laptop: Device, user: string): Promise<string> {
@@ -275,8 +327,13 @@ it('on a phone, "I lost a device" does the same, also if the connection breaks',
   await phone.unrouteAll();
   await phone.goto(url);
   await sees(phone, texts.overview.title);
+  await useUpGuesses(laptop);
+  await phone.goto(url);
   await press(phone, words.finish);
   await press(phone, words.ready);
+  await sees(phone, words.saved.title);
+  await type(phone, PIN);
+  await phone.getByText(words.saved.wrong).waitFor();
   await type(phone, NEW_PIN);
   await sees(phone, words.resumed);
   expect(await phone.getByRole('listitem').allTextContents()).toEqual(['recovery code']);

@@ -7,6 +7,7 @@
  *   HOME/login.json    0600: the login at an OpenID provider (login/login.ts)
  *   HOME/key64.json    0600: the recipient of a 64-digit key, for backups without a fleet
  *   HOME/backups.json  0600: when this device last backed up which folder (backups/history.ts)
+ *   HOME/rotation.json 0600: the encrypted new key of an unfinished rotation (rotation/pending-keys.ts)
  *   HOME/fleets/       the fleet keys seen under each root, with the last bundle that verified
  *   HOME/memos/FLEET/  unfinished operations (client/memo-store.ts); by fleet, because slots share their ids
  */
@@ -20,6 +21,7 @@ import { fail, jsonText } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { withLock } from './lock.ts';
 import { isInV1Fleet } from './move/v1-fleet.ts';
+import type { PendingKeyStore } from './rotation/pending-keys.ts';
 import {
   type BackupIndex,
   backupIndexSchema,
@@ -28,6 +30,7 @@ import {
   loginSchema,
   type Personal,
   type Profile,
+  pendingKeysSchema,
   personalFields,
   profileSchema,
   type StoredLogin,
@@ -37,6 +40,11 @@ import {
 
 export class DeviceHome {
   readonly path: string;
+  readonly pendingKeys: PendingKeyStore = {
+    load: async () => (await this.#read('rotation.json', pendingKeysSchema)) ?? [],
+    update: (change) =>
+      this.withLock(async () => this.#write('rotation.json', change(await this.pendingKeys.load()))),
+  };
   /** The profile as this command last read or saved it. */
   #known: Profile | undefined;
 

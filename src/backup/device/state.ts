@@ -84,6 +84,11 @@ export const key64Schema = v.strictObject({
   records: v.exactOptional(bytes32),
 });
 
+/** rotation/pending-keys.ts describes the fields. */
+export const pendingKeysSchema = v.array(
+  v.object({ slot: v.string(), oldOwner: v.string(), newOwner: v.string(), encrypted: v.string() }),
+);
+
 export type Profile = v.Output<typeof profileSchema>;
 export type Personal = Pick<Profile, keyof typeof personalFields>;
 export type Key64State = v.Output<typeof key64Schema>;

@@ -3,7 +3,9 @@
 import { ownerOf, type Passkey, type Registration } from '#client';
 import type { Id } from '#protocol/base';
 import { type AccountStatus, describeAccount, passkeysOf } from '../device/account/account.ts';
+import { forgetObsoleteKeys } from '../device/rotation/pending-keys.ts';
 import type { BackupKey } from '../format/key.ts';
+import { pendingKeysOf } from './notes.ts';
 import type { Session, Vault } from './session.ts';
 
 /** The account, in the fleet that holds it. */
@@ -42,6 +44,7 @@ async function inFleet(session: Session, where: Id | 'active'): Promise<Account>
   const waits = (await vault.account.resume()).flatMap(({ outcome }) =>
     outcome.kind === 'waiting' ? outcome.secondsLeft : [],
   );
+  await forgetObsoleteKeys(pendingKeysOf(session), vault);
   const overview = await vault.account.overview();
   const passkeys = passkeysOf(overview.methods);
   const retiring = vault.fleet.state !== 'active';

@@ -11,7 +11,7 @@ import { ForContact } from './components/contact-card.tsx';
 import { AppContext, type Place } from './components/context.ts';
 import { FleetKeys } from './components/fleet-keys.tsx';
 import { Icon } from './components/icon.tsx';
-import { Busy, Button } from './components/page.tsx';
+import { Busy, Button, Notice } from './components/page.tsx';
 import { Failure, UserError } from './components/task.tsx';
 import { clearDownloads } from './files/downloads.ts';
 import { Account } from './pages/account.tsx';
@@ -114,8 +114,10 @@ function SignedIn({ session, onEnded }: SignedInProps) {
   const [account, setAccount] = useState<AccountState>();
   const [failed, setFailed] = useState<unknown>();
   const [hash, setHash] = useState(location.hash);
+  const [isPartial, setPartial] = useState(false);
   const reload = async () => {
     setFailed(undefined);
+    setPartial(false);
     await readAccount(session).then(setAccount, (error: unknown) =>
       isSignedOut(error) ? onEnded(error) : setFailed(error),
     );
@@ -127,6 +129,7 @@ function SignedIn({ session, onEnded }: SignedInProps) {
       // They show the account's status, and guesses elsewhere on the page change that.
       if (to === 'overview' || to === 'account') void reload();
     };
+    session.onUnreached = () => setPartial(true);
     window.addEventListener('hashchange', turned);
     void reload();
     return () => window.removeEventListener('hashchange', turned);
@@ -139,20 +142,27 @@ function SignedIn({ session, onEnded }: SignedInProps) {
   const Shown = account.status.registered ? PAGES[pageAt(hash)] : Setup;
   return (
     <AppContext.Provider value={{ session, account, reload, go }}>
-      <header class="top">
-        {Shown === Setup || Shown === Overview ? (
-          <Brand />
-        ) : (
-          <a class="brand" href="#overview">
-            <Icon name="back" />
-            {texts.home}
-          </a>
+      <div>
+        <header class="top">
+          {Shown === Setup || Shown === Overview ? (
+            <Brand />
+          ) : (
+            <a class="brand" href="#overview">
+              <Icon name="back" />
+              {texts.home}
+            </a>
+          )}
+          <span class="muted small">{session.name}</span>
+          <Button kind="quiet" onClick={() => session.signOut()}>
+            {texts.signOut}
+          </Button>
+        </header>
+        {isPartial && (
+          <div class="page" role="alert">
+            <Notice tone="warn">{texts.overview.unreached}</Notice>
+          </div>
         )}
-        <span class="muted small">{session.name}</span>
-        <Button kind="quiet" onClick={() => session.signOut()}>
-          {texts.signOut}
-        </Button>
-      </header>
+      </div>
       <Shown key={Shown === Setup ? '' : hash} />
       <footer class="bottom">
         {session.settings.allowSimulated && <p class="small muted">{texts.development}</p>}

@@ -52,6 +52,8 @@ export async function resume(settings: Settings): Promise<Session | undefined> {
 
 export class Session {
   readonly settings: Settings;
+  /** Called when a call goes on without a fleet that may have a part of the account. */
+  onUnreached: (() => void) | undefined;
   readonly #key: CryptoKeyPair;
   readonly #vaults = new Map<Id | 'active', Promise<Vault>>();
   #login: Login;
@@ -81,6 +83,7 @@ export class Session {
         fleet,
         fetch: this.#fetch,
         clock: now,
+        onUnreached: () => this.onUnreached?.(),
       });
     this.#vaults.set(fleet, vault);
     // What failed is tried again the next time.

@@ -16,6 +16,12 @@ export const lostDeviceTexts = {
   newest: 'If you were interrupted, try the new passcode that you chose then.',
   choose: 'Take one that you have never used: the lost device can reveal the old ones.',
   otherPasscode: 'Your key was replaced already, under another passcode. Type that one.',
+  saved: {
+    title: 'Finish replacing your key',
+    lead: 'Type the new passcode that you chose. It works in this browser, even if it is locked.',
+    wrong: 'This is not the passcode that you chose then.',
+    other: 'Unlock another way',
+  },
   consent: {
     title: 'Keep your oldest backups',
     lead: (names: readonly string[]) =>

@@ -125,6 +125,8 @@ export const texts = {
     choose: 'Choose a new passcode',
     announced: 'Somebody asked to replace your key. Unless you stop it, you lose your backups.',
     retiring: 'This vault is closing. Move your key to the new one.',
+    unreached:
+      'An earlier vault does not answer. What you remove or cancel now may go on there, so check again later.',
     halfMoved: 'Your move is not finished.',
   },
 

@@ -5,7 +5,7 @@ import type { ActiveWay } from '../passkeys.ts';
 import { type Connection, changes } from './connection.ts';
 import type { DeleteOptions, Deletion } from './delete.ts';
 import type { Overview, RecoveryMethod } from './overview.ts';
-import type { CallOptions } from './results.ts';
+import type { CallOptions, KeyState, RotationState } from './results.ts';
 import type { Resumed } from './resume.ts';
 
 /**
@@ -47,6 +47,34 @@ export class AccountManager {
   }
 
   /**
+   * Asks whether the passcode names an owner key, for a device that keeps no backup key. Prefer `Vault.checkKey`:
+   * during an unfinished rotation, a thief can name any owner key.
+   * @param owner only its public key is needed
+   * @param options a signal
+   * @returns as `Vault.checkKey`
+   * @throws `record-lost`
+   * @example
+   * const mayBackUp = (await vault.account.checkOwner(ownerOf(new Secret(key)))) === 'current';
+   */
+  checkOwner(owner: Pick<Owner, 'publicKey'>, options: CallOptions = {}): Promise<KeyState> {
+    return this.#connection.inTurnHere(options, async (at) =>
+      (await changes()).checkOwner(at, owner.publicKey),
+    );
+  }
+
+  /**
+   * Asks whether a rotation was interrupted. It is a hint: only `rotate` verifies that the old key has no power.
+   * @param options a signal
+   * @returns `none` unless a rotation made the key; `interrupted` while another key has a part of the account
+   * @throws `record-lost`
+   * @example
+   * const mustFinish = (await vault.account.lastRotation()) === 'interrupted';
+   */
+  lastRotation(options: CallOptions = {}): Promise<RotationState> {
+    return this.#connection.inTurn(options, async (account) => (await changes()).lastRotation(account));
+  }
+
+  /**
    * Removes one recovery method. Some browsers remove a passkey from its authenticator too.
    * @param method from `methods`
    * @param owner the owner key
@@ -61,7 +89,7 @@ export class AccountManager {
   }
 
   /**
-   * Objects to all that is announced, in all fleets.
+   * Objects to all that is announced, in all fleets that answer.
    * @param owner the owner key
    * @param options a signal
    * @returns the outcome of each objection. Unlike `Vault.cancel`, it does not throw just because one was late.

@@ -1,5 +1,5 @@
 /** What the calls of a `Vault` work with, and the checks that they share. */
-import { equalBytes, fail, HoldfastError, idToBytes, isId, Secret, toHex } from '#protocol/base';
+import { equalBytes, fail, HoldfastError, type Id, idToBytes, isId, Secret, toHex } from '#protocol/base';
 import { type Deposited, failWithCause } from '#protocol/client';
 import { type EntryFleet, type Fleet, PASSCODE, type Policy, type Registration } from '#protocol/formats';
 import type { MemoStore } from '../memo-store.ts';
@@ -27,6 +27,7 @@ export interface Account {
   readonly policy: VaultPolicy;
   readonly tools: ClientCrypto;
   readonly signal: AbortSignal | undefined;
+  readonly onUnreached: ((fleet: Id, error: HoldfastError) => void) | undefined;
   /** The account in the other fleets that are in one of these states. */
   elsewhere(...states: readonly ('active' | 'retiring')[]): readonly Account[];
   /** The account in the active fleet that has it, or in which it would begin. */
@@ -50,6 +51,14 @@ export function ignoreFleetFailure(error: unknown): undefined {
   if (isFleetFailure(error)) return undefined;
   throw error;
 }
+
+/** As `ignoreFleetFailure`, and tells the app that this fleet is left out. */
+export const skipFleet =
+  ({ fleet, onUnreached }: Account) =>
+  (error: unknown): undefined => {
+    if (!isFleetFailure(error)) throw error;
+    onUnreached?.(fleet.id, error);
+  };
 
 export type BackupKey = Secret<Uint8Array>;
 

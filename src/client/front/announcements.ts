@@ -1,5 +1,5 @@
 /** What waits for the owner's objection, in all fleets of the account. `Vault` documents these calls. */
-import { equalBytes, fail } from '#protocol/base';
+import { equalBytes } from '#protocol/base';
 import type { Owner } from '#protocol/client';
 import { PASSCODE } from '#protocol/formats';
 import {
@@ -10,7 +10,14 @@ import {
   pendingChanges,
 } from '../announced.ts';
 import { ownerOf } from '../open-secret.ts';
-import { type Account, type BackupKey, inAllFleets, isFleetFailure, refuseKey } from './account.ts';
+import {
+  type Account,
+  type BackupKey,
+  inAllFleets,
+  isFleetFailure,
+  refuseKey,
+  skipFleet,
+} from './account.ts';
 
 export async function announced(account: Account): Promise<readonly PendingChange[]> {
   const { results, errors } = await inEachFleet(account, (at) => announcedIn(at, account));
@@ -52,7 +59,7 @@ async function inEachFleet<T>(
 }
 
 async function announcedIn(at: Account, account: Account): Promise<readonly PendingChange[]> {
-  const { client, fleet } = at;
+  const { client } = at;
   try {
     const waiting = await pendingChanges(client, (await client.events(PASSCODE)).events);
     // What was announced in a fleet that the account has left cannot come into force.
@@ -60,9 +67,8 @@ async function announcedIn(at: Account, account: Account): Promise<readonly Pend
   } catch (error) {
     if (at === account || !isFleetFailure(error)) throw error;
     // Accounts move only out of retiring fleets, and the outage of one active fleet must not reach all users.
-    if (at.isActive && account.isActive) return [];
-    const message = `a part of this account may be in fleet ${fleet.id.slice(0, 8)}: ${error.message}`;
-    return fail(error.code, message, { ...error.evidence, fleet: fleet.id }, error);
+    if (!at.isActive || !account.isActive) skipFleet(at)(error);
+    return [];
   }
 }
 

@@ -4,7 +4,7 @@ export { announced, cancelAll, cancelWithKey } from './announcements.ts';
 export { editContacts, listContacts, newContactCode, recoverWithContacts } from './contacts.ts';
 export { deleteAccount, deleteWithKey, removeMethod } from './delete.ts';
 export { readEarlierKeys } from './earlier-keys.ts';
-export { checkKey, residualAccess } from './key-state.ts';
+export { checkKey, checkOwner, lastRotation, residualAccess } from './key-state.ts';
 export { move } from './move.ts';
 export { readMethods, readOverview } from './overview.ts';
 export { rotate } from './rotate.ts';

@@ -14,7 +14,7 @@ import {
 import { abortable } from '../abort.ts';
 import { checkPlatform } from '../check-platform.ts';
 import type { ClientKey } from '../client-key.ts';
-import { findFleet } from '../find-fleet.ts';
+import { findFleet, newestFirst } from '../find-fleet.ts';
 import type { LearnOptions } from '../fleet-keys/learn.ts';
 import { nonceFor, passFor } from '../id-token.ts';
 import { memoryMemos } from '../memo-store.ts';
@@ -57,6 +57,11 @@ export interface ConnectOptions
   readonly policy?: VaultPolicy;
   /** Replaces what is damaged in the storage. An unfinished guess may then count twice. */
   readonly resetStorage?: boolean;
+  /**
+   * Called when a call goes on without another fleet, usually a retiring one. What that fleet still has of the
+   * account is missing from the result, and what the call removed may still work there until `move`.
+   */
+  readonly onUnreached?: (fleet: Id, error: HoldfastError) => void;
   /** Ends `connect` with the error `aborted`. Later calls take a signal of their own. */
   readonly signal?: AbortSignal;
 }
@@ -87,7 +92,7 @@ export function connectOn(platform: Platform, { signal, ...options }: ConnectOpt
 
 async function open(platform: Platform, options: ConnectOptions): Promise<Vault> {
   const { profile: given, login: _, storage, stores: own, fleet: wanted, ...rest } = options;
-  const { policy: asked = {}, resetStorage = false, ...replaced } = rest;
+  const { policy: asked = {}, resetStorage = false, onUnreached, ...replaced } = rest;
   const policy = checkedPolicy(asked);
   const profile = parseProfile(given);
   const stores =
@@ -140,11 +145,10 @@ async function open(platform: Platform, options: ConnectOptions): Promise<Vault>
       policy,
       tools: { random: systemRandom, ...(argon2id && { argon2id }) },
       signal,
+      onUnreached,
       elsewhere: (...states) =>
-        fleetsBeside(entry, id)
+        newestFirst(fleetsBeside(entry, id))
           .filter(({ state }) => states.some((one) => one === state))
-          // The fleet that began to retire last has the latest passcode.
-          .sort((a, b) => b.since - a.since)
           .map((other) => accountAt(other.fleet.id, signal)),
       home: async () => {
         const find = () => findFleet({ ...session, memos: memoryMemos() }, ['active']);

@@ -14,7 +14,15 @@ import { ownerOf } from '../open-secret.ts';
 import type { RemoveOptions } from '../options.ts';
 import type { ActiveWay } from '../passkeys.ts';
 import { forgetPasskey } from '../webauthn.ts';
-import { type Account, type BackupKey, inAllFleets, keeps, refuseKey, requireDeposited } from './account.ts';
+import {
+  type Account,
+  type BackupKey,
+  inAllFleets,
+  keeps,
+  refuseKey,
+  requireDeposited,
+  skipFleet,
+} from './account.ts';
 import { changeWay, settle } from './interrupted.ts';
 import { isSameMethod, methodsIn } from './overview.ts';
 import type { CallOptions } from './results.ts';
@@ -108,11 +116,18 @@ function timeLeft(error: unknown): Pick<Deletion, 'secondsLeft'> {
   return { secondsLeft: Number(error.evidence['secondsLeft']) };
 }
 
-/** Also removes the original that a move has left: the next move would bring it back. */
+/** Also removes the original that a move has left. */
 export async function removeMethod(account: Account, method: ActiveWay, owner: Owner): Promise<void> {
-  for (const at of [account, ...account.elsewhere('retiring')]) {
+  const removeIn = async (at: Account): Promise<boolean> => {
     const found = (await methodsIn(at)).find((one) => isSameMethod(one, method));
     if (found !== undefined) await remove(at, found.way, { owner });
+    return found !== undefined;
+  };
+  let isRemoved = await removeIn(account);
+  for (const at of account.elsewhere('retiring')) {
+    // A call that has removed nothing must not succeed.
+    if (isRemoved) await removeIn(at).catch(skipFleet(at));
+    else isRemoved = await removeIn(at);
   }
   if (method.passkey !== undefined) await forgetPasskey(method.passkey.relyingParty, method.passkey.id);
 }

@@ -8,22 +8,27 @@ import {
   withEarlierKeys,
 } from '#protocol/client';
 import { KEY_HISTORY, PASSCODE, type Policy, type Registration } from '#protocol/formats';
-import { type Account, type BackupKey, inAllFleets, refuseKey } from './account.ts';
+import { type Account, type BackupKey, inAllFleets, refuseKey, skipFleet } from './account.ts';
 import { isMadeWith, readSlot, registrationsOf, type Slot, writeData } from './slots.ts';
 
 /** @returns the newest first @throws `not-allowed` unless this key has a passcode or a history */
 export async function readEarlierKeys(account: Account, key: BackupKey): Promise<readonly BackupKey[]> {
   const slots: Slot[] = [];
+  const isOwn = ({ registration }: Slot): boolean => isMadeWith(registration, key);
   for (const at of inAllFleets(account)) {
-    const [passcode, history] = [await readSlot(at, PASSCODE), await readSlot(at, KEY_HISTORY)];
-    slots.push(passcode, history);
-    // It has all of them, so a fleet that is gone need not answer.
-    if (isMadeWith(history.registration, key)) break;
+    try {
+      slots.push(await readSlot(at, PASSCODE), await readSlot(at, KEY_HISTORY));
+    } catch (error) {
+      if (!slots.some(isOwn)) throw error;
+      skipFleet(at)(error);
+    }
+    // The history has all of them.
+    if (slots.some((slot) => slot.way === KEY_HISTORY && isOwn(slot))) break;
   }
   const earlier = withEarlierKeys([key], registrationsOf(slots)).slice(1);
   if (earlier.length > 0) return earlier;
   if (slots.some(({ isLost }) => isLost)) fail('record-lost', RECORD_LOST);
-  return slots.some(({ registration }) => isMadeWith(registration, key)) ? [] : refuseKey();
+  return slots.some(isOwn) ? [] : refuseKey();
 }
 
 /** @throws `not-allowed` unless the nodes know the slot */

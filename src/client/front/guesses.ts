@@ -114,21 +114,18 @@ export async function askPasskey(account: Account, options?: PasskeyOptions): Pr
 }
 
 export async function checkPasscode(account: Account, passcode: string, key: BackupKey): Promise<boolean> {
-  return isPasscodeOf(account, await knownRegistration(account, key), key, passcode);
+  const registration = await knownRegistration(account, key);
+  const input = await inputFor(registration, passcode);
+  return input !== undefined && opens(account, registration, key, input);
 }
 
-/** Tests a passcode offline, as `recover` would spell it. */
-export async function isPasscodeOf(
-  account: Account,
-  registration: Registration,
-  key: BackupKey,
-  passcode: string,
-): Promise<boolean> {
+/** Spells a passcode as `recover` would. @returns undefined if it cannot be the registered one */
+export async function inputFor(registration: Registration, passcode: string): Promise<Input | undefined> {
   const inputs = await passcodeInputs(utf8(passcode), async () => registration).catch((error: unknown) => {
     if (error instanceof HoldfastError) return undefined;
     throw error;
   });
-  return inputs !== undefined && opens(account, registration, key, inputs[0]);
+  return inputs?.[0];
 }
 
 /** The registration of the passcode as this device last saw it. Asks the fleet only if it has none of this key. */
@@ -140,13 +137,13 @@ async function knownRegistration(account: Account, key: BackupKey): Promise<Regi
   return registration !== undefined && keeps(registration, key) ? registration : refuseKey();
 }
 
-export async function keptPasscode({ client, memos, fleet }: Account): Promise<Registration | undefined> {
+async function keptPasscode({ client, memos, fleet }: Account): Promise<Registration | undefined> {
   const kept = await loadKept(memos, client.slot(PASSCODE));
   return kept && parseRegistration(kept.registration, fleet);
 }
 
 /** The backup key opens the OPRF key of the registration (kept-keys.ts), so no node need answer. */
-async function opens(
+export async function opens(
   { tools }: Account,
   { slot, core }: Registration,
   key: BackupKey,

@@ -1,19 +1,37 @@
-/** Tells which keys an account has. `Vault` documents these calls. */
-import { fail, RECORD_LOST } from '#protocol/base';
-import { KEY_HISTORY, PASSCODE } from '#protocol/formats';
+/** Tells which keys an account has. `Vault` and `AccountManager` document these calls. */
+
+import { equalBytes, unlessLost } from '#protocol/base';
+import { isFromRotation, KEY_HISTORY, PASSCODE, type Registration } from '#protocol/formats';
 import { type Account, type BackupKey, inAllFleets } from './account.ts';
 import { type AccountItem, itemsOf } from './items.ts';
-import type { KeyState } from './results.ts';
-import { isMadeWith, isOccupied, readSlot, readSlots, type Slot } from './slots.ts';
+import { readMethods } from './overview.ts';
+import type { KeyState, RotationState } from './results.ts';
+import { isMadeWith, isOccupied, readRecord, readSlots, type Slot } from './slots.ts';
+
+export const checkKey = (account: Account, key: BackupKey): Promise<KeyState> =>
+  stateOf(account, (passcode) => isMadeWith(passcode, key));
+
+export const checkOwner = (account: Account, ownerKey: Uint8Array): Promise<KeyState> =>
+  stateOf(account, ({ core }) => equalBytes(core.ownerKey, ownerKey));
 
 /** The passcode in an active fleet decides: what a retiring one still has is older. */
-export async function checkKey(account: Account, key: BackupKey): Promise<KeyState> {
+async function stateOf(account: Account, isOwn: (passcode: Registration) => boolean): Promise<KeyState> {
   for (const at of inAllFleets(await account.home())) {
-    const { registration, isLost } = await readSlot(at, PASSCODE);
-    if (isLost) fail('record-lost', RECORD_LOST);
-    if (registration !== undefined) return isMadeWith(registration, key) ? 'current' : 'replaced';
+    const { registration } = await readRecord(at, PASSCODE);
+    if (registration !== undefined) return isOwn(registration) ? 'current' : 'replaced';
   }
   return 'nothing';
+}
+
+export async function lastRotation(account: Account): Promise<RotationState> {
+  const passcode = await account.client.registration(PASSCODE);
+  if (passcode === undefined || !isFromRotation(passcode)) return 'none';
+  const others = [
+    await account.client.registration(KEY_HISTORY).catch(unlessLost),
+    ...(await readMethods(account)).map(({ registration }) => registration),
+  ];
+  const isDone = others.every((one) => one && equalBytes(one.core.ownerKey, passcode.core.ownerKey));
+  return isDone ? 'rotated' : 'interrupted';
 }
 
 export async function residualAccess(account: Account, key: BackupKey): Promise<readonly AccountItem[]> {

@@ -2,10 +2,12 @@
  * Moves a whole account out of retiring fleets (docs/spec/protocol.md, "Moving without the passcode"). It copies
  * all before it deletes anything, and keeps no state: after a cut, the next call sees what is left.
  */
+
 import { equalBytes, fail, type Id, RECORD_LOST } from '#protocol/base';
 import { type Deposited, withEarlierKeys } from '#protocol/client';
 import { isDataSlot, KEY_HISTORY, PASSCODE, type Registration, SECRETS } from '#protocol/formats';
 import { type Account, type BackupKey, requireDeposited } from './account.ts';
+import { claimOlderFleets, isClaim } from './admission.ts';
 import { unopenedAmong } from './consent.ts';
 import { addEarlierKeys } from './earlier-keys.ts';
 import { type AccountItem, itemsOf } from './items.ts';
@@ -21,6 +23,7 @@ import {
   registrationsOf,
   type Slot,
   slotOf,
+  wasRemoved,
   writeCopy,
 } from './slots.ts';
 
@@ -30,6 +33,8 @@ export interface Moved {
   readonly fleet: Id;
   /** What this call moved, each with the fleet that it came from. */
   readonly moved: readonly AccountItem[];
+  /** What this call deleted without a copy, because it had been removed in the new fleet. */
+  readonly ended: readonly AccountItem[];
   /** What stays in a retiring fleet and ends with it: it belongs to another key, or conflicts with the new fleet's. */
   readonly left: readonly AccountItem[];
 }
@@ -40,8 +45,10 @@ export async function move(
   { beforeDeletion }: MoveOptions,
 ): Promise<Moved> {
   const home = await account.home();
-  const moved: Slot[] = [];
+  await prepareAdmission(home, key);
+  const deletable: Slot[] = [];
   const left: Slot[] = [];
+  const ended: Slot[] = [];
   for (const from of home.elsewhere('retiring')) {
     const source = await readSlots(from);
     const occupied = source.filter(isOccupied);
@@ -49,30 +56,45 @@ export async function move(
     // A client of 0.4 leaves the history behind.
     if (!isOwned && !isMadeWith(slotOf(source, KEY_HISTORY).registration, key)) continue;
     if (occupied.some(({ isLost }) => isLost)) fail('record-lost', RECORD_LOST);
-    const copied = await copyAccount(source, home, key);
-    // The key approves only while another slot names it, so the history goes first and the passcode last.
-    const deletable = copied.some(({ way }) => way !== KEY_HISTORY) ? copied : [];
-    for (const slot of [...deletable].reverse()) {
-      await beforeDeletion?.(slot.way.kind);
-      requireDeposited(await deleteSlot(slot, key, home.fleet.id));
-    }
-    moved.push(...deletable);
-    left.push(...occupied.filter((slot) => !copied.includes(slot)));
+    const { copied, removed } = await copyAccount(source, home, key);
+    const unneeded = occupied.filter((slot) => [...copied, ...removed].includes(slot) || isClaim(slot, key));
+    if (unneeded.some(({ way }) => way !== KEY_HISTORY)) deletable.push(...unneeded);
+    ended.push(...removed);
+    left.push(...occupied.filter((slot) => !unneeded.includes(slot)));
   }
-  return { fleet: home.fleet.id, moved: itemsOf(moved, [key]), left: itemsOf(left, [key]) };
+  // The key approves only while another slot names it, so the history goes first and the passcode last.
+  for (const slot of [...deletable].reverse()) {
+    await beforeDeletion?.(slot.way.kind);
+    requireDeposited(await deleteSlot(slot, key, home.fleet.id));
+  }
+  const moved = deletable.filter((slot) => !ended.includes(slot) && !isClaim(slot, key));
+  return {
+    fleet: home.fleet.id,
+    moved: itemsOf(moved, [key]),
+    ended: itemsOf(ended, [key]),
+    left: itemsOf(left, [key]),
+  };
+}
+
+async function prepareAdmission(home: Account, key: BackupKey): Promise<void> {
+  const retiring = home.elsewhere('retiring');
+  if (retiring.length < 2 || isOccupied(await readSlot(home, PASSCODE))) return;
+  const slots: Slot[] = [];
+  for (const at of retiring) slots.push(...(await readSlots(at)));
+  await claimOlderFleets(slots, key, withEarlierKeys([key], registrationsOf(slots)));
 }
 
 /**
  * Copies what this key made in one fleet. What it has made in the same slot at home is newer, and stays.
  * @param source from `readSlots`
- * @returns the slots of the source that are no longer needed, in their order
+ * @returns the slots of the source that are no longer needed: they are at home, or were removed there
  * @throws `not-allowed` unless the account's passcode has this key
  */
 export async function copyAccount(
   source: readonly Slot[],
   home: Account,
   key: BackupKey,
-): Promise<readonly Slot[]> {
+): Promise<{ copied: readonly Slot[]; removed: readonly Slot[] }> {
   let target = await readSlots(home);
   const passcode = slotOf(target, PASSCODE).registration ?? slotOf(source, PASSCODE).registration;
   if (passcode === undefined)
@@ -88,7 +110,9 @@ export async function copyAccount(
     target = target.map((one) => (one === slot ? written : one));
   };
 
-  const own = source.filter(({ registration }) => isMadeWith(registration, key));
+  const made = source.filter(({ registration }) => isMadeWith(registration, key));
+  const removed = made.filter(({ way }) => wasRemoved(slotOf(target, way)));
+  const own = made.filter((slot) => !removed.includes(slot));
   const stay: Slot[] = [];
   for (const slot of own.filter(({ way }) => !isDataSlot(way))) {
     const registration = slot.registration as Registration;
@@ -106,17 +130,17 @@ export async function copyAccount(
   if (unopenedAmong([to, from], keys).length > 0) stay.push(from);
   const isWritable = !isOccupied(to) || secretsIn(to, keys) !== undefined;
   if (secrets !== undefined && isWritable) await write(to, addSecrets(to, key, keys, secrets, policy));
-  return own.filter((slot) => !stay.includes(slot));
+  return { copied: own.filter((slot) => !stay.includes(slot)), removed };
 }
 
 /** A passkey that was added in the new fleet may have the slot of one that is still in the old fleet. */
 function placeFor({ core }: Registration, same: Slot, target: readonly Slot[]): Slot | undefined {
-  // The owner has removed them since.
-  if (same.way.kind === 'contacts' && same.generation > 0 && !isOccupied(same)) return undefined;
   if (same.way.kind !== 'passkey') return same;
   const places = [same, ...target.filter(({ way }) => way.kind === 'passkey')];
   const copy = places.find(
     ({ registration }) => registration && equalBytes(registration.core.unlockKey, core.unlockKey),
   );
-  return copy ?? places.find((slot) => !isOccupied(slot));
+  // A deletion does not say which passkey it removed. A copy, its deletion and another passkey take three generations.
+  const mayBeRemoved = same.generation >= (isOccupied(same) ? 3 : 1);
+  return copy ?? (mayBeRemoved ? undefined : places.find((slot) => !isOccupied(slot)));
 }

@@ -5,7 +5,7 @@ import { ALL_WAYS, PASSCODE } from '#protocol/formats';
 import { type PendingChange, pendingChanges } from '../announced.ts';
 import { countGuesses, type GuessCounts } from '../count-guesses.ts';
 import { type ActiveWay, activeWayOf } from '../passkeys.ts';
-import { type Account, ignoreFleetFailure } from './account.ts';
+import { type Account, skipFleet } from './account.ts';
 
 /** A recovery method of an account, or its secrets. */
 export interface RecoveryMethod extends ActiveWay {
@@ -50,7 +50,7 @@ const withoutCopies = (methods: readonly RecoveryMethod[]): readonly RecoveryMet
   methods.filter((method) => methods.find((one) => isSameMethod(one, method)) === method);
 
 export async function readMethods(account: Account): Promise<readonly RecoveryMethod[]> {
-  const elsewhere = account.elsewhere('retiring').map((at) => methodsIn(at).catch(ignoreFleetFailure));
+  const elsewhere = account.elsewhere('retiring').map((at) => methodsIn(at).catch(skipFleet(at)));
   const all = await Promise.all([methodsIn(account), ...elsewhere]);
   return withoutCopies(all.flatMap((methods) => methods ?? []));
 }
@@ -61,7 +61,7 @@ export async function readOverview(account: Account): Promise<Overview> {
   const [passcode, here, ...others] = await Promise.all([
     client.status(PASSCODE).then(requireRecord),
     readFleet(account),
-    ...retiring.map((at) => readFleet(at).catch(ignoreFleetFailure)),
+    ...retiring.map((at) => readFleet(at).catch(skipFleet(at))),
   ]);
   // What was announced in a fleet that the account has left cannot come into force.
   const occupied = others.flatMap((there) => (there?.methods.length ? there : []));

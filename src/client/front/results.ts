@@ -30,6 +30,9 @@ export type WithKey<T> = T extends { readonly kind: 'opened' }
 /** What the account's passcode opens: this key, another one, or nothing because there is no passcode. */
 export type KeyState = 'current' | 'replaced' | 'nothing';
 
+/** Whether a rotation made the account's key, and whether an earlier key still has a part of the account. */
+export type RotationState = 'none' | 'interrupted' | 'rotated';
+
 /** Options of every call. */
 export interface CallOptions {
   /** Ends the call with the error `aborted`, as a lost connection would. */
@@ -71,6 +74,8 @@ export interface RotateOptions extends CallOptions, Pick<StoreOptions, 'about'> 
    * guess, and works also if somebody has locked the new passcode meanwhile.
    */
   readonly newKey?: Key;
+  /** The old passcode, if the person has typed it. Then it is refused in every spelling, and not only in the usual ones. */
+  readonly oldPasscode?: string | undefined;
   /** Further keys to keep, such as the one that `recoverWithCode` gave for a code from before a replacement. */
   readonly earlierKeys?: readonly Key[];
   /** The person agrees to lose what belongs to a key that they cannot give. */

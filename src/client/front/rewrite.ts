@@ -2,69 +2,49 @@
  * Reads and changes the slots whose registration carries data: the app's secrets, and the contacts. A change
  * is a compare-and-swap, so devices that write at the same time lose nothing.
  */
-import { fail, RECORD_LOST, requireRecord } from '#protocol/base';
+import { fail } from '#protocol/base';
 import { type Deposited, isAtMost, mergeAppSecrets, openAppSecrets } from '#protocol/client';
 import type { Registration, WayIn } from '#protocol/formats';
 import { sleep } from '../abort.ts';
 import { randomFraction } from '../call-fleet.ts';
-import { type Account, type BackupKey, ignoreFleetFailure, requireDeposited } from './account.ts';
-import { deleteSlot, isMadeWith, readSlot } from './slots.ts';
+import { type Account, type BackupKey, requireDeposited, skipFleet } from './account.ts';
+import { deleteSlot, isMadeWith, readRecord, readSlot, type Slot, wasRemoved } from './slots.ts';
 
 const TRIES_MAX = 8;
 /** About as long as one write takes, doubled for each try. */
 const PAUSE_MS = 100;
 
-export interface Held {
-  /** Undefined if the slot is empty. */
-  readonly registration: Registration | undefined;
-  /** The generation in force, also of a deletion. */
-  readonly generation: number;
+/** A slot in the fleet that has it: a move may have been cut short after the passcode. */
+export interface Held extends Slot {
   /** False while another write may be under way. */
   readonly isSettled: boolean;
-  /** The account in the fleet that has it: a move may have been cut short after the passcode. */
-  readonly at: Account;
 }
 
-/** @throws `not-allowed` if the nodes do not know this slot */
+/** @throws `not-allowed` if the nodes do not know this slot; `no-quorum` also if it may be in a silent fleet */
 export async function read(account: Account, way: WayIn): Promise<Held> {
-  const status = requireRecord(await account.client.status(way));
-  if (status.reports.length === 0)
+  const slot = await readRecord(account, way);
+  if (slot.reports.length === 0)
     fail('not-allowed', `these nodes run an earlier release, which keeps no ${way.kind}: tell the operator`);
-  const generation = status.registration?.generation ?? 0;
-  const registration = status.registration?.core.tombstone ? undefined : status.registration;
-  const here = {
-    registration,
-    generation,
-    isSettled: isAtMost(account, status, 'voted', generation),
-    at: account,
-  };
-  // The owner deletes the contacts by removing the last one. The secrets are deleted only to close open votes.
-  if (registration !== undefined || (generation > 0 && way.kind === 'contacts')) return here;
+  const here = { ...slot, isSettled: isAtMost(account, slot, 'voted', slot.generation) };
+  if (slot.registration !== undefined || wasRemoved(slot)) return here;
   for (const at of account.elsewhere('retiring')) {
-    // After a deletion here, a fleet that is gone most likely has nothing newer.
-    const there = await readSlot(at, way).catch(generation > 0 ? ignoreFleetFailure : undefined);
-    if (there?.isLost) fail('record-lost', RECORD_LOST);
-    if (there?.registration !== undefined) return { ...there, isSettled: true };
+    const there = await readRecord(at, way);
+    if (there.registration !== undefined) return { ...there, isSettled: true };
   }
   return here;
 }
 
 /** Deletes what an interrupted move has left of a slot. It would outlive a change of the copy, and undo a removal. */
-export async function deleteOriginals(
-  { at: account, registration }: Pick<Held, 'at' | 'registration'>,
-  way: WayIn,
-  key: BackupKey,
-): Promise<void> {
-  if (!account.isActive || !isMadeWith(registration, key)) return;
-  for (const at of account.elsewhere('retiring')) {
-    const there = await readSlot(at, way).catch(ignoreFleetFailure);
-    if (
-      there !== undefined &&
-      isMadeWith(there.registration, key) &&
-      isCopied(there.registration, registration, key)
-    )
-      requireDeposited(await deleteSlot(there, key, account.fleet.id));
-  }
+export async function deleteOriginals(copy: Slot, key: BackupKey): Promise<void> {
+  const { at: account, way, registration } = copy;
+  if (!account.isActive || !(wasRemoved(copy) || isMadeWith(registration, key))) return;
+  const deleteIn = async (at: Account): Promise<void> => {
+    const original = await readSlot(at, way);
+    if (!isMadeWith(original.registration, key)) return;
+    if (registration === undefined || isCopied(original.registration, registration, key))
+      requireDeposited(await deleteSlot(original, key, account.fleet.id));
+  };
+  for (const at of account.elsewhere('retiring')) await deleteIn(at).catch(skipFleet(at));
 }
 
 /** A newer code or list of contacts replaces the older one. Secrets add up. */
@@ -93,7 +73,7 @@ export async function rewrite(
         'held-elsewhere',
         `the ${way.kind} are still in a fleet that is being retired: finish the move first`,
       );
-    await deleteOriginals(held, way, key).catch(ignoreFleetFailure);
+    await deleteOriginals(held, key);
     const done = await write(held, tries === 0);
     if (done === undefined) return;
     if (done.kind !== 'superseded') {

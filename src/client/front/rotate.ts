@@ -1,4 +1,5 @@
 /** Replaces the backup key of a whole account: steps 1 to 3 of docs/spec/rotation.md. revoke.ts has the others. */
+
 import {
   type Code,
   fail,
@@ -20,7 +21,6 @@ import {
   PIN_DIGITS_MIN,
   passcodeInputs,
   sealLatestKeys,
-  spellingsOf,
   withEarlierKeys,
 } from '#protocol/client';
 import { KEY_HISTORY, PASSCODE, type Policy, type Registration, SINGLE_WAYS } from '#protocol/formats';
@@ -35,10 +35,17 @@ import {
   refuseKey,
   requireDeposited,
   secretOf,
+  textOf,
 } from './account.ts';
+import { claimOlderFleets } from './admission.ts';
 import { requireConsent, unopenedAmong } from './consent.ts';
 import { requireKeyHistory } from './earlier-keys.ts';
-import { isPasscodeOf, keptPasscode } from './guesses.ts';
+import {
+  forgetPasscodes,
+  refuseExposed,
+  rememberPasscodes,
+  requireOtherPasscode,
+} from './exposed-passcodes.ts';
 import { forgetChange } from './interrupted.ts';
 import type { AccountItem } from './items.ts';
 import type { RotateOptions } from './results.ts';
@@ -88,14 +95,15 @@ export async function rotate(
   const given = (options.earlierKeys ?? []).map(secretOf);
   const chosen = options.newKey === undefined ? undefined : secretOf(options.newKey);
   const input = await choosePasscode(withoutInvisible(passcode), options.about, account.policy.pinDigits);
+  if (options.oldPasscode !== undefined) requireOtherPasscode(textOf(options.oldPasscode), passcode);
   const home = await account.home();
   home.client.requireRegistering();
   const survey = await surveyAccount(home);
   const { slots } = survey;
   const current = currentPasscode(survey, old);
   const exposed = withEarlierKeys([old, ...given], registrationsOf(slots));
-  for (const spelling of spellingsOf(fromUtf8(input.reveal())))
-    await refuseExposed(home, survey, exposed, spelling);
+  const passcodes = [...registrationsOf(slots.filter(({ way }) => way === PASSCODE)), ...survey.remembered];
+  await refuseExposed(home, passcodes, exposed, fromUtf8(input.reveal()));
   if (chosen !== undefined && distinctKeys([chosen, ...exposed]).length === exposed.length)
     fail('malformed', '`newKey` is a key that the account has had: make one with generateKey()');
 
@@ -115,6 +123,10 @@ export async function rotate(
     revocation,
     approver,
   );
+  if (current?.at !== home) {
+    const elsewhere = slots.filter(({ at }) => at !== home);
+    await claimOlderFleets(elsewhere, approver, keys, revocation.deleteUnopened);
+  }
   const generation = await beginAtHome(slotOf(slots, PASSCODE), current, approver, policy);
   try {
     // Without a guess it is not known that the passcode in force is this one, and has guesses left.
@@ -132,9 +144,7 @@ async function surveyAccount(home: Account): Promise<Survey> {
   const remembered: Registration[] = [];
   const failures = new Map<Id, HoldfastError>();
   for (const at of inAllFleets(home)) {
-    // First, because the device then remembers what it reads.
-    const kept = await keptPasscode(at);
-    if (kept !== undefined) remembered.push(kept);
+    remembered.push(...(await rememberPasscodes(at)));
     try {
       slots.push(...(await readSlots(at)));
     } catch (error) {
@@ -155,25 +165,6 @@ function currentPasscode({ slots, failures }: Survey, old: BackupKey): Slot | un
   if (failure !== undefined) throw failure;
   const isOwner = slots.some(({ way, registration }) => way !== KEY_HISTORY && keeps(registration, old));
   return isOwner ? undefined : refuseKey();
-}
-
-/** Whoever has a key tests the passcodes that it was stored under without a limit. */
-async function refuseExposed(
-  home: Account,
-  { slots, remembered }: Survey,
-  keys: readonly BackupKey[],
-  passcode: string,
-): Promise<void> {
-  const passcodes = [...registrationsOf(slots.filter(({ way }) => way === PASSCODE)), ...remembered];
-  // Each test takes one Argon2id, and the copies of a registration have the same unlock key.
-  const distinct = new Map(passcodes.map((one) => [toHex(one.core.unlockKey), one]));
-  for (const registration of distinct.values()) {
-    const key = keys.find((one) => isMadeWith(registration, one));
-    if (key !== undefined && (await isPasscodeOf(home, registration, key, passcode)))
-      fail('weak-passcode', 'this is the old passcode, which the old key reveals: choose another one', {
-        isOld: true,
-      });
-  }
 }
 
 /** Gets the key that an interrupted rotation has put in force. */
@@ -321,6 +312,7 @@ async function revoke(
       failures.set(at.fleet.id, error);
     }
   }
+  for (const at of inAllFleets(home)) await forgetPasscodes(at);
   const distinct = new Map(ended.map((item) => [`${item.kind} ${item.name}`, item]));
   return {
     ended: [...distinct.values()],

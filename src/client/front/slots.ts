@@ -1,5 +1,5 @@
 /** Reads and writes the slots of a whole account, for a move or a rotation. Each write is a compare-and-swap. */
-import { equalBytes, fail, type Id, Secret, unlessLost } from '#protocol/base';
+import { equalBytes, fail, type Id, RECORD_LOST, Secret, unlessLost } from '#protocol/base';
 import { type Deposited, isAtMost, openKept, type Status } from '#protocol/client';
 import {
   ALL_WAYS,
@@ -49,6 +49,12 @@ export async function readSlot(at: Account, way: WayIn, pausesMs = CATCH_UP_PAUS
   return readSlot(at, way, later);
 }
 
+/** As `readSlot`. @throws `record-lost` */
+export async function readRecord(at: Account, way: WayIn): Promise<Slot> {
+  const slot = await readSlot(at, way);
+  return slot.isLost ? fail('record-lost', RECORD_LOST) : slot;
+}
+
 /**
  * Reads the passcode last. A rotation changes it first, so no slot of the result is of a later key.
  * @returns all slots, the passcode first
@@ -67,6 +73,13 @@ export const slotOf = (slots: readonly Slot[], way: WayIn): Slot =>
   slots.find((slot) => slot.way === way) as Slot;
 
 export const isOccupied = ({ registration, isLost }: Slot): boolean => registration !== undefined || isLost;
+
+/**
+ * Tells whether the owner has removed the recovery code or the contacts, which ends those in older fleets too.
+ * Secrets are deleted only to close open votes, and a passkey has no fixed slot.
+ */
+export const wasRemoved = (slot: Slot): boolean =>
+  ['recovery-code', 'contacts'].includes(slot.way.kind) && slot.generation > 0 && !isOccupied(slot);
 
 export const registrationsOf = (slots: readonly Slot[]): readonly Registration[] =>
   slots.flatMap(({ registration }) => registration ?? []);
@@ -184,7 +197,16 @@ export function overwriteVotes(
   const { at, registration } = slot;
   const maker = keys.find((key) => isMadeWith(registration, key));
   if (maker !== undefined && at.isActive) return writeCopy(slot, registration, maker);
+  return writePlaceholder(slot, registration, approver);
+}
+
+/** Writes what names the owner key of a registration, and opens with nothing. */
+export function writePlaceholder(
+  slot: Target,
+  registration: Registration,
+  approver: BackupKey,
+): Promise<Deposited> {
   return copyWithinLimits(registration, (old) =>
-    at.client.depositPlaceholder(old, { owner: ownerOf(approver), ...basedOn(slot) }),
+    slot.at.client.depositPlaceholder(old, { owner: ownerOf(approver), ...basedOn(slot) }),
   );
 }

@@ -10,7 +10,7 @@ import {
   type SlotStatus,
   type UnreportedOwner,
 } from '#protocol/client';
-import { PASSCODE, PASSKEYS, RECOVERY_CODE, UNLIMITED_GUESSES } from '#protocol/formats';
+import { isFromRotation, PASSCODE, PASSKEYS, RECOVERY_CODE, UNLIMITED_GUESSES } from '#protocol/formats';
 import { ownerFrom, ownerOf } from '../open-secret.ts';
 import { DEFAULT_POLICY } from '../options.ts';
 import type { NewPasskey } from '../passkeys.ts';
@@ -21,6 +21,7 @@ import {
   keeps,
   requireDeposited,
   requireKey,
+  skipFleet,
 } from './account.ts';
 import { endRecovery, handOverContacts } from './contacts.ts';
 import { deleteAccount } from './delete.ts';
@@ -119,8 +120,8 @@ async function handOver(
   { keepContacts = true }: Storing,
 ): Promise<void> {
   try {
-    // This key came from a rotation, which carries nothing over that a thief may have chosen.
-    if ((await account.client.registration(PASSCODE))?.core.credential.length) return;
+    // A rotation carries nothing over that a thief may have chosen.
+    if (isFromRotation(await account.client.registration(PASSCODE))) return;
     await handOverSecrets(account, old, [key]);
     if (keepContacts) await handOverContacts(account, old, key);
   } catch (error) {
@@ -140,11 +141,14 @@ export async function storeCode(account: Account, key: BackupKey, code: string):
     await client.finish(RECOVERY_CODE);
     return deposit();
   });
-  if (account.elsewhere('retiring').length === 0) return;
-  // The new code is in force, so the call must not fail. A move deletes the old one too.
-  await readSlot(account, RECOVERY_CODE)
-    .then((slot) => deleteOriginals(slot, RECOVERY_CODE, key))
-    .catch(ignoreFleetFailure);
+  const retiring = account.elsewhere('retiring');
+  if (retiring.length === 0) return;
+  try {
+    await deleteOriginals(await readSlot(account, RECOVERY_CODE), key);
+  } catch (error) {
+    // The new code is in force, so the call must not fail. A move deletes the old one too.
+    for (const at of retiring) skipFleet(at)(error);
+  }
 }
 
 export async function addPasskey({ client }: Account, key: BackupKey, options: NewPasskey): Promise<void> {

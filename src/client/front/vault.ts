@@ -1,24 +1,20 @@
 /** The vault of one person, for apps: keys and passcodes are strings, and the defaults are the safe ones. */
+
 import { fail, isBytes, systemRandom, toHex } from '#protocol/base';
-import {
-  generateRecoveryCode,
-  type Recovered,
-  type RecoveredByPasskey,
-  readRecoveryCode,
-} from '#protocol/client';
+import { generateRecoveryCode } from '#protocol/client';
 import { safetyNumber } from '#protocol/fingerprints';
-import { type EntryFleet, type FleetEntry, fleetsBeside, RECOVERY_CODE } from '#protocol/formats';
+import { type EntryFleet, type FleetEntry, fleetsBeside } from '#protocol/formats';
 import type { PendingChange } from '../announced.ts';
+import { newestFirst } from '../find-fleet.ts';
 import type { LearnedFleet } from '../fleet-keys/learn.ts';
-import type { RecoverOptions } from '../options.ts';
-import type { NewPasskey, PasskeyClient, PasskeyOptions } from '../passkeys.ts';
+import type { NewPasskey, PasskeyClient } from '../passkeys.ts';
 import { type Account, type Key, requireKey, secretOf, textOf } from './account.ts';
 import { AccountManager } from './account-manager.ts';
 import { Connection, changes, type Device } from './connection.ts';
-import type { Contacts, RecoveredByContacts } from './contacts.ts';
-import { askPasskey, checkPasscode, guessCode, guessPasscode, prepare, readStatus } from './guesses.ts';
+import type { Contacts } from './contacts.ts';
 import type { AccountItem } from './items.ts';
 import type { Moved } from './move.ts';
+import { RecoveryCalls } from './recovery-calls.ts';
 import type {
   CallOptions,
   CodeOptions,
@@ -28,8 +24,6 @@ import type {
   RemoveContactOptions,
   RotateOptions,
   StoreOptions,
-  VaultStatus,
-  WithKey,
 } from './results.ts';
 import type { Rotated } from './rotate.ts';
 
@@ -50,7 +44,7 @@ export function generateKey(): string {
  * @example
  * const vault = await connect({ profile, login: () => login() });
  */
-export class Vault {
+export class Vault extends RecoveryCalls {
   /** The client beneath, for everything else. It renews the login too. */
   readonly client: PasskeyClient;
   /** The calls for a settings screen, which need no backup key. */
@@ -59,7 +53,7 @@ export class Vault {
   readonly entry: FleetEntry;
   /** The fleet that `client` talks to. The calls of the vault follow the account if it moves. */
   readonly fleet: EntryFleet;
-  /** The other fleets of the entry that may still keep keys: the active and the retiring ones. */
+  /** The other fleets of the entry that may still keep keys: the active ones, then the retiring ones, newest first. */
   readonly otherFleets: readonly EntryFleet[];
   /** Only if the keys came over the air: what was checked. */
   readonly learned?: LearnedFleet;
@@ -69,26 +63,16 @@ export class Vault {
 
   /** @internal Applications call `connect`. */
   constructor(device: Device, entry: FleetEntry, fleet: EntryFleet, learned?: LearnedFleet) {
+    const connection = new Connection(device, fleet.fleet.id);
+    super(connection, learned);
     this.client = device.account().client;
     this.entry = entry;
     this.fleet = fleet;
-    this.otherFleets = fleetsBeside(entry, fleet.fleet.id);
+    this.otherFleets = newestFirst(fleetsBeside(entry, fleet.fleet.id));
     if (learned !== undefined) this.learned = learned;
     this.safetyNumber = safetyNumber(fleet.fleet.id);
-    this.#connection = new Connection(device, fleet.fleet.id);
+    this.#connection = connection;
     this.account = new AccountManager(this.#connection);
-  }
-
-  /**
-   * Asks whether a key is stored under a passcode, and what became of an interrupted change. It uses no guess.
-   * @param options a signal
-   * @returns `nothing`, `locked`, or `stored` with the guesses that are left
-   * @throws `record-lost` if the nodes have lost the key's record, and this device lacks it too
-   * @example
-   * const isNew = (await vault.status()).kind === 'nothing';
-   */
-  status(options: CallOptions = {}): Promise<VaultStatus> {
-    return this.#connection.inTurn(options, readStatus);
   }
 
   /**
@@ -189,50 +173,6 @@ export class Vault {
   }
 
   /**
-   * Prepares `recover` while the person types, so that it needs one request less.
-   * @param options a signal
-   * @throws nothing
-   * @example
-   * void vault.prepare();
-   */
-  prepare(options: CallOptions = {}): Promise<void> {
-    return this.#connection.call(['prepare'], options, prepare).catch(() => undefined);
-  }
-
-  /**
-   * Makes one guess at the passcode. Ten wrong ones in a row lock it for good.
-   * @param passcode as the person typed it
-   * @param options whether to return the key before the nodes know of the success
-   * @returns `opened` with the key, `wrong` with the guesses that are left, or why no guess was made
-   * @throws without a guess: `malformed` for what cannot be a passcode; `superseded`, once, if a `store` that
-   *   threw has changed the passcode
-   * @example
-   * const got = await vault.recover(typed);
-   * if (got.kind === 'opened') await database.put('key', got.key);
-   */
-  async recover(passcode: string, options?: RecoverOptions & CallOptions): Promise<WithKey<Recovered>> {
-    const guess = (account: Account) => guessPasscode(account, passcode, options ?? {});
-    return this.#withKey(await this.#connection.call(['recover', textOf(passcode)], options ?? {}, guess));
-  }
-
-  /**
-   * Checks a passcode for a reminder. It uses no guess, and no network once this device has stored, recovered
-   * or asked for the status. It knows the passcode of that time.
-   * @param passcode as the person typed it
-   * @param key the key that the vault has
-   * @param options a signal
-   * @returns whether it is the passcode
-   * @throws `not-allowed` unless this key is stored under a passcode
-   * @example
-   * const remembers = await vault.checkPasscode(typed, key);
-   */
-  checkPasscode(passcode: string, key: Key, options: CallOptions = {}): Promise<boolean> {
-    return this.#connection.inTurnHere(options, (account) =>
-      checkPasscode(account, textOf(passcode), secretOf(key)),
-    );
-  }
-
-  /**
    * Stores the key under a new recovery code, which takes the place of an earlier one.
    * @param key the key that the vault has
    * @param options how to show the code first. Always do so if it replaces another.
@@ -253,22 +193,6 @@ export class Vault {
   }
 
   /**
-   * Recovers the key with the recovery code. It works also when the passcode is locked.
-   * @param code as the person typed it
-   * @param options a signal
-   * @returns as `recover`
-   * @throws `malformed` if the code is mistyped; `superseded` as `recover`
-   * @example
-   * const got = await vault.recoverWithCode(typed);
-   */
-  async recoverWithCode(code: string, options: CallOptions = {}): Promise<WithKey<Recovered>> {
-    const input = readRecoveryCode(textOf(code));
-    return this.#withKey(
-      await this.#connection.call([RECOVERY_CODE.kind, code], options, (at) => guessCode(at, input)),
-    );
-  }
-
-  /**
    * Makes a passkey, and stores the key under it.
    * @param key the key that the vault has
    * @param options the name of the passkey, your domain and the person
@@ -281,19 +205,6 @@ export class Vault {
     return this.#connection.call(['add passkey', key, options.name], options, async (account) =>
       (await changes()).addPasskey(account, secretOf(key), options),
     );
-  }
-
-  /**
-   * Recovers the key with a passkey. It uses no guess.
-   * @param options which authenticators to ask, and for which domain
-   * @returns `opened` with the key; otherwise as `PasskeyClient.recoverByPasskey`
-   * @throws as `PasskeyClient.recoverByPasskey`
-   * @example
-   * const got = await vault.recoverWithPasskey();
-   */
-  async recoverWithPasskey(options?: PasskeyOptions & CallOptions): Promise<WithKey<RecoveredByPasskey>> {
-    const ask = (account: Account) => askPasskey(account, options);
-    return this.#withKey(await this.#connection.call(['passkey', options?.relyingParty], options ?? {}, ask));
   }
 
   /**
@@ -387,29 +298,9 @@ export class Vault {
   }
 
   /**
-   * Asks for the key with the codes of contacts, and gets it when it is called again after the waiting time.
-   * Then store a new passcode.
-   * @param codes codes, or links and messages that contain them
-   * @param options a signal
-   * @returns `waiting`, `opened` with the key, or why not
-   * @throws `malformed` if a code is mistyped
-   * @example
-   * const got = await vault.recoverWithContacts([typed]);
-   */
-  async recoverWithContacts(
-    codes: readonly string[],
-    options: CallOptions = {},
-  ): Promise<WithKey<RecoveredByContacts>> {
-    if (!Array.isArray(codes)) fail('malformed', 'expected a list of codes');
-    const clean = codes.map(textOf);
-    const ask = async (account: Account) => (await changes()).recoverWithContacts(account, clean);
-    return this.#withKey(await this.#connection.call(['contacts', clean], options, ask));
-  }
-
-  /**
    * Lists what waits for the owner's objection: recoveries by contacts, and changes without the key.
    * @param options a signal
-   * @returns an empty list if nothing is announced
+   * @returns an empty list if nothing is announced in the fleets that answer. `onUnreached` names the others.
    * @throws only as every call
    * @example
    * const isAsked = (await vault.announced()).some(({ way }) => way.kind === 'contacts');
@@ -419,7 +310,7 @@ export class Vault {
   }
 
   /**
-   * Objects to all that is announced, in all fleets.
+   * Objects to all that is announced, in all fleets that answer. `onUnreached` names the others.
    * @param key the key that the vault has
    * @param options a signal
    * @returns how many announcements it cancelled
@@ -446,21 +337,5 @@ export class Vault {
     return this.#connection.call(['delete', key], options, async (at) =>
       (await changes()).deleteWithKey(at, secretOf(key)),
     );
-  }
-
-  /**
-   * Waits until the confirmation of a recovery with `confirmLater` is sent.
-   * @returns false if too few nodes took it: the next `connect` sends it again
-   * @throws nothing
-   * @example
-   * await vault.flush();
-   */
-  flush(): Promise<boolean> {
-    return this.#connection.flush();
-  }
-
-  #withKey<T extends Recovered | RecoveredByPasskey | RecoveredByContacts>(got: T): WithKey<T> {
-    const stale = Boolean(this.learned?.stale.length);
-    return (got.kind === 'opened' ? { ...got, key: toHex(got.opened.secret), stale } : got) as WithKey<T>;
   }
 }

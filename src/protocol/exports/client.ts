@@ -54,6 +54,7 @@ export {
   openAppSecrets,
   sealAppSecrets,
 } from '../registration/app-secrets.ts';
+export { canonicalPasscode } from '../registration/canonical-passcode.ts';
 export {
   type ContactList,
   checkContacts,

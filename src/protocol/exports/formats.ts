@@ -157,8 +157,10 @@ export {
 export {
   type Core,
   coreOf,
+  dropShares,
   encodeCore,
   encodeRegistration,
+  isFromRotation,
   parseRegistration,
   type Registration,
   shareContext,

@@ -4,7 +4,7 @@
  */
 
 /** With the punctuation of ASCII and the letters of an Arabic keyboard. A PIN has no separators. */
-function plain(text: string): string {
+export function plainSpelling(text: string): string {
   const folded = text
     .replace(/[‘’‚‛ʼ]/g, "'")
     .replace(/[“”„‟«»]/g, '"')
@@ -19,7 +19,7 @@ function plain(text: string): string {
 const typographic =
   ([open = '', close = '', openSingle = '', closeSingle = '']: string) =>
   (text: string): string =>
-    plain(text)
+    plainSpelling(text)
       .replace(/(^|[ ([{])"/g, `$1${open}`)
       .replace(/"/g, close)
       .replace(/(^|[ ([{])'/g, `$1${openSingle}`)
@@ -27,13 +27,13 @@ const typographic =
       .replace(/--/g, '—');
 
 const persian = (text: string): string =>
-  plain(text)
+  plainSpelling(text)
     .replace(/\u064a/g, '\u06cc')
     .replace(/\u0643/g, '\u06a9');
 
 /** By the letter that a registration stores. Never change one. */
 export const SPELLINGS: Readonly<Record<string, (text: string) => string>> = {
-  a: plain,
+  a: plainSpelling,
   e: typographic('“”‘’'),
   d: typographic('„“‚‘'),
   f: typographic('«»‘’'),

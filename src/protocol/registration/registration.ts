@@ -245,6 +245,19 @@ function isOwnerKey(bytes: Uint8Array, tombstone: boolean): boolean {
   return tombstone ? bytes.length === 0 : bytes.length === 33 && (bytes[0] === 2 || bytes[0] === 3);
 }
 
+/**
+ * Tells whether a rotation made the key of a passcode. Only such a passcode has an attachment.
+ * @param registration of a passcode
+ * @returns false also for no registration, and for that of another slot
+ * @throws nothing
+ * @example
+ * const hasEarlierKeys = isFromRotation(await client.registration(PASSCODE));
+ */
+export function isFromRotation(registration: Registration | undefined): boolean {
+  const core = registration?.core;
+  return core?.place.way.kind === 'passcode' && !core.tombstone && core.credential.length > 0;
+}
+
 /** @returns the encoded core, as it was signed and hashed */
 export function coreOf(registration: Registration): Uint8Array {
   const from = new Reader(registration.bytes);

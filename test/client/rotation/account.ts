@@ -54,6 +54,12 @@ export function offline(): never {
   throw new TypeError('offline');
 }
 
+/** Drops all requests to the fleet that this vault was connected to. */
+export const silencing =
+  ({ fleet }: Vault) =>
+  ({ url }: Request) =>
+    fleet.nodes.some((node) => url.startsWith(node.url)) && offline();
+
 const isWrite = ({ op }: Request) => ['register', 'activate', 'cancel'].includes(op);
 
 /** The network is gone after so many requests that change something. A cut between readings leaves the same state. */

@@ -17,7 +17,6 @@ import {
   cutAfter,
   fullAccount,
   invite,
-  offline,
   plainAccount,
   refused,
   SEED,
@@ -126,22 +125,6 @@ test('a secret with two values stays in both fleets, until the person agrees to 
   });
 });
 
-test('while the old fleet is silent, nobody is told that nothing waits', async () => {
-  const { fleet, vault: old, key, device } = await plainAccount();
-  fleet.replace();
-  await (await device({ fleet: 'active' })).store(PIN, key);
-  await attempt((await device()).store(NEW_PIN, generateKey(), { replace: true }));
-  const vault = await connectThrough(
-    fleet,
-    ({ url }) => old.fleet.nodes.some((node) => url.startsWith(node.url)) && offline(),
-  );
-  expect(await vault.announced()).toHaveLength(1);
-  const silent = refused('no-quorum', { fleet: old.client.fleet });
-  await expect(vault.cancel(key)).rejects.toMatchObject(silent);
-  await expect(vault.announced()).rejects.toMatchObject(silent);
-  expect(await (await device()).announced()).toEqual([]);
-});
-
 test.each(['move', 'rotate'])('%s adapts waiting times that the tenant no longer allows', async (call) => {
   const coolingOff = { minSeconds: 0 };
   const [fleet, key] = [new MemoryFleet({ coolingOff }), generateKey()];
@@ -162,18 +145,6 @@ test('a rotation keeps the secrets that the thief deletes in the old fleet meanw
   fleet.replace();
   const vault = await connectThrough(fleet, ({ op }) => op === 'events' && thief.delete(key));
   expect((await vault.secrets((await vault.rotate(key, NEW_PIN)).key)).get('seed')).toEqual(SEED);
-});
-
-test('a removal is no success while the old fleet is silent', async () => {
-  const { fleet, vault: old, key } = await fullAccount();
-  fleet.replace();
-  await attempt((await connectThrough(fleet, cutAfter(10))).move(key));
-  const { account } = await connectThrough(
-    fleet,
-    ({ url }) => old.fleet.nodes.some((node) => url.startsWith(node.url)) && offline(),
-  );
-  const [, code] = await account.methods();
-  await expect(account.remove(code!, ownerOf(secret(key)))).rejects.toMatchObject(refused('no-quorum'));
 });
 
 test("a passcode that only names a key's owner does not make that key current", async () => {

@@ -3,8 +3,10 @@
  *
  * @suite full
  */
+import fc from 'fast-check';
+import { SoftwareAuthenticator } from '../authenticator.ts';
 import '../fast-signatures.ts';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { isMadeWith } from '../../../src/client/front/slots.ts';
 import {
   ALL_WAYS,
@@ -21,6 +23,7 @@ import { KEY_HISTORY } from '../../../src/protocol/registration/slot.ts';
 import { sample } from '../../sweep.ts';
 import { DAY_MS, NEW_PIN, PIN } from '../device.ts';
 import {
+  addPasskey,
   attempt,
   connectThrough,
   cutAfter,
@@ -91,8 +94,61 @@ test('it refuses the old passcode in any spelling, also one that the thief has r
     );
   expect(await inForce(fleet)).toEqual(before);
   await (await device()).store(THIRD_PIN, key);
-  await expect(vault.rotate(key, PIN)).rejects.toMatchObject(refused('weak-passcode'));
+  for (const typed of [PIN, PIN, THIRD_PIN, PIN])
+    await expect(vault.rotate(key, typed)).rejects.toMatchObject(refused('weak-passcode'));
 });
+
+test.each([
+  ['8312 0465', PIN],
+  ['83-12-04-65', '8312 0465'],
+  ['lantern–orchard', 'lantern-orchard'],
+  ['well-lit – orchard', 'well-lit - orchard'],
+])('it refuses the old passcode "%s" as "%s"', async (old, typed) => {
+  const { vault, key, device } = await plainAccount();
+  await vault.store(old, key);
+  await expect((await device()).rotate(key, typed)).rejects.toMatchObject(
+    refused('weak-passcode', { isOld: true }),
+  );
+});
+
+test('given the old passcode, it refuses it with any separators', async () => {
+  const { vault, key } = await plainAccount();
+  const spelled = fc
+    .array(fc.constantFrom('', ' ', '-', '–', '.'), { minLength: 8, maxLength: 8 })
+    .map((separators) => [...NEW_PIN].map((digit, i) => digit + separators[i]).join(''));
+  await fc.assert(
+    fc.asyncProperty(spelled, spelled, async (oldPasscode, typed) => {
+      await expect(vault.rotate(key, typed, { oldPasscode })).rejects.toMatchObject(refused('weak-passcode'));
+    }),
+    { numRuns: 20 },
+  );
+});
+
+test('while it is unfinished, an old passkey gives only the old key, and a new one outlives it', async () => {
+  const { fleet, vault, key, authenticators: old } = await fullAccount();
+  const [newKey, authenticators] = [generateKey(), new SoftwareAuthenticator()];
+  expect(await vault.account.lastRotation()).toBe('none');
+  await attempt((await connectThrough(fleet, cutAfter(2))).rotate(key, NEW_PIN, { newKey }));
+  expect(await vault.account.lastRotation()).toBe('interrupted');
+  expect(await vault.recoverWithPasskey({ authenticators: old })).toMatchObject({ key });
+  await addPasskey(vault, newKey, 'laptop', authenticators);
+  await vault.rotate(key, NEW_PIN);
+  expect(await vault.account.lastRotation()).toBe('rotated');
+  expect(await vault.client.passkeys()).toMatchObject([{ name: 'laptop' }]);
+  expect(await vault.recoverWithPasskey({ authenticators })).toMatchObject({ key: newKey });
+});
+
+test.each([true, false])(
+  'store with replace reports what the old key has (keepContacts: %s)',
+  async (keepContacts) => {
+    const { vault, key: old } = await fullAccount();
+    const [key, report] = [generateKey(), vi.fn()];
+    await vault.store(NEW_PIN, key, { replace: old, keepContacts, report });
+    const kinds = ['recovery-code', 'passkey', ...(keepContacts ? [] : ['contacts'])];
+    expect(report.mock.calls).toMatchObject([[kinds.map((kind) => ({ kind }))]]);
+    expect((await vault.contacts(key)).names).toEqual(keepContacts ? ['Bob'] : []);
+  },
+);
 
 test('a foreign key costs no guess, and a rotated one never the last', async () => {
   const { vault, key } = await plainAccount();

@@ -61,6 +61,8 @@ const DESTRUCTIVE = {
   finish: async ({ client }) => {
     for (const way of ALL_WAYS) await attempt(client.finish(way));
   },
+  resume: ({ account }) => account.resume(),
+  deleteAsOwner: ({ account }, { key }) => account.delete({ owners: [ownerOf(secret(key))] }),
   announceDeletion: ({ client }) => client.remove(PASSCODE),
   announceReplacement: (vault, { ownKey }) => vault.store(OWN_PIN, ownKey, { replace: true }),
   changePasscode: ({ client }, { key }) => client.deposit(PASSCODE, secret(key), normalisePasscode(OWN_PIN)),

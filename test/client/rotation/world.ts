@@ -33,6 +33,8 @@ export const OWNER_CALLS = [
   'addContact',
   'removeContact',
   'cancel',
+  'cancelAsOwner',
+  'removeCode',
   'move',
   'read',
   'recover',
@@ -155,6 +157,12 @@ export class World {
       addContact: () => invite(vault, key, 'Carol'),
       removeContact: () => vault.removeContact(key, 'Carol'),
       cancel: () => vault.cancel(key),
+      cancelAsOwner: () => vault.account.cancel(ownerOf(secret(key))),
+      removeCode: async () => {
+        this.#methods.code = undefined;
+        const code = (await vault.account.methods()).find(({ way }) => way.kind === 'recovery-code');
+        if (code && key === this.#key) await vault.account.remove(code, ownerOf(secret(key)));
+      },
       move: () => vault.move(key),
       read: () =>
         Promise.all(
@@ -162,6 +170,8 @@ export class World {
             vault.status(),
             vault.prepare(),
             vault.announced(),
+            vault.account.overview(),
+            vault.account.lastRotation(),
             vault.contacts(key),
             vault.checkPasscode(PIN, key),
           ].map(attempt<unknown>),
@@ -253,8 +263,11 @@ export class World {
     expect([...(await vault.secrets(key))], 'law 3: secrets').toEqual(
       expect.arrayContaining([...this.#secrets]),
     );
-    for (const one of new Set([...this.#devices.map((device) => device.key), this.#thief.key]))
-      expect(await vault.checkKey(one), 'law 5').toBe(one === key ? 'current' : 'replaced');
+    for (const one of new Set([...this.#devices.map((device) => device.key), this.#thief.key])) {
+      const state = one === key ? 'current' : 'replaced';
+      expect(await vault.checkKey(one), 'law 5').toBe(state);
+      expect(await vault.account.checkOwner(ownerOf(secret(one))), 'law 5').toBe(state);
+    }
     const { code, authenticators } = this.#methods;
     if (code) expect(await vault.recoverWithCode(code), 'the code works').toMatchObject({ key });
     if (authenticators)

@@ -5,11 +5,10 @@ import {
   type Contacts,
   choosePasscode,
   failWithCause,
-  PASSCODE,
   type RecoveredByContacts,
 } from '#client';
 import type { NewSecretPrompt } from '#platform/prompts';
-import { fail, Secret, systemClock } from '#protocol/base';
+import { fail, Secret, systemClock, unlessLost } from '#protocol/base';
 import { recipientOf } from '../../format/key.ts';
 import { askContacts } from '../contacts/request.ts';
 import { ownRequest } from '../contacts/request-note.ts';
@@ -17,7 +16,7 @@ import { type DeviceSession, withSession } from '../fleet/connect.ts';
 import { describeThreshold, describeWait } from '../format.ts';
 import type { DeviceHome } from '../home.ts';
 import type { ConfirmLoss, Log } from '../ui.ts';
-import { depositAt, opensKeyOf } from './account.ts';
+import { depositAt } from './account.ts';
 import { withBackupKey } from './local-keys.ts';
 import { recoverKey, type Unlock } from './recovery.ts';
 
@@ -77,8 +76,7 @@ export function recoverByContacts(
     const { vault, profile } = session;
     const { key: digits, opened } = expectOpened(await ask(home, session, askCodes, log));
     const about = [profile.user];
-    const current = await vault.client.registration(PASSCODE);
-    if (current !== undefined && !opensKeyOf(current, opened.owner.publicKey))
+    if ((await vault.account.checkOwner(opened.owner).catch(unlessLost)) === 'replaced')
       fail('not-allowed', 'these contacts open an earlier backup key, and the passcode a newer one');
     await vault.store(await askNew((typed) => choosePasscode(typed, about)), digits, { about });
     const key = new Secret(opened.secret);

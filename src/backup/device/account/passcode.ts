@@ -7,6 +7,7 @@ import {
   PASSCODE,
   type Policy,
   type ResetOrder,
+  SECRETS,
   type StoreOptions,
 } from '#client';
 import type { NewSecretPrompt } from '#platform/prompts';
@@ -15,6 +16,7 @@ import type { Deposit } from '../../format/header.ts';
 import { type BackupKey, generateBackupKey, recipientOf } from '../../format/key.ts';
 import { type DeviceSession, withSession } from '../fleet/connect.ts';
 import type { DeviceHome } from '../home.ts';
+import { moveTo } from '../move/move.ts';
 import { CONFIRMED, type ConfirmLoss, type Log } from '../ui.ts';
 import { depositAt, opensKeyOf, warnOfEarlierKey } from './account.ts';
 import { explainChange } from './change-errors.ts';
@@ -55,41 +57,29 @@ export async function setPasscode(
   if (!replace && known !== undefined)
     return fail('not-allowed', 'this account has a passcode: holdfast passcode change');
   const set = async (session: DeviceSession) => {
-    const { client, vault, profile } = session;
+    const { client, profile } = session;
     // An earlier deposit was just finished: an interrupted one, or one that was announced. (Otherwise the
     // command that a person repeats after the waiting time would make yet another key, and wait again.)
     const { backup: now } = profile;
     if (given === undefined && now !== undefined && now.recipient !== known?.recipient) return now;
     // Do not replace another device's key without being asked, because it opens the existing backups.
-    const asked = client.registration(PASSCODE);
-    const replaces = await (replace ? asked.catch(unlessLost) : asked);
-    if (!replace && replaces !== undefined) {
+    if (!replace && (await client.registration(PASSCODE)) !== undefined) {
       return fail(
         'not-allowed',
         'this account has a backup key already: bring it to this device with holdfast restore, or holdfast passcode change',
       );
     }
     client.requireRegistering();
-    const isOtherKey = replaces !== undefined && !(given && opensKeyOf(replaces, ownerOf(given).publicKey));
-    const kept = localKey(profile);
-    const hasSecrets =
-      isOtherKey && (await vault.account.methods()).some(({ way }) => way.kind === 'secrets');
-    // A given key that is not the account's may be mistyped, so it waits.
-    const old =
-      hasSecrets && !given && kept && opensKeyOf(replaces, ownerOf(kept).publicKey) ? kept : undefined;
-    if (isOtherKey) {
-      if (hasSecrets && old === undefined) log(SECRETS_STAY);
-      await confirm(
-        `${given ? NOT_THE_KEY : 'This replaces your backup key with a new one.'} ${KEY_LOSS_WARNING}`,
-      );
-    }
+    const secrets = replace ? await confirmReplacement(session, given, confirm, log) : undefined;
     const passcode = await askNewPasscode(askNew, profile.user);
+    // Only the active fleet takes the secrets under the new key.
+    if (secrets?.mustMove) await moveTo(home, session, secrets.key, log);
     log(`depositing ${given === undefined ? 'a new' : 'your'} backup key with the fleet`);
     // A new backup key has a new owner key. The previous owner key approves it, if this device has it.
     const owner = given === undefined || freed ? ownerIn(profile) : undefined;
     const backup = await depositPasscode(home, session, given ?? generateBackupKey(), passcode, {
       policy: { ...DEFAULT_POLICY, ...policy },
-      replace: old?.reveal() ?? replace,
+      replace: secrets?.key.reveal() ?? replace,
       keepContacts: false,
       ...(owner && { owner }),
       ...(freed && { freed }),
@@ -112,12 +102,41 @@ export async function setPasscode(
   return withSession(home, log, set, 'active');
 }
 
+/**
+ * Asks before the account's key is replaced, in whichever fleet it is.
+ * @returns the key that opens the account's secrets, if there are any and they can come along
+ */
+async function confirmReplacement(
+  { vault, profile, fleet }: DeviceSession,
+  given: BackupKey | undefined,
+  confirm: ConfirmLoss,
+  log: Log,
+): Promise<{ readonly key: BackupKey; readonly mustMove: boolean } | undefined> {
+  const methods = await vault.account.methods();
+  const [passcode, secrets] = [PASSCODE, SECRETS].map((way) => methods.find((one) => one.way === way));
+  // A passcode whose record is lost is not among the methods, and may come back.
+  const replaces = passcode?.registration ?? (await vault.client.registration(PASSCODE).catch(unlessLost));
+  if (replaces === undefined) return undefined;
+  const isCurrent = (key: BackupKey): boolean => opensKeyOf(replaces, ownerOf(key).publicKey);
+  if (given && isCurrent(given)) return undefined;
+  // A given key that is not the account's may be mistyped, so it waits.
+  const kept = given ? undefined : localKey(profile);
+  const key = kept && isCurrent(kept) ? kept : undefined;
+  if (secrets && key === undefined) log(SECRETS_STAY);
+  await confirm(
+    `${given ? NOT_THE_KEY : 'This replaces your backup key with a new one.'} ${KEY_LOSS_WARNING}`,
+  );
+  return secrets && key && { key, mustMove: secrets.fleet !== fleet.fleet.id };
+}
+
 const SECRETS_STAY =
   'warning: an app keeps secrets in this account, and the new key will not open them. To take them along, use holdfast rotate instead';
 const NOT_THE_KEY =
   'This is not the backup key of your account (is a digit wrong?), and it replaces that key.';
 const KEY_LOSS_WARNING =
   'No passcode will open the backups made so far. Without a recovery code, a passkey or a copy of the present key, they are lost for good.';
+const ROTATED_OUT =
+  'you opened a key that a rotation has replaced, and that a thief may have. Finish the rotation with its new passcode: holdfast rotate --finish. Only if that passcode is lost, print the old key (holdfast key), put it back (holdfast passcode set --with-key), and rotate again';
 const OTHER_KEY =
   'you opened an earlier backup key. A new passcode puts it back, and the fleet forgets the newer key. If you made backups with that one, restore them first.';
 
@@ -138,8 +157,8 @@ export function changePasscode(
     const { client, vault, profile } = session;
     client.requireRegistering();
     const { key } = await recoverKey(vault, unlock, log);
-    const replaces = await client.registration(PASSCODE);
-    const isOtherKey = replaces !== undefined && !opensKeyOf(replaces, ownerOf(key).publicKey);
+    const isOtherKey = (await vault.account.checkOwner(ownerOf(key)).catch(unlessLost)) === 'replaced';
+    if (isOtherKey && (await vault.account.lastRotation()) !== 'none') fail('not-allowed', ROTATED_OUT);
     if (isOtherKey) await confirm(OTHER_KEY);
     const passcode = await askNewPasscode(askNew, profile.user);
     log('depositing the backup key under the new passcode');
@@ -155,7 +174,8 @@ async function depositPasscode(
   passcode: string,
   options: StoreOptions,
 ): Promise<Deposit> {
-  const { vault, profile } = session;
+  const { vault } = session;
+  const profile = await home.load();
   const backup = depositAt(session, await recipientOf(key));
   await home.save(await withPendingDeposit(profile, key, backup));
   await vault.store(passcode, key.reveal(), options).catch(explainChange);

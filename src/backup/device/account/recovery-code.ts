@@ -39,7 +39,7 @@ export function makeRecoveryCode(
     client.requireRegistering();
     const { key, recipient } = await recoverKey(vault, unlock, log);
     if (askEarlier !== undefined) await recoverKey(vault, { way: RECOVERY_CODE, ask: askEarlier }, log);
-    const earlier = await client.registration(RECOVERY_CODE);
+    const earlier = (await vault.account.methods()).find(({ way }) => way === RECOVERY_CODE)?.registration;
     if (earlier !== undefined)
       await confirm(opensKeyOf(earlier, ownerOf(key).publicKey) ? REPLACED : `${REPLACED} ${EARLIER_KEY}`);
     const showFirst = (code: string): void => {

@@ -8,7 +8,7 @@ import { equalBytes } from '#protocol/base';
 import { isTolerable } from '../fleet/candidate-fleets.ts';
 import { describeSeconds, wayName } from '../format.ts';
 import type { DeviceHome } from '../home.ts';
-import { isFromRotation } from '../rotation/state.ts';
+import { forgetObsoleteKeys } from '../rotation/pending-keys.ts';
 import type { Profile } from '../state.ts';
 import type { Log } from '../ui.ts';
 import { depositAt } from './account.ts';
@@ -28,6 +28,7 @@ export async function resumePending(
     const state = describe(one);
     if (state !== undefined) log(state);
   }
+  await forgetObsoleteKeys(home.pendingKeys, vault);
   const outcome = resumed.find(({ way }) => way === PASSCODE)?.outcome;
   const settled = await adoptPendingKey(home, profile, vault.client, log);
   if (settled !== undefined || outcome?.kind !== 'deposited') return settled ?? profile;
@@ -36,14 +37,6 @@ export async function resumePending(
   // A deletion has no note. That of an earlier release begins with the recipient, which `begun` has now.
   const recipient = outcome.note?.split(' ')[0];
   if (recipient?.startsWith('age1') === false) return profile;
-  // The deposit of a rotation has no note either.
-  if (
-    recipient === undefined &&
-    isFromRotation(await tolerating(log, () => vault.client.registration(PASSCODE)))
-  ) {
-    log('the new passcode of an interrupted rotation is in force: holdfast rotate does the rest');
-    return profile;
-  }
   if (recipient === profile.backup?.recipient) return profile;
   const { backup: _, ...rest } = profile;
   const { withCurrentKey } = await loadOwner();

@@ -22,10 +22,6 @@ export function readStatus(home: DeviceHome, log: Log): Promise<AccountStatus> {
     }
     if (overview.unmoved.length > 0)
       log('warning: a part of this account is still in a fleet that is being retired: holdfast move');
-    for (const fleet of overview.unreached)
-      log(
-        `warning: the older fleet ${fleet.slice(0, 8)} does not answer, so this leaves out what it may still have`,
-      );
     return describeAccount(session, overview);
   });
 }

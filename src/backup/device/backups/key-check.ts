@@ -87,7 +87,7 @@ function askFleets(home: DeviceHome, log: Log): Promise<KeyHealth> {
       const health = await assess(active);
       // The active fleet decides. A rotation may have failed to delete the stolen key in an earlier one.
       if (health.keeps !== 'nothing') return health;
-      // The key may be in a fleet that is being retired, until the person moves it.
+      // The key may be in a fleet that is being retired, until the person moves it. The newest one decides.
       for (const { fleet } of active.otherFleets) {
         const there = await withSession(home, log, assess, fleet.id);
         if (there.keeps !== 'nothing') return there;

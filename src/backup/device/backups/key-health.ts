@@ -1,6 +1,14 @@
 /** Asks one fleet whether it keeps the backup key of this device, and what endangers that key. */
 
-import { countGuesses, PASSCODE, pendingChanges, type Registration, type SeenEvent } from '#client';
+import {
+  countGuesses,
+  isFromRotation,
+  PASSCODE,
+  pendingChanges,
+  type Registration,
+  SECRETS,
+  type SeenEvent,
+} from '#client';
 import { HoldfastError, RECORD_LOST, unlessLost } from '#protocol/base';
 import { opensKeyOf } from '../account/account.ts';
 import { pendingReset } from '../account/events.ts';
@@ -8,7 +16,6 @@ import { ownerIn } from '../account/local-keys.ts';
 import type { OwnRequest } from '../contacts/request.ts';
 import type { DeviceSession } from '../fleet/connect.ts';
 import { describeAnnounced, describeSkipped, wayName } from '../format.ts';
-import { isFromRotation } from '../rotation/state.ts';
 
 export interface KeyHealth {
   /** What the fleet keeps of the account: the key of this device, another one, or nothing. */
@@ -38,7 +45,7 @@ export const RETIRING = 'your backup key is in a fleet that will be shut down. M
 
 /** @param own what this device has asked of the contacts, which is no risk @throws `no-quorum` */
 export async function assessKey(session: DeviceSession, own?: OwnRequest): Promise<KeyHealth> {
-  const { client, profile, fleet } = session;
+  const { client, vault, profile, fleet } = session;
   const owner = ownerIn(profile);
   // Devices of earlier releases may have no owner key to compare.
   const isOwn = (one: Registration): boolean => owner === undefined || opensKeyOf(one, owner.publicKey);
@@ -67,8 +74,10 @@ export async function assessKey(session: DeviceSession, own?: OwnRequest): Promi
       risks.push(`${state} The right passcode resets the count: holdfast check TARGET`);
     return { keeps: 'own', risks };
   }
-  const spare = (await client.activeWays()).find(
-    (one) => one.way.kind !== 'passcode' && isOwn(one.registration),
+  // Without a passcode here, the caller asks the other fleets one by one.
+  const methods = (await vault.account.methods()).filter((one) => passcode || one.fleet === fleet.fleet.id);
+  const spare = methods.find(
+    (one) => one.way !== PASSCODE && one.way !== SECRETS && isOwn(one.registration),
   )?.way;
   if (passcode === undefined)
     return spare
@@ -90,11 +99,13 @@ export async function assessKey(session: DeviceSession, own?: OwnRequest): Promi
 
 /** @param events of the account, the newest first */
 async function pendingChangeRisks(
-  { client }: DeviceSession,
+  { client, vault, otherFleets }: DeviceSession,
   events: readonly SeenEvent[],
   own: OwnRequest | undefined,
 ): Promise<readonly string[]> {
-  const others = (await pendingChanges(client, events)).filter(({ digest }) => digest !== own?.digest);
+  // With one fleet the events say it all, which saves each backup a request.
+  const waiting = await (otherFleets.length > 0 ? vault.announced() : pendingChanges(client, events));
+  const others = waiting.filter(({ digest }) => digest !== own?.digest);
   const ways = new Map(others.map(({ way }) => [way.kind, way]));
   const risks = [...ways.values()].map(
     (way) =>

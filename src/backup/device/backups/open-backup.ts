@@ -12,7 +12,7 @@ import { candidateFleets, isTolerable, tryFleets, tryFleetsAfterV1 } from '../fl
 import { type DeviceSession, withFleetKeys, withSession } from '../fleet/connect.ts';
 import type { DeviceHome } from '../home.ts';
 import { namesV1Fleet } from '../move/v1-fleet.ts';
-import { earlierKeysOf, lastRotation } from '../rotation/state.ts';
+import { earlierKeysOf } from '../rotation/state.ts';
 import type { Profile } from '../state.ts';
 import { deduplicate, type Log, type Progress } from '../ui.ts';
 import { isKnownReplaced } from './key-check.ts';
@@ -105,7 +105,7 @@ async function wasRotated(home: DeviceHome, log: Log): Promise<boolean> {
     return await withSession(
       home,
       log,
-      async ({ vault, fleet }) => fleet.state === 'active' && (await lastRotation(vault)) !== 'none',
+      async ({ vault, fleet }) => fleet.state === 'active' && (await vault.account.lastRotation()) !== 'none',
       'active',
     );
   } catch (error) {

@@ -13,7 +13,7 @@ import type { DeviceHome } from '../home.ts';
 import { signIn } from '../login/device-flow.ts';
 import { credentialsOf } from '../login/login.ts';
 import type { Profile } from '../state.ts';
-import type { Log } from '../ui.ts';
+import { deduplicate, type Log } from '../ui.ts';
 import { withWeb } from './http.ts';
 import { knownIn, profileFor, readFleetKeys, trustOf, warnOf } from './keys.ts';
 import { memosIn } from './memos.ts';
@@ -97,6 +97,9 @@ function fleetIn({ backup }: Profile, where: Id | 'active' | undefined): Id | 'a
   return where ?? backup?.fleet;
 }
 
+const unreachedWarning = (fleet: Id): string =>
+  `warning: fleet ${fleet.slice(0, 8)} does not answer, so this leaves out what it may still have of your account. A recovery method that you remove or replace may go on working there. When it is back: holdfast move`;
+
 function retirementWarning(sinceMs: number): string {
   const since = new Date(sinceMs).toISOString().slice(0, 10);
   return `warning: this fleet is being retired as of ${since}, and will be shut down: move your key to the newer fleet with holdfast move`;
@@ -116,11 +119,13 @@ async function openSession(
 ): Promise<FleetSession> {
   multiplyWithOpenSsl();
   const { clientKey, login } = credentialsOf(home, profile, fetch);
+  const logOnce = deduplicate(log);
   const vault = await connect({
     ...trustOf(profile, fetch, log),
     ...(fleet && { fleet }),
     login,
     policy,
+    onUnreached: (id) => logOnce(unreachedWarning(id)),
     onFork: ({ node, incarnation, chain }) =>
       log(
         `warning: a token of node ${node} certified two different successors (incarnation ${incarnation}), so somebody misused its PIN. The second one is refused. Send this proof to the operator: ${toBase64url(chain)}`,

@@ -89,7 +89,8 @@ export async function moveWithKey(home: DeviceHome, key: BackupKey, rawLog: Log)
   return withSession(home, log, (target) => moveTo(home, target, key, log), 'active');
 }
 
-async function moveTo(
+/** @param target a session in the active fleet */
+export async function moveTo(
   home: DeviceHome,
   target: DeviceSession,
   key: BackupKey,
@@ -100,7 +101,9 @@ async function moveTo(
     await home.save(await withBackupKey(await home.load(), key, depositAt(target, await recipientOf(key))));
     log(`deleting your ${wayName({ kind })} in the old fleet`);
   };
-  const { fleet: to, moved, left } = await target.vault.move(key.reveal(), { beforeDeletion });
+  const { fleet: to, moved, ended, left } = await target.vault.move(key.reveal(), { beforeDeletion });
+  for (const { kind } of ended)
+    log(`not moved, because of a removal in the new fleet: your ${wayName({ kind })}`);
   const foreign = left.length === 0 ? [] : await target.vault.residualAccess(key.reveal());
   const isSameSlot = (one: AccountItem) => (other: AccountItem) =>
     one.kind === other.kind && one.fleet === other.fleet;

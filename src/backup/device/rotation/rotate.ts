@@ -1,4 +1,5 @@
 /** Rotates the backup key from this device, and asks the person what `Vault.rotate` leaves to them. */
+
 import { type AccountItem, generateKey, type Rotated, type RotateOptions, type VaultPolicy } from '#client';
 import type { NewSecretPrompt } from '#platform/prompts';
 import { fail } from '#protocol/base';
@@ -12,6 +13,7 @@ import { isInV1Fleet } from '../move/v1-fleet.ts';
 import type { Profile } from '../state.ts';
 import type { Log } from '../ui.ts';
 import { saveCurrentKey, withAccount } from './current-key.ts';
+import { type PendingKeyStore, rotateWithSavedKey, savedKeysInForce } from './pending-keys.ts';
 import { isHistoryFull, keyOfDigits, unopenedIn } from './state.ts';
 import { type Start, unlockForRotation } from './unlock.ts';
 
@@ -46,8 +48,9 @@ export async function rotateKey(
     fail('not-allowed', 'a fleet of release 0.1 cannot rotate a key. Leave it first: holdfast move');
   const work = async (session: DeviceSession): Promise<void> => {
     const { profile, vault } = session;
-    const start = await unlockForRotation(session, dialog.unlock, dialog.askNew, dialog.log);
-    const { key: digits, ...done } = await rotateWithConsent(session, start, dialog);
+    const saved = await savedKeysInForce(home.pendingKeys, vault);
+    const start = await unlockForRotation(session, saved, dialog.unlock, dialog.askNew, dialog.log);
+    const { key: digits, ...done } = await rotateWithConsent(home.pendingKeys, session, start, dialog);
     const key = keyOfDigits(digits);
     const recipient = await recipientOf(key);
     const deposit = { ...depositAt(session, recipient), fleet: done.fleet };
@@ -67,8 +70,9 @@ function unfinishedV1Move({ previous }: Profile): Rotated['unfinished'] {
 }
 
 async function rotateWithConsent(
+  store: PendingKeyStore,
   session: DeviceSession,
-  { old, passcode, newKey }: Start,
+  { oldPasscode, ...start }: Start,
   dialog: RotationDialog,
 ): Promise<Rotated> {
   const { vault, profile } = session;
@@ -77,12 +81,12 @@ async function rotateWithConsent(
   const isLocalEarlier = local !== undefined && (await vault.checkKey(local.reveal())) !== 'current';
   let options: RotateOptions = {
     about: [profile.user],
-    newKey: newKey?.reveal() ?? fresh,
+    oldPasscode,
     earlierKeys: [...(isLocalEarlier ? [local] : []), ...earlierKeysIn(profile)].map((one) => one.reveal()),
   };
   for (;;) {
     try {
-      const done = await vault.rotate(old.reveal(), passcode, options);
+      const done = await rotateWithSavedKey(store, vault, { newKey: keyOfDigits(fresh), ...start, options });
       return { ...done, resumed: done.key !== fresh };
     } catch (error) {
       options = { ...options, ...(await askAbout(error, options, session, dialog)) };

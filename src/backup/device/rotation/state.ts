@@ -1,28 +1,12 @@
 /** What the fleets show of an account's rotations. The web client runs this file too. */
-import { type AccountItem, KEY_HISTORY, PASSCODE, type Registration, type Vault } from '#client';
-import { HoldfastError, type Id, idToBytes, Secret, unlessLost } from '#protocol/base';
+import type { AccountItem, Vault } from '#client';
+import { HoldfastError, type Id, idToBytes, Secret } from '#protocol/base';
 import type { BackupKey } from '../../format/key.ts';
-import { opensKeyOf } from '../account/account.ts';
 import { isTolerable } from '../fleet/candidate-fleets.ts';
 import { wayName } from '../format.ts';
 
 /** @param digits a key as `Vault` returns it */
 export const keyOfDigits = (digits: string): BackupKey => new Secret(idToBytes(digits as Id));
-
-/** Only the passcode of a key that a rotation made has an attachment (docs/spec/rotation.md, "Formats"). */
-export const isFromRotation = (passcode: Registration | undefined): passcode is Registration =>
-  passcode !== undefined && passcode.core.credential.length > 0;
-
-/** Needs no key and no guess. It is a hint: `rotated` does not say that the rotation was verified. */
-export async function lastRotation({ client, account }: Vault): Promise<'none' | 'interrupted' | 'rotated'> {
-  const passcode = await client.registration(PASSCODE);
-  if (!isFromRotation(passcode)) return 'none';
-  const others = [
-    await client.registration(KEY_HISTORY).catch(unlessLost),
-    ...(await account.methods()).map(({ registration }) => registration),
-  ];
-  return others.every((one) => one && opensKeyOf(one, passcode.core.ownerKey)) ? 'rotated' : 'interrupted';
-}
 
 /** @returns the newest first; none if the fleet keeps no history for this key */
 export async function earlierKeysOf(vault: Vault, key: BackupKey): Promise<readonly BackupKey[]> {
@@ -36,7 +20,7 @@ export async function earlierKeysOf(vault: Vault, key: BackupKey): Promise<reado
 
 /** @returns the key before this one, if it may still have power: a fleet has its slots, or does not answer */
 export async function unrevokedKey(vault: Vault, key: BackupKey): Promise<BackupKey | undefined> {
-  const last = await lastRotation(vault);
+  const last = await vault.account.lastRotation();
   if (last === 'none') return undefined;
   try {
     if (last === 'rotated' && (await vault.residualAccess(key.reveal())).length === 0) return undefined;

@@ -2,19 +2,23 @@
  * Gets the key that `holdfast rotate` replaces. After an interrupted rotation, what opened that key may have
  * ended. Then the new passcode opens the new key, and that one the old.
  */
-import { choosePasscode, normalisePasscode, PASSCODE, type Vault } from '#client';
+
+import { canonicalPasscode, choosePasscode, PASSCODE, type Vault } from '#client';
 import type { NewSecretPrompt, Prompt } from '#platform/prompts';
-import { equalBytes, fail, HoldfastError, secretLines, utf8 } from '#protocol/base';
+import { fail, HoldfastError, secretLines, utf8 } from '#protocol/base';
 import type { BackupKey } from '../../format/key.ts';
 import { recoverKey, type Unlock } from '../account/recovery.ts';
 import type { DeviceSession } from '../fleet/connect.ts';
 import type { Log } from '../ui.ts';
-import { earlierKeysOf, lastRotation, unrevokedKey } from './state.ts';
+import { openSavedKey, type PendingKey } from './pending-keys.ts';
+import { earlierKeysOf, unrevokedKey } from './state.ts';
 
 export interface Start {
   readonly old: BackupKey;
   /** The new passcode. */
   readonly passcode: string;
+  /** Set if the person has typed it. */
+  readonly oldPasscode?: string | undefined;
   /** Set if an earlier rotation has put it in force. */
   readonly newKey?: BackupKey;
 }
@@ -23,23 +27,37 @@ const TO_FINISH = 'If a rotation was interrupted, finish it with its new passcod
 /** Errors of a recovery method that has ended. Without a terminal, a kept key that was replaced gives the last. */
 const ENDED: readonly string[] = ['wrong-passcode', 'not-found', 'configuration'];
 
-/** @param unlock undefined to only finish a rotation */
+/**
+ * @param saved the key in force, if this device saved it for a rotation
+ * @param unlock undefined to only finish a rotation
+ */
 export async function unlockForRotation(
   session: DeviceSession,
+  saved: readonly PendingKey[],
   unlock: Unlock | undefined,
   askNew: NewSecretPrompt,
   log: Log,
 ): Promise<Start> {
   const { vault, profile } = session;
-  const last = await lastRotation(vault);
-  const { askOld, newPasscode } = promptsFor(session, unlock, askNew);
+  const last = await vault.account.lastRotation();
+  const { askOld, oldPasscode, newPasscode } = promptsFor(session, unlock, askNew);
+  const finishWith = async (newKey: BackupKey): Promise<Start> => {
+    const [old = nothingToFinish()] = await earlierKeysOf(vault, newKey);
+    return { old, passcode: await newPasscode(), newKey };
+  };
+  if (saved.length > 0) {
+    log('a rotation on this device was interrupted: its new passcode finishes it');
+    const key = await openSavedKey(saved, await newPasscode());
+    if (key !== undefined) return finishWith(key);
+    log('this is not the passcode of that rotation');
+  }
+
   const byNewPasscode = async (): Promise<Start> => {
     await requireSpareGuess(vault);
     log('trying the new passcode, to finish an earlier rotation');
     const passcode = await newPasscode();
     const { key } = await recoverKey(vault, { way: PASSCODE, ask: async () => passcode }, log);
-    const [old = nothingToFinish()] = await earlierKeysOf(vault, key);
-    return { old, passcode, newKey: key };
+    return finishWith(key);
   };
   if (unlock === undefined) return last === 'none' ? nothingToFinish() : byNewPasscode();
 
@@ -49,7 +67,7 @@ export async function unlockForRotation(
     // A device that keeps its key has the new one already if only an earlier fleet was left unfinished.
     const old = profile.key === undefined ? undefined : await unrevokedKey(vault, key);
     const isRepeated = old !== undefined && (await vault.checkPasscode(passcode, key.reveal()));
-    return isRepeated ? { old, passcode, newKey: key } : { old: key, passcode };
+    return isRepeated ? { old, passcode, newKey: key } : { old: key, passcode, oldPasscode: oldPasscode() };
   };
   // A script gives both passcodes, so equal ones are refused before any guess.
   if (askOld !== undefined && unlock.localKey === undefined) await askOld.raw().then(newPasscode);
@@ -80,9 +98,11 @@ function promptsFor({ vault, profile }: DeviceSession, unlock: Unlock | undefine
   let typedOld: Uint8Array | undefined;
   let typedNew: Promise<string> | undefined;
   const textOf = (bytes: Uint8Array): string => secretLines(bytes, 'the passcode', { orLatin1: true })[0];
+  const oldPasscode = (): string | undefined => typedOld && textOf(typedOld);
   const check = async (typed: string): Promise<string> => {
-    const input = await choosePasscode(typed, [profile.user]);
-    if (typedOld !== undefined && isSame(textOf(typedOld), input.reveal()))
+    await choosePasscode(typed, [profile.user]);
+    const old = oldPasscode();
+    if (old !== undefined && canonicalPasscode(old) === canonicalPasscode(typed))
       fail('weak-passcode', 'this is the old passcode, which the old key reveals: choose another one');
     return typed;
   };
@@ -96,15 +116,12 @@ function promptsFor({ vault, profile }: DeviceSession, unlock: Unlock | undefine
   };
   return {
     askOld: unlock?.way.kind === 'passcode' ? guarded(unlock.ask) : undefined,
+    oldPasscode,
     newPasscode(): Promise<string> {
       typedNew ??= askNew(check).then(check);
       return typedNew;
     },
   };
-}
-
-function isSame(old: string, input: Uint8Array): boolean {
-  return equalBytes(normalisePasscode(old).reveal(), input);
 }
 
 async function hasSpareGuess(vault: Vault): Promise<boolean> {

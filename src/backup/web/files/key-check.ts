@@ -1,6 +1,3 @@
-/** Asks before a backup whether its key is still the account's. A page may stay open for weeks. */
-import { PASSCODE } from '#client';
-import { opensKeyOf } from '../../device/account/account.ts';
 import { isTolerable } from '../../device/fleet/candidate-fleets.ts';
 import { isSignedOut, type Session } from '../session.ts';
 
@@ -10,8 +7,8 @@ import { isSignedOut, type Session } from '../session.ts';
  */
 export async function isKeyReplaced(session: Session, ownerKey: Uint8Array): Promise<boolean> {
   try {
-    const passcode = await (await session.vault()).client.registration(PASSCODE);
-    return passcode !== undefined && !opensKeyOf(passcode, ownerKey);
+    const { account } = await session.vault();
+    return (await account.checkOwner({ publicKey: ownerKey })) === 'replaced';
   } catch (error) {
     // Whoever rotates ends logins first, so an ended login must not pass for an outage.
     if (isSignedOut(error) || !(isTolerable(error) || error instanceof TypeError)) throw error;

@@ -1,43 +1,49 @@
 /** "I lost a device": replaces the backup key, or finishes a rotation that was interrupted. */
+
 import { useState } from 'preact/hooks';
-import { generateKey, type Rotated, type RotateOptions } from '#client';
-import { HoldfastError } from '#protocol/base';
+import type { Rotated } from '#client';
+import { isFromRotation } from '#client';
+import { HoldfastError, toHex } from '#protocol/base';
+import {
+  type PendingKey,
+  type RotationCall,
+  rotateWithSavedKey,
+  savedKeysInForce,
+} from '../../device/rotation/pending-keys.ts';
 import {
   describeItem,
-  isFromRotation,
+  earlierKeysOf,
   isHistoryFull,
   keyOfDigits,
   unopenedIn,
   unrevokedKey,
 } from '../../device/rotation/state.ts';
-import type { BackupKey } from '../../format/key.ts';
+import { type BackupKey, generateBackupKey } from '../../format/key.ts';
 import type { Ownership } from '../account-actions.ts';
 import { useApp } from '../components/context.ts';
 import { OpenVault } from '../components/open-vault.tsx';
 import { Actions, Button, Item, Notice, Page } from '../components/page.tsx';
-import { UserError } from '../components/task.tsx';
-import { unfinishedRotation } from '../notes.ts';
+import { Failure, UserError, useTask } from '../components/task.tsx';
+import { pendingKeysOf, unfinishedRotation } from '../notes.ts';
 import { rememberBackup } from '../remembered.ts';
 import { texts } from '../texts.ts';
 import { ChoosePasscode } from './choose-passcode.tsx';
 import { NewCode } from './recovery-code.tsx';
 import { RotationConsent } from './rotation-consent.tsx';
+import { SavedKey } from './saved-key.tsx';
 
 const words = texts.lost;
 
-/** The arguments of `Vault.rotate`. */
-interface Call {
-  readonly old: BackupKey;
-  readonly passcode: string;
-  readonly options: RotateOptions;
+interface Call extends RotationCall {
   readonly onlyFinishes?: true;
 }
 
 type Stage =
   | { readonly name: 'intro' | 'unlock' }
-  | { readonly name: 'passcode'; readonly old: BackupKey; readonly newKey: string }
+  | { readonly name: 'passcode'; readonly call: Omit<Call, 'passcode'> }
+  | { readonly name: 'saved'; readonly saved: readonly PendingKey[] }
   | { readonly name: 'consent'; readonly call: Call; readonly refusal: unknown }
-  | { readonly name: 'done' | 'code'; readonly result: Rotated };
+  | { readonly name: 'done' | 'code'; readonly result: Rotated; readonly passcode: string };
 
 export function LostDevice() {
   const { account, session, reload, go } = useApp();
@@ -48,16 +54,14 @@ export function LostDevice() {
     const wasUnfinished = unfinishedRotation.read(session);
     unfinishedRotation.save(session, true);
     try {
-      const result = await vault.rotate(call.old.reveal(), call.passcode, {
-        ...call.options,
-        about: [session.name],
-      });
+      const options = { ...call.options, about: [session.name] };
+      const result = await rotateWithSavedKey(pendingKeysOf(session), vault, { ...call, options });
       if (result.unfinished.length === 0) unfinishedRotation.clear(session);
       await rememberBackup(await session.vault(result.fleet), keyOfDigits(result.key));
       await reload();
       // A second try on this page belongs to the same rotation.
-      const resumed = call.onlyFinishes ?? result.key !== call.options.newKey;
-      setStage({ name: 'done', result: { ...result, resumed } });
+      const resumed = call.onlyFinishes ?? result.key !== toHex(call.newKey.reveal());
+      setStage({ name: 'done', result: { ...result, resumed }, passcode: call.passcode });
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;
       if (!wasUnfinished && !error.evidence['mayBeInForce']) unfinishedRotation.clear(session);
@@ -66,18 +70,27 @@ export function LostDevice() {
       throw error.code === 'wrong-passcode' ? new UserError(words.otherPasscode) : error;
     }
   };
-  const begin = (old: BackupKey) => setStage({ name: 'passcode', old, newKey: generateKey() });
-  const opened = async ({ key, passcode }: Ownership) => {
-    if (passcode === undefined) return begin(key);
-    const old = await unrevokedKey(vault, key);
-    return old === undefined
-      ? begin(key)
-      : rotate({ old, passcode, options: { newKey: key.reveal() }, onlyFinishes: true });
+  const begin = (old: BackupKey, oldPasscode?: string) =>
+    setStage({ name: 'passcode', call: { old, newKey: generateBackupKey(), options: { oldPasscode } } });
+  const finishOrBegin = async (key: BackupKey, passcode: string, old: BackupKey | undefined) =>
+    old === undefined ? begin(key, passcode) : rotate({ old, newKey: key, passcode, onlyFinishes: true });
+  const opened = async ({ key, passcode }: Ownership) =>
+    passcode === undefined ? begin(key) : finishOrBegin(key, passcode, await unrevokedKey(vault, key));
+  const openedSaved = async (key: BackupKey, passcode: string) =>
+    finishOrBegin(key, passcode, (await earlierKeysOf(vault, key))[0]);
+  const ready = async () => {
+    await reload();
+    const saved = await savedKeysInForce(pendingKeysOf(session), vault);
+    setStage(saved.length > 0 ? { name: 'saved', saved } : { name: 'unlock' });
   };
 
   switch (stage.name) {
     case 'intro':
-      return <Intro onReady={() => reload().then(() => setStage({ name: 'unlock' }))} />;
+      return <Intro onReady={ready} />;
+    case 'saved':
+      return (
+        <SavedKey saved={stage.saved} onOpened={openedSaved} onSkip={() => setStage({ name: 'unlock' })} />
+      );
     case 'unlock':
       return (
         <Page
@@ -88,21 +101,16 @@ export function LostDevice() {
           <OpenVault action={texts.next} onOpened={opened} />
         </Page>
       );
-    case 'passcode': {
-      const { old, newKey } = stage;
+    case 'passcode':
       return (
-        <ChoosePasscode
-          lead={words.choose}
-          onChosen={(passcode) => rotate({ old, passcode, options: { newKey } })}
-        />
+        <ChoosePasscode lead={words.choose} onChosen={(passcode) => rotate({ ...stage.call, passcode })} />
       );
-    }
     case 'consent': {
       const { call, refusal } = stage;
       return (
         <RotationConsent
           refusal={refusal}
-          options={call.options}
+          options={call.options ?? {}}
           onAnswer={(options) => rotate({ ...call, options })}
         />
       );
@@ -112,7 +120,7 @@ export function LostDevice() {
         <Result
           result={stage.result}
           onCode={() => setStage({ ...stage, name: 'code' })}
-          onAgain={() => begin(keyOfDigits(stage.result.key))}
+          onAgain={() => begin(keyOfDigits(stage.result.key), stage.passcode)}
         />
       );
     case 'code':
@@ -120,7 +128,8 @@ export function LostDevice() {
   }
 }
 
-function Intro({ onReady }: { readonly onReady: () => unknown }) {
+function Intro({ onReady }: { readonly onReady: () => Promise<void> }) {
+  const task = useTask();
   return (
     <Page title={words.title} lead={words.lead} icon="shield">
       <section class="card list">
@@ -128,8 +137,9 @@ function Intro({ onReady }: { readonly onReady: () => unknown }) {
           <Item key={name} icon={icon} name={name} state={state} />
         ))}
       </section>
+      <Failure error={task.error} />
       <Actions>
-        <Button kind="primary" onClick={onReady}>
+        <Button kind="primary" onClick={() => task.run(onReady)}>
           {words.ready}
         </Button>
       </Actions>

@@ -9,7 +9,7 @@
  */
 
 import { concatBytes, equalBytes, type Id } from '../../base/bytes.ts';
-import type { Registration } from '../../registration/registration.ts';
+import { isFromRotation, type Registration } from '../../registration/registration.ts';
 import { ALL_WAYS, SINGLE_WAYS, type SlotAddress, slotId, type WayIn } from '../../registration/slot.ts';
 import { hash, keyId, matches, type Signed, tryVerify, verifySigned } from '../../statements/signed.ts';
 import { weakQuorum } from '../certificate.ts';
@@ -162,8 +162,7 @@ export function successorKeys(
   approval: Signed | undefined,
 ): readonly Uint8Array[] | undefined {
   // A rotation looks for a thief's votes itself, and must be able to begin again (docs/spec/rotation.md).
-  const { place, tombstone, credential } = next.core;
-  if (place.way.kind === 'passcode' && !tombstone && credential.length > 0) return undefined;
+  if (isFromRotation(next)) return undefined;
   const approver = ownersOf(account).find((key) => isApproved(member, [key], next, approval));
   const after = ownersAfter(account, next);
   return approver === undefined || after.length === 0 || hasKey(after, approver) ? undefined : after;

@@ -1,0 +1,133 @@
+/**
+ * A device saves the new key of a rotation until that is finished, encrypted under the new passcode. (Attack: the
+ * rotation is cut after the old recovery methods have ended, and the thief's login locks the new passcode. Then
+ * nothing in the fleet opens the account.) The web client runs this file too.
+ */
+import {
+  canonicalPasscode,
+  ownerOf,
+  PASSCODE,
+  type Rotated,
+  type RotateOptions,
+  SECRETS,
+  type Vault,
+} from '#client';
+import { fromBase64url, HoldfastError, Secret, toBase64url } from '#protocol/base';
+import type { BackupKey } from '../../format/key.ts';
+import { isTolerable } from '../fleet/candidate-fleets.ts';
+
+/** All in base64url, but the slot. */
+export interface PendingKey {
+  /** The id of the passcode's slot: a device may be set up for another account meanwhile. */
+  readonly slot: string;
+  /** The public owner key of the old backup key. */
+  readonly oldOwner: string;
+  readonly newOwner: string;
+  /** The new backup key, as an age file. */
+  readonly encrypted: string;
+}
+
+/** It has a key for each try that was cut short, because any of them may be the one in force. */
+export interface PendingKeyStore {
+  load(): Promise<readonly PendingKey[]>;
+  update(change: (keys: readonly PendingKey[]) => readonly PendingKey[]): Promise<void>;
+}
+
+export interface RotationCall {
+  readonly old: BackupKey;
+  /** Either fresh or in force. A saved one that never took effect may have been copied with the device. */
+  readonly newKey: BackupKey;
+  /** The new passcode. */
+  readonly passcode: string;
+  readonly options?: Omit<RotateOptions, 'newKey'>;
+}
+
+/** 64 MiB, which a phone's browser can spare. */
+const SCRYPT_LOG_N = 16;
+
+/** Most commands load this file only to find that nothing is saved. */
+const loadAge = () => import('age-encryption');
+
+const encodeOwner = (key: BackupKey): string => toBase64url(ownerOf(key).publicKey);
+
+async function loadOwn(store: PendingKeyStore, { client }: Vault): Promise<readonly PendingKey[]> {
+  return (await store.load()).filter(({ slot }) => slot === client.slot(PASSCODE));
+}
+
+async function forget(store: PendingKeyStore, keys: readonly PendingKey[]): Promise<void> {
+  if (keys.length === 0) return;
+  await store.update((all) =>
+    all.filter((one) => !keys.some(({ encrypted }) => encrypted === one.encrypted)),
+  );
+}
+
+/** Calls `Vault.rotate`, and keeps the new key for as long as nothing else may open it. */
+export async function rotateWithSavedKey(
+  store: PendingKeyStore,
+  vault: Vault,
+  { old, newKey, passcode, options }: RotationCall,
+): Promise<Rotated> {
+  const encrypter = new (await loadAge()).Encrypter();
+  encrypter.setPassphrase(canonicalPasscode(passcode));
+  encrypter.setScryptWorkFactor(SCRYPT_LOG_N);
+  const pending = {
+    slot: vault.client.slot(PASSCODE),
+    oldOwner: encodeOwner(old),
+    newOwner: encodeOwner(newKey),
+    encrypted: toBase64url(await encrypter.encrypt(newKey.reveal())),
+  };
+  const earlier = await loadOwn(store, vault);
+  await store.update((all) => [...all, pending]);
+  try {
+    const done = await vault.rotate(old.reveal(), passcode, { ...options, newKey: newKey.reveal() });
+    await forget(store, [...earlier, pending]);
+    return done;
+  } catch (error) {
+    if (error instanceof HoldfastError && !error.evidence['mayBeInForce']) await forget(store, [pending]);
+    throw error;
+  }
+}
+
+/** Returns the saved keys that the account's passcode has. It needs no guess. */
+export async function savedKeysInForce(store: PendingKeyStore, vault: Vault): Promise<readonly PendingKey[]> {
+  const inForce: PendingKey[] = [];
+  for (const pending of await loadOwn(store, vault)) {
+    const state = await vault.account.checkOwner({ publicKey: fromBase64url(pending.newOwner) });
+    if (state === 'current') inForce.push(pending);
+  }
+  return inForce;
+}
+
+/** @returns undefined if the passcode opens none of them */
+export async function openSavedKey(
+  saved: readonly PendingKey[],
+  passcode: string,
+): Promise<BackupKey | undefined> {
+  const decrypter = new (await loadAge()).Decrypter();
+  decrypter.addPassphrase(canonicalPasscode(passcode));
+  for (const { encrypted } of saved) {
+    const key = await decrypter.decrypt(fromBase64url(encrypted)).catch(() => undefined);
+    if (key !== undefined) return new Secret(key);
+  }
+  return undefined;
+}
+
+/**
+ * Forgets the saved keys once another device has finished the rotation, and the account has a second recovery
+ * method again. Whoever copies a saved key can test passcodes without a limit.
+ */
+export async function forgetObsoleteKeys(store: PendingKeyStore, vault: Vault): Promise<void> {
+  try {
+    const saved = await loadOwn(store, vault);
+    if (saved.length === 0) return;
+    const methods = (await vault.account.methods()).filter(({ way }) => way !== SECRETS);
+    if (methods.length < 2 || (await vault.account.lastRotation()) !== 'rotated') return;
+    const owners = methods.map(({ registration }) => toBase64url(registration.core.ownerKey));
+    await forget(
+      store,
+      saved.filter(({ oldOwner }) => !owners.includes(oldOwner)),
+    );
+  } catch (error) {
+    if (!isTolerable(error)) throw error;
+  }
+}

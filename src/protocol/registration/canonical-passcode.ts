@@ -1,0 +1,17 @@
+/** Compares passcodes. All spellings of a passcode open its registration, so they count as one. */
+import { fromUtf8 } from '../base/bytes.ts';
+import { withoutInvisible } from '../base/text/decode.ts';
+import { normalisePasscode } from './passcode.ts';
+import { plainSpelling } from './passcode-spelling.ts';
+
+/**
+ * Gives all spellings of a passcode the same text, to compare two passcodes. Store a passcode as it was typed.
+ * @param typed the text as the person typed it
+ * @returns the text with plain quotes and dashes; for a PIN only the digits
+ * @throws as `normalisePasscode`
+ * @example
+ * const isSame = canonicalPasscode('2718 28') === canonicalPasscode(typed);
+ */
+export function canonicalPasscode(typed: string): string {
+  return plainSpelling(fromUtf8(normalisePasscode(withoutInvisible(typed)).reveal()));
+}

@@ -1,0 +1,78 @@
+/**
+ * The fleet of an unfinished rotation begins to retire too, so two retiring fleets have different keys.
+ *
+ * @suite full
+ */
+import '../fast-signatures.ts';
+import { expect, test } from 'vitest';
+import { ownerOf, type Vault } from '../../../src/client/index.ts';
+import { isoSeconds } from '../../../src/protocol/exports/base.ts';
+import { stride } from '../../sweep.ts';
+import { DAY_MS, NEW_PIN, PIN } from '../device.ts';
+import {
+  attempt,
+  connectThrough,
+  cutAfter,
+  kindsInForce,
+  offline,
+  plainAccount,
+  SEED,
+  secret,
+  silencing,
+} from './account.ts';
+
+/** The oldest fleet has the old key, the only copy of the secrets, and a thief's open votes. */
+async function inTwoRetiringFleets() {
+  const { fleet, vault: oldest, key: old, device } = await plainAccount();
+  await oldest.setSecret(old, 'seed', SEED);
+  await attempt(
+    (await connectThrough(fleet, ({ op }) => op === 'activate' && offline())).addRecoveryCode(old),
+  );
+  fleet.replace();
+  await (await device({ fleet: 'active' })).store(PIN, old);
+  const { key, fleet: newer } = await (await connectThrough(fleet, silencing(oldest))).rotate(old, NEW_PIN);
+  fleet.replace();
+  return { fleet, old, key, newer, device };
+}
+
+/** Each returns the key that the account has then. */
+const CALLS: Record<string, (vault: Vault, old: string, key: string) => Promise<string>> = {
+  'the same rotation': async (vault, old) => (await vault.rotate(old, NEW_PIN)).key,
+  'another rotation': async (vault, _, key) => (await vault.rotate(key, '60937152')).key,
+  'a move, and then the rotation': async (vault, old, key) => {
+    expect(await vault.move(key)).toMatchObject({ left: [{ kind: 'secrets' }] });
+    return (await vault.rotate(old, NEW_PIN)).key;
+  },
+};
+
+test.each(Object.entries(CALLS))('%s brings all to the third fleet, also after a cut', async (_, call) => {
+  // By then the third fleet has the passcode.
+  for (let writes = 0; writes <= 6; writes += stride(3)) {
+    const { fleet, old, key, device } = await inTwoRetiringFleets();
+    await attempt(call(await connectThrough(fleet, cutAfter(writes)), old, key));
+    const vault = await device();
+    expect(await vault.recover(NEW_PIN)).toMatchObject({ key });
+    const now = await call(vault, old, key);
+    expect(await kindsInForce(fleet)).toEqual(['passcode', 'secrets', 'key-history']);
+    expect((await vault.secrets(now)).get('seed')).toEqual(SEED);
+    expect(await vault.earlierKeys(now)).toContain(old);
+  }
+});
+
+test('the fleet that began to retire last decides, wherever the entry lists it', async () => {
+  const { fleet, old, key, newer, device } = await inTwoRetiringFleets();
+  const profile = Object(fleet.optionsFor('alice').profile);
+  const entry = JSON.parse(profile.entry);
+  const [active, second, first] = entry.fleets;
+  first.since = isoSeconds(fleet.nowMs - DAY_MS);
+  const reordered = {
+    profile: { ...profile, entry: JSON.stringify({ ...entry, fleets: [active, first, second] }) },
+  };
+  const vault = await device(reordered);
+  expect(await vault.recover(NEW_PIN)).toMatchObject({ key });
+  expect([await vault.checkKey(old), await vault.checkKey(key)]).toEqual(['replaced', 'current']);
+  expect(await vault.account.checkOwner(ownerOf(secret(old)))).toBe('replaced');
+  // The command and the web client ask in this order.
+  const { otherFleets } = await device({ ...reordered, fleet: 'active' });
+  expect(otherFleets.map((one) => one.fleet.id)).toEqual([newer, first.id]);
+});

@@ -1,0 +1,97 @@
+/**
+ * While a retiring fleet is silent, calls do what they can and name that fleet. A later move undoes no removal.
+ *
+ * @suite full
+ */
+import '../fast-signatures.ts';
+import { expect, test } from 'vitest';
+import { generateKey, ownerOf, SECRETS, type Vault } from '../../../src/client/index.ts';
+import { SoftwareAuthenticator } from '../authenticator.ts';
+import { NEW_PIN } from '../device.ts';
+import {
+  addPasskey,
+  attempt,
+  connectThrough,
+  fullAccount,
+  offline,
+  refused,
+  secret,
+  silencing,
+} from './account.ts';
+
+/** All is copied to the new fleet, and nothing is deleted in the old one. */
+async function halfMoved() {
+  const { vault: old, ...account } = await fullAccount();
+  const { fleet, key, device } = account;
+  fleet.replace();
+  await expect((await device()).move(key, { beforeDeletion: offline })).rejects.toThrow('offline');
+  const unreached = new Set<string>();
+  const vault = await connectThrough(fleet, silencing(old), { onUnreached: (id) => unreached.add(id) });
+  async function reported<T>(call: () => Promise<T>): Promise<T> {
+    unreached.clear();
+    const result = await call();
+    expect([...unreached]).toEqual([old.client.fleet]);
+    return result;
+  }
+  return { ...account, old, vault, reported, owner: ownerOf(secret(key)) };
+}
+
+const methodOf = async ({ account }: Vault, kind: string) =>
+  (await account.methods()).find(({ way }) => way.kind === kind)!;
+
+test('reading and objecting work', async () => {
+  const { vault, key, device, reported } = await halfMoved();
+  await attempt((await device()).store(NEW_PIN, generateKey(), { replace: true }));
+  expect(await reported(() => vault.announced())).toHaveLength(1);
+  expect(await reported(() => vault.cancel(key))).toBe(1);
+  expect(await reported(() => vault.announced())).toEqual([]);
+  expect(await reported(() => vault.earlierKeys(key))).toEqual([]);
+  await expect(vault.earlierKeys(generateKey())).rejects.toMatchObject(refused('no-quorum'));
+});
+
+test.each(['removed', 'replaced'])(
+  'a code that is %s, and a removed contact, end with the move',
+  async (how) => {
+    const { vault, old, key, owner, code, contact, device, reported } = await halfMoved();
+    const method = await methodOf(vault, 'recovery-code');
+    await reported<unknown>(() =>
+      how === 'removed' ? vault.account.remove(method, owner) : vault.addRecoveryCode(key),
+    );
+    await reported(() => vault.removeContact(key, 'Bob'));
+    const later = await device();
+    const { ended, left } = await later.move(key);
+    expect(ended.map(({ kind }) => kind)).toEqual(
+      how === 'removed' ? ['recovery-code', 'contacts'] : ['contacts'],
+    );
+    expect([left, await old.client.activeWays()]).toEqual([[], []]);
+    expect((await later.recoverWithCode(code)).kind).not.toBe('opened');
+    expect(await later.recoverWithContacts([contact])).toEqual({ kind: 'nothing' });
+  },
+);
+
+test('repeating the removal of the last contact ends it in the old fleet', async () => {
+  const { vault, old, key, contact, device } = await halfMoved();
+  for (const one of [vault, await device()]) await one.removeContact(key, 'Bob');
+  expect(await old.recoverWithContacts([contact])).toEqual({ kind: 'nothing' });
+});
+
+test.each([false, true])(
+  'a removed passkey is not copied again (its slot is reused: %s)',
+  async (isReused) => {
+    const { vault, old, key, owner, device, reported } = await halfMoved();
+    const passkey = await methodOf(vault, 'passkey');
+    await reported(() => vault.account.remove(passkey, owner));
+    await expect(vault.account.remove(passkey, owner)).rejects.toMatchObject(refused('no-quorum'));
+    if (isReused) await addPasskey(vault, key, 'laptop', new SoftwareAuthenticator());
+    const later = await device();
+    expect(await later.move(key)).toMatchObject({ left: [{ kind: 'passkey', name: 'phone' }] });
+    await later.account.remove(passkey, owner);
+    expect(await old.client.activeWays()).toEqual([]);
+  },
+);
+
+test('secrets that may be in the silent fleet are not taken for none', async () => {
+  const { vault, key, owner } = await halfMoved();
+  await vault.client.remove(SECRETS, { owner });
+  await expect(vault.secrets(key)).rejects.toMatchObject(refused('no-quorum'));
+});

@@ -1,0 +1,289 @@
+/** A call of every method of `Vault` and `Vault.account`, and what holds after it, for vault-faults.test.ts. */
+import './fast-signatures.ts';
+import { expect } from 'vitest';
+import { type AccountManager, generateKey, ownerOf, PASSCODE, type Vault } from '../../src/client/index.ts';
+import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { SoftwareAuthenticator } from './authenticator.ts';
+import { DAY_MS, Device, NEW_PIN, PIN, WRONG } from './device.ts';
+import { SEED, secret } from './rotation/account.ts';
+
+const PASSKEY = {
+  name: 'key',
+  relyingParty: { id: 'vault.example', name: 'Vault' },
+  user: { name: 'a', displayName: 'A' },
+};
+
+/** One person, with a second device on which nothing fails. */
+export class Person {
+  readonly fleet = new MemoryFleet();
+  readonly device = new Device(this.fleet, 'alice');
+  readonly authenticators = new SoftwareAuthenticator();
+  readonly key = generateKey();
+  readonly owner = ownerOf(secret(this.key));
+  readonly next = generateKey();
+  /** The codes that the person has seen, the latest last. */
+  readonly codes: string[] = [];
+  readonly show = (code: string) => this.codes.push(code);
+  other!: Vault;
+}
+
+export interface Case {
+  readonly method: keyof Vault | `account.${keyof AccountManager}`;
+  readonly about?: string;
+  /** By default the key is stored. */
+  readonly isNew?: true;
+  readonly before?: (vault: Vault, person: Person) => Promise<unknown>;
+  readonly call: (vault: Vault, person: Person, options: { signal?: AbortSignal }) => Promise<unknown>;
+  /** What holds once the call has returned this. */
+  readonly after: (result: unknown, person: Person) => unknown;
+  readonly guesses?: number;
+  /** A short run tries all kinds of faults only at these. */
+  readonly isCentral?: true;
+}
+
+export const opens = (result: unknown, key: unknown) => expect(result).toMatchObject({ kind: 'opened', key });
+const withCode: Case['before'] = (vault, { key, show }) => vault.addRecoveryCode(key, { show });
+const withSeed: Case['before'] = (vault, { key }) => vault.setSecret(key, 'seed', SEED);
+const withContact: Case['before'] = (vault, { key, show }) => vault.addContact(key, 'Bob', { show });
+const withRequest: Case['before'] = async (vault, person) => {
+  await withContact(vault, person);
+  await person.other.recoverWithContacts(person.codes);
+};
+
+export const CASES: readonly Case[] = [
+  {
+    method: 'status',
+    call: (vault, _, options) => vault.status(options),
+    after: (got) => expect(got).toMatchObject({ kind: 'stored' }),
+  },
+  {
+    method: 'store',
+    about: 'with a new key for each try',
+    isNew: true,
+    isCentral: true,
+    call: async (vault, _, options) => {
+      const key = generateKey();
+      await vault.store(PIN, key, options);
+      return key;
+    },
+    after: async (key, { other }) => opens(await other.recover(PIN), key),
+  },
+  {
+    method: 'store',
+    about: 'of a new passcode',
+    isCentral: true,
+    call: (vault, { key }, options) => vault.store(NEW_PIN, key, options),
+    after: async (_, { other, key }) => opens(await other.recover(NEW_PIN), key),
+  },
+  {
+    method: 'store',
+    about: 'in place of a key with secrets',
+    before: withSeed,
+    call: (vault, { key, next }, options) => vault.store(PIN, next, { ...options, replace: key }),
+    after: async (_, { other, key, next }) => {
+      expect((await other.secrets(next)).get('seed')).toEqual(SEED);
+      await expect(other.secrets(key)).rejects.toMatchObject({ code: 'not-allowed' });
+    },
+  },
+  {
+    method: 'rotate',
+    before: withSeed,
+    call: async (vault, { key }, options) => (await vault.rotate(key, NEW_PIN, options)).key,
+    after: async (next, { other, key }) => {
+      opens(await other.recover(NEW_PIN), next);
+      expect(await other.earlierKeys(String(next))).toEqual([key]);
+      expect((await other.secrets(String(next))).get('seed')).toEqual(SEED);
+    },
+  },
+  {
+    method: 'checkKey',
+    call: (vault, { key }, options) => vault.checkKey(key, options),
+    after: (got) => expect(got).toBe('current'),
+  },
+  {
+    method: 'residualAccess',
+    call: (vault, { next }, options) => vault.residualAccess(next, options),
+    after: (got) => expect(got).toMatchObject([{ kind: 'passcode' }]),
+  },
+  {
+    method: 'earlierKeys',
+    call: (vault, { key }, options) => vault.earlierKeys(key, options),
+    after: (got) => expect(got).toEqual([]),
+  },
+  {
+    method: 'move',
+    about: 'with one fleet (rotation/move.test.ts cuts it between two)',
+    call: (vault, { key }, options) => vault.move(key, options),
+    after: (got) => expect(got).toMatchObject({ moved: [], left: [] }),
+  },
+  { method: 'prepare', call: (vault, _, options) => vault.prepare(options), after: () => undefined },
+  {
+    method: 'recover',
+    call: (vault, _, options) => vault.recover(PIN, options),
+    after: (got, { key }) => opens(got, key),
+  },
+  {
+    method: 'recover',
+    about: 'with a wrong passcode',
+    call: (vault, _, options) => vault.recover(WRONG, options),
+    after: (got) => expect(got).toMatchObject({ kind: 'wrong', guessesLeft: 9 }),
+    guesses: 1,
+    isCentral: true,
+  },
+  {
+    method: 'flush',
+    call: async (vault, _, options) =>
+      (await Promise.all([vault.recover(PIN, { ...options, confirmLater: true }), vault.flush()]))[0],
+    after: (got, { key }) => opens(got, key),
+  },
+  {
+    method: 'checkPasscode',
+    call: (vault, { key }, options) => vault.checkPasscode(PIN, key, options),
+    after: (got) => expect(got).toBe(true),
+  },
+  {
+    method: 'addRecoveryCode',
+    before: withCode,
+    call: (vault, { key, show }, options) => vault.addRecoveryCode(key, { ...options, show }),
+    after: async (code, { other, key, codes }) => {
+      expect(code).toBe(codes.at(-1));
+      opens(await other.recoverWithCode(String(code)), key);
+    },
+  },
+  {
+    method: 'recoverWithCode',
+    before: withCode,
+    call: (vault, { codes }, options) => vault.recoverWithCode(String(codes[0]), options),
+    after: (got, { key }) => opens(got, key),
+  },
+  {
+    method: 'addPasskey',
+    call: (vault, { key, authenticators }, options) =>
+      vault.addPasskey(key, { ...PASSKEY, ...options, authenticators }),
+    after: async (_, { other, key, authenticators }) =>
+      opens(await other.recoverWithPasskey({ authenticators }), key),
+  },
+  {
+    method: 'recoverWithPasskey',
+    before: (vault, { key, authenticators }) => vault.addPasskey(key, { ...PASSKEY, authenticators }),
+    call: (vault, { authenticators }, options) => vault.recoverWithPasskey({ ...options, authenticators }),
+    after: (got, { key }) => opens(got, key),
+  },
+  {
+    method: 'secrets',
+    before: withSeed,
+    call: (vault, { key }, options) => vault.secrets(key, options),
+    after: (got) => expect(got).toEqual(new Map([['seed', SEED]])),
+  },
+  {
+    method: 'setSecret',
+    before: withSeed,
+    call: (vault, { key }, options) => vault.setSecret(key, 'second', SEED, options),
+    after: async (_, { other, key }) =>
+      expect([...(await other.secrets(key)).keys()]).toEqual(['seed', 'second']),
+  },
+  {
+    method: 'contacts',
+    before: withContact,
+    call: (vault, { key }, options) => vault.contacts(key, options),
+    after: (got) => expect(got).toMatchObject({ names: ['Bob'] }),
+  },
+  {
+    method: 'addContact',
+    call: (vault, { key, show }, options) => vault.addContact(key, 'Bob', { ...options, show }),
+    after: async (_, { other, codes }) =>
+      expect(await other.recoverWithContacts(codes.slice(-1))).toMatchObject({ kind: 'waiting' }),
+  },
+  {
+    method: 'removeContact',
+    before: withContact,
+    call: (vault, { key }, options) => vault.removeContact(key, 'Bob', options),
+    after: async (_, { other, codes }) =>
+      expect(await other.recoverWithContacts(codes)).toEqual({ kind: 'nothing' }),
+  },
+  {
+    method: 'recoverWithContacts',
+    before: async (vault, person) => {
+      await withContact(vault, person);
+      await vault.recoverWithContacts(person.codes);
+      person.fleet.advance(7 * DAY_MS);
+    },
+    call: (vault, { codes }, options) => vault.recoverWithContacts(codes, options),
+    after: (got, { key }) => opens(got, key),
+  },
+  {
+    method: 'announced',
+    before: withRequest,
+    call: (vault, _, options) => vault.announced(options),
+    after: (got) => expect(got).toHaveLength(1),
+  },
+  {
+    method: 'cancel',
+    before: withRequest,
+    call: (vault, { key }, options) => vault.cancel(key, options),
+    after: async (_, { other, codes }) =>
+      expect(await other.recoverWithContacts(codes)).toEqual({ kind: 'cancelled' }),
+  },
+  {
+    method: 'delete',
+    before: withSeed,
+    call: (vault, { key }, options) => vault.delete(key, options),
+    after: async (_, { other }) => expect(await other.client.activeWays()).toEqual([]),
+  },
+  {
+    method: 'account.overview',
+    before: withRequest,
+    call: ({ account }, _, options) => account.overview(options),
+    after: (got) => expect(got).toMatchObject({ methods: { length: 2 }, waiting: { length: 1 } }),
+  },
+  {
+    method: 'account.methods',
+    call: ({ account }, _, options) => account.methods(options),
+    after: (got) => expect(got).toMatchObject([{ way: PASSCODE }]),
+  },
+  {
+    method: 'account.checkOwner',
+    call: ({ account }, { owner }, options) => account.checkOwner(owner, options),
+    after: (got) => expect(got).toBe('current'),
+  },
+  {
+    method: 'account.lastRotation',
+    before: (vault, { key }) => vault.rotate(key, NEW_PIN),
+    call: ({ account }, _, options) => account.lastRotation(options),
+    after: (got) => expect(got).toBe('rotated'),
+  },
+  {
+    method: 'account.remove',
+    before: withCode,
+    call: async ({ account }, { other, owner }, options) => {
+      const [, code] = await other.account.methods();
+      return code && account.remove(code, owner, options);
+    },
+    after: async (_, { other }) => expect(await other.account.methods()).toHaveLength(1),
+  },
+  {
+    method: 'account.cancel',
+    before: withRequest,
+    call: ({ account }, { owner }, options) => account.cancel(owner, options),
+    after: async (_, { other }) => expect(await other.announced()).toEqual([]),
+  },
+  {
+    method: 'account.delete',
+    call: ({ account }, { owner }, options) => account.delete({ ...options, owners: [owner] }),
+    after: async (_, { other }) => expect(await other.client.activeWays()).toEqual([]),
+  },
+  {
+    method: 'account.resume',
+    about: 'of an announced deletion',
+    before: async ({ account }, { fleet }) => {
+      await account.delete();
+      fleet.advance(7 * DAY_MS);
+    },
+    call: ({ account }, _, options) => account.resume(options),
+    // It reports a failure in its result, and the next call goes on.
+    after: async (_, { device, other }) => {
+      await (await device.connect()).account.resume();
+      expect(await other.client.activeWays()).toEqual([]);
+    },
+  },
+];
