@@ -11,8 +11,9 @@ import { fail, systemClock, systemRandom } from '#protocol/base';
 import type { FileProblem } from '../files/walk.ts';
 import { encrypt } from '../format/age.ts';
 import { ArchiveDigest } from '../format/digest.ts';
+import { ThreadedSha256 } from '../format/hash-thread.ts';
 import { ARCHIVE_FILE, type BackupHeader } from '../format/header.ts';
-import { CHUNK_BYTES } from '../format/payload.ts';
+import { freedAfterUse } from '../format/payload.ts';
 import { type BackupRecord, type RecordKey, summarizeProblems } from '../format/record.ts';
 import { tap } from '../format/streams.ts';
 import { Subfolders } from '../retention/subfolders.ts';
@@ -122,27 +123,27 @@ export async function archive(
     },
     packing,
   );
-  const digest = new ArchiveDigest();
-  let stored = 0;
-  const ciphertext = tap(freedAfterUse(encrypt(recipient, tar)), (chunk) => {
-    digest.update(chunk);
-    progress(stored, digest.bytes);
-  });
-  await storage.write(ARCHIVE_FILE, ciphertext, (total) => {
-    stored = total;
-    progress(stored, digest.bytes);
-  });
-  return { bytes: digest.bytes, digest: digest.finish(), ...totals, subfolders, leftOut, changed, notKept };
+  const digest = await storeArchive(storage, freedAfterUse(encrypt(recipient, tar)), progress);
+  return { bytes: digest.bytes, digest, ...totals, subfolders, leftOut, changed, notKept };
 }
 
-/**
- * The cipher returns new memory for each chunk. Left to the garbage collector, that causes full collections,
- * which take a fifth of the CPU time of a large file.
- */
-async function* freedAfterUse(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  for await (const chunk of chunks) {
-    yield chunk;
-    if (chunk.length === CHUNK_BYTES && chunk.buffer instanceof ArrayBuffer) chunk.buffer.transfer(0);
+async function storeArchive(
+  storage: Target,
+  ciphertext: AsyncIterable<Uint8Array>,
+  progress: (stored: number, produced: number) => void,
+): Promise<BackupRecord['archive']> {
+  const hash = new ThreadedSha256();
+  const digest = new ArchiveDigest(hash);
+  let stored = 0;
+  const chunks = tap(digest.through(ciphertext), () => progress(stored, digest.bytes));
+  try {
+    await storage.write(ARCHIVE_FILE, chunks, (total) => {
+      stored = total;
+      progress(stored, digest.bytes);
+    });
+    return await digest.finish();
+  } finally {
+    await hash.close();
   }
 }
 

@@ -3,10 +3,9 @@
  * large, it is stored with the size that it had when it was opened, as GNU tar does, and reported. Databases
  * are stored from snapshots (sqlite.ts).
  */
-import { type BigIntStats, closeSync, constants, fstatSync, openSync, read, readSync } from 'node:fs';
-import { promisify } from 'node:util';
+import { type BigIntStats, closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
 import type { OmittedAttributes, WalkEntryWithAttributes } from '../files/attributes.ts';
-import { fsPath, READ_BYTES, SMALL_BYTES } from '../files/disk.ts';
+import { fsPath, readAsync, readChunks, SMALL_BYTES } from '../files/disk.ts';
 import { type FileProblem, reportUnreadable, type SkipReason } from '../files/walk.ts';
 import { once } from '../format/streams.ts';
 import type { EntryKind } from '../format/tar/entry.ts';
@@ -214,8 +213,6 @@ function openFile(absolute: string, path: string, observer: PackObserver): numbe
   }
 }
 
-const readAsync = promisify(read);
-
 /**
  * Yields exactly the bytes of an extent, because the header states its size.
  * @param missing counts what could not be read; `refused` if the system returned an error, and the file is
@@ -227,15 +224,11 @@ async function* readExtent(
   missing: { bytes: number; refused: boolean },
 ): AsyncGenerator<Uint8Array> {
   const end = offset + bytes;
-  const buffer = Buffer.allocUnsafeSlow(Math.min(READ_BYTES, bytes));
   let position = offset;
   try {
-    while (position < end) {
-      const length = Math.min(buffer.length, end - position);
-      const { bytesRead } = await readAsync(fd, { buffer, offset: 0, length, position });
-      if (bytesRead === 0) break;
-      position += bytesRead;
-      yield buffer.subarray(0, bytesRead);
+    for await (const chunk of readChunks({ fd }, offset, end)) {
+      position += chunk.length;
+      yield chunk;
     }
   } catch (error) {
     reportUnreadable(error, '', () => {

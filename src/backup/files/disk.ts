@@ -5,9 +5,10 @@
  * Small files use synchronous calls, here and in create/pack.ts. A folder may have a hundred thousand of them, each
  * needs five calls, and an asynchronous call takes ten times as long.
  */
-import { constants, writeSync } from 'node:fs';
+
+import { constants, read, writeSync } from 'node:fs';
 import { type FileHandle, open, statfs } from 'node:fs/promises';
-import { blocks } from '../format/streams.ts';
+import { promisify } from 'node:util';
 import { encodeName, isUtf8 } from '../format/tar/names.ts';
 
 /** Files of at most this size use synchronous calls. */
@@ -15,9 +16,10 @@ export const SMALL_BYTES = 65_536;
 
 /** Large files are read in chunks of this size. */
 export const READ_BYTES = 1 << 21;
-/** Files are written in blocks of this size. A block of zeros becomes a hole. */
-const WRITE_BYTES = 1 << 18;
-const ZEROS = Buffer.alloc(WRITE_BYTES);
+/** Files are written in blocks of this size. */
+const WRITE_BYTES = 1 << 19;
+/** So many aligned zeros become a hole. */
+const ZEROS = Buffer.alloc(1 << 18);
 
 /** Returns a path as node:fs takes it: as bytes, if it is not UTF-8. */
 export const fsPath = (path: string): string | Buffer =>
@@ -28,9 +30,12 @@ export interface WriteOptions {
   readonly flushBytes?: number;
   /** Skips long runs of zeros. So a file with holes does not fill the disk on restore. */
   readonly holes?: true;
+  /** The size of the file, if it is known. A short file then takes less memory. */
+  readonly size?: number;
 }
 
 /**
+ * Fills one block while the system writes the one before.
  * @param file must be empty
  * @param chunks each is valid only until the next one is requested
  * @throws errors of the system, such as a full disk
@@ -38,43 +43,100 @@ export interface WriteOptions {
 export async function writeChunks(
   file: FileHandle,
   chunks: AsyncIterable<Uint8Array>,
-  { flushBytes = Number.POSITIVE_INFINITY, holes }: WriteOptions = {},
+  { flushBytes = Number.POSITIVE_INFINITY, holes, size = WRITE_BYTES }: WriteOptions = {},
 ): Promise<void> {
   let [unflushed, position] = [0, 0];
-  let flushing = Promise.resolve();
+  let [writing, flushing] = [Promise.resolve(), Promise.resolve()];
   try {
-    for await (const { bytes } of blocks(chunks, WRITE_BYTES, Buffer.allocUnsafeSlow(WRITE_BYTES))) {
-      if (!(holes && isZeros(bytes))) await writeAll(file, bytes, position);
-      position += bytes.length;
-      unflushed += bytes.length;
-      if (unflushed < flushBytes) continue;
-      unflushed = 0;
-      await flushing;
-      flushing = file.datasync();
-      // It is awaited later. This prevents an unhandled rejection until then.
-      flushing.catch(() => undefined);
+    for await (const block of alternatingBlocks(chunks, Math.min(size, WRITE_BYTES))) {
+      await writing;
+      if (unflushed >= flushBytes) {
+        await flushing;
+        flushing = awaitedLater(file.datasync());
+        unflushed = 0;
+      }
+      writing = awaitedLater((holes ? writeWithHoles : writeAll)(file, block, position));
+      position += block.length;
+      unflushed += block.length;
     }
+    await Promise.all([writing, flushing]);
     if (holes) await file.truncate(position);
   } finally {
-    // The caller closes the file next, so wait for the running flush.
-    await flushing;
+    // The caller closes the file next.
+    await Promise.allSettled([writing, flushing]);
   }
 }
 
+/** Copies a stream into two buffers in turn, so each block stays valid while the next one is filled. */
+async function* alternatingBlocks(
+  chunks: AsyncIterable<Uint8Array>,
+  size: number,
+): AsyncGenerator<Uint8Array> {
+  let block = Buffer.allocUnsafeSlow(size);
+  let other: typeof block | undefined;
+  let filled = 0;
+  for await (const chunk of chunks) {
+    for (let at = 0; at < chunk.length; ) {
+      if (filled === size) {
+        yield block;
+        [block, other] = [other ?? Buffer.allocUnsafeSlow(size), block];
+        filled = 0;
+      }
+      const part = chunk.subarray(at, at + size - filled);
+      block.set(part, filled);
+      filled += part.length;
+      at += part.length;
+    }
+  }
+  yield block.subarray(0, filled);
+}
+
+async function writeWithHoles(file: FileHandle, bytes: Uint8Array, position: number): Promise<void> {
+  let start = 0;
+  for (let at = 0; at < bytes.length; at += ZEROS.length) {
+    if (!isZeros(bytes.subarray(at, at + ZEROS.length))) continue;
+    await writeAll(file, bytes.subarray(start, at), position + start);
+    start = at + ZEROS.length;
+  }
+  await writeAll(file, bytes.subarray(start), position + start);
+}
+
+/** Keeps a rejection from counting as unhandled until the caller awaits it. */
+function awaitedLater<T>(promise: Promise<T>): Promise<T> {
+  promise.catch(() => undefined);
+  return promise;
+}
+
+export const readAsync = promisify(read);
+
 /**
- * Reads a file to its end. Each chunk is valid only until the next one is requested.
+ * Reads a file, one chunk ahead of its caller. Each chunk is valid only until the next one is requested.
  * @param from the first byte to read
+ * @param to the byte before which to stop, unless the file ends earlier
  */
 export async function* readChunks(
-  file: FileHandle,
+  { fd }: Pick<FileHandle, 'fd'>,
   from = 0,
-  buffer: Uint8Array = Buffer.allocUnsafeSlow(READ_BYTES),
+  to = Number.POSITIVE_INFINITY,
+  allocate: (bytes: number) => Uint8Array = Buffer.allocUnsafeSlow,
 ): AsyncGenerator<Uint8Array> {
-  for (let position = from; ; ) {
-    const { bytesRead } = await file.read(buffer, { position });
-    if (bytesRead === 0) return;
-    position += bytesRead;
-    yield buffer.subarray(0, bytesRead);
+  const size = Math.min(READ_BYTES, to - from);
+  const readAt = (position: number, buffer: Uint8Array) =>
+    awaitedLater(readAsync(fd, buffer, 0, Math.min(size, to - position), position));
+  let free = allocate(size);
+  let reading = readAt(from, allocate(size));
+  try {
+    for (let position = from; ; ) {
+      const { bytesRead, buffer } = await reading;
+      if (bytesRead === 0) return;
+      position += bytesRead;
+      reading = readAt(position, free);
+      yield buffer.subarray(0, bytesRead);
+      free = buffer;
+    }
+  } finally {
+    // The caller closes the file next.
+    await Promise.allSettled([reading]);
   }
 }
 
@@ -92,10 +154,11 @@ export async function* readUncached(file: FileHandle, from = 0): AsyncGenerator<
     .catch(() => undefined);
   if (direct === undefined) return yield* readChunks(file, from);
   // O_DIRECT needs aligned memory. V8 gives a resizable buffer pages of its own.
-  const aligned = new Uint8Array(new ArrayBuffer(READ_BYTES, { maxByteLength: READ_BYTES }), 0, READ_BYTES);
+  const aligned = (bytes: number) =>
+    new Uint8Array(new ArrayBuffer(bytes, { maxByteLength: bytes }), 0, bytes);
   let position = from;
   try {
-    for await (const chunk of readChunks(direct, from, aligned)) {
+    for await (const chunk of readChunks(direct, from, undefined, aligned)) {
       position += chunk.length;
       yield chunk;
     }

@@ -5,9 +5,11 @@ import type { BackupRecord } from './record.ts';
 
 export const PAYLOAD_NONCE_BYTES = 16;
 
+/** A hash on another thread returns promises, and must be closed (hash-thread.ts). */
 export interface Sha256 {
   update(bytes: Uint8Array): unknown;
-  digest(): Uint8Array;
+  digest(): Uint8Array | Promise<Uint8Array>;
+  close?(): Promise<void>;
 }
 
 /** Node's own SHA-256 is about ten times as fast. WebCrypto cannot hash a stream. */
@@ -35,24 +37,33 @@ export function parseAgeStart(bytes: Uint8Array): AgeStart | undefined {
 /** Computes what a record says of an archive, while the archive is written. */
 export class ArchiveDigest {
   bytes = 0;
-  readonly #hash = createSha256();
+  readonly #hash: Sha256;
   #head: Uint8Array = new Uint8Array(0);
   #start: AgeStart | undefined;
 
-  update(chunk: Uint8Array): void {
-    this.bytes += chunk.length;
-    this.#hash.update(chunk);
-    if (this.#start !== undefined) return;
-    this.#head = concatBytes(this.#head, chunk);
-    this.#start = parseAgeStart(this.#head);
+  constructor(hash: Sha256 = createSha256()) {
+    this.#hash = hash;
   }
 
-  finish(): Required<BackupRecord['archive']> {
+  /** Passes the archive on. */
+  async *through(archive: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    for await (const chunk of archive) {
+      this.bytes += chunk.length;
+      await this.#hash.update(chunk);
+      if (this.#start === undefined) {
+        this.#head = concatBytes(this.#head, chunk);
+        this.#start = parseAgeStart(this.#head);
+      }
+      yield chunk;
+    }
+  }
+
+  async finish(): Promise<Required<BackupRecord['archive']>> {
     assert(this.#start !== undefined, 'an age file has a header');
     const { header, nonce } = this.#start;
     return {
       bytes: this.bytes,
-      sha256: toHex(this.#hash.digest()),
+      sha256: toHex(await this.#hash.digest()),
       header: toHex(sha256(header)),
       start: toBase64url(concatBytes(header, nonce)),
     };
@@ -76,12 +87,16 @@ export function verifyHeader(header: Uint8Array, record: BackupRecord | undefine
 export async function* verifyArchive(
   archive: AsyncIterable<Uint8Array>,
   record: BackupRecord | undefined,
+  hash: Sha256 = createSha256(),
 ): AsyncGenerator<Uint8Array> {
   if (record === undefined) return yield* archive;
-  const hash = createSha256();
-  for await (const chunk of archive) {
-    hash.update(chunk);
-    yield chunk;
+  try {
+    for await (const chunk of archive) {
+      await hash.update(chunk);
+      yield chunk;
+    }
+    if (toHex(await hash.digest()) !== record.archive.sha256) fail('malformed', REPLACED);
+  } finally {
+    await hash.close?.();
   }
-  if (toHex(hash.digest()) !== record.archive.sha256) fail('malformed', REPLACED);
 }

@@ -8,8 +8,8 @@ export interface Block {
 /**
  * Cuts a stream into blocks. Each has exactly `size` bytes, except the last: that has 1 to `size` bytes, or
  * none if the stream is empty. So a full block is held back until more data or the end follows.
- * @param chunks are copied, so their producer may reuse the memory
- * @param reuse if set, each block is valid only until the next one is requested
+ * @param chunks their producer may reuse the memory
+ * @param reuse if set, each block is valid only until the next one is requested, and may be part of a chunk
  */
 export async function* blocks(
   chunks: AsyncIterable<Uint8Array>,
@@ -25,6 +25,8 @@ export async function* blocks(
         block = reuse ?? new Uint8Array(size);
         filled = 0;
       }
+      for (; reuse !== undefined && filled === 0 && chunk.length - at > size; at += size)
+        yield { bytes: chunk.subarray(at, at + size), last: false };
       const taken = Math.min(size - filled, chunk.length - at);
       block.set(chunk.subarray(at, at + taken), filled);
       filled += taken;

@@ -3,6 +3,7 @@
 import { decrypt, decryptFrom } from '../format/age.ts';
 import { decompress, FRAME_BYTES } from '../format/compress.ts';
 import { verifyArchive } from '../format/digest.ts';
+import { ThreadedSha256 } from '../format/hash-thread.ts';
 import { ARCHIVE_FILE, isCompressed } from '../format/header.ts';
 import type { BackupKey } from '../format/key.ts';
 import type { BackupRecord } from '../format/record.ts';
@@ -41,7 +42,7 @@ export function openArchive(
   async function* tar(): AsyncGenerator<Uint8Array> {
     const plaintext =
       begin === 0
-        ? decrypt(key, verifyArchive(readFrom(0), record), record)
+        ? decrypt(key, verifyArchive(readFrom(0), record, new ThreadedSha256()), record)
         : decryptFrom(key, readFrom, begin, record);
     try {
       const { value: first = new Uint8Array(0) } = await plaintext.next();

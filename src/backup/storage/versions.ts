@@ -70,7 +70,7 @@ async function readBack(at: Target, written: BackupRecord['archive'], onProgress
     got += chunk.length;
     onProgress();
   }
-  if (toHex(hash.digest()) !== written.sha256)
+  if (toHex(await hash.digest()) !== written.sha256)
     fail(
       'storage-unfaithful',
       'the new backup was read back, and differs from what was written. The earlier backups are unchanged',

@@ -101,11 +101,7 @@ async function writeArchive(at: Target, { files, header, onRead, signal }: Backu
   encrypter.addRecipient(header.recipient);
   const ciphertext = chunksOf(await encrypter.encrypt(streamOf(writeTar(entriesOf(files, onRead)))));
   const digest = new ArchiveDigest();
-  await at.write(
-    ARCHIVE_FILE,
-    tap(ciphertext, (chunk) => digest.update(chunk)),
-    () => signal.throwIfAborted(),
-  );
+  await at.write(ARCHIVE_FILE, digest.through(ciphertext), () => signal.throwIfAborted());
   return digest.finish();
 }
 
