@@ -1,4 +1,5 @@
 /** No extended attribute is lost in silence: it comes back, or the backup or the restore says that it does not. */
+
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,6 +8,7 @@ import fc from 'fast-check';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
 import { pack } from '../../src/backup/create/pack.ts';
 import { writeAttributes } from '../../src/backup/files/attributes.ts';
+import { restoreAttributes } from '../../src/backup/restore/attributes.ts';
 import type { NotRestored } from '../../src/backup/restore/placement.ts';
 import { unpack } from '../../src/backup/restore/unpack.ts';
 
@@ -36,6 +38,7 @@ const dump = (cwd: string): string =>
 interface Copy {
   readonly to: string;
   readonly notKept: readonly string[];
+  readonly notSet: readonly NotRestored[];
   readonly notRestored: readonly NotRestored[];
 }
 
@@ -50,7 +53,14 @@ async function roundTrip(from: string, owners: boolean): Promise<Copy> {
     { ...observer, notKept: (kind) => notKept.push(kind) },
     { scratch: root },
   );
-  return { to, notKept, notRestored: await unpack(tar, to, { vouched: true, owners }) };
+  const notSet: NotRestored[] = [];
+  const onAttributesNotSet = (problem: NotRestored) => notSet.push(problem);
+  return {
+    to,
+    notKept,
+    notSet,
+    notRestored: await unpack(tar, to, { vouched: true, owners, onAttributesNotSet }),
+  };
 }
 
 const attribute = fc
@@ -76,17 +86,49 @@ asRoot('any attribute of a file, folder or link comes back with --owners', async
   await fc.assert(property, { numRuns: 20 });
 });
 
-asRoot.for(['security.NTACL', 'trusted.overlay.opaque'])(
-  'without --owners a restore names %s',
-  async (name) => {
+asRoot.for([
+  ['security.NTACL', []],
+  ['trusted.overlay.opaque', ['.', 'sub', 'file']],
+] as [string, string[]][])(
+  'without --owners a restore names %s, and is incomplete at %j',
+  async ([name, incomplete]) => {
     const from = newFolder();
     for (const path of PATHS) set(join(from, path), name);
-    const { to, notRestored } = await roundTrip(from, false);
+    const { to, notRestored, notSet } = await roundTrip(from, false);
     expect(dump(to)).not.toContain(name);
+    expect(notRestored).toHaveLength(incomplete.length);
     for (const path of PATHS)
-      expect(notRestored).toContainEqual({ path, why: expect.stringContaining(name) });
+      expect(incomplete.includes(path) ? notRestored : notSet).toContainEqual({
+        path,
+        why: expect.stringContaining(name),
+      });
   },
 );
+
+test.for([
+  ['btrfs.unknown', 'others'],
+  ['system.nfs4_acl', 'others'],
+  ['system.posix_acl_access', 'essential'],
+] as const)('a refused %s is named among the %s', async ([name, kind]) => {
+  const attributes = new Map([name, 'user.fine'].map((one) => [one, Uint8Array.of(1)]));
+  const entry = {
+    kind: 'directory',
+    path: './',
+    mode: 0o700,
+    mtimeNs: 0n,
+    size: 0,
+    uid: 0,
+    gid: 0,
+    attributes,
+  } as const;
+  const path = newFolder();
+  expect(await restoreAttributes([{ path, entry }], { vouched: true, owners: false })).toEqual({
+    essential: [],
+    others: [],
+    [kind]: [{ path: '.', why: expect.stringContaining(name) }],
+  });
+  expect(dump(path)).toContain('user.fine');
+});
 
 asRoot("a backup names the host's labels that it leaves out", async () => {
   const from = newFolder();
@@ -107,5 +149,5 @@ test.for([
 
 test('an attribute that the disk refuses is reported, also if a later one is set', async () => {
   const attributes = new Map(['unknown.a', 'user.b'].map((name) => [name, Uint8Array.of(1)]));
-  expect(await writeAttributes([{ path: newFolder(), attributes }], false)).toBeDefined();
+  expect(await writeAttributes([{ path: newFolder(), attributes }])).toBeDefined();
 });

@@ -47,6 +47,30 @@ it.for([
   expectRestored(target);
 });
 
+const NOBODY = 65_534;
+
+it.runIf(process.getuid?.() === 0).for([
+  ['read-only', 0o555, NOBODY],
+  ['sticky', 0o1777, NOBODY - 1],
+] as const)('fills a folder whose parent is %s', ([, mode, owner]) => {
+  fs.mkdirSync('target');
+  fs.chmodSync('target', 0o777);
+  fs.chownSync('target', owner, owner);
+  execFileSync('chmod', ['-R', 'a+rX', from]);
+  fs.chmodSync(top, 0o755);
+  fs.chmodSync('.', mode);
+  const { ino } = fs.statSync('target');
+  const program = join(import.meta.dirname, 'unprivileged-program.ts');
+  const notRestored = execFileSync(process.execPath, [program, from, 'target', `${NOBODY}`], {
+    encoding: 'utf8',
+  });
+  // Only its owner can set the permissions and the time of the folder itself.
+  const refusal = { path: '.', why: expect.stringContaining('refused') };
+  expect(JSON.parse(notRestored)).toEqual(owner === NOBODY ? [] : [refusal]);
+  expectRestored('target');
+  expect([fs.readdirSync('.'), fs.statSync('target').ino]).toEqual([['target'], ino]);
+});
+
 it('leaves the folder empty if the backup is truncated', async () => {
   const truncated = join(top, 'truncated');
   fs.cpSync(from, truncated, { recursive: true });

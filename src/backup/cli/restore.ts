@@ -17,6 +17,7 @@ import {
 import type { OpenedBackup } from '../device/backups/select-version.ts';
 import { listSkippedVersions } from '../device/backups/skipped-versions.ts';
 import type { DeviceHome } from '../device/home.ts';
+import type { NotRestored } from '../restore/placement.ts';
 import {
   type CommonOptions,
   command,
@@ -96,15 +97,20 @@ export async function restoreWith(
   const display = progress();
   const { result, nodesThatLied } = await open(from, unlock, options, async (backup, selection) => {
     say(`restoring ${describeVersion(backup.version, backup.record)}`);
-    return { backup, selection, notRestored: await restoreInto(backup, to, display, what) };
+    const attributesNotSet: NotRestored[] = [];
+    const onAttributesNotSet = (problem: NotRestored) => attributesNotSet.push(problem);
+    const notRestored = await restoreInto(backup, to, display, { ...what, onAttributesNotSet });
+    return { backup, selection, notRestored, attributesNotSet };
   });
-  const { backup, selection, notRestored } = result;
+  const { backup, selection, notRestored, attributesNotSet } = result;
   const gaps = reportGaps(backup, (path) => isSelected(backup, what.only ?? [], path));
   // A salvage lists all: the person needs to know each file to look for elsewhere.
   for (const some of what.salvage ? notRestored.map((one) => [one]) : [notRestored])
     warnOfProblems('not as it was', some);
+  warnOfProblems('attributes not set', attributesNotSet);
+  const warned = attributesNotSet.length > 0 && { attributesNotSet };
   if (notRestored.length > 0) process.exitCode = EXIT.incomplete;
-  if (options.json) return printJson({ ...selection, nodesThatLied, notRestored, ...gaps });
+  if (options.json) return printJson({ ...selection, nodesThatLied, notRestored, ...warned, ...gaps });
   print(`Restored ${from} to ${to}${exceptWarnings()}.`);
   for (const other of backup.others)
     say(

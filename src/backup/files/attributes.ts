@@ -3,7 +3,7 @@
  * the programs of Linux's `attr` package, if they are installed, on many files at a time.
  *
  * The archive has all of them but the host's labels, also for `tar --xattrs` and bsdtar. A restore sets the
- * privileged ones only with owners and set-id bits, and otherwise names them (restore/metadata.ts).
+ * privileged ones only with owners and set-id bits, and otherwise names them (restore/attributes.ts).
  */
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import { text } from 'node:stream/consumers';
@@ -138,17 +138,12 @@ const attributeName = (latin1: string): string => fromLatin1(latin1).replace(/[\
 
 const fromLatin1 = (latin1: string): string => decodeName(Buffer.from(latin1, 'latin1'));
 
-/**
- * @param privileged whether to set those too that only root may set
- * @returns why some attributes could not be set; undefined if all were set
- */
+/** @returns why some attributes could not be set; undefined if all were set */
 export async function writeAttributes(
   files: readonly { readonly path: string; readonly attributes: Attributes }[],
-  privileged: boolean,
 ): Promise<string | undefined> {
   const wanted = files.flatMap(({ path, attributes }) => {
     const lines = [...attributes]
-      .filter(([name]) => privileged || !isPrivileged(name))
       // An access list comes last, because it may take away the permission to set the others.
       .sort(([a], [b]) => Number(a.startsWith(ACL)) - Number(b.startsWith(ACL)))
       .map(([name, value]) => `${name}=${encodeValue(value)}`);

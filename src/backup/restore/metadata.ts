@@ -6,7 +6,6 @@
  * to restore a folder with a program that then runs as root.)
  */
 import { chmodSync, lchownSync, lstatSync } from 'node:fs';
-import { isPrivileged } from '../files/attributes.ts';
 import { fsPath } from '../files/disk.ts';
 import { type Entry, splitPath } from '../format/tar/entry.ts';
 import { type NotRestored, whyRefused } from './placement.ts';
@@ -33,16 +32,10 @@ export class Metadata {
 
   /** Call it first, because changing the owner clears set-id bits and capabilities. */
   setOwner(path: string, entry: Entry): void {
-    const { uid, gid, attributes = [] } = entry;
+    const { uid, gid } = entry;
     if (this.#owners) return this.#tolerate(() => lchownSync(fsPath(path), uid, gid));
     if (this.#uid === undefined) return;
     this.#folderUid ??= uid;
-    const privileged = [...attributes].map(([name]) => name).filter(isPrivileged);
-    if (privileged.length > 0)
-      this.#report(
-        entry,
-        `only root with --owners restores its extended attributes ${privileged.join(', ')}`,
-      );
     const hasSetId = modeWithoutSetId(entry) !== entry.mode;
     if (this.#uid === 0) this.#lost += uid !== 0 || hasSetId ? 1 : 0;
     else if (uid !== this.#uid && uid !== this.#folderUid) this.#report(entry, `it belonged to user ${uid}`);

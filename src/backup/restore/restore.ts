@@ -37,7 +37,7 @@ import {
 import { checkRestore } from './target.ts';
 import { type UnpackOptions, unpack } from './unpack.ts';
 
-export interface RestoreOptions {
+export interface RestoreOptions extends Pick<UnpackOptions, 'onAttributesNotSet'> {
   /** Paths to restore, with what they hold. By default everything. */
   readonly only?: readonly string[];
   /**
@@ -75,6 +75,7 @@ export async function restore(
     salvage = false,
     onKept = () => undefined,
     onLeftover = () => undefined,
+    onAttributesNotSet = () => undefined,
     checkpointBytes,
   }: RestoreOptions = {},
 ): Promise<readonly NotRestored[]> {
@@ -114,6 +115,7 @@ export async function restore(
       filter: createPathFilter(only),
       vouched: source.record !== undefined,
       owners,
+      onAttributesNotSet,
       ...(journal && { journal }),
       ...(inPlace && { moveContents }),
     };

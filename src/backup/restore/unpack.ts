@@ -9,14 +9,15 @@
  * Everything belongs to the person who restores, unless root wants owners back (metadata.ts). Folders get
  * their times and permissions last, when they are complete.
  */
+import { freedAfterUse } from '../format/payload.ts';
 import { closeSync, openSync } from 'node:fs';
 import { open, rm, symlink } from 'node:fs/promises';
 import { dirname, relative, sep } from 'node:path';
 import { fail } from '#protocol/base';
-import { writeAttributes } from '../files/attributes.ts';
 import { fsPath, SMALL_BYTES, writeChunks, writeSmall } from '../files/disk.ts';
 import { type Entry, splitPath } from '../format/tar/entry.ts';
 import { type ReadEntry, readTar } from '../format/tar/read.ts';
+import { type Placed, restoreAttributes } from './attributes.ts';
 import type { RestoreJournal } from './journal.ts';
 import { linkEscapes } from './links.ts';
 import { Metadata } from './metadata.ts';
@@ -39,6 +40,8 @@ export interface UnpackOptions {
   readonly vouched?: boolean;
   /** Restores the original owners. Only root may do this. */
   readonly owners?: boolean;
+  /** Called for missing attributes without which the restore still counts as complete (attributes.ts). */
+  onAttributesNotSet?(problem: NotRestored): void;
   /** Notes what is done, and knows what was done before. */
   readonly journal?: RestoreJournal;
   /**
@@ -69,11 +72,12 @@ export async function unpack(
     journal,
     storedAt,
     moveContents,
+    onAttributesNotSet = () => undefined,
   }: UnpackOptions = {},
 ): Promise<readonly NotRestored[]> {
   const metadata = new Metadata(owners && vouched, journal?.checkpoint.refused);
   const placement = new Placement(root);
-  const context = { root, placement, metadata, vouched };
+  const context = { root, placement, metadata, vouched, onAttributesNotSet };
   /** What gets its permissions and times last: folders, and files with extended attributes. */
   const deferred: Placed[] = [];
   const links: { names: string[]; entry: Entry }[] = [];
@@ -126,9 +130,9 @@ export async function unpack(
   if (orphans.size > 0) fail('malformed', 'a hard link in the backup does not point to a file');
   for (const path of filter.end()) placement.notRestored.push({ path, why: 'the backup does not hold it' });
   const symlinks = await createSymlinks(links, context);
-  await finishDeferred([...deferred, ...symlinks], owners, context);
+  const top = moveContents && deferred.find(({ path }) => path === root);
+  await finishDeferred([...deferred.filter((one) => one !== top), ...symlinks], owners, context);
   const movedTo = await moveContents?.();
-  const top = deferred.find(({ path }) => path === root);
   if (movedTo !== undefined && top !== undefined)
     await finishDeferred([{ ...top, path: movedTo }], owners, context);
   return [...placement.notRestored, ...metadata.problems()];
@@ -139,11 +143,7 @@ interface Context {
   readonly placement: Placement;
   readonly metadata: Metadata;
   readonly vouched: boolean;
-}
-
-interface Placed {
-  readonly path: string;
-  readonly entry: Entry;
+  onAttributesNotSet(problem: NotRestored): void;
 }
 
 /**
@@ -183,20 +183,14 @@ async function createSymlinks(
 async function finishDeferred(
   deferred: Placed[],
   owners: boolean,
-  { placement, metadata, vouched }: Context,
+  { placement, metadata, vouched, onAttributesNotSet }: Context,
 ): Promise<void> {
   deferred.reverse();
   for (const { path, entry } of deferred) metadata.setTime(path, entry);
   metadata.finishTimes();
-  const extended = deferred.flatMap(({ path, entry }) =>
-    entry.attributes === undefined ? [] : [{ path, attributes: entry.attributes }],
-  );
-  const why =
-    vouched || extended.length === 0
-      ? await writeAttributes(extended, owners)
-      : 'no device of yours vouches for the backup';
-  if (why !== undefined)
-    placement.notRestored.push({ path: '.', why: `extended attributes or access lists are missing: ${why}` });
+  const { essential, others } = await restoreAttributes(deferred, { vouched, owners });
+  for (const problem of essential) placement.notRestored.push(problem);
+  for (const problem of others) onAttributesNotSet(problem);
   // chmod would follow a link, and change its target.
   for (const { path, entry } of deferred) if (entry.kind !== 'symlink') metadata.setMode(path, entry);
 }
@@ -243,7 +237,7 @@ async function createFile(
   }
   if (small) return path;
   try {
-    await writeLarge(path, content);
+    await writeLarge(path, entry.size, content);
     return path;
   } catch (error) {
     const why = whyRefused(error);
@@ -254,10 +248,10 @@ async function createFile(
   }
 }
 
-async function writeLarge(path: string, content: AsyncIterable<Uint8Array>): Promise<void> {
+async function writeLarge(path: string, size: number, content: AsyncIterable<Uint8Array>): Promise<void> {
   const file = await open(fsPath(path), 'r+');
   try {
-    await writeChunks(file, content, { holes: true });
+    await writeChunks(file, freedAfterUse(content), { holes: true, size });
   } finally {
     await file.close();
   }

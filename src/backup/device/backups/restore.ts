@@ -50,7 +50,11 @@ export async function restoreInto(
   backup: OpenedBackup,
   folder: string,
   progress: Progress,
-  { only = [], owners = false, salvage = false }: Pick<RestoreOptions, 'only' | 'owners' | 'salvage'> = {},
+  {
+    only = [],
+    salvage = false,
+    ...options
+  }: Pick<RestoreOptions, 'only' | 'owners' | 'salvage' | 'onAttributesNotSet'> = {},
 ) {
   progress.log(`decrypting into ${folder}`);
   await startProgress(backup, progress);
@@ -65,8 +69,8 @@ export async function restoreInto(
     onKept,
     onLeftover,
     only: inside,
-    owners,
     salvage,
+    ...options,
   });
   return explainDamage(
     restoring.catch((error) => explainFullDisk(error, folder, backup.record)),
