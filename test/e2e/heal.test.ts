@@ -120,7 +120,14 @@ test("a node with a used token and an empty store refuses to start, and when tol
   await expect(refused).rejects.toMatchObject({
     stderr: expect.stringMatching(/the store is empty, and this token counts \d+ slots.*--heal/),
   });
+  // Without node 2 it cannot finish. A restart without the option goes on.
+  await fleet.stop(2);
   healing = spawn(process.execPath, run('--heal'), { ...options, stdio: 'ignore' });
+  await expect.poll(async () => (await readiness(3)).troubles, { timeout: 60_000 }).toContain('healing');
+  expect(await (await fetch(member.metrics ?? '')).text()).toContain('holdfast_repair_done_ratio{step="records"} 0');
+  await end(healing, 'SIGTERM');
+  healing = spawn(process.execPath, run(), { ...options, stdio: 'ignore' });
+  await fleet.start(2);
   const url = fleet.entry.fleets[0]?.nodes[2]?.url ?? expect.fail('a third node');
   const ready = async () => (await fleet.fetch(`${url}/ready`, {}).catch(() => undefined))?.status;
   await expect.poll(ready, { timeout: 60_000, interval: 250 }).toBe(200);

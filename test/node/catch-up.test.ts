@@ -3,6 +3,7 @@
  * hold up nothing else.
  */
 
+import { setImmediate } from 'node:timers/promises';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,13 +13,13 @@ import type { Store } from '../../src/node/core/store/store.ts';
 import type { MemberAccess } from '../../src/node/server/conversation.ts';
 import type { ServerParts } from '../../src/node/server/members.ts';
 import { sqliteTables } from '../../src/node/server/store/sqlite.ts';
-import { catchUpTask } from '../../src/node/server/tasks/catch-up.ts';
+import { type CatchUpOptions, catchUpTask } from '../../src/node/server/tasks/catch-up.ts';
 import { systemTimer } from '../../src/platform/timers.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import { type Code, HoldfastError } from '../../src/protocol/base/errors.ts';
 import type { MemberPort } from '../../src/protocol/quorum/ports.ts';
 import type { ChangePage, Proof } from '../../src/protocol/quorum/record.ts';
-import { tagOf } from './server/store/records.ts';
+import { anyRecord, tagOf } from './server/store/records.ts';
 
 const [self, peer] = ['1', '2'].map((digit) => digit.repeat(64) as Id) as [Id, Id];
 const slotOf = (n: number) => n.toString(16).padStart(64, '0') as Id;
@@ -37,11 +38,12 @@ afterEach(async () => {
   await rm(folder, { recursive: true });
 });
 
+type Taught = Code | 'known' | undefined;
+
 /** @param teach the outcome of each slot's proof at this node: undefined when it learns nothing */
-function reading(feed: (after: number) => ChangePage, teach: (slot: Id) => Code | 'known' | undefined) {
+function reading(feed: (after: number) => ChangePage, teach: (slot: Id) => Taught | Promise<Taught>, more: Partial<CatchUpOptions> = {}) {
   const traces: object[] = [];
   const taught: Id[] = [];
-  let current: Id | undefined;
   const peerPort = {
     changes: async (after: number) => {
       const page = feed(after);
@@ -49,15 +51,15 @@ function reading(feed: (after: number) => ChangePage, teach: (slot: Id) => Code 
         ...page,
         changes: page.changes.map((change) => ({
           ...change,
-          proof: { ...proof, slot: change.slot } as Proof,
+          proof: { ...change.proof, slot: change.slot } as Proof,
         })),
       };
     },
     proofOf: async (slot: Id) => ({ ...proof, slot }) as Proof,
   };
   const learn = async (told: Proof) => {
-    current = (told as unknown as { slot: Id }).slot;
-    const code = teach(current);
+    const current = (told as unknown as { slot: Id }).slot;
+    const code = await teach(current);
     if (code !== undefined && code !== 'known') throw new HoldfastError(code, 'as the test says');
     taught.push(current);
     return code === undefined;
@@ -72,6 +74,7 @@ function reading(feed: (after: number) => ChangePage, teach: (slot: Id) => Code 
   const logEvent = (_: string, fields: object) => traces.push(fields);
   const core = {
     member: { learn },
+    requests: 0,
     cursor: store.cursor.bind(store),
     keepCursor: store.keepCursor.bind(store),
   };
@@ -81,7 +84,7 @@ function reading(feed: (after: number) => ChangePage, teach: (slot: Id) => Code 
     behind = count;
   };
   const how = { intervalMs: INTERVAL_MS, limitMs: 5000, vary: (ms: number) => ms, behind: note };
-  const turn = catchUpTask(body, floor, peer, how);
+  const turn = catchUpTask(body, floor, peer, { ...how, isUrgent: () => false, backlog: {}, ...more });
   const later = (ms: number) => {
     nowMs += ms;
   };
@@ -200,4 +203,47 @@ test('a node reads a quiet feed less often, and at the usual pace again after a 
     peerIs = next;
     expect(await turn()).toBe(INTERVAL_MS);
   }
+});
+
+describe('a node that heals', () => {
+  const long = (after: number): ChangePage => ({ changes: changesFrom(after, 100), next: after + 100, head: 1000 });
+
+  test('hardly pauses at known records, or at a page that rows without a proof have shortened', async () => {
+    const short = (after: number) => ({ ...long(after), changes: changesFrom(after, 99) });
+    expect(await reading(short, () => 'known', { isUrgent: () => true }).turn()).toBeLessThan(50);
+  });
+
+  test('begins the feed of an empty store above the cursors that its peers have kept', async () => {
+    for (const first of [5000, 9000]) {
+      const { slot, record } = anyRecord();
+      store.beginFeedAt(first);
+      await store.save(slot, record);
+    }
+    expect((await store.changesAfter(2, 10)).changes.map(({ cursor }) => cursor)).toEqual([5001, 5002]);
+  });
+
+  test('goes on after a restart with the page that it had not finished', async () => {
+    const first = reading(long, (slot) => (slot === slotOf(150) ? Promise.reject(new Error('killed')) : undefined));
+    await first.turn();
+    await expect(first.turn()).rejects.toThrow('killed');
+    const second = reading(long, () => undefined);
+    await second.turn();
+    expect(second.taught).toEqual(long(100).changes.map(({ slot }) => slot));
+  });
+
+  test('learns many slots at once, but an objection after all before it, and before all after it', async () => {
+    const objection = { cursor: 50, slot: slotOf(50), proof: { cancels: [{}] } as unknown as Proof };
+    const feed = () => ({ ...long(0), changes: long(0).changes.with(49, objection) });
+    const running = new Set<Id>();
+    const together: Id[][] = [];
+    const { turn, taught } = reading(feed, async (slot) => {
+      together.push([...running.add(slot)]);
+      await setImmediate();
+      return void running.delete(slot);
+    });
+    await turn();
+    expect(Math.max(...together.map(({ length }) => length))).toBeGreaterThan(10);
+    expect(together.filter((slots) => slots.includes(objection.slot))).toEqual([[objection.slot]]);
+    expect(taught.indexOf(objection.slot)).toBe(49);
+  });
 });

@@ -67,6 +67,9 @@ export function storePort({ checks, story, machines }: Simulation, node: Node, l
         story.tell(node.name, () => `records: ${event.kind}`);
         if (event.kind === 'erased') checks.erased(digestOf(record), node.token.of(slot).cleared);
       }),
+    beginFeedAt: (cursor) => {
+      disk.head ||= cursor;
+    },
     changesAfter: (cursor, limit) =>
       life.port('changes', () => {
         const after = [...disk.changed]

@@ -206,6 +206,7 @@ function makeCore(
     chain: successor?.chain,
     spare: succession.spare,
     countsLostRecords: true,
+    tokenSessions: config.tokenSessions,
     token: { counters: anchored ?? token.counters, open, tag, evaluate, copy, sign },
     store,
     server: link.peers,

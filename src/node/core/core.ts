@@ -20,7 +20,9 @@ import type { WayReport } from './support.ts';
 import { copiesTask } from './tasks/copies.ts';
 import { dueTask } from './tasks/due.ts';
 import { lostRecordsTask } from './tasks/lost-records.ts';
+import { Pacer } from './tasks/pacer.ts';
 import { firstMembership, rejoinTask } from './tasks/rejoin.ts';
+import { RepairProgress } from './tasks/repair-progress.ts';
 import { Resync } from './tasks/resync.ts';
 import { jitter, Tasks, type Turn } from './tasks/tasks.ts';
 import { DEFAULT_TIMING, type Timing } from './time.ts';
@@ -44,6 +46,12 @@ export interface CoreParts extends MemberParts {
   readonly code?: RunningCode;
 }
 
+/**
+ * Peers keep their cursors into the feed of a store that was lost. A new feed that grew past them between two of
+ * their reads would hide its first changes. So it begins at a number from the clock, which grows faster than any feed.
+ */
+const CURSORS_PER_MS = 16;
+
 export class Core implements CorePort {
   readonly member: MemberService;
   readonly opened: Promise<void>;
@@ -54,9 +62,10 @@ export class Core implements CorePort {
   readonly #tasks: Tasks;
   readonly #lists: CounterLists;
   readonly #resync: Resync | undefined;
+  readonly #copying: RepairProgress;
   readonly #forked = new Set<Id>();
   readonly #peerMeasurements = new Map<Id, Id>();
-  #loops: Readonly<Record<'rejoin' | 'readmission' | 'due', Loop>> | undefined;
+  #loops: Readonly<Record<'rejoin' | 'readmission' | 'due' | 'copies', Loop>> | undefined;
   /** Made at the first start. It keeps its state from one server to the next. */
   #rejoin: Turn | undefined;
 
@@ -67,6 +76,7 @@ export class Core implements CorePort {
     this.#code = parts.code ?? { measurement: NO_ID, permitted: [] };
     this.#driver = new Driver(parts, () => this.#loops?.due.wake());
     this.#tasks = new Tasks(parts.logEvent, parts.timer);
+    this.#copying = new RepairProgress('copies', parts);
     onFork(parts.fleet, ({ node: peer, incarnation, known, chain }) => {
       if (!this.#forked.has(peer))
         parts.logEvent('chain-forked', {
@@ -90,12 +100,17 @@ export class Core implements CorePort {
     return this.#parts.token.counters.slots - this.#driver.limits.slots;
   }
 
+  get requests(): number {
+    return this.member.requests;
+  }
+
   async start(isHealing: boolean): Promise<void> {
     if (this.#loops !== undefined) fail('not-allowed', 'the core has started already');
     const [parts, driver] = [this.#parts, this.#driver];
-    const { rejoinIntervalMs, dueIntervalMs, lockRetryMs } = this.#timing;
+    const { rejoinIntervalMs, dueIntervalMs, lockRetryMs, catchUpIntervalMs } = this.#timing;
     this.#rejoin ??= this.#rejoining(isHealing);
     driver.isHealing = isHealing;
+    if (isHealing) parts.store.beginFeedAt(CURSORS_PER_MS * Math.floor(parts.clock()));
     const readmit = async () => {
       const votes = driver.membership === 'full';
       const isDone = await recordReadmission(
@@ -112,16 +127,18 @@ export class Core implements CorePort {
       retryMs: lockRetryMs,
       vary,
     });
-    if (parts.spare !== undefined) {
-      const { catchUpIntervalMs } = this.#timing;
-      this.#tasks.start('copies', copiesTask(parts, driver, catchUpIntervalMs), catchUpIntervalMs);
-    }
+    const copies = copiesTask(parts, driver, {
+      intervalMs: catchUpIntervalMs,
+      pacer: new Pacer({ ...parts, requests: () => this.requests }),
+      progress: this.#copying,
+    });
     if (parts.countsLostRecords)
       this.#tasks.start('lost-records', lostRecordsTask(parts, driver, dueIntervalMs), dueIntervalMs);
     this.#loops = {
       rejoin: this.#tasks.start('rejoin', this.#rejoin, rejoinIntervalMs),
       readmission: this.#tasks.start('readmission', readmit, rejoinIntervalMs),
       due: this.#tasks.start('due', due, dueIntervalMs),
+      copies: this.#tasks.start('copies', copies, catchUpIntervalMs),
     };
   }
 
@@ -150,6 +167,7 @@ export class Core implements CorePort {
   async healed(): Promise<void> {
     this.#driver.isHealing = false;
     this.#loops?.rejoin.wake();
+    this.#loops?.copies.wake();
   }
 
   /** Call it when another fleet entry comes into force. It may contain a readmission. */
@@ -182,6 +200,7 @@ export class Core implements CorePort {
     const { token, store } = this.#parts;
     const { membership, isReplaced, lostShares, lostRecords, startLostMs, locks, happened } = this.#driver;
     const notVoting = isReplaced ? 'replaced' : 'starting';
+    const repairs = [this.#resync?.progress, this.#copying].flatMap((step) => step?.current ?? []);
     return {
       membership: membership === 'full' ? 'voting' : membership === 'none' ? notVoting : 'quarantined',
       sequence: token.counters.sequence,
@@ -190,6 +209,7 @@ export class Core implements CorePort {
       ...(startLostMs !== undefined && { startLostMs }),
       ...(this.#forked.size > 0 && { forked: [...this.#forked] }),
       ...(this.#resync && token.counters.quarantined && { resync: this.#resync.obstacles }),
+      ...(repairs.length > 0 && { repairs }),
       hasRoom: token.counters.hasRoom,
       measurement: this.#code.measurement,
       peerMeasurements: this.#peerMeasurements,

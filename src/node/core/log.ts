@@ -53,6 +53,8 @@ export type EventName =
   | 'start-lost'
   /** This node has read the lost records from enough others. */
   | 'healed'
+  /** How far a long step of a repair is (tasks/repair-progress.ts). */
+  | 'repair-progress'
   | 'rejoin-undecided'
   | 'locked'
   | 'lock-postponed'

@@ -19,6 +19,8 @@ export interface MemberParts {
   readonly spare?: () => Spare | undefined;
   readonly token: Pick<Token, 'sign' | 'tag' | 'open' | 'evaluate'> &
     Partial<Pick<Token, 'copy' | 'waitMs'>> & { readonly counters: TokenCounters };
+  /** How many calls the token serves at once. By default one. */
+  readonly tokenSessions?: number;
   readonly store: Store;
   readonly clock: Clock;
   /** Reads both clocks of the machine. By default the wall clock `clock` and the kernel's steady clock. */

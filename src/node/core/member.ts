@@ -58,9 +58,13 @@ const BEGINNING: ReadonlySet<StatementRequest['op']> = new Set([
  * further behind, and work for callers that have left.
  */
 const TOKEN_WAIT_MAX_MS = 2_500;
+/** Counters that an inventory reads in one message, so that people's requests reach the token in between. */
+const READS_AT_ONCE = 32;
 
 export class MemberService implements MemberPort {
   readonly counters: MemberPort['counters'];
+  /** `CorePort.requests`. */
+  requests = 0;
   readonly #parts: MemberParts;
   readonly #driver: Driver;
   readonly #machines: Machines;
@@ -87,6 +91,7 @@ export class MemberService implements MemberPort {
   }
 
   async ask(request: StatementRequest): Promise<Reply> {
+    this.requests += 1;
     const tokenWaitMs = Math.round(this.#parts.token.waitMs ?? 0);
     if (BEGINNING.has(request.op) && tokenWaitMs > TOKEN_WAIT_MAX_MS)
       return refuse('overloaded', 'too many calls wait for the token', { secondsLeft: 2, tokenWaitMs });
@@ -168,21 +173,24 @@ export class MemberService implements MemberPort {
     };
   }
 
+  /**
+   * Verifies no signature. A stored proof that is invalid differs from an honest peer's, so it counts as
+   * lacking, and `learn` finds the fault.
+   */
   async lacking(summaries: ReadonlyMap<Id, Summary>): Promise<readonly Id[]> {
     const lacks = async ([slot, summary]: [Id, Summary]) =>
-      coversSummary(completedProof(await this.#driver.load(slot)), summary) ? [] : [slot];
+      coversSummary(completedProof(await this.#parts.store.load(slot)), summary) ? [] : [slot];
     return (await Promise.all([...summaries].map(lacks))).flat();
   }
 
   async inventory(after: Id | undefined, limit: number): Promise<InventoryPage> {
     const { records, ...rest } = await this.#parts.store.recordsAfter(after, limit);
     const { fleet, self, token } = this.#parts;
+    const read = async ({ slot, record }: (typeof records)[number]) =>
+      holdingOf(slot, record, await token.counters.read(slot), fleet, self) ?? [];
     const holdings: Holding[] = [];
-    // One slot at a time, so that people's requests reach the token in between.
-    for (const { slot, record } of records) {
-      const holding = holdingOf(slot, record, await token.counters.read(slot), fleet, self);
-      if (holding !== undefined) holdings.push(holding);
-    }
+    for (let at = 0; at < records.length; at += READS_AT_ONCE)
+      holdings.push(...(await Promise.all(records.slice(at, at + READS_AT_ONCE).map(read))).flat());
     return { holdings, ...rest };
   }
 

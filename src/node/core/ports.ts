@@ -17,6 +17,7 @@ import type {
   Replies,
   Summary,
 } from '#protocol/member';
+import type { Repair } from './tasks/repair-progress.ts';
 
 export interface OwnMember extends MemberPort {
   /** As `teach`. @returns whether the member learned something */
@@ -27,6 +28,8 @@ export interface OwnMember extends MemberPort {
 
 export interface CorePort {
   readonly member: OwnMember;
+  /** How many requests for statements the member has got. Repairs give way to them. */
+  readonly requests: number;
   /**
    * Starts the core's tasks. Call it once the server can reach its peers.
    * @param isHealing the store lacks records, so the member must not vote until `healed`
@@ -73,6 +76,8 @@ export interface MemberHealth {
   readonly forked?: Id[];
   /** Present while the token resynchronises: why a peer's counters are missing. */
   readonly resync?: ReadonlyMap<Id, Obstacle>;
+  /** The steps of a repair that are under way. */
+  readonly repairs?: readonly Repair[];
   /** Whether the token takes new slots. */
   readonly hasRoom: boolean;
   /** The measurement of the running code; zeros if it was started from source (measurement.ts). */

@@ -27,6 +27,7 @@ export class CoreClient implements CorePort {
   readonly publication: PublicationPort;
   /** What the core reported at the last call of `health`. */
   latest: CoreHealth;
+  requests = 0;
   readonly #call: CoreCall;
   readonly #tables: Pick<Tables, 'isCurrent' | 'isFull'>;
   #healthCall: Promise<CoreHealth | undefined> | undefined;
@@ -45,8 +46,14 @@ export class CoreClient implements CorePort {
     // The core answers from its cache, which is stale if a standby may have taken the store.
     const ifCurrent = async <T>(send: () => Promise<T>): Promise<T> =>
       tables.isCurrent ? send() : fail('store-unavailable', 'the database of the store does not answer');
-    this.member = memberOver((op, body) => ifCurrent(() => call(op, body)));
-    this.forward = (json) => ifCurrent(() => channel.forward('ask', json));
+    this.member = memberOver((op, body) => {
+      if (op === 'ask') this.requests += 1;
+      return ifCurrent(() => call(op, body));
+    });
+    this.forward = (json) => {
+      this.requests += 1;
+      return ifCurrent(() => channel.forward('ask', json));
+    };
     this.publication = publicationOver(call, served);
     this.passes = {
       check: async (pass, way, clientKey) => ({

@@ -18,6 +18,8 @@ export interface ServerParts {
   readonly clock: Clock;
   readonly verify: Verify;
   readonly logEvent: LogEvent;
+  /** How many calls the token serves at once. By default one. */
+  readonly tokenSessions?: number;
   /** A monotonic clock, in milliseconds. By default that of this process. */
   readonly monotonicMs?: () => number;
   /** By default the system's timers. */

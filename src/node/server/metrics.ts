@@ -7,6 +7,7 @@
  *   GET /ready     as the public listener answers it, with details, even while the HSM signs no handshake
  *   POST /account  what support may know of an account, for people whose keys the tenant names (core/support.ts)
  *   POST /copies   sealed shares for the drill of a spare, for the server's own user (copies-export.ts)
+ *   GET /repairs   the steps of a repair that are under way, with their progress (JSON)
  *   GET /shares    how many slots have all shares, and how many have fewer (JSON); asks all nodes and takes a while
  */
 
@@ -17,8 +18,10 @@ import type { SignedHttpMessage } from '#platform/system';
 import { HoldfastError, type Id, LruCache } from '#protocol/base';
 import { withStanding } from '#protocol/formats';
 import { parseBundle, parseRoot, parseSignedEntry } from '#protocol/trust';
+import type { Repair } from '../core/tasks/repair-progress.ts';
 import { serveCopies } from './copies-export.ts';
 import { meterDurability } from './durability.ts';
+import type { Health } from './http/ports.ts';
 import { type NodeHealth, readinessOf, type TenantsHealth, troublesIn } from './http/readiness.ts';
 import { addOldNodeMetrics } from './old-metrics.ts';
 import type { RequestMetrics } from './request-metrics.ts';
@@ -26,9 +29,10 @@ import type { RequestMetrics } from './request-metrics.ts';
 const MEMBERSHIPS = ['voting', 'starting', 'quarantined', 'replaced'] as const;
 
 /** Returns a function that updates the health metrics. It runs whenever somebody reads them. */
-function meterHealth(registry: Registry, node: NodeHealth): () => Promise<void> {
+function meterHealth(registry: Registry, node: NodeHealth): () => Promise<Health> {
   const { vault, tenants, clocks, names } = node;
   const readTenants = meterTenants(registry, tenants);
+  const setRepairs = meterRepairs(registry);
   const gauge = (name: string, help: string, labelNames: string[] = []) =>
     new Gauge({ name: `holdfast_${name}`, help, labelNames, registers: [registry] });
   const ready = gauge('ready', '1 while `/ready` says yes');
@@ -100,6 +104,7 @@ function meterHealth(registry: Registry, node: NodeHealth): () => Promise<void> 
     slots.set(health.slots);
     lost.set(health.lostRecords ?? 0);
     for (const [tenant, count] of health.accounts ?? []) accounts.set({ tenant }, count);
+    setRepairs(health.repairs ?? []);
     due.set(health.due);
     events.reset();
     for (const [kind, count] of health.happened) events.inc({ kind }, count);
@@ -107,6 +112,25 @@ function meterHealth(registry: Registry, node: NodeHealth): () => Promise<void> 
       const node = nameOf(id);
       if (heardMs !== undefined) heard.set({ node }, heardMs / 1000);
       if (changes !== undefined) behind.set({ node }, changes);
+    }
+    return health;
+  };
+}
+
+function meterRepairs(registry: Registry): (repairs: readonly Repair[]) => void {
+  const gauge = (name: string, help: string) =>
+    new Gauge({ name: `holdfast_repair_${name}`, help, labelNames: ['step'], registers: [registry] });
+  const done = gauge(
+    'done_ratio',
+    'How far a running step of a repair is: `records`, `counters` or `copies`',
+  );
+  const remaining = gauge('remaining_seconds', 'How long that step will take at its recent rate');
+  return (repairs) => {
+    done.reset();
+    remaining.reset();
+    for (const { step, percent, secondsLeft } of repairs) {
+      done.set({ step }, percent / 100);
+      if (secondsLeft !== undefined) remaining.set({ step }, secondsLeft);
     }
   };
 }
@@ -166,10 +190,11 @@ export function startMetricsListener(
   const durability = meterDurability(registry, vault, (id) => node.names.get(id) ?? id);
   const readHealth = meterHealth(registry, node);
   const readExpiries = meterExpiries(registry, node);
-  const refresh = () => {
+  const refresh = async () => {
     readExpiries();
-    durability.refresh();
-    return readHealth();
+    const { repairs } = await readHealth();
+    // A count would slow the repair, and be out of date when that ends.
+    if (repairs === undefined) durability.refresh();
   };
   const shares = { type, text: async () => JSON.stringify(await durability.count()) };
   const ready = {
@@ -185,6 +210,7 @@ export function startMetricsListener(
       '/health': HEALTH_PAGE,
       '/ready': ready,
       '/shares': shares,
+      '/repairs': { type, text: async () => JSON.stringify((await vault.health()).repairs ?? []) },
       ...(support && { '/account': { type, method: 'POST', text: support } }),
       ...(dataDir && { '/copies': { type, method: 'POST', text: serveCopies(vault, node.names, dataDir) } }),
     },

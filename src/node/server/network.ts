@@ -90,6 +90,7 @@ export async function startNetwork(server: OpenServer) {
       logEvent,
       timing,
       healing: healer,
+      tokenSessions: config.tokenSessions,
     }),
     (it) => it.close(),
   );

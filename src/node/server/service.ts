@@ -3,7 +3,7 @@
  * that the core asks for. main.ts builds it, and the listeners call it through `ServicePort`.
  */
 
-import { withTimeout } from '#platform/system';
+import { type Loop, withTimeout } from '#platform/system';
 import { HoldfastError, type Id, type Random, systemRandom } from '#protocol/base';
 import { coordinateLock } from '#protocol/coordinator';
 import { type Fleet, INCARNATION_SHIFT, type Signed, type SlotAddress } from '#protocol/formats';
@@ -19,6 +19,7 @@ import {
   startsId,
 } from '#protocol/member';
 import type { OwnMember, ServerPort } from '../core/ports.ts';
+import { RepairProgress } from '../core/tasks/repair-progress.ts';
 import { jitter, Tasks } from '../core/tasks/tasks.ts';
 import { DEFAULT_TIMING, type Timing } from '../core/time.ts';
 import { runConversation } from './conversation.ts';
@@ -55,6 +56,9 @@ export class NodeService implements ServicePort, ServerPort {
   readonly #behind = new Map<Id, number>();
   /** Peers whose feed was read to its head at least once. */
   readonly #caughtUp = new Set<Id>();
+  readonly #progress: RepairProgress;
+  /** Runs while this node heals. */
+  #healing: Loop | undefined;
 
   constructor(parts: ServiceParts) {
     this.fleet = parts.fleet;
@@ -63,6 +67,7 @@ export class NodeService implements ServicePort, ServerPort {
     this.members = new FleetMembers(parts, parts.peers);
     this.spares = parts.spares;
     this.#parts = parts;
+    this.#progress = new RepairProgress('records', parts);
     this.#timing = { ...DEFAULT_TIMING, ...parts.timing };
     this.#tasks = new Tasks(parts.logEvent, parts.timer);
     this.clients = new Coordinator(parts, this.members, this.#timing, this.#stop.signal);
@@ -78,20 +83,28 @@ export class NodeService implements ServicePort, ServerPort {
     const behind = (peer: Id, changes: number) => {
       this.#behind.set(peer, changes);
       if (changes === 0) this.#caughtUp.add(peer);
+      this.#healing?.wake();
     };
-    const options = { intervalMs, limitMs, vary: jitter(random), behind };
+    const isUrgent = () => this.#healing !== undefined;
+    const options = { intervalMs, limitMs, vary: jitter(random), behind, isUrgent, backlog: {} };
     for (const peer of this.members.others)
       this.#tasks.start('catch-up', catchUpTask(this.#parts, this.members, peer, options), intervalMs);
-    if (healing !== undefined) this.#tasks.start('heal', () => this.#heal(healing), rejoinIntervalMs);
+    this.#healing = healing && this.#tasks.start('heal', () => this.#heal(healing), rejoinIntervalMs);
   }
 
   /** Ends healing once enough feeds are read to their heads. One of them has every vote that was used. */
   async #heal(healing: Healing): Promise<number | undefined> {
-    const read = [...this.#behind.values()].filter((changes) => changes === 0).length;
-    if (read < answersToRejoin(this.fleet)) return this.#timing.rejoinIntervalMs;
+    const behind = [...this.#behind.values()].sort((a, b) => a - b);
+    const needed = answersToRejoin(this.fleet);
+    // While too few feeds have answered, nothing counts as done.
+    this.#progress.update(behind[needed - 1] ?? 1);
+    const read = behind.filter((changes) => changes === 0).length;
+    if (read < needed) return this.#timing.rejoinIntervalMs;
+    this.#progress.update(0);
     await healing.done();
     this.#parts.logEvent('healed', { read });
     await this.#parts.core.healed();
+    this.#healing = undefined;
     return undefined;
   }
 
@@ -152,7 +165,8 @@ export class NodeService implements ServicePort, ServerPort {
         ...(silence !== undefined && { silence }),
       };
     });
-    return { ...member, peers };
+    const healing = this.#progress.current;
+    return { ...member, peers, ...(healing && { repairs: [healing] }) };
   }
 
   async shares(): Promise<ShareCounts> {

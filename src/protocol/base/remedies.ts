@@ -23,6 +23,7 @@ const OF_TROUBLES = {
     'If the power of this host failed and no other node reports this, do nothing. Otherwise find out who restored old copies of tokens.',
   'chain-forked':
     'Somebody has used the PIN of a token of that node. Keep the log line "chain-forked" as proof, and find and destroy that token.',
+  healing: 'Wait: the node votes again by itself. If it makes no progress, check the other nodes.',
   'resync-waits': 'Wait: the node votes again by itself. If that takes long, check the nodes that it names.',
   'clock-differs': 'Set the clock of this node, and find out why its time service failed.',
   'bundle-old': 'Run "holdfast operator refresh". A timer should do that every week.',

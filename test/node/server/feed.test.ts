@@ -10,7 +10,7 @@ const SLOTS = Array.from({ length: 30 }, (_, i) => i.toString(16).padStart(64, '
 const summary = { attempt: 1, confirmed: 1, acks: false, rest: new Uint8Array(16) };
 const proof: Proof = { lock: [] };
 
-function reading(lacking: () => readonly Id[], fails?: 'brief' | 'proof', head = 30) {
+function reading(lacking: () => readonly Id[], fails?: 'brief' | 'proof', head = 30, claimBacklog = () => true) {
   const calls: string[] = [];
   const peer: Pick<MemberPort, 'changes' | 'proofOf'> = {
     changes: async (_after, _limit, brief) => {
@@ -28,7 +28,7 @@ function reading(lacking: () => readonly Id[], fails?: 'brief' | 'proof', head =
       return fails === 'proof' ? Promise.reject(new Error('too late')) : proof;
     },
   };
-  const read = feedReader({ lacking: async () => lacking() }, 100);
+  const read = feedReader({ lacking: async () => lacking() }, 100, claimBacklog);
   const proven = async (): Promise<Id[]> => {
     const page = await read(peer as MemberPort, 0);
     if (page === 'later') {
@@ -85,4 +85,14 @@ it('skips nothing if a proof does not arrive', async () => {
   const { proven } = reading(() => SLOTS.slice(0, 1), 'proof');
   await expect(proven()).rejects.toThrow('too late');
   expect(await proven()).toEqual(SLOTS);
+});
+
+it.each([
+  ['brings it', [], ['brief', 'later']],
+  ['stalls', SLOTS, ['brief', 'later', 'whole']],
+])('leaves a page to another feed once, which then %s', async (_, stillLacking, expected) => {
+  const answers = [SLOTS, stillLacking];
+  const { calls, proven } = reading(() => answers.shift()!, undefined, 1000, () => false);
+  expect(await proven()).toEqual(stillLacking);
+  expect(calls).toEqual(expected);
 });

@@ -21,9 +21,10 @@ import { CHANGES_MAX, type EventKind, OBSTACLES, peerOperations, summary } from 
 import * as v from '#protocol/schema';
 import type { MemberHealth, NoticeMessage } from '../ports.ts';
 import type { Write } from '../store/tables.ts';
+import { repairs } from '../tasks/repair-progress.ts';
 
 /** Raise it when an operation changes. A core refuses a server of another version. */
-export const SOCKET_VERSION = 3;
+export const SOCKET_VERSION = 4;
 /** The environment variable that names the descriptor of the socket, for a server that its core started. */
 export const SOCKET_VARIABLE = 'HOLDFAST_CORE_FD';
 /** The longest line that the core reads. It holds `ROWS_MAX` records of the largest size. */
@@ -107,6 +108,7 @@ const memberHealth: v.Schema<MemberHealth> = v.strictObject({
   lostRecords: v.exactOptional(count),
   forked: v.exactOptional(v.list(id, 1, NODES_MAX)),
   resync: v.exactOptional(map(id, v.picklist(OBSTACLES), NODES_MAX)),
+  repairs: v.exactOptional(repairs),
   hasRoom: flag,
   measurement: id,
   peerMeasurements: map(id, id, NODES_MAX),

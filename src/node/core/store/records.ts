@@ -191,6 +191,10 @@ class Records implements StoreWithOutbox {
     });
   }
 
+  beginFeedAt(cursor: number): void {
+    this.#latest ||= cursor;
+  }
+
   async changesAfter(cursor: number, limit: number): Promise<ChangePage> {
     // Read the head first, so that the second query sees everything up to it.
     const head = await this.#tables.latest();

@@ -42,6 +42,8 @@ export interface Store {
    * @throws `overloaded` if too many writes wait; then nothing was written
    */
   save(slot: Id, record: SlotRecord, dueMs?: number, notice?: Notice): Promise<void>;
+  /** Lets the cursors of an empty store begin above this one. */
+  beginFeedAt(cursor: number): void;
   /** Returns slots whose proof changed after this cursor; 0 for all. */
   changesAfter(cursor: number, limit: number): Promise<ChangePage>;
   /**

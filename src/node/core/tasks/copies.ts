@@ -3,20 +3,30 @@
  * head, so that new registrations are copied within seconds, and one from the start, for all older ones. A
  * restart reads the feed again, and calls the token only for shares that have no copy yet.
  */
+
 import { equalBytes, type Id } from '#protocol/base';
 import { copiesIn, decodeMessage, incarnationOf, registrationOf, type Spare } from '#protocol/formats';
 import { keepOwnCopy, type Proof } from '#protocol/member';
 import type { Driver } from '../driver.ts';
 import type { MemberParts } from '../member-parts.ts';
 import { copyOwnShare } from '../own-shares.ts';
+import type { Pacer } from './pacer.ts';
+import type { RepairProgress } from './repair-progress.ts';
 import type { Turn } from './tasks.ts';
 
-const PAGE = 48;
-/** The task makes one call to the token at a time. With these pauses it copies at most 200 shares a second. */
-const PAUSE_MS = { page: 20, copy: 5 };
+const PAGE = 100;
+/** After pages that needed no copy, as at most starts. */
+const SCAN_PAUSE_MS = 20;
 
-/** @param intervalMs how often to look for new registrations */
-export function copiesTask(parts: MemberParts, driver: Driver, intervalMs: number): Turn {
+interface CopiesOptions {
+  /** How often to look for new registrations. */
+  readonly intervalMs: number;
+  readonly pacer: Pacer;
+  readonly progress: RepairProgress;
+}
+
+export function copiesTask(parts: MemberParts, driver: Driver, options: CopiesOptions): Turn {
+  const { intervalMs, pacer, progress } = options;
   const { store, logEvent } = parts;
   let recent: number | undefined;
   let backlog: { readonly cursor: number; readonly end: number } | undefined;
@@ -25,19 +35,23 @@ export function copiesTask(parts: MemberParts, driver: Driver, intervalMs: numbe
   /** If it throws, the cursor stays, and the page is read again. */
   const copyPage = async (spare: Spare, after: number, stop: AbortSignal) => {
     const { changes, next, head } = await store.changesAfter(after, PAGE);
-    for (const { slot, proof } of changes) {
+    await pacer.each(changes, async ({ slot, proof }) => {
       stop.throwIfAborted();
       const outcome = needsCopy(proof, spare) ? await copy(parts, driver, spare, slot) : 'nothing';
       if (outcome === 'made') made += 1;
       if (outcome === 'lost') driver.lostShares.add(slot);
       else driver.lostShares.delete(slot);
-    }
+      return outcome === 'made';
+    });
     return { next, hasMore: next > after && next < head };
   };
 
   return async (stop) => {
-    const spare = parts.spare?.();
-    if (spare === undefined) return intervalMs;
+    if (parts.spare === undefined) return undefined;
+    const spare = parts.spare();
+    // A copy takes the token four times as long as a record, and the fleet needs this member's vote first.
+    if (spare === undefined || driver.isHealing) return intervalMs;
+    const pauseMs = pacer.beginStep();
     if (recent === undefined) {
       recent = (await store.changesAfter(0, 1)).head;
       backlog = { cursor: 0, end: recent };
@@ -48,9 +62,11 @@ export function copiesTask(parts: MemberParts, driver: Driver, intervalMs: numbe
     if (!hasMore && backlog !== undefined) {
       const page = await copyPage(spare, backlog.cursor, stop);
       backlog = page.hasMore && page.next < backlog.end ? { ...backlog, cursor: page.next } : undefined;
+      progress.update(backlog === undefined ? 0 : backlog.end - backlog.cursor);
       if (backlog === undefined) logEvent('copies-current', { made });
     }
-    return hasMore || backlog !== undefined ? PAUSE_MS.page + PAUSE_MS.copy * (made - before) : intervalMs;
+    if (!hasMore && backlog === undefined) return intervalMs;
+    return Math.max(pauseMs(), made > before ? 0 : SCAN_PAUSE_MS);
   };
 }
 

@@ -3,6 +3,7 @@
  * (docs/spec/resync.md). Counters only rise, so a run may end at any step and begin again. tasks/rejoin.ts
  * calls it, and ends the quarantine afterwards.
  */
+
 import type { Id, Random } from '#protocol/base';
 import { type Message, type Signed, weakQuorum } from '#protocol/formats';
 import {
@@ -11,6 +12,7 @@ import {
   lacksProof,
   mergeHeads,
   type Obstacle,
+  PAGE_ENTRIES,
   type Page,
   plausible,
   reaches,
@@ -24,6 +26,7 @@ import type { Driver } from '../driver.ts';
 import { MACHINES } from '../machines.ts';
 import type { MemberParts } from '../member-parts.ts';
 import type { ServerPort } from '../ports.ts';
+import { RepairProgress } from './repair-progress.ts';
 
 /**
  * For how many turns to wait for further lists once there are enough: each one takes influence from a liar.
@@ -60,6 +63,7 @@ interface Report {
 export class Resync {
   /** Why there is no list of a peer. */
   readonly obstacles = new Map<Id, Obstacle>();
+  readonly progress: RepairProgress;
   readonly #parts: MemberParts & { readonly server: Pick<ServerPort, 'counters' | 'pull'> };
   readonly #driver: Driver;
   readonly #random: Random;
@@ -72,6 +76,7 @@ export class Resync {
     driver: Driver,
     random: Random,
   ) {
+    this.progress = new RepairProgress('counters', parts);
     this.#parts = parts;
     this.#driver = driver;
     this.#random = random;
@@ -92,7 +97,8 @@ export class Resync {
     if (first.length < others.length && request.waited <= PATIENCE[isAtWork ? 'atWork' : 'silent'])
       return false;
     const named = new Set<Id>();
-    const heads = (await this.#merge(request, plausible(fleet, first), named, stop))?.map(({ head }) => head);
+    const merging = this.#merge(request, plausible(fleet, first), named, stop);
+    const heads = (await merging.finally(() => this.progress.update(0)))?.map(({ head }) => head);
     if (heads === undefined) return false;
     for (const peer of await this.#driver.run([], (member) => unsupportedFences(member, heads)))
       named.add(peer);
@@ -160,6 +166,7 @@ export class Resync {
     );
     let lists = [...first];
     while (lists.length >= weakQuorum(fleet) && !stop.aborted) {
+      this.progress.update(Math.max(...lists.map(entriesLeft)));
       const slots = new Map<Id, readonly Report[]>();
       while (slots.size < SLOTS_AT_ONCE && !lists.some(needsPage)) {
         const [slot] = lists.flatMap(({ entries, at }) => entries[at]?.slot ?? []).sort();
@@ -204,3 +211,6 @@ export class Resync {
 
 const needsPage = ({ head, entries, at }: Cursor): boolean =>
   at === entries.length && head.page + 1 < head.pages;
+
+const entriesLeft = ({ head, entries, at }: Cursor): number =>
+  (head.pages - head.page - 1) * PAGE_ENTRIES + entries.length - at;

@@ -9,6 +9,7 @@ import { type Readiness, weakQuorum } from '#protocol/formats';
 import type { Obstacle } from '#protocol/member';
 import { stateProblem } from '#protocol/publishing';
 import type { AccountServiceHealth } from '../../core/ports.ts';
+import { describeProgress, type Repair } from '../../core/tasks/repair-progress.ts';
 import { medianSkewMs, type PeerClocks, SKEW_MAX_MS } from '../peers/clock-skew.ts';
 import type { Health, PublicationPort, ServicePort, TokenHealth } from './ports.ts';
 
@@ -111,6 +112,8 @@ const START_LOST_SHOWN_MS = 86_400_000;
 function troublesOf(node: NodeHealth, health: Health): string[] {
   const { isFull, peers, startLostMs, resync, forked = [] } = health;
   const deaf = node.deaf();
+  const progressOf = (wanted: Repair['step']): string[] =>
+    (health.repairs ?? []).filter(({ step }) => step === wanted).map(describeProgress);
   return [
     ...(deaf === undefined ? [] : [tell('deaf', deaf)]),
     ...(isFull ? [tell('disk-full', 'the store takes no writes')] : []),
@@ -133,7 +136,8 @@ function troublesOf(node: NodeHealth, health: Health): string[] {
             `the token had forgotten its last start at ${new Date(startLostMs).toISOString()}`,
           ),
         ]),
-    ...(resync === undefined ? [] : [resyncTrouble(node, resync)]),
+    ...progressOf('records').map((progress) => tell('healing', progress)),
+    ...(resync === undefined ? [] : [resyncTrouble(node, resync, progressOf('counters'))]),
     ...clockTrouble(node),
     ...bundleTrouble(node),
     ...tenantTroubles(node.tenants),
@@ -151,10 +155,14 @@ const OBSTACLE_TEXTS: Readonly<Record<Obstacle, string>> = {
   invalid: 'refuses, or its answer is invalid',
 };
 
-function resyncTrouble({ vault, names }: NodeHealth, obstacles: NonNullable<Health['resync']>): string {
+function resyncTrouble(
+  { vault, names }: NodeHealth,
+  obstacles: NonNullable<Health['resync']>,
+  progress: readonly string[],
+): string {
   const peers = [...obstacles].map(([id, why]) => `${names.get(id) ?? id} ${OBSTACLE_TEXTS[why]}`).sort();
   const needs = `it needs the counters of ${weakQuorum(vault.fleet)} full voters`;
-  return tell('resync-waits', [needs, ...peers].join('; '));
+  return tell('resync-waits', [needs, ...peers, ...progress].join('; '));
 }
 
 /** A certificate that is renewed in time never reaches the last tenth of its life. */

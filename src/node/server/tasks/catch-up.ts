@@ -9,7 +9,8 @@
 
 import { withTimeout } from '#platform/system';
 import { type Code, HoldfastError, type Id } from '#protocol/base';
-import type { Change, Proof } from '#protocol/member';
+import type { Change, ChangePage, Proof } from '#protocol/member';
+import { Pacer } from '../../core/tasks/pacer.ts';
 import type { MemberAccess } from '../conversation.ts';
 import type { ServerParts } from '../members.ts';
 import { feedReader } from './feed.ts';
@@ -21,14 +22,15 @@ export interface CatchUpOptions {
 
   /** Called after each page with the number of changes that are left. */
   readonly behind: (peer: Id, changes: number) => void;
+  /** Whether this member cannot vote before it has read the feed. */
+  readonly isUrgent: () => boolean;
+  /** Shared by the tasks of all peers: whose feed brings whole pages of new proofs now. */
+  readonly backlog: { from?: Id | undefined };
 }
 
 const PAGE = 100;
-/**
- * Pause between full pages of a feed that brings something new. This still reads thousands of slots in a
- * second.
- */
-const PAGE_PAUSE_MS = 10;
+/** The pauses of an urgent read: after a page of known records, and before a page is tried again. */
+const URGENT_PAUSE_MS = { known: 10, later: 400 };
 /**
  * Pause between full pages of known records, as after a rollback of the peer's disk. This reads a million
  * slots in an hour.
@@ -68,7 +70,12 @@ export function catchUpTask(
   options: CatchUpOptions,
 ): (stop: AbortSignal) => Promise<number> {
   const { core, logEvent, monotonicMs = () => performance.now() } = parts;
-  const readPage = feedReader(core.member, PAGE);
+  const { backlog, isUrgent } = options;
+  const pacer = new Pacer({ ...parts, isUrgent, requests: () => core.requests });
+  const readPage = feedReader(core.member, PAGE, () => {
+    backlog.from ??= peer;
+    return backlog.from === peer;
+  });
   /** Busy slots with their cursors. */
   const deferred = new Map<Id, number>();
   /** How far this process has read, if slots that are set aside hold back the saved cursor. */
@@ -79,6 +86,10 @@ export function catchUpTask(
     options.intervalMs,
     Math.min(QUIET.intervals * options.intervalMs, QUIET.pauseMaxMs),
   );
+
+  const releaseBacklog = (): void => {
+    if (backlog.from === peer) backlog.from = undefined;
+  };
 
   const pause = (good: boolean): number => {
     backoffSteps = good ? 0 : Math.min(backoffSteps + 1, DOUBLINGS_MAX);
@@ -109,6 +120,12 @@ export function catchUpTask(
     }
   };
 
+  const defer = (slot: Id, cursor: number): void => {
+    if (deferred.size >= DEFERRED_MAX)
+      throw new HoldfastError('overloaded', 'too many slots are busy: the page is asked for again');
+    deferred.set(slot, Math.min(cursor, deferred.get(slot) ?? cursor));
+  };
+
   const retryDeferred = async (signal: AbortSignal): Promise<void> => {
     for (const slot of [...deferred.keys()]) {
       const proof = await members.at(peer, signal).proofOf(slot);
@@ -128,31 +145,60 @@ export function catchUpTask(
     stop: AbortSignal,
   ): Promise<Record<Outcome, number> | undefined> => {
     const outcomes = { learnt: 0, known: 0, refused: 0, busy: 0 };
-    for (const { slot, proof, summary, cursor } of changes) {
-      if (stop.aborted) return undefined;
+    const learnOne = async ({ slot, proof, summary, cursor }: Change): Promise<boolean> => {
+      if (stop.aborted) return false;
       const outcome = summary === undefined ? await learn(slot, proof) : 'known';
       outcomes[outcome] += 1;
-      if (outcome !== 'busy') continue;
-      if (deferred.size >= DEFERRED_MAX)
-        throw new HoldfastError('overloaded', 'too many slots are busy: the page is asked for again');
-      deferred.set(slot, Math.min(cursor, deferred.get(slot) ?? cursor));
+      if (outcome === 'busy') defer(slot, cursor);
+      return outcome === 'learnt';
+    };
+    // An objection verifies under the key of another slot, which an earlier change may bring and a later one
+    // may replace. So it keeps its place in the order.
+    let from = 0;
+    for (const [at, change] of changes.entries()) {
+      if (!change.proof.cancels?.length) continue;
+      await pacer.each(changes.slice(from, at), learnOne);
+      await learnOne(change);
+      from = at + 1;
     }
-    return outcomes;
+    await pacer.each(changes.slice(from), learnOne);
+    return stop.aborted ? undefined : outcomes;
+  };
+
+  const pauseAfter = (
+    { learnt, refused }: Record<Outcome, number>,
+    page: ChangePage,
+    cursor: number,
+  ): number => {
+    const hasMore = page.next < page.head;
+    if (learnt === 0 || !hasMore) releaseBacklog();
+    if (learnt === 0 && refused > 0) return pause(false);
+    if (!hasMore) return pause(true);
+    if (page.next <= cursor) return pause(false);
+    if (learnt > 0) return 0;
+    return isUrgent() ? URGENT_PAUSE_MS.known : KNOWN_PAUSE_MS;
+  };
+
+  const nextPage = async (cursor: number, stop: AbortSignal): Promise<ChangePage | 'later' | undefined> => {
+    const signal = withTimeout(members.timer, stop, options.limitMs);
+    try {
+      await retryDeferred(signal);
+      return await readPage(members.at(peer, signal), cursor);
+    } catch (error) {
+      members.unreachable(peer, error);
+      releaseBacklog();
+      return undefined;
+    }
   };
 
   return async (stop) => {
-    const signal = withTimeout(members.timer, stop, options.limitMs);
+    const pauseForPeopleMs = pacer.beginStep();
     const cursor = readTo ?? (await core.cursor(peer));
-    try {
-      await retryDeferred(signal);
-    } catch (error) {
-      members.unreachable(peer, error);
-      return options.vary(options.intervalMs);
-    }
-    const page = await readPage(members.at(peer, signal), cursor).catch((error) =>
-      members.unreachable(peer, error),
-    );
-    if (page === 'later') return options.vary(options.intervalMs);
+    const page = await nextPage(cursor, stop);
+    if (page === 'later')
+      return options.vary(
+        isUrgent() ? Math.min(options.intervalMs, URGENT_PAUSE_MS.later) : options.intervalMs,
+      );
     emptyTurns =
       page?.changes.length === 0 && page.head === cursor && deferred.size === 0 ? emptyTurns + 1 : 0;
     if (page === undefined) return options.vary(options.intervalMs);
@@ -171,9 +217,7 @@ export function catchUpTask(
     await saveCursor(next > cursor ? next : cursor);
     // Report this only after the changes are stored, because healing depends on it (server/service.ts).
     options.behind(peer, Math.max(0, head - next) + deferred.size);
-    if (outcomes.learnt === 0 && outcomes.refused > 0) return pause(false);
-    if (changes.length < PAGE) return pause(true);
-    if (next <= cursor) return pause(false);
-    return outcomes.learnt > 0 ? PAGE_PAUSE_MS : KNOWN_PAUSE_MS;
+    const forPeopleMs = pauseForPeopleMs();
+    return Math.max(pauseAfter(outcomes, page, cursor), next < head ? forPeopleMs : 0);
   };
 }

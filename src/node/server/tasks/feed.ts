@@ -13,15 +13,20 @@ const FETCHED_MAX = 10;
 const WHOLE_PAGES = { farBehind: 10, earlierRelease: 100 };
 
 /**
+ * @param claimBacklog asked if many proofs of a long feed are lacking. It returns false while another feed brings
+ *   many: all feeds have about the same order, so these will probably be among them.
  * @returns a function that reads one page. A change that keeps its summary has nothing new. It returns 'later'
  *   if the caller should ask for the same page again after a pause.
  */
 export function feedReader(
   own: Pick<OwnMember, 'lacking'>,
   limit: number,
+  claimBacklog: () => boolean = () => true,
 ): (peer: MemberPort, after: number) => Promise<ChangePage | 'later'> {
   let wholePages = 0;
   let postponed: { readonly after: number; readonly page: ChangePage } | undefined;
+  /** The next whole page, which the peer makes while this member learns the one before. */
+  let ahead: { readonly after: number; readonly page: Promise<ChangePage | undefined> } | undefined;
 
   const lackingIn = async ({ changes }: ChangePage): Promise<readonly Id[]> => {
     const summaries = new Map(
@@ -32,9 +37,14 @@ export function feedReader(
   };
 
   return async (peer, after) => {
-    const whole = (more: number) => {
+    const prefetched = ahead?.after === after ? ahead.page : undefined;
+    ahead = undefined;
+    const whole = async (more: number): Promise<ChangePage> => {
       wholePages = more;
-      return peer.changes(after, limit);
+      const page = (await prefetched) ?? (await peer.changes(after, limit));
+      if (more > 0 && page.next < page.head)
+        ahead = { after: page.next, page: peer.changes(page.next, limit).catch(() => undefined) };
+      return page;
     };
     if (wholePages > 0) return whole(wholePages - 1);
     const earlier = postponed?.after === after ? postponed.page : undefined;
@@ -44,11 +54,13 @@ export function feedReader(
     const lacking = await lackingIn(page);
     // A member that knows some of the latest changes is taking part, and the rest is probably on its way here.
     const isTakingPart = lacking.length < page.changes.length && page.next >= page.head;
-    if (lacking.length > 0 && isTakingPart && earlier === undefined) {
+    const isFollowing = lacking.length > FETCHED_MAX && page.next < page.head && !claimBacklog();
+    if (lacking.length > 0 && (isTakingPart || isFollowing) && earlier === undefined) {
       postponed = { after, page };
       return 'later';
     }
-    if (lacking.length > FETCHED_MAX) return whole(lacking.length === limit ? WHOLE_PAGES.farBehind : 0);
+    const isFarBehind = lacking.length > limit - FETCHED_MAX && !isFollowing;
+    if (lacking.length > FETCHED_MAX) return whole(isFarBehind ? WHOLE_PAGES.farBehind : 0);
     const proofs = new Map<Id, Change['proof']>();
     // One at a time, because each further connection costs both tokens a signature. If the time does not
     // suffice, the next turn reads the whole page.

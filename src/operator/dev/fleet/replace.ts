@@ -3,6 +3,7 @@
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { describeProgress } from '#node/config';
 import { withFolderLock } from '#platform/deployment';
 import { writeAtomically } from '#platform/system';
 import { fail, jsonText } from '#protocol/base';
@@ -17,14 +18,18 @@ import {
 import { FLEET_FILES } from '../../ceremony/development/workspace.ts';
 import type { Progress } from '../../ceremony/run/execute.ts';
 import { COPIES_FILE } from '../../ceremony/steps/replacement.ts';
+import { fetchReadiness, probeClient } from '../../clients/readiness.ts';
+import { fetchRepairs } from '../../clients/repairs.ts';
 import { fetchCounts } from '../../clients/shares.ts';
 import type { OperatorConfigFile } from '../../config.ts';
 import { logFile, logTail, pidOf, start, stop } from './processes.ts';
 import { runHoldfast, runOperator } from './publish.ts';
 import { Site } from './spare-ceremony.ts';
-import { type FleetStatus, fleetStatus, type MemberStatus } from './status.ts';
+import { type FleetStatus, fleetStatus } from './status.ts';
 
 const POLL_MS = 500;
+const PROGRESS_MS = 5_000;
+/** How long to wait without any progress. */
 const WAIT_MS = 180_000;
 
 interface Output {
@@ -69,7 +74,7 @@ export function replaceNode(
     if (successor === site.spares) await changeToken(layout, site, member, { ...options, begun }, output);
     else output.say(`The last replacement of ${name} is unfinished, and goes on.`);
     if (pidOf(member) === undefined) start(member);
-    await waitFor(`${name} votes`, output, async () => {
+    await waitFor(`${name} votes`, member, output, async () => {
       if (pidOf(member) === undefined)
         fail('configuration', `${name} ended at its start: ${logTail(member)}`, { trace: logFile(member) });
       return (await votersAmong(layout, [member])).some(({ ready }) => ready || options.loseShares);
@@ -94,6 +99,7 @@ async function changeToken(
   // A successor that does not vote yet vouches for nobody, so one replacement too many would end the fleet.
   await waitFor(
     `${needed} other nodes vote`,
+    undefined,
     output,
     async () => (await votersAmong(layout, others)).length >= needed,
   );
@@ -113,10 +119,14 @@ async function changeToken(
   rmSync(join(site.folder, COPIES_FILE), { force: true });
 }
 
-/** A status costs each program a TLS handshake and a scrape, so only these nodes are asked. */
-async function votersAmong(layout: FleetLayout, nodes: readonly Member[]): Promise<MemberStatus[]> {
-  const { members } = await fleetStatus({ ...layout, nodes, witnesses: [] });
-  return members.filter(({ membership }) => membership === 'voting');
+/** Reads no metrics, because that makes a node count all shares. */
+async function votersAmong(layout: FleetLayout, nodes: readonly Member[]): Promise<{ ready: boolean }[]> {
+  const client = probeClient(layout.authority);
+  const states = await Promise.all(
+    nodes.map(({ ready }) => fetchReadiness(ready, client).catch(() => undefined)),
+  );
+  await client.close();
+  return states.flatMap((state) => (state?.membership === 'voting' ? state : []));
 }
 
 function siteOf(folder: string, name: string): Site {
@@ -157,7 +167,9 @@ async function exportCopies({ config }: Member, site: string, folder: string): P
 }
 
 function spareIsCurrent(layout: FleetLayout, name: string, spare: number, output: Output): Promise<void> {
-  return waitFor(`the spare of ${name} lacks no share`, output, () => isCurrent(layout, name, spare));
+  // A count reads every record of every node, and would slow the copying.
+  const holds = async (isAtWork: boolean) => !isAtWork && isCurrent(layout, name, spare);
+  return waitFor(`the spare of ${name} lacks no share`, memberOf(layout, name), output, holds);
 }
 
 /** Asks another node, because the copies must outlive this one. */
@@ -173,10 +185,26 @@ async function isCurrent(layout: FleetLayout, name: string, spare: number): Prom
   );
 }
 
-async function waitFor(what: string, { say }: Output, holds: () => Promise<boolean>): Promise<void> {
+/** @param repairing the node whose progress to show */
+async function waitFor(
+  what: string,
+  repairing: Member | undefined,
+  { say }: Output,
+  holds: (isAtWork: boolean) => Promise<boolean>,
+): Promise<void> {
   say(`Waiting until ${what}.`);
-  for (const endMs = performance.now() + WAIT_MS; !(await holds()); await sleep(POLL_MS))
-    if (performance.now() > endMs) fail('timeout', `waited in vain until ${what}: see "holdfast dev status"`);
+  let shown = { atMs: performance.now(), percents: '' };
+  for (; ; await sleep(POLL_MS)) {
+    const repairs = repairing?.metrics === undefined ? [] : await fetchRepairs(repairing.metrics);
+    if (await holds(repairs.length > 0)) return;
+    const [atMs, percents] = [performance.now(), repairs.map(({ percent }) => percent).join()];
+    if (percents !== shown.percents && atMs - shown.atMs >= PROGRESS_MS) {
+      for (const repair of repairs) say(`  ${repair.step}: ${describeProgress(repair)}`);
+      shown = { atMs, percents };
+    }
+    if (atMs - shown.atMs > WAIT_MS)
+      fail('timeout', `waited in vain until ${what}: see "holdfast dev status"`);
+  }
 }
 
 /** Publishes the next entry, if the fleet has a log. */
