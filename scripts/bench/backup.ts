@@ -2,6 +2,7 @@
  * Measures how fast a backup is made and restored, compared with Debian's `age` and with the plain cipher of
  * node:crypto, on the same file. It runs the built program.
  */
+
 import { execFile } from 'node:child_process';
 import { createCipheriv, randomBytes } from 'node:crypto';
 import { createReadStream, createWriteStream, mkdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -11,14 +12,20 @@ import { promisify } from 'node:util';
 import { ARCHIVE_FILE } from '../../src/backup/format/header.ts';
 import { x25519IdentityOf, x25519RecipientOf } from '../../src/backup/format/key.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
-import { buildProgram } from './built.ts';
+import { commitOf } from '../../test/compat/releases.ts';
+import { checkOut } from '../../test/e2e/earlier-releases.ts';
+import { builtProgram } from './built.ts';
 import { temporaryFolder } from './cleanup.ts';
 import { logProgress, report, round } from './report.ts';
 
 const run = promisify(execFile);
+const PROJECT = join(import.meta.dirname, '../..');
+const RELEASE = '0.4';
 const MIB = 2 ** 20;
 const CHUNK_BYTES = 65_536;
 const TURNS = 3;
+const AUTHOR = { device: '00000000', recordKey: undefined };
+const nothing = (): void => undefined;
 
 /** Encrypts a file with the plain cipher, and reads and writes the same number of bytes as the others. */
 async function bareCipher(from: string, to: string): Promise<void> {
@@ -66,11 +73,12 @@ async function fastest<Name extends string>(
   return bestMs;
 }
 
-async function loadProgram(folder: string) {
-  mkdirSync(folder);
-  buildProgram(folder);
+/** @param project a checkout */
+async function loadProgram(project: string) {
+  const folder = join(await builtProgram(project), '../../..');
   const load = <T>(path: string): Promise<T> => import(join(folder, path.replace(/ts$/, 'js')));
   return {
+    program: folder,
     ...(await load<typeof import('../../src/backup/create/archive.ts')>('src/backup/create/archive.ts')),
     ...(await load<typeof import('../../src/backup/storage/folder.ts')>('src/backup/storage/folder.ts')),
     ...(await load<typeof import('../../src/backup/restore/restore.ts')>('src/backup/restore/restore.ts')),
@@ -100,19 +108,58 @@ async function kibPerFile(
   return ((await peakWith(files, 3 * files)) - before) / (2 * files);
 }
 
+async function writeSource(folder: string, sizeMiB: number): Promise<void> {
+  logProgress(`a backup of ${sizeMiB} MiB`);
+  mkdirSync(folder);
+  const [file, block] = [join(folder, 'file'), randomBytes(MIB)];
+  for (let i = 0; i < sizeMiB; i += 1) writeFileSync(file, block, { flag: 'a' });
+  // Otherwise the first turns would share the disk with the writing of the source.
+  await run('sync', [file]);
+}
+
+const ratesOf = (ms: Readonly<Record<string, number>>, sizeMiB: number): Record<string, number> =>
+  Object.fromEntries(Object.entries(ms).map(([name, spent]) => [name, round((1000 * sizeMiB) / spent)]));
+
+/** Does all that `holdfast backup` and `holdfast restore` do with the data. Each restores the other's backup. */
+export async function backupBesideRelease(sizeMiB: number): Promise<void> {
+  const { folder, remove } = temporaryFolder();
+  const source = join(folder, 'source');
+  const key = new Secret(new Uint8Array(randomBytes(32)));
+  const header = { recipient: await x25519RecipientOf(key) };
+  const prepare = async (project: string, store: string) => {
+    const { folderTarget, restore, writeVersion } = await loadProgram(project);
+    const backUp = (to: string) => writeVersion(source, folderTarget(to), header, AUTHOR, nothing);
+    const { version, record } = await backUp(store);
+    return { backUp, restore, made: { from: join(store, version), key, record } };
+  };
+  await writeSource(source, sizeMiB);
+  const now = await prepare(PROJECT, join(folder, 'now'));
+  const before = await prepare(checkOut(commitOf(RELEASE)), join(folder, 'before'));
+  const ms = await fastest(join(folder, 'output'), {
+    backupBefore: before.backUp,
+    backup: now.backUp,
+    restoreBefore: (to) => before.restore(now.made, to, nothing),
+    restore: (to) => now.restore(before.made, to, nothing),
+  });
+  report('backup-release', {
+    sizeMiB,
+    version: RELEASE,
+    mibPerSecond: ratesOf(ms, sizeMiB),
+    backupSpeedUp: round(ms.backupBefore / ms.backup),
+    restoreSpeedUp: round(ms.restoreBefore / ms.restore),
+  });
+  await remove();
+}
+
 export async function backup(sizeMiB: number): Promise<void> {
   const { folder, remove } = temporaryFolder();
   const at = (...path: string[]) => join(folder, ...path);
   try {
-    const { archive, folderTarget, restore, writeVersion } = await loadProgram(at('program'));
-    logProgress(`a backup of ${sizeMiB} MiB`);
-    mkdirSync(at('source'));
-    const block = randomBytes(MIB);
-    for (let i = 0; i < sizeMiB; i += 1) writeFileSync(at('source', 'file'), block, { flag: 'a' });
+    const { archive, folderTarget, restore, writeVersion, program } = await loadProgram(PROJECT);
+    await writeSource(at('source'), sizeMiB);
     const key = new Secret(new Uint8Array(randomBytes(32)));
     const recipient = await x25519RecipientOf(key);
     writeFileSync(at('key'), `${x25519IdentityOf(key).reveal()}\n`, { mode: 0o600 });
-    const nothing = () => undefined;
     const [from, file] = [at('store'), at('source', 'file')];
     const { bytes, digest, files } = await archive(at('source'), recipient, from, nothing);
     const none = { count: 0, first: [] };
@@ -127,12 +174,9 @@ export async function backup(sizeMiB: number): Promise<void> {
       notKept: {},
     };
     const age = (to: string) => run('age', ['-r', recipient, '-o', to, file]);
-    const author = { device: '00000000', recordKey: undefined };
-    // Otherwise the first turns would share the disk with the writing of the source.
-    await run('sync', [file]);
     const ms = await fastest(at('output'), {
       holdfast: (to) => archive(at('source'), recipient, to, nothing),
-      verified: (to) => writeVersion(at('source'), folderTarget(to), { recipient }, author, nothing),
+      verified: (to) => writeVersion(at('source'), folderTarget(to), { recipient }, AUTHOR, nothing),
       age,
       ageSynced: (to) => age(to).then(() => run('sync', [to])),
       bareCipher: (to) => bareCipher(file, to),
@@ -140,13 +184,10 @@ export async function backup(sizeMiB: number): Promise<void> {
       recordedRestore: (to) => restore({ from, key, record }, to, nothing),
       ageRestore: (to) => run('age', ['-d', '-i', at('key'), '-o', to, join(from, ARCHIVE_FILE)]),
     });
-    const mibPerSecond = Object.fromEntries(
-      Object.entries(ms).map(([name, spent]) => [name, round((1000 * sizeMiB) / spent)]),
-    );
     report('backup', {
       sizeMiB,
       turns: TURNS,
-      mibPerSecond,
+      mibPerSecond: ratesOf(ms, sizeMiB),
       ofAge: round(ms.age / ms.holdfast),
       // A backup counts as made only when it is on the disk, so compare it with an `age` that syncs as well.
       ofAgeSynced: round(ms.ageSynced / ms.holdfast),
@@ -154,7 +195,7 @@ export async function backup(sizeMiB: number): Promise<void> {
       ofBareCipher: round(ms.bareCipher / ms.holdfast),
       restoreOfAge: round(ms.ageRestore / ms.holdfastRestore),
       recordedRestoreOfAge: round(ms.ageRestore / ms.recordedRestore),
-      kibPerFile: round(await kibPerFile(at('program'), at('files'), recipient, 200 * sizeMiB)),
+      kibPerFile: round(await kibPerFile(program, at('files'), recipient, 200 * sizeMiB)),
     });
   } finally {
     await remove();

@@ -14,6 +14,8 @@ export interface ClientSetup extends FleetAccess {
   readonly accounts: string;
   readonly users: readonly string[];
   readonly raw: boolean;
+  /** The positions of the nodes that clients ask. By default all. */
+  readonly via?: readonly number[];
 }
 
 // Otherwise preparing the accounts would take longer than most measurements.
@@ -24,9 +26,10 @@ const unregistered: BenchClient[] = [];
 
 serve({
   /** Logs all accounts in. This is not measured. */
-  prepare: async ({ accounts, users, raw, ...reach }: ClientSetup): Promise<void> => {
+  prepare: async ({ accounts, users, raw, via, ...reach }: ClientSetup): Promise<void> => {
     const make = raw ? rawClients(reach, accounts) : fullClients(reach);
-    for (const [i, user] of users.entries()) unregistered.push(await make(await logIn(accounts, user), i));
+    for (const [i, user] of users.entries())
+      unregistered.push(await make(await logIn(accounts, user), via?.[i % via.length] ?? i));
   },
   /** Registers the next `count` accounts, by default all. */
   register: ({ inFlight, count }: { inFlight: number; count?: number }): Promise<LoadResult> => {

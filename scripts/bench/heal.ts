@@ -1,77 +1,115 @@
-/** Measures how long a node takes to heal an empty store, and to go on with its spare, at several sizes of one fleet. */
-import { rmSync } from 'node:fs';
+/** Measures how long a node takes to heal an empty store, and to go on with its spare. */
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { memberOf } from '../../src/operator/ceremony/development/layout.ts';
-import { logTail, pidOf, start, stop } from '../../src/operator/dev/fleet/processes.ts';
-import { prepareSpares, replaceNode } from '../../src/operator/dev/fleet/replace.ts';
-import { fleetStatus } from '../../src/operator/dev/fleet/status.ts';
-import { HoldfastError } from '../../src/protocol/base/errors.ts';
+import { commitOf } from '../../test/compat/releases.ts';
+import { checkOut } from '../../test/e2e/earlier-releases.ts';
 import { Child } from './child.ts';
-import { DevelopmentFleet } from './development-fleet.ts';
+import type { DevelopmentFleet } from './development-fleet.ts';
+import { fillFleet } from './fill-fleet.ts';
 import { clientSetupOf, type FleetLoad } from './fleet-recoveries.ts';
-import { requireAllDone } from './load.ts';
+import { type LoadResult, requireAllDone } from './load.ts';
+import { fleetWithSpare, type Program, programOf, REPAIRS, repair, whileRunning } from './repair-fleet.ts';
 import { logProgress, report, round } from './report.ts';
-import { moduleAt } from './slow-hsm.ts';
 
-const NODE = 'node-1';
-const POLL_MS = 500;
-const QUIET = { report: () => undefined, say: () => undefined };
+const PROJECT = join(import.meta.dirname, '../..');
+const RELEASE = '0.4';
+const SLICE_MS = 5_000;
 
-async function secondsOf(work: () => Promise<void>): Promise<number> {
-  const beganMs = performance.now();
-  await work();
-  return (performance.now() - beganMs) / 1000;
-}
-
-/** The commands of `holdfast dev` give up after three minutes, and go on when they are repeated. */
-function toItsEnd(command: () => Promise<void>): Promise<void> {
-  return command().catch((error: unknown) =>
-    error instanceof HoldfastError && error.code === 'timeout' ? toItsEnd(command) : Promise.reject(error),
-  );
-}
-
-/** @param sizes numbers of slots, rising */
-export async function heal(options: FleetLoad, sizes: readonly number[]): Promise<void> {
-  const at = await DevelopmentFleet.make(options.nodes, moduleAt(0));
-  const { folder, layout } = at;
-  const member = memberOf(layout, NODE);
-  const isReady = async (): Promise<boolean> =>
-    (await fleetStatus({ ...layout, nodes: [member], witnesses: [] })).members.some(
-      ({ name, ready }) => name === NODE && ready,
-    );
-  try {
-    await at.up();
-    const clients = Child.start(new URL('./clients-process.ts', import.meta.url));
-    for (const [i, slots] of sizes.entries()) {
-      logProgress(`registering up to ${slots} slots`);
-      const { users, ...setup } = clientSetupOf(at, { ...options, accounts: slots });
-      await clients.call('prepare', { ...setup, users: users.slice(sizes[i - 1] ?? 0) });
-      requireAllDone(await clients.call('register', { inFlight: options.inFlight }));
-      await toItsEnd(() => prepareSpares(folder, [NODE], QUIET));
-      logProgress('healing, and then replacing');
-      await stop(member);
-      rmSync(join(member.folder, 'data'), { recursive: true });
-      const healSeconds = await secondsOf(async () => {
-        start(member, '--heal');
-        while (!(await isReady())) {
-          if (pidOf(member) === undefined) throw new Error(`${NODE} ended:\n${logTail(member)}`);
-          await sleep(POLL_MS);
-        }
-      });
-      const replaceSeconds = await secondsOf(() =>
-        toItsEnd(() => replaceNode(folder, NODE, { dead: true }, QUIET)),
-      );
+/** Time and memory at each size, beside the floor. @param sizes numbers of slots, rising */
+export async function heal({ deviceMs }: FleetLoad, sizes: readonly number[]): Promise<void> {
+  const now = await programOf(PROJECT);
+  const at = await fleetWithSpare(now, deviceMs);
+  for (const [i, slots] of sizes.entries()) {
+    const floor = await fillFleet(at, sizes[i - 1] ?? 0, slots);
+    for (const kind of REPAIRS) {
+      const { seconds, cpuSeconds, peakMiB } = await whileRunning(at, now, () => repair(at, kind, now));
+      const msEach = (1000 * seconds) / slots;
       report('heal', {
+        kind,
         slots,
-        healSeconds: round(healSeconds),
-        healMsEach: round((1000 * healSeconds) / slots),
-        replaceSeconds: round(replaceSeconds),
-        replaceMsEach: round((1000 * replaceSeconds) / slots),
+        deviceMs,
+        seconds: round(seconds),
+        msEach: round(msEach),
+        cpuMsEach: round((1000 * cpuSeconds) / slots),
+        floorMsEach: round(floor[kind]),
+        timesFloor: round(msEach / floor[kind]),
+        peakMiB,
+      });
+    }
+  }
+  await at.remove();
+}
+
+/** Repairs one fleet with the release, with today's program, and with today's among peers of the release. */
+export async function healBesideRelease({ deviceMs }: FleetLoad, slots: number): Promise<void> {
+  const [now, release] = [await programOf(PROJECT), await programOf(checkOut(commitOf(RELEASE)))];
+  const at = await fleetWithSpare(release, deviceMs);
+  await fillFleet(at, 0, slots);
+  for (const kind of REPAIRS) {
+    logProgress(`${kind}, three times`);
+    const run = (own: Program, peers: Program) => whileRunning(at, peers, () => repair(at, kind, own));
+    const [before, today, mixed] = [
+      await run(release, release),
+      await run(now, now),
+      await run(now, release),
+    ];
+    report('heal-release', {
+      kind,
+      slots,
+      deviceMs,
+      version: RELEASE,
+      seconds: { before: round(before.seconds), now: round(today.seconds), mixed: round(mixed.seconds) },
+      speedUp: round(before.seconds / today.seconds),
+      mixedSpeedUp: round(before.seconds / mixed.seconds),
+      cpuOfBefore: round(today.cpuSeconds / before.cpuSeconds),
+    });
+  }
+  await at.remove();
+}
+
+/** The rate of recoveries during each repair, compared with that of the whole fleet just before. */
+export async function healUnderLoad(options: FleetLoad, slots: number): Promise<void> {
+  const { deviceMs, inFlight, durationMs } = options;
+  const now = await programOf(PROJECT);
+  const at = await fleetWithSpare(now, deviceMs);
+  await fillFleet(at, 0, slots);
+  await whileRunning(at, now, async () => {
+    const clients = await registeredClients(at, options);
+    const rateFor = async (ms: number): Promise<number> => {
+      const loaded = await clients.call<LoadResult>('recover', { inFlight, durationMs: ms });
+      requireAllDone(loaded);
+      return loaded.done / loaded.seconds;
+    };
+    await rateFor(durationMs);
+    for (const kind of REPAIRS) {
+      const normal = await rateFor(durationMs);
+      const rates: number[] = [];
+      let isOver = false;
+      const repairing = repair(at, kind, now).finally(() => {
+        isOver = true;
+      });
+      const loading = async (): Promise<void> => {
+        while (!isOver) rates.push(await rateFor(SLICE_MS));
+      };
+      const [{ seconds }] = await Promise.all([repairing, loading()]);
+      report('heal-load', {
+        kind,
+        slots,
+        deviceMs,
+        seconds: round(seconds),
+        normalPerSecond: round(normal),
+        ofNormal: round(rates.reduce((sum, rate) => sum + rate) / rates.length / normal),
+        worstOfNormal: round(Math.min(...rates) / normal),
       });
     }
     await clients.end();
-  } finally {
-    await at.remove();
-  }
+  });
+  await at.remove();
+}
+
+async function registeredClients(at: DevelopmentFleet, options: FleetLoad): Promise<Child> {
+  const clients = Child.start(new URL('./clients-process.ts', import.meta.url));
+  // Real clients would turn to these two nodes by themselves.
+  await clients.call('prepare', { ...clientSetupOf(at, options), via: [1, 2] });
+  requireAllDone(await clients.call('register', { inFlight: options.inFlight }));
+  return clients;
 }

@@ -13,7 +13,7 @@ import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { helpIfAsked } from '../help.ts';
 import { argon2id } from './argon2id.ts';
-import { backup } from './backup.ts';
+import { backup, backupBesideRelease } from './backup.ts';
 import { built } from './built.ts';
 import { closeAll } from './cleanup.ts';
 import { counters } from './counters.ts';
@@ -21,7 +21,7 @@ import { DevelopmentFleet } from './development-fleet.ts';
 import { distance } from './distance.ts';
 import { fleetRecoveries } from './fleet-recoveries.ts';
 import { compare } from './goals.ts';
-import { heal } from './heal.ts';
+import { heal, healBesideRelease, healUnderLoad } from './heal.ts';
 import { hsmCalls } from './hsm-calls.ts';
 import { lastRelease } from './last-release.ts';
 import { networkHsm } from './network-hsm.ts';
@@ -59,6 +59,7 @@ const counts =
 const outside =
   values.slots?.split(',').map(Number) ??
   (quick ? [500, 5_000] : long ? [10_000, 10_000_000] : [10_000, 100_000]);
+const repaired = values.slots === undefined ? [quick ? 400 : 4_000] : counts;
 const deviceMs = Number(values['device-ms'] ?? 0);
 const durationMs = 1000 * Number(values.seconds ?? (quick ? 1 : 15));
 const scale = quick ? { accounts: 16, inFlight: 8 } : { accounts: 256, inFlight: 64 };
@@ -98,13 +99,24 @@ const benches: Readonly<Record<string, () => Promise<unknown>>> = {
   overload: () => overload({ ...usual, accounts: deviceMs > 0 ? 512 : 1536 }),
   'last-release': () => lastRelease(usual, quick ? 1_000 : 60_000),
   slots: () => slots(counts, durationMs, values.postgres),
-  heal: () => heal(usual, counts),
+  heal: () => heal(usual, repaired),
+  'heal-release': () => healBesideRelease(usual, Math.min(...repaired)),
+  'heal-load': () => healUnderLoad(usual, Math.min(...repaired)),
   counters: () => counters(outside, durationMs),
   backup: () => backup(quick ? 32 : 512),
+  'backup-release': () => backupBesideRelease(quick ? 32 : 512),
 };
 
 /** Benches with a fleet measure the ceiling themselves. The others say nothing in a short run. */
-const ON_REQUEST = ['token-ceiling', 'overload', 'last-release', 'heal'];
+const ON_REQUEST = [
+  'token-ceiling',
+  'overload',
+  'last-release',
+  'heal',
+  'heal-release',
+  'heal-load',
+  'backup-release',
+];
 
 /** How many cores other programs may keep busy before a measurement. */
 const QUIET = 0.2;
