@@ -22,7 +22,10 @@ const PROJECT = join(import.meta.dirname, '../..');
 /** Memory rises and falls with each garbage collection, so a figure is the median of the last two minutes. */
 const [SAMPLE_MS, SAMPLES] = [2_000, 60];
 
-/** @param folder an empty folder */
+/**
+ * @param folder an empty folder
+ * @public `builtProgram` imports it from each checkout
+ */
 export function buildProgram(folder: string): void {
   logProgress('building the program');
   for (const plan of packages) if (plan.name === 'holdfast') buildPackage(plan, folder);

@@ -73,7 +73,8 @@ test('a chunk of any range stays valid while the next one is read', async () => 
   const file = await open(path);
   const property = fc.asyncProperty(offset, offset, async (from, length) => {
     const chunks: Buffer[] = [];
-    for await (const chunk of readChunks(file, from, from + length)) chunks.push(Buffer.from(await setImmediate(chunk)));
+    for await (const chunk of readChunks(file, from, from + length))
+      chunks.push(Buffer.from(await setImmediate(chunk)));
     expect(Buffer.concat(chunks).equals(DATA.subarray(from, from + length))).toBe(true);
   });
   await fc.assert(property, { numRuns: 20 }).finally(() => file.close());

@@ -124,7 +124,9 @@ test("a node with a used token and an empty store refuses to start, and when tol
   await fleet.stop(2);
   healing = spawn(process.execPath, run('--heal'), { ...options, stdio: 'ignore' });
   await expect.poll(async () => (await readiness(3)).troubles, { timeout: 60_000 }).toContain('healing');
-  expect(await (await fetch(member.metrics ?? '')).text()).toContain('holdfast_repair_done_ratio{step="records"} 0');
+  expect(await (await fetch(member.metrics ?? '')).text()).toContain(
+    'holdfast_repair_done_ratio{step="records"} 0',
+  );
   await end(healing, 'SIGTERM');
   healing = spawn(process.execPath, run(), { ...options, stdio: 'ignore' });
   await fleet.start(2);

@@ -3,10 +3,10 @@
  * hold up nothing else.
  */
 
-import { setImmediate } from 'node:timers/promises';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { openRecords } from '../../src/node/core/store/records.ts';
 import type { Store } from '../../src/node/core/store/store.ts';
@@ -41,7 +41,11 @@ afterEach(async () => {
 type Taught = Code | 'known' | undefined;
 
 /** @param teach the outcome of each slot's proof at this node: undefined when it learns nothing */
-function reading(feed: (after: number) => ChangePage, teach: (slot: Id) => Taught | Promise<Taught>, more: Partial<CatchUpOptions> = {}) {
+function reading(
+  feed: (after: number) => ChangePage,
+  teach: (slot: Id) => Taught | Promise<Taught>,
+  more: Partial<CatchUpOptions> = {},
+) {
   const traces: object[] = [];
   const taught: Id[] = [];
   const peerPort = {
@@ -206,7 +210,11 @@ test('a node reads a quiet feed less often, and at the usual pace again after a 
 });
 
 describe('a node that heals', () => {
-  const long = (after: number): ChangePage => ({ changes: changesFrom(after, 100), next: after + 100, head: 1000 });
+  const long = (after: number): ChangePage => ({
+    changes: changesFrom(after, 100),
+    next: after + 100,
+    head: 1000,
+  });
 
   test('hardly pauses at known records, or at a page that rows without a proof have shortened', async () => {
     const short = (after: number) => ({ ...long(after), changes: changesFrom(after, 99) });
@@ -223,7 +231,9 @@ describe('a node that heals', () => {
   });
 
   test('goes on after a restart with the page that it had not finished', async () => {
-    const first = reading(long, (slot) => (slot === slotOf(150) ? Promise.reject(new Error('killed')) : undefined));
+    const first = reading(long, (slot) =>
+      slot === slotOf(150) ? Promise.reject(new Error('killed')) : undefined,
+    );
     await first.turn();
     await expect(first.turn()).rejects.toThrow('killed');
     const second = reading(long, () => undefined);

@@ -2,6 +2,7 @@
  * A node must learn everything new that a peer tells, and should not verify again what it knows
  * (src/node/core/proof-diff.ts).
  */
+import fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { coversSummary, newParts, slotsOf, summaryOf } from '../../src/node/core/proof-diff.ts';
 import { registrationOf } from '../../src/protocol/quorum/proofs.ts';
@@ -10,6 +11,7 @@ import { dropShares } from '../../src/protocol/registration/registration.ts';
 import { RECOVERY_CODE } from '../../src/protocol/registration/slot.ts';
 import { accepted, Bench } from '../protocol/quorum/bench.ts';
 import type { Deal } from '../simulation/cryptography.ts';
+import { anySigned } from './server/store/records.ts';
 
 const element = (byte: number) => new Uint8Array(33).fill(byte);
 let bench: Bench;
@@ -105,4 +107,13 @@ it('a node locks every slot that a proof mentions while it learns, including tha
   const slotOf = (standing: NonNullable<Proof['standing']>) => registrationOf(standing, bench.fleet).slot;
   expect(slotsOf({ ...known, confirmation: confirmed(1) }, slotOf)).toEqual([slot, slot, slot]);
   expect(slotsOf({ cancels: [bench.objecting(code, deal)] }, slotOf)).toEqual([code.registration.slot, slot]);
+});
+
+it('a summary depends on which copies a proof has, and not on their order', () => {
+  const copies = [anySigned(), anySigned(), anySigned()];
+  const property = fc.property(fc.shuffledSubarray(copies), fc.shuffledSubarray(copies), (own, theirs) => {
+    const areSame = own.length === theirs.length && own.every((one) => theirs.includes(one));
+    expect(coversSummary({ copies: own }, summaryOf({ copies: theirs }))).toBe(areSame);
+  });
+  fc.assert(property);
 });

@@ -13,7 +13,10 @@ const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout
 const SLOTS = Array.from({ length: 300 }, (_, i) => i);
 
 test('at any speed of the token all sessions work, and no guess waits long', async () => {
-  const tokens = fc.record({ tokenSessions: fc.integer({ min: 1, max: 16 }), callMs: fc.integer({ min: 1, max: 400 }) });
+  const tokens = fc.record({
+    tokenSessions: fc.integer({ min: 1, max: 16 }),
+    callMs: fc.integer({ min: 1, max: 400 }),
+  });
   const property = fc.asyncProperty(tokens, async ({ tokenSessions, callMs }) => {
     const pacer = new Pacer({ requests: () => 1, tokenSessions, monotonicMs });
     const sessions = new Semaphore(tokenSessions);

@@ -9,12 +9,13 @@
  * Everything belongs to the person who restores, unless root wants owners back (metadata.ts). Folders get
  * their times and permissions last, when they are complete.
  */
-import { freedAfterUse } from '../format/payload.ts';
+
 import { closeSync, openSync } from 'node:fs';
 import { open, rm, symlink } from 'node:fs/promises';
 import { dirname, relative, sep } from 'node:path';
 import { fail } from '#protocol/base';
 import { fsPath, SMALL_BYTES, writeChunks, writeSmall } from '../files/disk.ts';
+import { freedAfterUse } from '../format/payload.ts';
 import { type Entry, splitPath } from '../format/tar/entry.ts';
 import { type ReadEntry, readTar } from '../format/tar/read.ts';
 import { type Placed, restoreAttributes } from './attributes.ts';

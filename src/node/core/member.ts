@@ -60,6 +60,11 @@ const BEGINNING: ReadonlySet<StatementRequest['op']> = new Set([
 const TOKEN_WAIT_MAX_MS = 2_500;
 /** Counters that an inventory reads in one message, so that people's requests reach the token in between. */
 const READS_AT_ONCE = 32;
+/**
+ * The feed of a member that heals repeats what its peers have told it. They pause after each page that brings
+ * nothing, so short pages put most of that reading off until the member votes.
+ */
+const HEALING_PAGE = 10;
 
 export class MemberService implements MemberPort {
   readonly counters: MemberPort['counters'];
@@ -165,7 +170,8 @@ export class MemberService implements MemberPort {
   }
 
   async changes(after: number, limit: number, brief = false): Promise<ChangePage> {
-    const page = await this.#parts.store.changesAfter(after, limit);
+    const size = brief && this.#driver.isHealing ? Math.min(limit, HEALING_PAGE) : limit;
+    const page = await this.#parts.store.changesAfter(after, size);
     if (!brief) return page;
     return {
       ...page,

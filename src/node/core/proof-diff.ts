@@ -5,7 +5,7 @@
  */
 import { hash } from 'node:crypto';
 import { equalBytes, type Id } from '#protocol/base';
-import { decodeMessage, selectCopies } from '#protocol/formats';
+import { decodeMessage, type Signed, selectCopies } from '#protocol/formats';
 import type {
   Cancelled,
   Certified,
@@ -52,16 +52,24 @@ export function summaryOf({ attempt, confirmation, ...others }: Proof): Summary 
     attempt: numberOf(attemptOf(attempt)),
     confirmed: numberOf(confirmedOf(confirmation)),
     acks: confirmation?.acks !== undefined,
-    rest: hash('sha256', encodeProof(others), 'buffer').subarray(0, 16),
+    rest: digestOfRest({ ...others, ...(others.copies && { copies: others.copies.toSorted(byBytes) }) }),
   };
 }
+
+/** Each member keeps the copies in the order in which it got them. */
+const byBytes = (a: Signed, b: Signed): number => Buffer.compare(a.bytes, b.bytes);
+
+const digestOfRest = ({ attempt: _, confirmation: __, ...rest }: Proof): Uint8Array =>
+  hash('sha256', encodeProof(rest), 'buffer').subarray(0, 16);
 
 /** Whether the proof of this summary certainly has no new parts. */
 export function coversSummary(known: Proof, received: Summary): boolean {
   const own = summaryOf(known);
   const hasSuccess =
     own.confirmed === received.confirmed ? own.acks || !received.acks : own.confirmed > received.confirmed;
-  return hasSuccess && own.attempt >= received.attempt && equalBytes(own.rest, received.rest);
+  // Release 0.4 does not sort the copies.
+  const hasRest = equalBytes(own.rest, received.rest) || equalBytes(digestOfRest(known), received.rest);
+  return hasSuccess && own.attempt >= received.attempt && hasRest;
 }
 
 interface Numbered {

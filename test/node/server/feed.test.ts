@@ -10,7 +10,12 @@ const SLOTS = Array.from({ length: 30 }, (_, i) => i.toString(16).padStart(64, '
 const summary = { attempt: 1, confirmed: 1, acks: false, rest: new Uint8Array(16) };
 const proof: Proof = { lock: [] };
 
-function reading(lacking: () => readonly Id[], fails?: 'brief' | 'proof', head = 30, claimBacklog = () => true) {
+function reading(
+  lacking: () => readonly Id[],
+  fails?: 'brief' | 'proof',
+  head = 30,
+  claimBacklog = () => true,
+) {
   const calls: string[] = [];
   const peer: Pick<MemberPort, 'changes' | 'proofOf'> = {
     changes: async (_after, _limit, brief) => {
@@ -92,7 +97,12 @@ it.each([
   ['stalls', SLOTS, ['brief', 'later', 'whole']],
 ])('leaves a page to another feed once, which then %s', async (_, stillLacking, expected) => {
   const answers = [SLOTS, stillLacking];
-  const { calls, proven } = reading(() => answers.shift()!, undefined, 1000, () => false);
+  const { calls, proven } = reading(
+    () => answers.shift()!,
+    undefined,
+    1000,
+    () => false,
+  );
   expect(await proven()).toEqual(stillLacking);
   expect(calls).toEqual(expected);
 });

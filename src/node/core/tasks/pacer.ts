@@ -34,7 +34,12 @@ export class Pacer {
   #requestsBefore = 0;
   #usedMs = Number.NEGATIVE_INFINITY;
 
-  constructor({ requests, isUrgent = () => false, tokenSessions = 1, monotonicMs = () => performance.now() }: PacerParts) {
+  constructor({
+    requests,
+    isUrgent = () => false,
+    tokenSessions = 1,
+    monotonicMs = () => performance.now(),
+  }: PacerParts) {
     this.#requests = requests;
     this.#isUrgent = isUrgent;
     this.#nowMs = monotonicMs;

@@ -28,6 +28,8 @@ import { Site } from './spare-ceremony.ts';
 import { type FleetStatus, fleetStatus } from './status.ts';
 
 const POLL_MS = 500;
+/** About how long the last copies take to reach another node. */
+const CATCH_UP_MS = 2_500;
 const PROGRESS_MS = 5_000;
 /** How long to wait without any progress. */
 const WAIT_MS = 180_000;
@@ -168,7 +170,11 @@ async function exportCopies({ config }: Member, site: string, folder: string): P
 
 function spareIsCurrent(layout: FleetLayout, name: string, spare: number, output: Output): Promise<void> {
   // A count reads every record of every node, and would slow the copying.
-  const holds = async (isAtWork: boolean) => !isAtWork && isCurrent(layout, name, spare);
+  let countFromMs = 0;
+  const holds = async (isAtWork: boolean): Promise<boolean> => {
+    if (isAtWork) countFromMs = performance.now() + CATCH_UP_MS;
+    return performance.now() >= countFromMs && isCurrent(layout, name, spare);
+  };
   return waitFor(`the spare of ${name} lacks no share`, memberOf(layout, name), output, holds);
 }
 
