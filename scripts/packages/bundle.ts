@@ -15,7 +15,12 @@ const [COMMANDS, NODE] = ['src/backup/bundled', 'src/node/bundled'];
 const LOADED = /(?<=import\('\.\.\/)cli\/([\w-]+)(?=\.js'\))/g;
 /** Matches files that run in their own thread or process, which no import names. */
 export const ON_ITS_OWN = /new URL\('(\.{1,2}\/[^']+)\.ts', import\.meta\.url\)/g;
-const THREADS = ['src/hsm/pkcs11/worker.ts', 'src/platform/tls/worker.ts', 'src/node/server/store/writer.ts'];
+const THREADS = [
+  'src/hsm/pkcs11/process.ts',
+  'src/hsm/pkcs11/worker.ts',
+  'src/platform/tls/worker.ts',
+  'src/node/server/store/writer.ts',
+];
 /** They find their addon or their own files by their path. */
 const NATIVE = ['pkcs11js', 'graphene-pk11', 'pg-native'];
 /** They would be a quarter of the server, which reads only UTF-8 (`isJson`). */

@@ -3,9 +3,9 @@
  * other, and so check nothing. Protocols between programs have their own formats and bounds, and use only
  * `PendingCalls` and the errors as data.
  */
-import type { ChildProcess } from 'node:child_process';
 import type { MessagePort, Worker } from 'node:worker_threads';
 import { type Code, type Evidence, HoldfastError } from '#protocol/base';
+import type { StreamPort } from './stream-port.ts';
 
 /** An error loses its class and its members on the way to another thread or process. */
 export interface ErrorData {
@@ -57,7 +57,7 @@ export class PendingCalls<T> {
 }
 
 /** Arguments and results must be plain data that can be cloned. */
-type Api = Readonly<Record<string, (...args: never[]) => unknown>>;
+export type Api = Readonly<Record<string, (...args: never[]) => unknown>>;
 export type ResultOf<A extends Api, Op extends keyof A> = Promise<Awaited<ReturnType<A[Op]>>>;
 type Request = { readonly id: number; readonly op: string; readonly args: never[] };
 type Message<Event> =
@@ -67,25 +67,19 @@ type Message<Event> =
   /** Any other error, with its code if it is one of Node or OpenSSL. */
   | { readonly id: number; readonly failed: { readonly message: string; readonly code: string } };
 
-/** A worker thread or a child process, or the other end of one. */
-type Port = Worker | MessagePort | ChildProcess | NodeJS.Process;
-
-const post = (port: Port, message: object): unknown =>
-  'postMessage' in port ? port.postMessage(message) : port.send?.(message);
-
 export interface RemoteOptions<Event> {
-  /** Called once if the other side ends by itself. @returns the error of all waiting and later calls */
-  readonly onEnd: (cause: unknown) => Error;
+  /** Called once if a worker thread ends by itself. @returns the error of all waiting and later calls */
+  readonly onEnd?: (cause: unknown) => Error;
   readonly onEvent?: (event: Event) => void;
 }
 
 /** Calls the functions that a worker thread or a child process serves. */
 export class Remote<A extends Api, Event = never> {
-  readonly #port: Port;
+  readonly #port: Worker | StreamPort;
   readonly #pending = new PendingCalls<unknown>();
   #ended: Error | undefined;
 
-  constructor(port: Worker | ChildProcess, { onEnd, onEvent }: RemoteOptions<Event>) {
+  constructor(port: Worker | StreamPort, { onEnd, onEvent }: RemoteOptions<Event>) {
     this.#port = port;
     port.on('message', (message: Message<Event>) => {
       if ('event' in message) return onEvent?.(message.event);
@@ -94,6 +88,7 @@ export class Remote<A extends Api, Event = never> {
       else if ('refused' in message) call?.reject(fromErrorData(message.refused));
       else call?.reject(Object.assign(new Error(message.failed.message), { code: message.failed.code }));
     });
+    if (onEnd === undefined) return;
     const end = (cause: unknown) => this.end(this.#ended ?? onEnd(cause));
     port.on('error', end);
     port.on('exit', end);
@@ -101,7 +96,7 @@ export class Remote<A extends Api, Event = never> {
 
   async call<Op extends keyof A & string>(op: Op, ...args: Parameters<A[Op]>): ResultOf<A, Op> {
     if (this.#ended !== undefined) throw this.#ended;
-    return this.#pending.add((id) => post(this.#port, { id, op, args })).answer as ResultOf<A, Op>;
+    return this.#pending.add((id) => this.#port.postMessage({ id, op, args })).answer as ResultOf<A, Op>;
   }
 
   /** Fails all waiting and later calls. Call it before ending the other side on purpose. */
@@ -117,7 +112,7 @@ export class Remote<A extends Api, Event = never> {
  * @returns a function that sends an event
  */
 export function serve<Event = never>(
-  port: MessagePort | NodeJS.Process,
+  port: MessagePort | StreamPort,
   api: Api,
   around = (work: () => unknown): unknown => work(),
 ): (event: Event) => void {
@@ -130,6 +125,6 @@ export function serve<Event = never>(
       return { id, failed: { message, code } };
     }
   };
-  port.on('message', async (request: Request) => post(port, await answer(request)));
-  return (event) => void post(port, { event });
+  port.on('message', async (request: Request) => port.postMessage(await answer(request)));
+  return (event) => port.postMessage({ event });
 }

@@ -4,13 +4,10 @@
  */
 
 export { claimsWithin, isHaGroup, isUnknown } from '../pkcs11/claims.ts';
-export { asRefusal } from '../pkcs11/failure.ts';
-export { findToken, type OpenConfig } from '../pkcs11/find.ts';
-export { lookAtToken } from '../pkcs11/look.ts';
-export { Module } from '../pkcs11/pkcs11.ts';
-export { chooseProfile } from '../pkcs11/probe.ts';
+export type { OpenConfig } from '../pkcs11/find.ts';
 export type { OpenCall } from '../pkcs11/share.ts';
 export { openSigner, openSigners, type Signers, withPin } from '../pkcs11/signers.ts';
+export { lookAtToken } from '../pkcs11/thread.ts';
 export {
   openToken,
   type Token,

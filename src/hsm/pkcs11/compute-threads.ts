@@ -1,69 +1,89 @@
 /**
  * The threads that sign, open and evaluate. The first opens the sessions of all, so a token that allows too
- * few fails at the start. The others start on demand, and never see the PIN.
+ * few fails at the start. The others start on demand, and never see the PIN. A call goes to the first thread
+ * that is free, and never to one that is still starting: on a busy machine that takes seconds.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
-import { fail, type HoldfastError } from '#protocol/base';
 import type { Call, Connected, ConnectRequest, IdleSession, Ran } from './messages.ts';
-import { Thread } from './thread.ts';
+import type { Thread } from './thread.ts';
 
 /** About what a thread takes to start. More threads pay once calls have waited as long, in total. */
 const THREAD_START_MS = 100;
+/** More at once would take the processor from the calls that wait, and none would be ready soon. */
+const STARTING_MAX = 2;
+
+interface FreeThread {
+  readonly thread: Thread;
+  /** The session that it is to use from now on. */
+  readonly session?: IdleSession;
+}
 
 export class ComputeThreads {
-  readonly #onEnded: (error: HoldfastError) => void;
+  readonly #startThread: () => Thread;
   readonly #first: Thread;
-  readonly #others = new Map<number, Thread>();
-  #idle: Thread[] = [];
+  readonly #others: Thread[] = [];
+  readonly #waiting: ((free: FreeThread) => void)[] = [];
+  #free: FreeThread[] = [];
+  /** Those that have no thread yet. */
   #sessions: IdleSession[] = [];
-  #freed = Promise.withResolvers<void>();
+  #starting = 0;
   #waitedMs = 0;
 
-  constructor(onEnded: (error: HoldfastError) => void) {
-    this.#onEnded = onEnded;
-    this.#first = new Thread(onEnded);
+  constructor(startThread: () => Thread) {
+    this.#startThread = startThread;
+    this.#first = startThread();
   }
 
   /** No call may run during this or `disconnect`. */
   async connect(request: ConnectRequest): Promise<Connected> {
     const { sessions = [], ...connected } = await this.#first.call('connect', request);
-    this.#idle = [this.#first];
     this.#sessions = [...sessions];
+    for (const thread of this.#others) this.#giveSession(thread);
+    this.#offer({ thread: this.#first });
     return connected;
   }
 
   disconnect(): Promise<void> {
-    this.#idle = [];
+    this.#free = [];
     this.#sessions = [];
     return this.#first.call('disconnect');
   }
 
-  /** As many batches may run at once as there are sessions. */
   async run(calls: readonly Call[]): Promise<Ran> {
-    while (this.#idle.length === 0 && this.#waitedMs < THREAD_START_MS) {
-      const beganMs = performance.now();
-      await Promise.race([this.#freed.promise, sleep(THREAD_START_MS - this.#waitedMs)]);
-      this.#waitedMs += performance.now() - beganMs;
-    }
-    const idle = this.#idle.pop();
-    const [thread, session] = idle === undefined ? this.#another() : [idle];
-    return thread.call('run', calls, session).finally(() => {
-      this.#idle.push(thread);
-      this.#freed.resolve();
-      this.#freed = Promise.withResolvers();
-    });
+    const { thread, session } = this.#free.pop() ?? (await this.#wait());
+    return thread.call('run', calls, session).finally(() => this.#offer({ thread }));
   }
 
-  async close(): Promise<void> {
-    this.#sessions = [];
-    await Promise.all([...this.#others.values()].map((thread) => thread.close()));
-    await this.#first.close();
+  async #wait(): Promise<FreeThread> {
+    const beganMs = performance.now();
+    const timer = setTimeout(() => this.#grow(), Math.max(0, THREAD_START_MS - this.#waitedMs));
+    const free = await new Promise<FreeThread>((resolve) => this.#waiting.push(resolve));
+    clearTimeout(timer);
+    this.#waitedMs += performance.now() - beganMs;
+    return free;
   }
 
-  #another(): [Thread, IdleSession] {
-    const session = this.#sessions.pop() ?? fail('token-unavailable', 'no session with the token');
-    const thread = this.#others.get(this.#sessions.length) ?? new Thread(this.#onEnded);
-    this.#others.set(this.#sessions.length, thread);
-    return [thread, session];
+  #offer(free: FreeThread): void {
+    const next = this.#waiting.shift();
+    if (next === undefined) this.#free.push(free);
+    else next(free);
+  }
+
+  #giveSession(thread: Thread): void {
+    const session = this.#sessions.pop();
+    if (session !== undefined) this.#offer({ thread, session });
+  }
+
+  #grow(): void {
+    if (this.#starting >= Math.min(STARTING_MAX, this.#waiting.length, this.#sessions.length)) return;
+    this.#starting += 1;
+    const thread = this.#startThread();
+    const started = (): void => {
+      this.#starting -= 1;
+      this.#others.push(thread);
+      this.#giveSession(thread);
+      this.#grow();
+    };
+    // A thread that fails ends the process, and the pool hears of that.
+    thread.call('ping').then(started, () => undefined);
   }
 }

@@ -17,7 +17,7 @@ export interface PublicKeys {
  * @returns undefined if the token shows its public keys only after a login
  * @throws `token-unavailable`, `disk-full`, `configuration`; `pin-refused` if no try is left
  */
-export function lookAtToken(location: Omit<OpenConfig, 'pin'>): PublicKeys | undefined {
+export function look(location: Omit<OpenConfig, 'pin'>): PublicKeys | undefined {
   let module: Module | undefined;
   try {
     module = new Module(location.module, location.initString);

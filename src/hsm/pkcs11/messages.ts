@@ -1,4 +1,4 @@
-/** The messages between the main thread and a token's worker threads: plain data that can be cloned. */
+/** The messages between the pool and a token's worker threads: plain data that can be cloned. */
 
 import type { ErrorData } from '#platform/system';
 import type { Id } from '#protocol/base';
@@ -6,6 +6,7 @@ import type { CopyBinding, Counters } from '#protocol/formats';
 import type { Unlisted } from '../counters/census.ts';
 import type { CounterState } from '../counters/counter-store.ts';
 import type { CountersFolder } from '../counters/open-counters.ts';
+import type { Claim } from '../counters/owner.ts';
 import type { Findings } from './probe.ts';
 import type { KeySpec } from './roles.ts';
 import type { OpenCall, ShareCall, ShareSuite } from './share.ts';
@@ -44,7 +45,7 @@ export type Value =
 
 export type CallOutcome = { readonly value: Value } | { readonly refused: ErrorData };
 
-/** What the thread is for. Without a probe it only signs. `resumes` is as in counters/owner.ts. */
+/** What the thread is for. Without a probe it only signs. */
 export type ThreadRole =
   | {
       readonly role: 'compute';
@@ -52,7 +53,7 @@ export type ThreadRole =
       readonly keys: readonly KeySpec[];
       readonly sessions: number;
     }
-  | { readonly role: 'counters'; readonly outside: CountersFolder | undefined; readonly resumes: boolean };
+  | { readonly role: 'counters'; readonly outside: CountersFolder | undefined; readonly claim: Claim };
 
 export interface ConnectRequest {
   readonly module: string;

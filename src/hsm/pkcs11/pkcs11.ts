@@ -3,11 +3,12 @@
  * A hook can observe every call, and crash tests use it to stop the process between two calls.
  * Every error of the HSM becomes a `HsmError` with its return value.
  *
- * Calls block. Only worker threads and ceremonies may make them, never the thread that serves HTTP.
+ * Calls block, perhaps for ever. So they belong in a process that can be killed (isolation/module-process.ts).
  */
 import { fail, type Secret } from '#protocol/base';
 import { type Handle, P11, type TokenInfo } from './constants.ts';
 import { HsmError } from './failure.ts';
+import { watched } from './isolation/call-watch.ts';
 import { Library } from './library.ts';
 import { Session } from './session.ts';
 import { requireTokenFiles } from './softhsm-access.ts';
@@ -50,7 +51,7 @@ export class Module {
     this.isSoftHsm = /softhsm[^/]*$/.test(path);
     this.#library = new Library();
     try {
-      this.#library.load(path);
+      watched('C_GetFunctionList', () => this.#library.load(path));
     } catch (cause) {
       fail('configuration', 'the PKCS#11 module does not load', { module: path }, cause);
     }
@@ -88,7 +89,7 @@ export class Module {
   call<T>(name: string, run: (library: Library) => T, given: () => string = () => ''): T {
     this.#hook?.(name, given);
     try {
-      return run(this.#library);
+      return watched(name, () => run(this.#library));
     } catch (cause) {
       throw new HsmError(name, cause);
     }
@@ -137,18 +138,27 @@ export class Module {
   }
 
   /** @throws `pin-refused` before trying the PIN, if a wrong one would lock the token (requireTries) */
-  openSession({ slot, info }: FoundToken, pin: Secret<string>): Session {
+  openForLogin({ slot, info }: FoundToken): Session {
     requireTries(info);
     const handle = this.call(
       'C_OpenSession',
       (library) => library.C_OpenSession(slot, SESSION_FLAGS),
       () => 'read-write',
     );
-    const session = new Session(this, handle);
+    return new Session(this, handle);
+  }
+
+  logIn({ handle }: Session, pin: Secret<string>): void {
+    this.tolerate([P11.CKR_USER_ALREADY_LOGGED_IN], 'C_Login', (library) =>
+      library.C_Login(handle, P11.CKU_USER, pin.reveal()),
+    );
+  }
+
+  /** Opens a session and logs in. @throws as `openForLogin` */
+  openSession(token: FoundToken, pin: Secret<string>): Session {
+    const session = this.openForLogin(token);
     try {
-      this.tolerate([P11.CKR_USER_ALREADY_LOGGED_IN], 'C_Login', (library) =>
-        library.C_Login(handle, P11.CKU_USER, pin.reveal()),
-      );
+      this.logIn(session, pin);
     } catch (error) {
       // A session that stays open would keep the next login alive after its own session ended.
       try {

@@ -1,17 +1,17 @@
 /**
  * The worker threads of a token. The pool queues their calls, and opens the token again if the HSM went away.
  *
- * States: *up*: calls are served. *away*: the HSM failed, or its disk is full. Calls fail with
- * `token-unavailable`, while the pool tries to open new sessions with growing pauses. *dead*: something
- * happened that waiting does not fix. The HSM came back with other keys or older counters, another process
- * took the token, or a thread crashed. Then the process must be replaced.
+ * States: *up*: calls are served. *away*: the HSM failed or is silent, its module crashed, or its disk is
+ * full. Calls fail with `token-unavailable`, while the pool tries to open new sessions with growing pauses.
+ * *dead*: something happened that waiting does not fix. The HSM came back with other keys or older counters,
+ * refused its PIN, or another process took the token. Then this process must be replaced.
  */
 
+import { randomBytes } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fromErrorData } from '#platform/system';
-import { alarm, equalBytes, fail, HoldfastError, type Secret } from '#protocol/base';
+import { alarm, assert, equalBytes, fail, HoldfastError, utf8 } from '#protocol/base';
 import { COMMITS_MAX, type CounterState } from '../counters/counter-store.ts';
-import type { CountersFolder } from '../counters/open-counters.ts';
-import { ComputeThreads } from './compute-threads.ts';
 import type { Call, Connected, Ran, Value } from './messages.ts';
 import { profiles } from './profiles.ts';
 import { type Outcome, Queue, type QueueLimits } from './queue.ts';
@@ -24,26 +24,13 @@ import {
   isTransient,
   isWorthRetrying,
 } from './retry.ts';
-import { type KeySpec, NODE_KEYS } from './roles.ts';
-import { Thread } from './thread.ts';
+import { NODE_KEYS } from './roles.ts';
+import { type ThreadsOptions, TokenThreads } from './token-threads.ts';
 
-export interface PoolOptions extends QueueLimits {
-  readonly module: string;
-  readonly label: string;
-  readonly serial?: string | undefined;
-  readonly pin: Secret<string>;
-  readonly initString?: string | undefined;
-  readonly profile?: string | undefined;
-  readonly workers: number;
-  /** Keys whose public halves are read at the start and must never change. */
-  readonly keys: readonly KeySpec[];
-  /**
-   * True for a node's token, which is probed, opens shares, and has a thread for the counter store. Other
-   * tokens only sign.
-   */
-  readonly node: boolean;
-  readonly outside?: CountersFolder | undefined;
+export interface PoolOptions extends QueueLimits, ThreadsOptions {
   readonly reloadAfter?: number;
+  readonly heartbeatMs?: number;
+  readonly onAway?: (cause: HoldfastError) => void;
 }
 
 interface Reopening {
@@ -61,6 +48,8 @@ type PoolState = 'up' | 'away' | 'dead';
  * batch.
  */
 const COMPUTE_BATCH_MAX = 8;
+/** A vote may have to wait for one batch of handshakes. */
+const HANDSHAKE_BATCH_MAX = 4;
 
 /**
  * How long the writer waits after a batch, so that more commits gather for the next one. A write takes as
@@ -80,14 +69,16 @@ const objectCallsIn = (calls: readonly Call[]): number =>
   3 * calls.filter(({ op }) => op === 'copy').length +
   Number(calls.some(({ op }) => op === 'commit'));
 
-/** Number of pools of this process that use a module. Only the last one may finalize it. */
-const users = new Map<string, number>();
+/** A MAC, because a module may answer questions about sessions without asking its HSM. */
+const HEARTBEAT: Call = { op: 'sign', spec: NODE_KEYS.tags, bytes: utf8('holdfast/v1/token/heartbeat') };
 
 export class Pool {
   readonly #options: PoolOptions;
   readonly #queue: Queue<LaneName, Call, Value>;
-  readonly #compute: ComputeThreads;
-  readonly #writer: Thread | undefined;
+  /** Names this pool in the token. Like the counters' state, it outlives the module's process. */
+  readonly #owner = randomBytes(16);
+  #threads: TokenThreads;
+  #heartbeats = 0;
   #state: PoolState = 'away';
   #closed = false;
   #first: Connected = {};
@@ -102,25 +93,24 @@ export class Pool {
   private constructor(options: PoolOptions) {
     this.#options = options;
     this.#queue = new Queue(options);
-    const onEnded = (error: HoldfastError) => this.#markDead(error);
-    // A reload proves the counters anyway, and must not run beside a reconnection.
-    const onLost = (error: HoldfastError) => {
-      if (!this.#isReloading) this.#markAway(error);
-    };
-    this.#compute = new ComputeThreads(onEnded);
-    const compute = async (batch: readonly Call[]) => this.#outcomes(batch, await this.#compute.run(batch));
+    this.#threads = this.#startThreads();
+    const compute = async (batch: readonly Call[]) =>
+      this.#outcomes(batch, await this.#threads.compute.run(batch));
     this.#queue.addLane('compute', Array(options.workers).fill(compute), { batchMax: COMPUTE_BATCH_MAX });
     if (options.node) {
-      // A session more than the lane above can use, so that no handshake queues behind evaluations.
-      this.#queue.addLane('handshakes', [compute], { batchMax: 1 });
-      const writer = new Thread(onEnded, onLost);
-      const count = async (batch: readonly Call[]) => this.#outcomes(batch, await writer.call('run', batch));
+      // Handshakes have one session more than the lane above can use. Anybody can cause them, so they
+      // compete for only half of the others.
+      const sessions = 1 + Math.floor(options.workers / 2);
+      this.#queue.addLane('handshakes', Array(sessions).fill(compute), { batchMax: HANDSHAKE_BATCH_MAX });
+      const count = async (batch: readonly Call[]) => {
+        const { writer } = this.#threads;
+        assert(writer !== undefined, "a node's token has a writer");
+        return this.#outcomes(batch, await writer.call('run', batch));
+      };
       // The writer answers reads even while it waits for more commits.
       this.#queue.addLane('reads', [count], { batchMax: COMMITS_MAX });
       this.#queue.addLane('counters', [count], { batchMax: COMMITS_MAX, restMs: pauseAfterWriting });
-      this.#writer = writer;
     }
-    users.set(options.module, (users.get(options.module) ?? 0) + 1);
   }
 
   /** @throws the reason why the token cannot be used; no thread is left running then */
@@ -129,6 +119,7 @@ export class Pool {
     try {
       pool.#first = await pool.#start();
       pool.#state = 'up';
+      if (options.heartbeatMs !== undefined) void pool.#beat(options.heartbeatMs);
       return pool;
     } catch (error) {
       await pool.close();
@@ -162,7 +153,7 @@ export class Pool {
   }
 
   get calls(): number {
-    return this.#queue.taken;
+    return this.#queue.taken - this.#heartbeats;
   }
 
   get waiting(): number {
@@ -185,15 +176,30 @@ export class Pool {
     if (this.#closed) return;
     this.#closed = true;
     this.#queue.pause(new HoldfastError('token-unavailable', 'the token is closed'));
-    // An HSM that hangs must not keep the process alive. After the deadline its thread is terminated during
-    // the call.
-    const { deadlineMs } = this.#options;
+    const disconnected = this.#queue.idle().then(() => this.#threads.disconnect());
     await Promise.race([
-      this.#queue.idle(),
-      new Promise((resolve) => setTimeout(resolve, deadlineMs).unref()),
+      disconnected.catch(() => undefined),
+      sleep(this.#options.deadlineMs, undefined, { ref: false }),
     ]);
-    await Promise.all([this.#compute.close(), this.#writer?.close()]);
-    users.set(this.#options.module, (users.get(this.#options.module) ?? 1) - 1);
+    await this.#threads.process.close();
+  }
+
+  #startThreads(): TokenThreads {
+    return new TokenThreads(this.#options, (error) => {
+      // A reload proves the counters anyway, and must not run beside a reconnection.
+      if (!this.#isReloading) this.#markAway(error);
+    });
+  }
+
+  /** Only a call shows that an HSM has gone silent. */
+  async #beat(everyMs: number): Promise<void> {
+    while (!this.#closed) {
+      await sleep(everyMs, undefined, { ref: false });
+      const before = this.#queue.taken;
+      const answer = this.call('compute', HEARTBEAT);
+      this.#heartbeats += this.#queue.taken - before;
+      await answer.catch(() => undefined);
+    }
   }
 
   async #start(): Promise<Connected> {
@@ -201,34 +207,26 @@ export class Pool {
       try {
         return await this.#connect({ reload: attempt === ATTEMPTS, resumes: false });
       } catch (error) {
-        if (attempt === ATTEMPTS || !isWorthRetrying(error)) throw error;
-        await this.#disconnect();
+        if (attempt === ATTEMPTS || this.#threads.process.hasEnded || !isWorthRetrying(error)) throw error;
+        await this.#threads.disconnect();
       }
     }
   }
 
-  async #disconnect(): Promise<void> {
-    await Promise.all([this.#compute.disconnect(), this.#writer?.call('disconnect')]);
-  }
-
   async #connect({ reload, resumes }: Reopening): Promise<Connected> {
-    const { module, label, serial, pin, initString, profile, keys, outside, node, workers } = this.#options;
-    const token = { module, label, serial, initString, profile, pin: pin.reveal() };
-    const connected = await this.#compute.connect({
-      ...token,
-      part: { role: 'compute', probes: node, keys, sessions: workers + Number(node) },
-      // Finalizing affects every token of this process. If another pool uses the module, only open sessions.
-      reload: reload && users.get(module) === 1,
-    });
+    const threads = this.#threads;
+    // To find its HSM and log in, a module may take longer than for a call at work.
+    threads.process.callLimitMs = undefined;
+    const connected = await threads.connectCompute(reload);
     // A failed call makes a probe miss a sealing suite, and the node would then refuse good shares.
     const lacking = this.#first.findings?.suite.sealings.find(
       (sealing) => !connected.findings?.suite.sealings.includes(sealing),
     );
     if (lacking !== undefined)
       fail('token-unavailable', 'the token no longer opens shares of a sealing suite', { sealing: lacking });
-    if (this.#writer === undefined) return connected;
-    const part = { role: 'counters', outside, resumes } as const;
-    const { counters } = await this.#writer.call('connect', { ...token, part, reload: false });
+    const knownSequence = this.#counters?.sequence ?? 0n;
+    const { counters } = await threads.connectWriter({ owner: this.#owner, knownSequence, resumes });
+    threads.process.callLimitMs = this.#options.deadlineMs;
     if (counters !== undefined) this.#updateCounters(counters);
     return { ...connected, ...(counters && { counters }) };
   }
@@ -277,12 +275,10 @@ export class Pool {
    * Makes a module free the objects that it keeps after they were destroyed (`reloadAfter` in profiles.ts).
    */
   #reloadIfDue(objectCalls: number): void {
-    const {
-      module,
-      reloadAfter = profiles.find(({ name }) => name === this.#first.findings?.profile)?.reloadAfter,
-    } = this.#options;
+    const { reloadAfter = profiles.find(({ name }) => name === this.#first.findings?.profile)?.reloadAfter } =
+      this.#options;
     this.#objectCalls += objectCalls;
-    if (reloadAfter === undefined || this.#objectCalls < reloadAfter || users.get(module) !== 1) return;
+    if (reloadAfter === undefined || this.#objectCalls < reloadAfter) return;
     // Batches that are still running must not begin a second reload.
     this.#objectCalls = Number.NEGATIVE_INFINITY;
     void this.#queue.between(async () => {
@@ -303,6 +299,7 @@ export class Pool {
     this.#state = 'away';
     this.#isDiskFull = cause?.code === 'disk-full';
     this.#queue.pause(awayError(cause));
+    if (cause !== undefined) this.#options.onAway?.(cause);
     void this.#reconnect();
   }
 
@@ -316,7 +313,7 @@ export class Pool {
       this.#state === 'away' && !this.#closed;
       pauseMs = Math.min(2 * pauseMs, RETRY_MS.most)
     ) {
-      await new Promise((resolve) => setTimeout(resolve, pauseMs));
+      await sleep(pauseMs);
       await this.#queue.idle();
       if (this.#closed) return;
       try {
@@ -338,9 +335,13 @@ export class Pool {
     }
   }
 
-  /** Replaces all sessions. @throws `alarm` if the token has other keys now */
+  /** Replaces all sessions, and their process if it is lost. @throws `alarm` if the token has other keys now */
   async #reopen(how: Reopening): Promise<void> {
-    await this.#disconnect();
+    const { process: child } = this.#threads;
+    // The old process has the lock on the counters' folder.
+    await (child.hasEnded ? child.exited : this.#threads.disconnect());
+    if (this.#closed) fail('token-unavailable', 'the token is closed');
+    if (child.hasEnded) this.#threads = this.#startThreads();
     const again = await this.#connect(how);
     for (const [label, publicKey] of Object.entries(this.#first.publicKeys ?? {})) {
       const found = again.publicKeys?.[label];

@@ -20,10 +20,12 @@ export const isPinRefused = (error: unknown): boolean =>
 
 /**
  * Whether waiting may cure this. An HSM that refuses calls may recover, even if it cannot open any share now.
+ * So may a machine that has no memory for a new process.
  */
 export const isTransient = (error: unknown): boolean =>
-  error instanceof HoldfastError &&
-  (['token-unavailable', 'disk-full'].includes(error.code) || 'returned' in error.evidence);
+  error instanceof HoldfastError
+    ? ['token-unavailable', 'disk-full'].includes(error.code) || 'returned' in error.evidence
+    : (error as NodeJS.ErrnoException).syscall === 'spawn';
 
 /**
  * Whether a failed start is tried again. The PIN is unproven then, and a vendor's own code may say that it is

@@ -1,31 +1,28 @@
-/** Starts one worker thread of a token (worker.ts), which answers calls one after the other. */
-import { Worker } from 'node:worker_threads';
-import { type ErrorData, fromErrorData, Remote } from '#platform/system';
-import { HoldfastError } from '#protocol/base';
+/** Starts the process of a token, whose worker threads (worker.ts) each answer calls one after the other. */
+import type { ErrorData, Remote } from '#platform/system';
+import type { OpenConfig } from './find.ts';
+import { ModuleProcess, type ProcessOptions } from './isolation/module-process.ts';
+import type { PublicKeys } from './look.ts';
 import type { ThreadApi } from './worker.ts';
 
-export class Thread extends Remote<ThreadApi, ErrorData> {
-  readonly #worker: Worker;
+/** Its event says that background work has failed, so that it needs a new session. */
+export type Thread = Remote<ThreadApi, ErrorData>;
 
-  /**
-   * @param onEnded called if the thread ends by itself, which happens only through a bug or a crash of the
-   * module
-   * @param onLost called if its background work fails, so that it needs a new session
-   */
-  constructor(onEnded: (error: HoldfastError) => void, onLost?: (error: HoldfastError) => void) {
-    const worker = new Worker(new URL('./worker.ts', import.meta.url));
-    const onEnd = (cause: unknown) => {
-      const error = new HoldfastError('token-unavailable', 'a thread of the token ended', {}, cause);
-      onEnded(error);
-      return error;
-    };
-    super(worker, { onEnd, onEvent: (lost) => onLost?.(fromErrorData(lost)) });
-    this.#worker = worker;
-  }
+export const startTokenProcess = (options?: ProcessOptions): ModuleProcess =>
+  new ModuleProcess(new URL('./process.ts', import.meta.url), options);
 
-  async close(): Promise<void> {
-    await this.call('disconnect').catch(() => undefined);
-    this.end(new HoldfastError('token-unavailable', 'the token is closed'));
-    await this.#worker.terminate();
+/** Runs `look` (look.ts) in a process of its own. */
+export async function lookAtToken(
+  location: Omit<OpenConfig, 'pin'>,
+  stop?: AbortSignal,
+): Promise<PublicKeys | undefined> {
+  const child = startTokenProcess();
+  const close = (): Promise<void> => child.close();
+  stop?.addEventListener('abort', close);
+  try {
+    return await child.startThread<ThreadApi>().call('look', location);
+  } finally {
+    stop?.removeEventListener('abort', close);
+    await close();
   }
 }

@@ -1,12 +1,12 @@
 /**
  * A node's token for the rest of the program: three public keys, signatures, shares to open and evaluate, and
  * counters. All details of PKCS#11 stay in this folder. Nothing here blocks, because calls wait in a bounded
- * queue for worker threads.
+ * queue for the threads of another process.
  *
  * Every call may fail with `overloaded`, `timeout` or `token-unavailable`, even while the HSM is away.
  */
 
-import { assert, type Id, type Secret } from '#protocol/base';
+import { assert, type HoldfastError, type Id, type Secret } from '#protocol/base';
 import type { Copy, CopyBinding, Counters, SealedShare } from '#protocol/formats';
 import { CounterCache } from '../counters/cache.ts';
 import type { Unlisted } from '../counters/census.ts';
@@ -36,7 +36,12 @@ export interface TokenConfig {
   /** Keeps the counters in a folder, outside of the token. By default they are in the token. */
   readonly outside?: CountersFolder;
   readonly queueMax?: number;
+  /** How long a caller waits. A PKCS#11 call that takes longer ends the module's process. */
   readonly deadlineMs?: number;
+  /** How often the HSM is asked for a sign of life. By default never. */
+  readonly heartbeatMs?: number;
+  /** Called when the state becomes `away`. */
+  readonly onAway?: (cause: HoldfastError) => void;
   /** Replaces `reloadAfter` of the profile. */
   readonly reloadAfter?: number;
 }
@@ -119,7 +124,7 @@ export interface Token {
   readonly failing: FailingCall | undefined;
   /** Whether the token is away because the disk with its files, or with the counters, is full. */
   readonly isDiskFull?: boolean;
-  /** Number of calls to the token by this process. */
+  /** Number of calls to the token by this process, without heartbeats. */
   readonly calls: number;
   /** Number of calls that wait or run now. */
   readonly waiting: number;
@@ -130,7 +135,7 @@ export interface Token {
   /** Signs SHA-256(bytes) with the identity key (ECDSA P-256). @returns r || s, 64 bytes */
   sign(bytes: Uint8Array): Promise<Uint8Array>;
   signWith(signingKey: KeySpec, bytes: Uint8Array): Promise<Uint8Array>;
-  /** Signs with the TLS key. It has its own lane, but may wait for a thread to start. */
+  /** Signs with the TLS key. It has its own lane, so it does not queue behind evaluations. */
   signHandshake(bytes: Uint8Array): Promise<Uint8Array>;
   /**
    * HMAC-SHA256 under the tag secret, 32 bytes. The input must begin with a label for its purpose,

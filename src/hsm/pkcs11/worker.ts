@@ -1,10 +1,8 @@
 /**
  * A worker thread of a token. It uses one PKCS#11 session that nothing else uses. `compute` threads sign,
  * open and evaluate. The only `counters` thread owns the counter store, and tidies its journal when no call
- * waits. The main thread (src/hsm/pkcs11/thread.ts) tells it when to open and close the session.
+ * waits. The pool in the parent process tells it when to open and close the session.
  */
-import { randomBytes } from 'node:crypto';
-import { parentPort } from 'node:worker_threads';
 import { type ErrorData, serve, toErrorData } from '#platform/system';
 import { assert, fail, HoldfastError, Secret } from '#protocol/base';
 import type { CounterStore } from '../counters/counter-store.ts';
@@ -16,7 +14,9 @@ import { copyShare } from './copy.ts';
 import { readValues, writeValue } from './data-objects.ts';
 import { asRefusal, isGone, isUnknown } from './failure.ts';
 import { findToken } from './find.ts';
+import { parentSocket } from './isolation/parent-socket.ts';
 import { findKey, publicKey, readBack } from './keys.ts';
+import { look } from './look.ts';
 import type {
   Call,
   CallOutcome,
@@ -41,19 +41,14 @@ interface Open {
   readonly keys: Map<string, Handle>;
 }
 
-assert(parentPort !== null, 'this file runs as a worker thread');
 let open: Open | undefined;
 /** The sessions that this thread must close. */
 const opened: Session[] = [];
-/** Names this process in the token. */
-const owner = randomBytes(16);
-/** The last acknowledged sequence. It survives reconnections. */
-let knownSequence = 0n;
 
-const api = { connect, run, disconnect };
+const api = { connect, run, disconnect, look, ping: (): void => undefined };
 export type ThreadApi = typeof api;
 
-const reportLost = serve<ErrorData>(parentPort, api, (work) => {
+const reportLost = serve<ErrorData>(parentSocket(), api, (work) => {
   setImmediate(compact);
   try {
     return work();
@@ -77,6 +72,10 @@ function disconnect(): void {
   closing?.store?.close();
 }
 
+/**
+ * After a failure the pool calls `disconnect`. If this closed its sessions first, a call that never returns
+ * could hide a refused PIN, which would then be tried again.
+ */
 function connect(request: ConnectRequest): Connected {
   const { module: path, label, serial, pin, initString, profile, part, reload } = request;
   if (reload) new Module(path, initString).finalize();
@@ -84,37 +83,30 @@ function connect(request: ConnectRequest): Connected {
   const { slot, info } = findToken(module, { label, serial });
   const folder = SoftHsmFolder.find(process.env, unpadded(info.serialNumber));
   folder?.requireSpace();
-  const openSession = () => module.openSession({ slot, info }, new Secret(pin));
+  const openSession = (): Session => {
+    const session = module.openForLogin({ slot, info });
+    opened.push(session);
+    module.logIn(session, new Secret(pin));
+    return session;
+  };
   const session = openSession();
-  opened.push(session);
-  try {
-    if (part.role === 'counters') {
-      const claim = {
-        owner,
-        knownSequence,
-        resumes: part.resumes,
-        pageBytes: chooseProfile(info, profile).pageBytes,
-      };
-      const store = openCounters(new Pkcs11Storage(session, { folder }), part.outside, claim);
-      knownSequence = store.state.sequence;
-      open = { session, store, keys: new Map() };
-      return { counters: store.state };
-    }
-    const findings = part.probes ? probeToken(module, slot, session, info, profile) : undefined;
-    const suite = findings?.suite;
-    const publicKeys = Object.fromEntries(
-      part.keys.map((spec) => [spec.label, readBack(session, spec).publicKey ?? publicKey(session, spec)]),
-    );
-    while (opened.length < part.sessions) opened.push(openSession());
-    const sessions = opened.slice(1).map(({ handle }) => ({ module: path, initString, handle, suite }));
-    open = { session, suite, keys: new Map() };
-    return findings === undefined
-      ? { publicKeys, sessions }
-      : { publicKeys, sessions, findings: { ...findings, profile: findings.profile.name } };
-  } catch (error) {
-    disconnect();
-    throw error;
+  if (part.role === 'counters') {
+    const claim = { ...part.claim, pageBytes: chooseProfile(info, profile).pageBytes };
+    const store = openCounters(new Pkcs11Storage(session, { folder }), part.outside, claim);
+    open = { session, store, keys: new Map() };
+    return { counters: store.state };
   }
+  const findings = part.probes ? probeToken(module, slot, session, info, profile) : undefined;
+  const suite = findings?.suite;
+  const publicKeys = Object.fromEntries(
+    part.keys.map((spec) => [spec.label, readBack(session, spec).publicKey ?? publicKey(session, spec)]),
+  );
+  while (opened.length < part.sessions) openSession();
+  const sessions = opened.slice(1).map(({ handle }) => ({ module: path, initString, handle, suite }));
+  open = { session, suite, keys: new Map() };
+  return findings === undefined
+    ? { publicKeys, sessions }
+    : { publicKeys, sessions, findings: { ...findings, profile: findings.profile.name } };
 }
 
 /**
@@ -142,7 +134,6 @@ function run(calls: readonly Call[], next?: IdleSession): Ran {
       store === undefined
         ? calls.map((call) => compute(open as Open, call))
         : count(store, calls as readonly CounterCall[]);
-    if (store !== undefined) knownSequence = store.state.sequence;
     return { outcomes, counters: store?.state, gone: false };
   } catch (error) {
     const refused = refusalOf(error);

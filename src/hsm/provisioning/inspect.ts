@@ -11,6 +11,7 @@ import { inspectMerkleRoot } from '../counters/tree/open-tree.ts';
 import { constantName } from '../pkcs11/constants.ts';
 import { asRefusal } from '../pkcs11/failure.ts';
 import { findToken, type OpenConfig } from '../pkcs11/find.ts';
+import { watched } from '../pkcs11/isolation/call-watch.ts';
 import { type KeyFacts, readBack } from '../pkcs11/keys.ts';
 import { type FoundToken, Module, type Session } from '../pkcs11/pkcs11.ts';
 import { probeToken } from '../pkcs11/probe.ts';
@@ -117,16 +118,19 @@ function objectsIn(module: Module, { info }: FoundToken): ObjectReport[] {
   // Some modules, such as the client of p11-kit, do not load twice. So graphene gets the library that is
   // loaded.
   const slots = module.call('C_GetSlotList', (library) => new graphene.Module(library).getSlots(true));
-  const slot = all(slots).find(
-    (candidate) => candidate.getToken().serialNumber.trim() === info.serialNumber.trim(),
+  const slot = watched('C_GetSlotInfo', () => all(slots)).find(
+    (candidate) =>
+      watched('C_GetTokenInfo', () => candidate.getToken()).serialNumber.trim() === info.serialNumber.trim(),
   );
   if (slot === undefined) return [];
   // AWS CloudHSM has no read-only sessions.
-  const session = slot.open(graphene.SessionFlag.SERIAL_SESSION | graphene.SessionFlag.RW_SESSION);
+  const flags = graphene.SessionFlag.SERIAL_SESSION | graphene.SessionFlag.RW_SESSION;
+  const session = watched('C_OpenSession', () => slot.open(flags));
   try {
-    return all(session.find({})).map(reportOn);
+    const objects = watched('C_FindObjects', () => all(session.find({})));
+    return objects.map((object) => watched('C_GetAttributeValue', () => reportOn(object)));
   } finally {
-    session.close();
+    watched('C_CloseSession', () => session.close());
   }
 }
 

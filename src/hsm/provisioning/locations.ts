@@ -5,7 +5,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import * as v from '#protocol/schema';
-import type { CreationSlot } from './remote-token-process.ts';
+import type { CreationSlot } from './remote-token-thread.ts';
 
 export const SOFTHSM_MODULE = '/usr/lib/softhsm/libsofthsm2.so';
 const TEMPLATE = join(import.meta.dirname, '../../../softhsm/softhsm2.conf.template');

@@ -1,24 +1,18 @@
 /**
  * A proxy for a token. It runs the token's operations (src/hsm/provisioning/creation.ts) in a separate process
- * with its own environment (remote-token-process.ts). The first call starts the process, and calls run one after
+ * with its own environment (remote-token-thread.ts). The first call starts the process, and calls run one after
  * the other. It asks for the PIN only when the token is first opened.
  */
 
-import { type ChildProcess, fork } from 'node:child_process';
-import { oneAtATime, Remote, type ResultOf } from '#platform/system';
-import { HoldfastError, type Secret } from '#protocol/base';
+import { oneAtATime, type Remote, type ResultOf } from '#platform/system';
+import type { Secret } from '#protocol/base';
 import type { PinId } from '../pin/shares.ts';
+import { ModuleProcess, type ProcessOptions } from '../pkcs11/isolation/module-process.ts';
 import type { KeySpec } from '../pkcs11/roles.ts';
 import type { Facts } from './facts.ts';
-import type { CreationSlot, Pin, TokenApi } from './remote-token-process.ts';
+import type { CreationSlot, Pin, TokenApi } from './remote-token-thread.ts';
 
-export interface RemoteTokenOptions {
-  /** Environment variables for the module, such as SOFTHSM2_CONF. */
-  readonly environment?: Readonly<Record<string, string>>;
-  /** A command that runs the process in the surroundings that its module needs. */
-  readonly launcher?: readonly string[];
-  /** Whom the process runs as. */
-  readonly user?: { readonly uid: number; readonly gid: number };
+export interface RemoteTokenOptions extends Pick<ProcessOptions, 'environment' | 'launcher' | 'user'> {
   readonly pin: () => Promise<Pin>;
   /** Called with every PKCS#11 call, for a dry run. */
   readonly onCall?: ((call: string) => void) | undefined;
@@ -32,7 +26,7 @@ export type CeremonyToken = Pick<RemoteToken, keyof RemoteToken>;
 export class RemoteToken {
   readonly #slot: CreationSlot;
   readonly #options: RemoteTokenOptions;
-  #child: { readonly process: ChildProcess; readonly remote: TokenProcess } | undefined;
+  #child: { readonly process: ModuleProcess; readonly remote: TokenProcess } | undefined;
   /** The PKCS#11 calls of the running operation. */
   readonly #calls: string[] = [];
   #opened = false;
@@ -113,7 +107,7 @@ export class RemoteToken {
 
   /** Ends the process. The next call starts a new one, and asks for the PIN again. */
   close(): void {
-    this.#child?.process.disconnect();
+    void this.#child?.process.close();
     this.#child = undefined;
     this.#opened = false;
   }
@@ -147,21 +141,9 @@ export class RemoteToken {
   }
 
   #start(): TokenProcess {
-    const [execPath, ...execArgv] = [...(this.#options.launcher ?? []), process.execPath];
-    const child = fork(new URL('./remote-token-process.ts', import.meta.url), {
-      env: { ...process.env, ...this.#options.environment },
-      ...this.#options.user,
-      execPath,
-      execArgv,
-      serialization: 'advanced',
-      stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-    });
-    const remote: TokenProcess = new Remote(child, {
-      onEnd: (cause) =>
-        new HoldfastError('token-unavailable', 'the process that holds the token ended', {}, cause),
-      onEvent: (calls) => {
-        for (const call of calls) this.#calls.push(call);
-      },
+    const child = new ModuleProcess(new URL('./remote-token-process.ts', import.meta.url), this.#options);
+    const remote: TokenProcess = child.startThread((calls) => {
+      for (const call of calls) this.#calls.push(call);
     });
     this.#child = { process: child, remote };
     return remote;

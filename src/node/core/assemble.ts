@@ -6,7 +6,7 @@ import { unlessRefused } from '#hsm/config';
 import { claimsWithin, isHaGroup, openToken } from '#hsm/token';
 import { fastVerify } from '#platform/openssl';
 import { type Closers, writeAtomically } from '#platform/system';
-import { type Clock, type Id, NO_ID, type Secret } from '#protocol/base';
+import { type Clock, type HoldfastError, type Id, NO_ID, type Secret } from '#protocol/base';
 import { type FleetEntry, fleetsBeside, keyId } from '#protocol/formats';
 import { verifyEvidence } from '#protocol/member';
 import { agentAt, anchorCounters } from './anchored-counters.ts';
@@ -29,6 +29,9 @@ import { rulesOf } from './tenants.ts';
 import { issueLeaf, requireHandshake } from './tls.ts';
 import { syncTokens } from './token-sync.ts';
 
+/** With the ten seconds that a call may take, an idle node knows of a silent HSM within fifteen. */
+const HEARTBEAT_MS = 3_000;
+
 /** What the core knows before any server has spoken. */
 export interface Setup {
   readonly config: Config;
@@ -49,7 +52,7 @@ export interface Setup {
  * @param heal lets damaged or missing counters begin again, in quarantine
  * @throws `configuration` naming the key; errors of the token
  */
-export async function takeToken({ config, entry, pin, clock, logEvent, parts }: Setup, heal: boolean) {
+export async function takeToken({ config, entry, pin, clock, log, logEvent, parts }: Setup, heal: boolean) {
   const { module, label, serial, profile, initString } = config.token;
   const { countersDir, tokenSessions: workers, tenants } = config;
   const dataDir = config.core?.dataDir ?? config.dataDir;
@@ -58,9 +61,14 @@ export async function takeToken({ config, entry, pin, clock, logEvent, parts }: 
     isDefault: countersDir === undefined,
     heal,
   };
+  const watch = {
+    heartbeatMs: HEARTBEAT_MS,
+    onAway: ({ message, evidence }: HoldfastError) =>
+      log.warn({ why: message, ...evidence }, 'the token is away'),
+  };
   const token = parts.add(
     await unlessRefused(join(dataDir, 'refused-pins'), { label, pin }, () =>
-      openToken({ module, label, serial, profile, initString, pin, workers, outside }),
+      openToken({ module, label, serial, profile, initString, pin, workers, outside, ...watch }),
     ),
     (it) => it.close(),
   );

@@ -60,8 +60,8 @@ export function checkCode(config: Config, entry: FleetEntry, measurement: Id): v
  * Checks that the token is there, that it is this node's, and that the certificate is for its TLS key.
  * @throws also `token-unavailable`, `disk-full` and `pin-refused`
  */
-export function checkToken(config: Config, entry: FleetEntry): void {
-  const keys = lookAtToken(config.token);
+export async function checkToken(config: Config, entry: FleetEntry, stop?: AbortSignal): Promise<void> {
+  const keys = await lookAtToken(config.token, stop);
   if (keys === undefined) return;
   const { self } = new OwnSuccession(config, entry, keys.identityKey);
   const { entryFleet, node } = requireListed(entry, { self, name: config.self });

@@ -60,8 +60,9 @@ export async function prepareUnlock(known: Known, stop: AbortSignal): Promise<Un
 async function waitForToken({ config, entry, log }: Known, stop: AbortSignal, report: (why: string) => void) {
   for (let reported = ''; !stop.aborted; ) {
     try {
-      return checkToken(config, entry);
+      return await checkToken(config, entry, stop);
     } catch (error) {
+      if (stop.aborted) return;
       if (!(error instanceof HoldfastError && ['token-unavailable', 'disk-full'].includes(error.code)))
         throw error;
       const why = [error.message, ...Object.entries(error.evidence).map((one) => one.join(': '))].join(', ');

@@ -71,7 +71,7 @@ export function tokenCommands(): Command {
           ...hsm,
           ...(hsm.verdict.suitable && (await inspectTestNode(identified))),
         });
-      const contents = tryInspect(identified);
+      const contents = await tryInspect(identified);
       if (options.json) printJson({ ...hsm, ...('found' in contents ? contents.found : contents) });
       else show(hsm, contents);
       if (!hsm.verdict.suitable || problems(contents, options.config !== undefined) > 0)
@@ -110,9 +110,7 @@ function drill(): Command {
       warnOfSpy();
       const records = await open(file);
       const config = await openConfigOf(options);
-      // Lines that are read before the loop begins would be lost.
-      const lines = { [Symbol.asyncIterator]: () => records.readLines()[Symbol.asyncIterator]() };
-      const result = await drillSpare(config, lines);
+      const result = await drillSpare(config, records.readLines());
       const { site, opened, failed, lacking } = result;
       const all = opened + failed + lacking;
       if (options.json) printJson(result);

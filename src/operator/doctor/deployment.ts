@@ -1,7 +1,7 @@
 /** Checks a deployment file against the world. Its reader has checked the file in itself. */
 import { existsSync } from 'node:fs';
 import { SOFTHSM_MODULE } from '#hsm/config';
-import { asRefusal, chooseProfile, findToken, Module } from '#hsm/token';
+import { lookForToken } from '#hsm/provisioning';
 import { fail } from '#protocol/base';
 import { ownAuthority } from '../deployment/certificates.ts';
 import { clientProfile } from '../deployment/configs.ts';
@@ -52,27 +52,10 @@ export function checkCustodians(report: Report, { people, sites }: Deployment): 
 }
 
 /** The ceremony finds out whether the token is blank, and asks before it changes one. */
-function lookForBlank({ token }: Site['token']): void {
+async function lookForBlank({ token }: Site['token']): Promise<void> {
   if ('softhsm' in token) {
     if (!existsSync(SOFTHSM_MODULE)) fail('configuration', `${SOFTHSM_MODULE} is missing: install softhsm2`);
     return;
   }
-  const { module: path, initString, environment = {}, slot, serial, profile } = token;
-  const before = Object.keys(environment).map((name) => [name, process.env[name]] as const);
-  Object.assign(process.env, environment);
-  try {
-    const module = new Module(path, initString);
-    try {
-      if (slot !== undefined || serial !== undefined)
-        chooseProfile(findToken(module, { slot, serial }).info, profile);
-    } finally {
-      module.finalize();
-    }
-  } catch (error) {
-    throw asRefusal(error);
-  } finally {
-    for (const [name, value] of before)
-      if (value === undefined) delete process.env[name];
-      else process.env[name] = value;
-  }
+  await lookForToken(token);
 }

@@ -38,6 +38,7 @@ export {
 } from '../http/message-signatures.ts';
 export { type Loop, startLoop } from '../loop.ts';
 export { type Mutex, oneAtATime } from '../one-at-a-time.ts';
+export type { Api } from '../rpc.ts';
 export {
   type ErrorData,
   fromErrorData,
@@ -47,6 +48,7 @@ export {
   serve,
   toErrorData,
 } from '../rpc.ts';
+export { StreamPort } from '../stream-port.ts';
 export { systemTimer, type Timer, withTimeout } from '../timers.ts';
 export { listenAtPath } from '../unix-socket.ts';
 export { keyObject, NO_END_MS, spkiOf, writeCertificate } from '../x509.ts';

@@ -31,6 +31,8 @@ export async function checkNode(config: TokenConfig): Promise<Check[]> {
   let current: StepName = 'start';
   try {
     await withTestNode(config, async () => {
+      // The node has a process of its own. Afterwards this one must not go by the objects that it remembers.
+      new Module(config.module, config.initString).finalize();
       try {
         for (current of STEPS) results.set(current, await node[current]());
       } finally {
@@ -104,8 +106,6 @@ class TestNode {
 
   async restart(): Promise<CheckResult> {
     await this.close();
-    // A new process would not have what the module keeps in memory.
-    new Module(this.#config.module, this.#config.initString).finalize();
     await this.start();
     if (!isDeepStrictEqual({ ...(await this.#token.counters.read(SLOT)) }, this.#counters))
       fail('token-unsuitable', 'counted guesses are lost');

@@ -28,7 +28,7 @@ const locationSchema = v.strictObject({
  */
 export async function loadCards(text: string, reader: Pick<LineReader, 'ask'>): Promise<string> {
   if (!text.trimStart().startsWith('{')) return text;
-  const cards = readSmartCard(await withPin(parseLocation(text), reader));
+  const cards = await readSmartCard(await withPin(parseLocation(text), reader));
   return cards.map((card) => card.reveal()).join('\n');
 }
 
@@ -58,7 +58,7 @@ export async function storeCards(
       });
     texts.set(name, new Secret(withoutQrCode(cardOf(share).reveal())));
   }
-  writeSmartCard(await withPin(parseLocation(where), reader), texts);
+  await writeSmartCard(await withPin(parseLocation(where), reader), texts);
   return texts.size;
 }
 

@@ -1,0 +1,63 @@
+/** The other side of tools.ts, in the process that has the module. */
+import { serve } from '#platform/system';
+import { Secret } from '#protocol/base';
+import { asRefusal } from '../../pkcs11/failure.ts';
+import { findToken, type OpenConfig } from '../../pkcs11/find.ts';
+import { parentSocket } from '../../pkcs11/isolation/parent-socket.ts';
+import { Module } from '../../pkcs11/pkcs11.ts';
+import { chooseProfile } from '../../pkcs11/probe.ts';
+import { checkHsm } from '../check/index.ts';
+import { inspectTestNode } from '../check/test-node.ts';
+import { drillSpare } from '../drill.ts';
+import { tryInspect } from '../inspect.ts';
+import { readSmartCard, writeSmartCard } from '../smart-card.ts';
+
+/** A `Secret` cannot be sent. */
+export type Revealed<Config> = Omit<Config, 'pin'> & { readonly pin: string };
+
+function withPin<Config extends OpenConfig, Args extends unknown[], Result>(
+  tool: (config: Config, ...args: Args) => Result,
+): (config: Revealed<Config>, ...args: Args) => Result {
+  return (config, ...args) => tool({ ...config, pin: new Secret(config.pin) } as Config, ...args);
+}
+
+function lookForToken({ module: path, initString, slot, serial, profile }: Omit<OpenConfig, 'pin'>): void {
+  const module = new Module(path, initString);
+  if (slot !== undefined || serial !== undefined)
+    chooseProfile(findToken(module, { slot, serial }).info, profile);
+}
+
+let nextLines = Promise.withResolvers<readonly string[]>();
+
+/** The parent reads the file, which may be a pipe that only it has. No lines mean the end. */
+async function* linesOfParent(): AsyncGenerator<string> {
+  for (;;) {
+    nextLines = Promise.withResolvers();
+    emit('wants-lines');
+    const lines = await nextLines.promise;
+    if (lines.length === 0) return;
+    yield* lines;
+  }
+}
+
+const api = {
+  lookForToken,
+  checkHsm: withPin(checkHsm),
+  inspectTestNode: withPin(inspectTestNode),
+  tryInspect: withPin(tryInspect),
+  drillSpare: withPin((config: OpenConfig) => drillSpare(config, linesOfParent())),
+  takeLines: (lines: readonly string[]): void => nextLines.resolve(lines),
+  readSmartCard: withPin((config: OpenConfig) => readSmartCard(config).map((text) => text.reveal())),
+  writeSmartCard: withPin((config: OpenConfig, texts: readonly (readonly [string, string])[]) =>
+    writeSmartCard(config, new Map(texts.map(([name, text]) => [name, new Secret(text)]))),
+  ),
+};
+export type ToolsApi = typeof api;
+
+const emit: (event: 'wants-lines') => void = serve(parentSocket(), api, async (work) => {
+  try {
+    return await work();
+  } catch (error) {
+    throw asRefusal(error);
+  }
+});
