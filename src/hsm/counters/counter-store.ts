@@ -66,6 +66,11 @@ export interface Backend {
    * @throws `token-full`
    */
   reserve(key: Uint8Array, reserved: Map<number, number>): void;
+  /**
+   * Chooses the number of a new start, and makes sure that no write of an earlier one can outrank it.
+   * @returns at least `lowest`
+   */
+  fence(lowest: bigint): bigint;
   /** Returns once the write is durable and this process has checked that it still owns the store. */
   append(written: Write, status: NodeStatus): void;
   /** Does one step of background work. @returns whether there is more to do */
@@ -135,9 +140,10 @@ export class CounterStore {
     this.#requireUninterrupted();
     const { sequence } = this.#status;
     const latest = startOf(above) > startOf(sequence) ? startOf(above) : startOf(sequence);
+    const start = this.#guarded(() => this.#backend.fence(latest + 1n));
     // A token that was rolled back repeats a start number. The random part tells the two starts apart
     // (rejoin.ts).
-    const first = ((latest + 1n) << 32n) | BigInt(randomBytes(4).readUInt32BE() >>> 1);
+    const first = (start << 32n) | BigInt(randomBytes(4).readUInt32BE() >>> 1);
     this.#append({ first }, { sequence: first });
   }
 

@@ -6,6 +6,7 @@
 import { type ErrorData, serve, toErrorData } from '#platform/system';
 import { assert, fail, HoldfastError, Secret } from '#protocol/base';
 import type { CounterStore } from '../counters/counter-store.ts';
+import { LATE_CALL_MS } from '../counters/leftovers.ts';
 import { openCounters } from '../counters/open-counters.ts';
 import { Pkcs11Storage } from '../counters/token-objects.ts';
 import { asDiskRefusal } from '../counters/tree/disk.ts';
@@ -44,6 +45,7 @@ interface Open {
 let open: Open | undefined;
 /** The sessions that this thread must close. */
 const opened: Session[] = [];
+let cleanUpTimer: NodeJS.Timeout | undefined;
 
 const api = { connect, run, disconnect, look, ping: (): void => undefined };
 export type ThreadApi = typeof api;
@@ -65,7 +67,12 @@ function coded(thrown: unknown): HoldfastError {
 
 const refusalOf = (error: unknown): ErrorData => toErrorData(coded(error));
 
+function postpone(cleanUp: () => void): void {
+  cleanUpTimer = setTimeout(cleanUp, LATE_CALL_MS);
+}
+
 function disconnect(): void {
+  clearTimeout(cleanUpTimer);
   const closing = open;
   open = undefined;
   for (const session of opened.splice(0)) closeSession(session);
@@ -91,7 +98,7 @@ function connect(request: ConnectRequest): Connected {
   };
   const session = openSession();
   if (part.role === 'counters') {
-    const claim = { ...part.claim, pageBytes: chooseProfile(info, profile).pageBytes };
+    const claim = { ...part.claim, pageBytes: chooseProfile(info, profile).pageBytes, postpone };
     const store = openCounters(new Pkcs11Storage(session, { folder }), part.outside, claim);
     open = { session, store, keys: new Map() };
     return { counters: store.state };

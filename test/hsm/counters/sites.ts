@@ -1,7 +1,6 @@
 /** The places where a store can keep its counters, for the tests that all of them must pass. */
 import type { CounterStore } from '../../../src/hsm/counters/counter-store.ts';
-import type { Claim } from '../../../src/hsm/counters/owner.ts';
-import { openPages } from '../../../src/hsm/counters/pages/open-pages.ts';
+import { type OpenOptions, openPages } from '../../../src/hsm/counters/pages/open-pages.ts';
 import type { MemoryStorage } from './memory.ts';
 import { newBank, options } from './small.ts';
 import { TreeSite } from './tree/site.ts';
@@ -9,7 +8,7 @@ import { TreeSite } from './tree/site.ts';
 export interface Site {
   /** The token. If its power fails, that of the disk fails too. */
   readonly storage: MemoryStorage;
-  open(claim?: Claim): CounterStore;
+  open(options?: OpenOptions): CounterStore;
   copy(): Site;
 }
 

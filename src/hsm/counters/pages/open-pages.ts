@@ -1,17 +1,18 @@
 /**
- * Opens the counter store of a token. It takes the store from any other process, proves the contents, removes
- * what the proof shows to be superseded, and begins a new start.
+ * Opens the counter store of a token. It takes the store from any other process, proves the contents, begins
+ * a new start, and removes what the proof shows to be superseded.
  */
 import { randomBytes } from 'node:crypto';
 import { alarm, equalBytes, fail, HoldfastError, toHex } from '#protocol/base';
 import { CounterStore } from '../counter-store.ts';
+import { type CleanUpOptions, startAndCleanUp } from '../leftovers.ts';
 import { type Claim, needsStart, requireReadable, takeOwnership } from '../owner.ts';
 import { type Found, type TokenStorage, verifiedIn } from '../token-objects.ts';
 import { PageBackend, type PageOptions } from './page-store.ts';
 import { type Proven, prove, storeIdIn } from './proof.ts';
 import { salvage } from './salvage.ts';
 
-export interface OpenOptions extends Claim {
+export interface OpenOptions extends CleanUpOptions {
   /** The largest page that the token takes. Needed only to heal a store that has lost its root. */
   readonly pageBytes?: number;
 }
@@ -52,17 +53,18 @@ export function openPages(storage: TokenStorage, options: OpenOptions & PageOpti
   );
   // A second handle to an object in use may be a copy, or the same object. So it stays until the object is
   // superseded.
-  for (const object of found) {
-    const { verified } = object;
-    if (verified === undefined || (verified.kind !== 'owner' && !proven.used.has(toHex(verified.seal))))
-      storage.discard(object);
-  }
+  const leftovers = found.filter(
+    ({ verified }) =>
+      verified === undefined || (verified.kind !== 'owner' && !proven.used.has(toHex(verified.seal))),
+  );
   const tornFound = found.filter(({ verified }) => verified === undefined).length;
   const store = new CounterStore(new PageBackend(storage, { proven, owner, handles }, options), proven, {
     knownSequence,
     tornFound,
   });
-  if (needsStart(options, proven.sequence)) store.restart(0n);
+  startAndCleanUp(storage, leftovers, options, () => {
+    if (needsStart(options, proven.sequence)) store.restart(0n);
+  });
   return store;
 }
 

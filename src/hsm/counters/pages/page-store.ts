@@ -3,6 +3,7 @@
  * journal objects, so that their number stays small.
  *
  * The order of the token calls makes the counters survive a crash between any two of them:
+ *   fence        a copy of the root whose version names the new start; only then the start's journal object
  *   append       journal object; is our owner object still there?; only then return
  *   merge        digest of a run of journal objects; owner still there?; destroy the run later
  *   checkpoint   one page; a root that names it; owner still there?; destroy the old root and page;
@@ -23,7 +24,7 @@ import {
 import { checkOwner } from '../owner.ts';
 import { pageKeys, type SlotKeys } from '../slot-keys.ts';
 import type { Stored, TokenStorage } from '../token-objects.ts';
-import { digestOf, type Link, longestRun, numbered } from './journal.ts';
+import { digestOf, type Link, longestRun, numbered, startOf } from './journal.ts';
 import type { Pages } from './pages.ts';
 import type { Proven } from './proof.ts';
 
@@ -75,6 +76,8 @@ export class PageBackend implements Backend {
   #journal: StoredLink[];
   /** Objects that are no longer needed. They are destroyed later. */
   readonly #garbage: Handle[] = [];
+  /** The roots that a fence has copied. */
+  readonly #fenced: Handle[] = [];
   #tailSeal: Uint8Array;
   #status: NodeStatus;
 
@@ -129,6 +132,20 @@ export class PageBackend implements Backend {
     reserved.set(index, taken + 1);
   }
 
+  /**
+   * The copy outranks every root that is still on its way, and uses up the start's number before any object
+   * has it. It has nothing random: if it arrives late itself, it equals the next fence or is older.
+   * The old root stays until the next checkpoint, in case a power cut tears the copy.
+   */
+  fence(lowest: bigint): bigint {
+    const { version } = this.#root.body;
+    const start = startOf(version) < lowest ? lowest : startOf(version) + 1n;
+    const body = { ...this.#root.body, version: (start << 32n) | BigInt.asUintN(32, version + 1n) };
+    this.#fenced.push(this.#root.handle);
+    this.#root = { handle: this.#storage.create(this.#storeId, 'root', body).handle, body };
+    return start;
+  }
+
   append({ first, quarantine = false, readmitted = 0, commits = [] }: Write, status: NodeStatus): void {
     // An nShield takes objects of 8,192 bytes, which is less than a full batch.
     const more = commits[commitsIn(this.#root.body.pageBytes)];
@@ -176,7 +193,10 @@ export class PageBackend implements Backend {
     }
     // Leaves out the last object. If a power cut destroys a digest, the proof must find a gap, and not a
     // shorter journal that looks complete.
-    const run = longestRun(this.#journal.slice(0, -1), this.#digestMax);
+    const older = this.#journal.slice(0, -1);
+    // Leaves out earlier starts too. A digest of theirs may arrive late, and must not overlap with a new one.
+    const own = older.filter(({ first }) => startOf(first) === startOf(this.#status.sequence));
+    const run = longestRun(own, this.#digestMax);
     // Short runs are not worth a digest. Then there are enough digests, and it is time to write a page.
     if (run.length > 1 && run.length * RUNS_MAX >= this.#journalMax) this.#mergeRun(run);
     else this.#checkpoint();
@@ -203,7 +223,9 @@ export class PageBackend implements Backend {
     const named = old.body.pages.map(({ seal }) => seal);
     let oldPage: Handle | undefined;
     if (index !== undefined) {
-      const page = this.#storage.create(this.#storeId, 'page', this.#pages.next(index));
+      // With its root's version, it differs from every page that an earlier start has left over.
+      const version = old.body.version + 1n;
+      const page = this.#storage.create(this.#storeId, 'page', { ...this.#pages.next(index), version });
       this.#pages.written(index);
       named[index] = page.seal;
       oldPage = this.#pageHandles[index];
@@ -211,7 +233,7 @@ export class PageBackend implements Backend {
     }
     this.#writeRoot(named);
     checkOwner(this.#storage, this.#owner);
-    this.#storage.destroy(old.handle);
+    for (const handle of [...this.#fenced.splice(0), old.handle]) this.#storage.destroy(handle);
     if (oldPage !== undefined) this.#storage.destroy(oldPage);
     const { anchor } = this.#root.body;
     this.#garbage.push(...this.#journal.filter(({ last }) => last <= anchor).map(({ handle }) => handle));

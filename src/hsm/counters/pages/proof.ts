@@ -124,35 +124,41 @@ function journalAfter(root: Root, objects: readonly VerifiedObject[]): Link[] {
   const later = objects
     .flatMap((object) => (object.kind === 'journal' || object.kind === 'digest' ? linkOf(object) : []))
     .filter(({ last }) => last > root.anchor);
-  const chain: Link[] = [];
-  const dropped = new Set<Link>();
-  let at = { last: root.anchor, end: root.anchorSeal };
-  for (;;) {
-    const [next, ...others] = later
-      .filter(({ previous }) => equalBytes(previous, at.end))
-      .toSorted(laterStartThenLonger);
-    if (next === undefined) break;
-    // A process that lost the token to another one may have written one more object. It noticed that before
-    // it acknowledged anything, so the branch of the earlier start holds no acknowledged commit.
-    for (const other of others) {
-      if (startOf(other.first) >= startOf(next.first) && !covers(next, other))
-        refuse('the journal forks', { sequence: `${next.first}` });
-      dropped.add(other);
-    }
-    checkStep(at.last, next);
-    chain.push(next);
-    at = next;
-  }
-  // A crash after writing a digest, and before destroying the run, leaves both.
-  const inside = (link: Link) => chain.some((digest) => covers(digest, link));
-  const loose = later.find((link) => !chain.includes(link) && !dropped.has(link) && !inside(link));
-  if (loose !== undefined) refuse('the journal has a gap', { before: `${loose.first}`, after: `${at.last}` });
+  const chain = chainTo(root, later);
+  for (const [i, link] of chain.entries()) checkStep(chain[i - 1]?.last ?? root.anchor, link);
+  const fork = later.find((link) => !chain.includes(link) && !isSuperseded(link, root, chain, later));
+  if (fork !== undefined) refuse('the journal forks', { sequence: `${fork.first}` });
   return chain;
 }
 
-function laterStartThenLonger(a: Link, b: Link): number {
-  if (startOf(a.first) !== startOf(b.first)) return startOf(a.first) < startOf(b.first) ? 1 : -1;
-  return a.last < b.last ? 1 : -1;
+/** Walks back from the highest sequence. Forwards, a start that arrived late would look like the way on. */
+function chainTo({ anchor, anchorSeal }: Root, links: readonly Link[]): Link[] {
+  const latestThenLongest = links
+    .filter(({ first }) => first > anchor)
+    .toSorted((a, b) => Number(b.last - a.last || a.first - b.first));
+  const chain = latestThenLongest.slice(0, 1);
+  for (let [head] = chain; head !== undefined && !equalBytes(head.previous, anchorSeal); [head] = chain) {
+    const { previous, first } = head;
+    chain.unshift(
+      latestThenLongest.find(({ end, last }) => last < first && equalBytes(end, previous)) ??
+        refuse('the journal has a gap', { before: `${first}` }),
+    );
+  }
+  return chain;
+}
+
+/** Whether an object beside the chain holds no acknowledged commit that the chain lacks. */
+function isSuperseded(stray: Link, root: Root, chain: readonly Link[], all: readonly Link[]): boolean {
+  // A crash after writing a digest leaves its run, and a late digest may end in the chain.
+  if (chain.some((link) => covers(link, stray) || equalBytes(link.end, stray.end))) return true;
+  const start = startOf(stray.first);
+  const next = chain.find(({ first }) => startOf(first) > start);
+  if (next === undefined) return false;
+  // A process that lost the token may have written one more object, which is not acknowledged.
+  if (equalBytes(next.previous, stray.previous)) return true;
+  // Nor does anything depend on a start in which nothing else happened.
+  const isAlone = all.every((link) => link === stray || startOf(link.first) !== start);
+  return isAlone && start > startOf(root.anchor) && stray.first === stray.last && stray.entries.length === 0;
 }
 
 function checkStep(last: bigint, { kind, first, last: end, entries }: Link): void {

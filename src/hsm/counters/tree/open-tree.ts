@@ -18,6 +18,7 @@ import { alarm, concatBytes, equalBytes, fail, HoldfastError } from '#protocol/b
 import type { Handle } from '../../pkcs11/pkcs11.ts';
 import { CounterStore } from '../counter-store.ts';
 import { TAG_BYTES } from '../entry.ts';
+import { startAndCleanUp } from '../leftovers.ts';
 import { ALL_VOUCHED, decodeObject, sequenceOf, type VerifiedObject } from '../objects.ts';
 import { needsStart, requireReadable, takeOwnership } from '../owner.ts';
 import { newStoreId, type OpenOptions, proveOrHeal } from '../pages/open-pages.ts';
@@ -105,13 +106,15 @@ export function openTree(storage: TokenStorage, disk: Disk, options: OpenOptions
   });
   const tornFound = found.filter(({ verified }) => verified === undefined).length;
   const opened = new CounterStore(backend, { ...merkleRoot, quarantined }, { knownSequence, tornFound });
-  if (needsStart(options, merkleRoot.sequence)) opened.restart(0n);
-  // Now the token names the tree, so older Merkle roots and the pages that the counters came from are
+  // Once the token names the tree, older Merkle roots and the pages that the counters came from are
   // superseded.
   const isInUse = ({ verified }: Held) =>
     verified?.kind === 'owner' ||
     (verified?.kind === 'tree' && verified.body.sequence === newest?.merkleRoot.sequence);
-  for (const object of found) if (!isInUse(object)) storage.discard(object);
+  const leftovers = found.filter((object) => !isInUse(object));
+  startAndCleanUp(storage, leftovers, options, () => {
+    if (needsStart(options, merkleRoot.sequence)) opened.restart(0n);
+  });
   return opened;
 }
 

@@ -104,6 +104,11 @@ export class TreeBackend implements Backend {
     // Nothing to reserve: only the disk limits a tree, and the journal is written first.
   }
 
+  /** The disk has each write before the token does, so a late Merkle root is only an old one. */
+  fence(lowest: bigint): bigint {
+    return lowest;
+  }
+
   append(
     { commits = [] }: Write,
     { sequence, quarantined: quarantine, readmitted, vouched }: NodeStatus,
