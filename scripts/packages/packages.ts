@@ -95,6 +95,7 @@ docs/spec/transparency.md in the repository tells what each check proves, and wh
       'deploy',
       'scripts/build-provider',
       'src/platform/tls/provider.c',
+      'src/platform/tls/ssl.cc',
       'src/platform/openssl/proven.c',
       'src/hsm/pkcs11/attributes.c',
       ...['tokens', 'elements', 'page', 'parts'].map((name) => `src/platform/look/${name}.css`),

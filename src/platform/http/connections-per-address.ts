@@ -1,10 +1,9 @@
 /**
- * Limits the connections from one address, for every public listener. It closes the ones beyond the limit
+ * Limits the connections from one address, for every public listener. Those beyond the limit are closed
  * before they cost a TLS handshake. (Attack: one machine opens all connections that the listener allows, and
  * everybody else waits.)
  */
 import { BlockList, isIP, type Socket } from 'node:net';
-import type { Server, TLSSocket } from 'node:tls';
 import { ipKeyGenerator } from 'express-rate-limit';
 
 export interface AddressLimit {
@@ -18,32 +17,46 @@ export interface AddressLimit {
   readonly except?: readonly string[];
 }
 
-export function limitPerAddress(server: Server, { connectionsMax, until, except = [] }: AddressLimit): void {
-  const exempt = listOf(except);
-  const counts = new Map<string, number>();
-  const pending = new Map<string, () => void>();
-  const endpointOf = ({ remoteAddress, remotePort }: Socket) => `${remoteAddress} ${remotePort}`;
+/** A whole IPv6 subnet counts as one address, because somebody who has one address of it has them all. */
+export const networkOf = ({ remoteAddress = '' }: Socket): string => ipKeyGenerator(remoteAddress);
 
-  server.on('connection', (socket: Socket) => {
+export class ConnectionsPerAddress {
+  readonly #limit: AddressLimit;
+  readonly #exempt: BlockList;
+  readonly #counts = new Map<string, number>();
+  readonly #counted = new Map<Socket, string>();
+
+  constructor(limit: AddressLimit) {
+    this.#limit = limit;
+    this.#exempt = listOf(limit.except ?? []);
+  }
+
+  /** Counts a new connection. @returns false if its address has too many */
+  admit(socket: Socket): boolean {
     const { remoteAddress = '' } = socket;
-    if (isIP(remoteAddress) !== 0 && exempt.check(remoteAddress, familyOf(remoteAddress))) return;
-    // Counts a whole IPv6 subnet as one address, because somebody who has one address of it has them all.
-    const address = ipKeyGenerator(remoteAddress);
-    const before = counts.get(address) ?? 0;
-    if (before >= connectionsMax) return void socket.destroy();
-    counts.set(address, before + 1);
-    const endpoint = endpointOf(socket);
-    const release = (): void => {
-      if (!pending.delete(endpoint)) return;
-      const left = (counts.get(address) ?? 1) - 1;
-      if (left === 0) counts.delete(address);
-      else counts.set(address, left);
-    };
-    pending.set(endpoint, release);
-    socket.once('close', release);
-  });
-  if (until === 'identified')
-    server.on('secureConnection', (socket: TLSSocket) => pending.get(endpointOf(socket))?.());
+    if (isIP(remoteAddress) !== 0 && this.#exempt.check(remoteAddress, familyOf(remoteAddress))) return true;
+    const address = networkOf(socket);
+    const before = this.#counts.get(address) ?? 0;
+    if (before >= this.#limit.connectionsMax) return false;
+    this.#counts.set(address, before + 1);
+    this.#counted.set(socket, address);
+    socket.once('close', () => this.#release(socket));
+    return true;
+  }
+
+  /** Call it when the TLS handshake is done. */
+  identified(socket: Socket): void {
+    if (this.#limit.until === 'identified') this.#release(socket);
+  }
+
+  #release(socket: Socket): void {
+    const address = this.#counted.get(socket);
+    if (address === undefined) return;
+    this.#counted.delete(socket);
+    const left = (this.#counts.get(address) ?? 1) - 1;
+    if (left === 0) this.#counts.delete(address);
+    else this.#counts.set(address, left);
+  }
 }
 
 const familyOf = (address: string) => (isIP(address) === 6 ? 'ipv6' : 'ipv4');

@@ -6,10 +6,12 @@ import type { Address } from '../http/listen.ts';
 /** Every key is in a file or in a token (token-key.ts). */
 export type TlsContext = Pick<SecureContextOptions, 'cert' | 'key' | 'ca' | 'minVersion'>;
 
+/** `known`: one of the authorities in the context signed it. `any`: the caller checks it. */
+export type PeerCertificate = 'none' | 'any' | 'known';
+
 export interface ListenOptions {
   readonly address: Address;
-  /** `known`: one of the authorities in the context signed it. `any`: the caller checks it. */
-  readonly clientCertificate: 'none' | 'any' | 'known';
+  readonly clientCertificate: PeerCertificate;
   readonly connectionsMax: number;
   readonly perAddress?: AddressLimit;
   readonly handshakeLimitMs: number;
@@ -43,8 +45,14 @@ export interface Connection {
   readonly peer: RemotePeer;
 }
 
-/** What happens at the listener with this id. */
-export type ListenerEvent = { readonly id: number } & (
-  | Connection
-  | { readonly address: string; readonly cause: string }
-);
+/** What became of a connection at a listener. */
+export type Accepted = Connection | { readonly address: string; readonly cause: string };
+
+export interface SignatureRequest {
+  /** The number that token-key.ts gave the key. */
+  readonly key: number;
+  readonly bytes: Uint8Array;
+}
+
+/** `id` is that of the listener, or of the request. */
+export type TlsEvent = { readonly id: number } & (Accepted | { readonly request: SignatureRequest });

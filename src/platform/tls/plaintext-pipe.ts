@@ -3,6 +3,7 @@
  * (thread.ts).
  */
 import { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { channel } from './native.ts';
 
 type WriteCallback = (error?: Error | null) => void;
@@ -35,7 +36,7 @@ class LingeringSocket extends Socket {
  * @param failed called if the process has no descriptors left. That must not end the other connections.
  */
 export function pipePlaintext(
-  tlsSocket: Socket,
+  tlsSocket: Duplex & Pick<Socket, 'destroySoon'>,
   done: (fd: number) => void,
   failed: (why: string) => void,
 ): void {

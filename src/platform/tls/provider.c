@@ -1,6 +1,6 @@
 /*
- * An OpenSSL provider for private keys that stay elsewhere. A key here is only a public point and a socket. OpenSSL
- * sends what a handshake has to sign through the socket, and gets the signature back (token-key.ts answers). So OpenSSL
+ * An OpenSSL provider for private keys that stay elsewhere. A key here is only a public point and a number. A
+ * handshake that needs a signature pauses, until stream.ts has fetched it from the token (token-key.ts). So OpenSSL
  * needs no module, no session and no PIN of the token, and holds no state that goes stale while an HSM is unavailable.
  *
  * See provider(7), provider-keymgmt(7), provider-signature(7) and provider-decoder(7). scripts/build-provider compiles
@@ -13,9 +13,9 @@
 #include <string.h>
 #include <strings.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <node_api.h>
+#include <openssl/async.h>
 #include <openssl/bn.h>
 #include <openssl/core_dispatch.h>
 #include <openssl/core_names.h>
@@ -31,9 +31,16 @@
 enum { POINT_BYTES = 65, SCALAR_BYTES = 32, DER_BYTES_MAX = 72, SIGNED_BYTES_MAX = 510 };
 
 struct key {
-  int socket;
+  int id;
   unsigned char point[POINT_BYTES];
 };
+
+/* Between a handshake and JavaScript. One for each thread is enough: each side takes it right after the other has set it. */
+static _Thread_local struct {
+  int key, is_signed;
+  size_t count;
+  unsigned char bytes[SIGNED_BYTES_MAX], signature[2 * SCALAR_BYTES];
+} exchange;
 
 static OSSL_FUNC_BIO_gets_fn *read_line;
 
@@ -123,14 +130,15 @@ static size_t encode(const unsigned char rs[2 * SCALAR_BYTES], unsigned char *de
 
 static int sign(void *context, unsigned char *der, size_t *length, size_t size, const unsigned char *bytes, size_t count) {
   struct key *key = *(struct key **)context;
-  unsigned char request[2 + SIGNED_BYTES_MAX] = {count >> 8, count}, reply[1 + 2 * SCALAR_BYTES];
   if (!der) return *length = DER_BYTES_MAX, 1;
-  /* Refuse on the main thread: it answers these requests, so it would deadlock. */
-  if (gettid() == getpid() || count > SIGNED_BYTES_MAX || size < DER_BYTES_MAX) return 0;
-  memcpy(request + 2, bytes, count);
-  if (send(key->socket, request, 2 + count, MSG_NOSIGNAL) != (ssize_t)(2 + count)) return 0;
-  if (recv(key->socket, reply, sizeof reply, MSG_WAITALL) != sizeof reply || !reply[0]) return 0;
-  return (*length = encode(reply + 1, der)) != 0;
+  /* Only the connections of ssl.cc can pause. */
+  if (!ASYNC_get_current_job() || count > SIGNED_BYTES_MAX || size < DER_BYTES_MAX) return 0;
+  exchange.key = key->id;
+  exchange.count = count;
+  memcpy(exchange.bytes, bytes, count);
+  if (!ASYNC_pause_job() || !exchange.is_signed) return 0;
+  exchange.is_signed = 0;
+  return (*length = encode(exchange.signature, der)) != 0;
 }
 
 static const OSSL_DISPATCH signatures[] = {
@@ -149,7 +157,7 @@ static struct key *parse(OSSL_CORE_BIO *in) {
   char line[256];
   int at = 0;
   struct key *key = calloc(1, sizeof *key);
-  if (!key || read_line(in, line, sizeof line) <= 0 || sscanf(line, "%d %n", &key->socket, &at) != 1) return free(key), (void *)0;
+  if (!key || read_line(in, line, sizeof line) <= 0 || sscanf(line, "%d %n", &key->id, &at) != 1) return free(key), (void *)0;
   for (int i = 0; i < POINT_BYTES; i++)
     if (sscanf(line + at + 2 * i, "%2hhx", &key->point[i]) != 1) return free(key), (void *)0;
   return key;
@@ -196,7 +204,31 @@ static int begin(const OSSL_CORE_HANDLE *core, const OSSL_DISPATCH *given, const
   return read_line != 0;
 }
 
-/* channel(): the descriptors of two sockets that are connected with each other. */
+/* For JavaScript; native.ts has the types. */
+
+static napi_value signature_request(napi_env env, napi_callback_info info) {
+  napi_value request, key, bytes;
+  (void)info;
+  napi_create_object(env, &request);
+  napi_create_int32(env, exchange.key, &key);
+  if (napi_create_buffer_copy(env, exchange.count, exchange.bytes, 0, &bytes) != napi_ok) return 0;
+  napi_set_named_property(env, request, "key", key);
+  napi_set_named_property(env, request, "bytes", bytes);
+  return request;
+}
+
+static napi_value supply_signature(napi_env env, napi_callback_info info) {
+  napi_value given;
+  size_t count = 1, length;
+  void *bytes;
+  napi_get_cb_info(env, info, &count, &given, 0, 0);
+  if (napi_get_buffer_info(env, given, &bytes, &length) != napi_ok || length != sizeof exchange.signature)
+    return napi_throw_type_error(env, 0, "expected a signature of 64 bytes"), (napi_value)0;
+  memcpy(exchange.signature, bytes, length);
+  exchange.is_signed = 1;
+  return 0;
+}
+
 static napi_value channel(napi_env env, napi_callback_info info) {
   int pair[2];
   napi_value both, one;
@@ -208,12 +240,13 @@ static napi_value channel(napi_env env, napi_callback_info info) {
 }
 
 NAPI_MODULE_INIT() {
-  napi_value function;
+  const napi_property_descriptor functions[] = {{"channel", 0, channel, 0, 0, 0, napi_enumerable, 0},
+                                                {"signatureRequest", 0, signature_request, 0, 0, 0, napi_enumerable, 0},
+                                                {"supplySignature", 0, supply_signature, 0, 0, 0, napi_enumerable, 0}};
   /* Every thread loads this file, and all share one OpenSSL. */
   if (!OSSL_PROVIDER_available(0, "holdfast") &&
       (!OSSL_PROVIDER_add_builtin(0, "holdfast", begin) || !OSSL_PROVIDER_try_load(0, "holdfast", 1)))
     return napi_throw_error(env, 0, "OpenSSL does not take the provider"), (napi_value)0;
-  napi_create_function(env, "channel", NAPI_AUTO_LENGTH, channel, 0, &function);
-  napi_set_named_property(env, exports, "channel", function);
+  napi_define_properties(env, exports, sizeof functions / sizeof *functions, functions);
   return exports;
 }

@@ -1,12 +1,21 @@
 /**
- * The main thread's side of the TLS thread (worker.ts). A process has one TLS thread. The main thread never
- * waits for an HSM: it gets a connection only after the handshake.
+ * The main thread's side of the TLS thread (worker.ts). A process has one TLS thread. The main thread
+ * gets a connection only after the handshake.
  */
 import { X509Certificate } from 'node:crypto';
 import { Socket } from 'node:net';
 import { Worker } from 'node:worker_threads';
 import { Remote } from '../rpc.ts';
-import type { ConnectOptions, ListenerEvent, ListenOptions, RemotePeer, TlsContext } from './messages.ts';
+import type {
+  ConnectOptions,
+  ListenOptions,
+  RemotePeer,
+  SignatureRequest,
+  TlsContext,
+  TlsEvent,
+} from './messages.ts';
+import { native } from './native.ts';
+import { signWithTokenKey } from './token-key.ts';
 import type { TlsApi } from './worker.ts';
 
 /** The plaintext side of a TLS connection. */
@@ -51,7 +60,7 @@ export interface TlsListener {
 
 export class TlsThread {
   readonly #worker = new Worker(new URL('./worker.ts', import.meta.url));
-  readonly #remote = new Remote<TlsApi, ListenerEvent>(this.#worker, {
+  readonly #remote = new Remote<TlsApi, TlsEvent>(this.#worker, {
     onEvent: (event) => this.#onEvent(event),
     onEnd: () => {
       this.#exit.resolve();
@@ -100,7 +109,17 @@ export class TlsThread {
     return call.finally(() => --this.#awaited === 0 && this.#worker.unref());
   }
 
-  #onEvent(event: ListenerEvent): void {
+  #sign(id: number, request: SignatureRequest): void {
+    signWithTokenKey(request)
+      .then(
+        (signature) => this.#remote.call('signed', id, signature),
+        (error: Error) => this.#remote.call('unsigned', id, error.message),
+      )
+      .catch(() => undefined);
+  }
+
+  #onEvent(event: TlsEvent): void {
+    if ('request' in event) return void this.#sign(event.id, event.request);
     const events = this.#listeners.get(event.id);
     if ('cause' in event) return events?.refusal(event.address, event.cause);
     const socket = new PlaintextSocket(event.fd, event.peer);
@@ -112,6 +131,8 @@ export class TlsThread {
 let started: TlsThread | undefined;
 
 export function tlsThread(): TlsThread {
+  // Here a missing addon gets a clear error.
+  native();
   started ??= new TlsThread();
   return started;
 }

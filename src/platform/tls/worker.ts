@@ -1,103 +1,81 @@
 /**
  * The TLS thread. It terminates TLS for every listener and connection of the process, and passes the
- * plaintext to the main thread (thread.ts), through a pair of sockets for each connection. A handshake waits
- * for the HSM that holds the TLS key. On this thread, that wait blocks only other TLS work.
+ * plaintext to the main thread (thread.ts), through a pair of sockets for each connection. It asks the main
+ * thread for the signatures of keys in a token, and never blocks.
  */
-import { isIP } from 'node:net';
-import { type ConnectionOptions, connect, createServer, type Server, type TLSSocket } from 'node:tls';
+import { X509Certificate } from 'node:crypto';
+import { connect, isIP } from 'node:net';
+import { checkServerIdentity, createSecureContext } from 'node:tls';
 import { parentPort } from 'node:worker_threads';
 import { assert } from '#protocol/base';
-import { limitPerAddress } from '../http/connections-per-address.ts';
-import { serve } from '../rpc.ts';
+import { PendingCalls, serve } from '../rpc.ts';
+import { Acceptor } from './acceptor.ts';
 import type {
   Connection,
   ConnectOptions,
-  ListenerEvent,
   ListenOptions,
   RemotePeer,
+  SignatureRequest,
   TlsContext,
+  TlsEvent,
 } from './messages.ts';
+import { native } from './native.ts';
 import { pipePlaintext } from './plaintext-pipe.ts';
+import { connectionError, TlsStream } from './stream.ts';
 
 assert(parentPort !== null, 'this file runs as a worker thread');
-const servers = new Map<number, Server>();
+const { Ssl } = native();
+const acceptors = new Map<number, Acceptor>();
+const signatures = new PendingCalls<Uint8Array>();
 const api = {
   listen,
   connect: connectTo,
-  renew: (id: number, context: TlsContext): void => servers.get(id)?.setSecureContext(context),
-  close: (id: number): void => void servers.get(id)?.close(),
+  renew: (id: number, context: TlsContext): void => acceptors.get(id)?.renew(context),
+  close: (id: number): void => acceptors.get(id)?.close(),
+  signed: (id: number, signature: Uint8Array): void => signatures.take(id)?.resolve(signature),
+  unsigned: (id: number, why: string): void =>
+    signatures.take(id)?.reject(connectionError('token-unavailable', why)),
 };
 export type TlsApi = typeof api;
-const emit = serve<ListenerEvent>(parentPort, api);
+const emit = serve<TlsEvent>(parentPort, api);
+
+const sign = (request: SignatureRequest): Promise<Uint8Array> =>
+  signatures.add((id) => emit({ id, request })).answer;
 
 /** @returns the port */
 async function listen(id: number, context: TlsContext, options: ListenOptions): Promise<number> {
-  const { address, clientCertificate, connectionsMax, perAddress, handshakeLimitMs, idleLimitMs } = options;
-  const server = createServer({
-    ...context,
-    ALPNProtocols: ['http/1.1'],
-    requestCert: clientCertificate !== 'none',
-    rejectUnauthorized: clientCertificate === 'known',
-    handshakeTimeout: handshakeLimitMs,
-    noDelay: true,
-  });
-  server.maxConnections = connectionsMax;
-  if (perAddress !== undefined) limitPerAddress(server, perAddress);
-  server.on('secureConnection', (socket) => {
-    socket.setTimeout(idleLimitMs, () => socket.destroy());
-    const peer = remotePeerOf(socket);
-    const refuse = (cause: string) => emit({ id, address: peer.address, cause });
-    pipePlaintext(socket, (fd) => emit({ id, fd, peer }), refuse);
-  });
-  server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
-    const { remoteAddress = '', authorizationError } = socket;
-    // After `handshakeTimeout` Node reports an error, but leaves the socket open. (Attack: connections
-    // without a handshake use up the connection limit for good.)
-    socket.destroy();
-    // Node puts the reason for refusing a TLS certificate on the socket. The error only says that the socket
-    // was closed.
-    emit({ id, address: remoteAddress, cause: String(authorizationError ?? error.code ?? 'unknown') });
-  });
-  await new Promise<void>((resolve, reject) =>
-    server.on('error', reject).listen(address.port, address.host, resolve),
-  );
-  servers.set(id, server);
-  return (server.address() as { port: number }).port;
+  const acceptor = new Acceptor(context, { ...options, sign, report: (event) => emit({ id, ...event }) });
+  const port = await acceptor.listen();
+  acceptors.set(id, acceptor);
+  return port;
 }
 
 function connectTo(context: TlsContext, destination: ConnectOptions): Promise<Connection> {
   const { promise, resolve, reject } = Promise.withResolvers<Connection>();
   const { address, name, limitMs, idleLimitMs = 0 } = destination;
-  const options: ConnectionOptions = { ...address, ...context, ALPNProtocols: ['http/1.1'] };
-  if (name === 'any') options.checkServerIdentity = () => undefined;
-  else if (isIP(name) === 0) options.servername = name;
-  const socket = connect(options).setNoDelay();
-  const timeout = setTimeout(
-    () => socket.destroy(Object.assign(new Error('no connection in time'), { code: 'ETIMEDOUT' })),
-    limitMs,
-  );
-  socket.once('error', reject);
-  socket.once('close', () => clearTimeout(timeout));
-  socket.once('secureConnect', () => {
-    clearTimeout(timeout);
-    socket.off('error', reject);
+  const serverName = name === 'any' || isIP(name) !== 0 ? undefined : name;
+  const ssl = new Ssl(createSecureContext(context), 'client', 'known', serverName);
+  const stream = new TlsStream(connect({ ...address, noDelay: true, allowHalfOpen: true }), ssl, {
+    handshakeLimitMs: limitMs,
     // Attack: the other side stops reading. A close by the main thread then waits behind unsent bytes for
     // good.
-    socket.setTimeout(idleLimitMs, () => socket.destroy());
-    const peer = remotePeerOf(socket);
-    pipePlaintext(
-      socket,
-      (fd) => resolve({ fd, peer }),
-      (message) => reject(new Error(message)),
-    );
+    idleLimitMs,
+    sign,
+    onSecure: (peer) => {
+      if (name !== 'any') requireName(name, peer);
+      pipePlaintext(
+        stream,
+        (fd) => resolve({ fd, peer }),
+        (message) => reject(new Error(message)),
+      );
+    },
   });
+  stream.on('error', reject);
   return promise;
 }
 
-function remotePeerOf(socket: TLSSocket): RemotePeer {
-  const { remoteAddress = '', remotePort = 0 } = socket;
-  const certificates: Uint8Array[] = [];
-  for (let one = socket.getPeerX509Certificate(); one !== undefined; one = one.issuerCertificate)
-    certificates.push(one.raw);
-  return { address: remoteAddress, port: remotePort, certificates };
+function requireName(name: string, { certificates: [own] }: RemotePeer): void {
+  assert(own !== undefined, 'OpenSSL has verified a certificate');
+  const mismatch = checkServerIdentity(name, new X509Certificate(own).toLegacyObject());
+  if (mismatch !== undefined) throw mismatch;
 }

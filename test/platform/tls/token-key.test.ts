@@ -153,21 +153,21 @@ describe('a TLS key in a token', () => {
   it('works again as soon as its HSM does, whatever state the HSM lost', async () => {
     for (const action of ['close-sessions', 'log-out'] as const) {
       shim.set({ action, times: 1 });
-      await expect(shake()).rejects.toThrow();
+      await expect(shake()).rejects.toMatchObject({ code: 'ECONNRESET' });
       await until(() => token.state === 'up');
       expect(await shake()).toBe('TLSv1.3');
     }
   });
 
-  it('does not block open connections for long while its HSM hangs', async () => {
+  it('makes a handshake wait for a slow HSM, and serves open connections meanwhile', async () => {
     const address = { host: '127.0.0.1', port: listener.address.port };
     const before = await tlsThread().connect({ ca }, { address, name: 'localhost', limitMs: 10_000 });
     shim.set({ function: 'C_Sign', action: 'hang', value: 5_000, times: 1 });
-    const began = performance.now();
-    await expect(shake()).rejects.toThrow();
-    await expect(shake()).rejects.toThrow();
+    const waiting = shake();
+    await until(() => shim.hasFailed);
     before.write('GET /still HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n');
     expect(Buffer.concat(await before.toArray()).toString()).toMatch(/still/);
-    expect(performance.now() - began).toBeLessThan(5_000);
+    expect(await Promise.race([waiting, 'waits'])).toBe('waits');
+    expect(await waiting).toBe('TLSv1.3');
   });
 });

@@ -258,6 +258,7 @@ const REASONS: Readonly<Record<string, string>> = {
   EHOSTUNREACH: 'there is no route to its address',
   ETIMEDOUT: 'it does not answer at its address',
   STREAM_ENDED: 'its stream ended or broke before it answered',
+  'token-unavailable': 'the token of this node does not sign the TLS handshake',
   EPIPE: CLOSED,
   ECONNRESET: CLOSED,
   ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED: 'it wants a TLS certificate of a node of its fleet',

@@ -1,0 +1,104 @@
+/** One listener on the TLS thread: it accepts connections within its limits, and does their handshakes. */
+import { once } from 'node:events';
+import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
+import { createSecureContext, type SecureContext } from 'node:tls';
+import { ConnectionsPerAddress, networkOf } from '../http/connections-per-address.ts';
+import type { Accepted, ListenOptions, SignatureRequest, TlsContext } from './messages.ts';
+import { native } from './native.ts';
+import { pipePlaintext } from './plaintext-pipe.ts';
+import { SigningQueue } from './signing-queue.ts';
+import { connectionError, type StreamOptions, TlsStream } from './stream.ts';
+
+export interface AcceptorOptions extends ListenOptions, Pick<StreamOptions, 'sign'> {
+  readonly report: (event: Accepted) => void;
+}
+
+/** As `tls.createServer` does. Without an id, OpenSSL refuses clients with a certificate that resume a session. */
+const serverContext = (context: TlsContext): SecureContext =>
+  createSecureContext({ ...context, honorCipherOrder: true, sessionIdContext: 'holdfast' });
+
+export class Acceptor {
+  readonly #options: AcceptorOptions;
+  readonly #server: Server;
+  readonly #perAddress: ConnectionsPerAddress | undefined;
+  readonly #signing = new SigningQueue();
+  /** The connections whose handshake is not done, the oldest first. */
+  readonly #strangers = new Set<Socket>();
+  readonly #secure = new Set<Socket>();
+  #context: SecureContext;
+
+  constructor(context: TlsContext, options: AcceptorOptions) {
+    this.#options = options;
+    this.#context = serverContext(context);
+    this.#perAddress = options.perAddress && new ConnectionsPerAddress(options.perAddress);
+    this.#server = createServer({ noDelay: true, allowHalfOpen: true }, (socket) => this.#accept(socket));
+    // A connection that cannot be accepted must not end the others.
+    this.#server.on('error', () => undefined);
+  }
+
+  /** @returns the port */
+  async listen(): Promise<number> {
+    const { port, host } = this.#options.address;
+    await once(this.#server.listen(port, host), 'listening');
+    return (this.#server.address() as AddressInfo).port;
+  }
+
+  renew(context: TlsContext): void {
+    this.#context = serverContext(context);
+  }
+
+  close(): void {
+    this.#server.close();
+  }
+
+  #accept(socket: Socket): void {
+    if (this.#perAddress?.admit(socket) === false || !this.#makeRoom()) return void socket.destroy();
+    const { clientCertificate, handshakeLimitMs, idleLimitMs, report } = this.#options;
+    const { remoteAddress: address = '' } = socket;
+    const onRefusal = ({ code = 'unknown' }: NodeJS.ErrnoException): void => report({ address, cause: code });
+    this.#strangers.add(socket);
+    socket.once('close', () => this.#strangers.delete(socket) || this.#secure.delete(socket));
+    const stream = new TlsStream(socket, new (native().Ssl)(this.#context, 'server', clientCertificate), {
+      handshakeLimitMs,
+      idleLimitMs,
+      sign: (request) => this.#signInTurn(socket, request),
+      onSecure: (peer) => {
+        this.#strangers.delete(socket);
+        this.#secure.add(socket);
+        this.#perAddress?.identified(socket);
+        stream.off('error', onRefusal);
+        pipePlaintext(
+          stream,
+          (fd) => report({ fd, peer }),
+          (cause) => report({ address, cause }),
+        );
+      },
+    });
+    stream.on('error', onRefusal);
+  }
+
+  /**
+   * Where only known clients are served, the oldest stranger gives way. (Attack: a few machines hold all
+   * connections without a handshake, and no peer can connect.)
+   */
+  #makeRoom(): boolean {
+    const { connectionsMax, clientCertificate } = this.#options;
+    if (this.#strangers.size + this.#secure.size < connectionsMax) return true;
+    const [oldest] = this.#strangers;
+    if (oldest === undefined || clientCertificate !== 'known') return false;
+    return this.#strangers.delete(oldest.destroy());
+  }
+
+  /** Waits for half of a handshake's time. Otherwise, in a crowd, every signature would come just too late. */
+  #signInTurn(socket: Socket, request: SignatureRequest): Promise<Uint8Array> {
+    const { sign, handshakeLimitMs } = this.#options;
+    const { promise, resolve, reject } = Promise.withResolvers<Uint8Array>();
+    const withdraw = this.#signing.add(networkOf(socket), () => sign(request).then(resolve, reject));
+    const giveUp = (): void => {
+      if (withdraw()) reject(connectionError('overloaded', 'too many handshakes wait for the token'));
+    };
+    const timer = setTimeout(giveUp, handshakeLimitMs / 2);
+    socket.once('close', giveUp);
+    return promise.finally(() => clearTimeout(timer));
+  }
+}

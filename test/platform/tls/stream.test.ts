@@ -1,0 +1,162 @@
+/** Our TLS connections against Node's, with a key whose signatures come when the test says so. */
+import { createPrivateKey, randomBytes, sign, X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { connect as connectPlain, type Socket } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
+import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
+import fc from 'fast-check';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { compress } from '../../../src/platform/openssl/curve.ts';
+import type { ListenOptions } from '../../../src/platform/tls/messages.ts';
+import { SIGNING_MAX, SigningQueue } from '../../../src/platform/tls/signing-queue.ts';
+import { tlsThread } from '../../../src/platform/tls/thread.ts';
+import { tokenKey } from '../../../src/platform/tls/token-key.ts';
+import { privateAuthority } from '../../private-authority.ts';
+
+const host = '127.0.0.1';
+const folder = mkdtempSync(join(tmpdir(), 'holdfast-tls-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+const authority = privateAuthority(folder);
+const [ca, known] = [readFileSync(authority.file, 'utf8'), authority.issue(host)];
+const stranger = privateAuthority(mkdtempSync(join(folder, 'other-'))).issue(host);
+const point = new X509Certificate(known.cert).publicKey.export({ format: 'der', type: 'spki' }).subarray(-65);
+const soon = { timeout: 30_000, interval: 5 };
+
+/** Echoes what comes. While `token.isSlow`, each signature waits in `token.held`. */
+async function listen(options: Partial<ListenOptions> = {}) {
+  const token = { isSlow: false, held: [] as PromiseWithResolvers<void>[] };
+  const { key } = tokenKey(compress(point), async (bytes) => {
+    if (token.isSlow) {
+      const turn = Promise.withResolvers<void>();
+      token.held.push(turn);
+      await turn.promise;
+    }
+    return sign('sha256', bytes, { key: createPrivateKey(known.key), dsaEncoding: 'ieee-p1363' });
+  });
+  const limits = { connectionsMax: 100, handshakeLimitMs: 120_000, idleLimitMs: 120_000 };
+  const { port, close } = await tlsThread().accept(
+    { cert: known.cert, key, ca },
+    { address: { host, port: 0 }, clientCertificate: 'none', ...limits, ...options },
+    { connection: (socket) => socket.on('error', () => undefined).pipe(socket), refusal: () => undefined },
+  );
+  onTestFinished(close);
+  const call = (more: ConnectionOptions = {}): TLSSocket => {
+    const socket = connect({ host, port, ca, ...more });
+    onTestFinished(() => void socket.destroy());
+    return socket;
+  };
+  return { token, port, call };
+}
+
+/** @returns `served`, or the code of the error */
+function outcomeOf(socket: Socket): Promise<string | undefined> {
+  socket.write('?');
+  return new Promise((resolve) =>
+    socket
+      .once('data', () => resolve('served'))
+      .on('error', ({ code }: NodeJS.ErrnoException) => resolve(code))
+      .once('close', () => resolve('closed')),
+  );
+}
+
+test('each handshake waits for its own signature, in any order, and ends served or closed but never in an alert', async () => {
+  const { token, call } = await listen();
+  const person = fc.record({
+    maxVersion: fc.constantFrom(...(['TLSv1.2', 'TLSv1.3'] as const)),
+    expected: fc.constantFrom('served', 'ECONNRESET', 'closed'),
+    rank: fc.nat(),
+  });
+  await fc.assert(
+    fc.asyncProperty(fc.array(person, { maxLength: 8 }), async (people) => {
+      Object.assign(token, { isSlow: false, held: [] });
+      const open = call();
+      await outcomeOf(open);
+      token.isSlow = true;
+      const outcomes: Promise<unknown>[] = [];
+      for (const [i, one] of people.entries()) {
+        const socket = call({ maxVersion: one.maxVersion });
+        outcomes.push(outcomeOf(socket));
+        await expect.poll(() => token.held.length, soon).toBe(i + 1);
+        if (one.expected === 'closed') socket.destroy();
+      }
+      const waiting = people.map((one, i) => ({ ...one, turn: token.held[i]! }));
+      expect(await outcomeOf(open)).toBe('served');
+      for (const { expected, turn } of waiting.toSorted((a, b) => a.rank - b.rank))
+        if (expected === 'ECONNRESET') turn.reject(new Error('the token is away'));
+        else turn.resolve();
+      expect(await Promise.all(outcomes)).toEqual(people.map(({ expected }) => expected));
+    }),
+    { numRuns: 10 },
+  );
+});
+
+test('a crowd asks the token for few signatures at a time, and those who wait too long are closed without one', async () => {
+  const { token, call } = await listen({ handshakeLimitMs: 3_000 });
+  token.isSlow = true;
+  const outcomes = await Promise.all(Array.from({ length: SIGNING_MAX + 8 }, () => outcomeOf(call())));
+  expect(new Set(outcomes)).toEqual(new Set(['ECONNRESET']));
+  expect(token.held).toHaveLength(SIGNING_MAX);
+  token.isSlow = false;
+  for (const { resolve } of token.held) resolve();
+  expect(await outcomeOf(call())).toBe('served');
+});
+
+test('a newcomer waits for at most one signature of each other address', () =>
+  fc.assert(
+    fc.asyncProperty(
+      fc.array(fc.constantFrom('a', 'b', 'c'), { maxLength: 100, size: 'max' }),
+      async (crowd) => {
+        const [queue, order] = [new SigningQueue(), [] as string[]];
+        for (const address of [...crowd, 'new']) queue.add(address, async () => void order.push(address));
+        await setImmediate();
+        expect(order).toHaveLength(crowd.length + 1);
+        expect(order.indexOf('new')).toBeLessThanOrEqual(SIGNING_MAX + new Set(crowd).size);
+      },
+    ),
+  ));
+
+test.each(['TLSv1.2', 'TLSv1.3'] as const)(
+  'a listener for known clients serves no others, and resumes sessions without the token: %s',
+  async (maxVersion) => {
+    const { token, call } = await listen({ clientCertificate: 'known' });
+    for (const identity of [{}, stranger])
+      expect(await outcomeOf(call({ ...identity, maxVersion }))).not.toBe('served');
+    const [session] = await once(call({ ...known, maxVersion }).resume(), 'session');
+    token.isSlow = true;
+    expect(await outcomeOf(call({ ...known, maxVersion, session }))).toBe('served');
+  },
+);
+
+test('strangers who hold all connections give way to a known client, which keeps its own', async () => {
+  const { port, call } = await listen({ clientCertificate: 'known', connectionsMax: 3 });
+  const first = call(known);
+  await outcomeOf(first);
+  const idle = Array.from({ length: 5 }, () => connectPlain(port, host).on('error', () => undefined));
+  await Promise.all(idle.map((socket) => once(socket, 'connect')));
+  expect([await outcomeOf(call(known)), await outcomeOf(first)]).toEqual(['served', 'served']);
+  for (const socket of idle) socket.destroy();
+});
+
+test('our client checks the authority and the name of a server', async () => {
+  const address = { host, port: (await listen()).port };
+  const to = (name: string, context = {}) => tlsThread().connect(context, { address, name, limitMs: 60_000 });
+  await expect(to('any')).rejects.toMatchObject({ code: expect.stringMatching(/SELF_SIGNED|UNABLE_TO/) });
+  await expect(to('other.example', { ca })).rejects.toMatchObject({ code: 'ERR_TLS_CERT_ALTNAME_INVALID' });
+  (await to(host, { ca })).destroy();
+});
+
+test('more bytes than all buffers hold arrive whole', async () => {
+  const socket = (await listen()).call();
+  const [sent, chunks] = [randomBytes(16 * 1024 * 1024), [] as Buffer[]];
+  socket.write(sent);
+  let left = sent.length;
+  for await (const chunk of socket) {
+    chunks.push(chunk);
+    left -= chunk.length;
+    if (left <= 0) break;
+  }
+  expect(Buffer.concat(chunks).equals(sent)).toBe(true);
+});
