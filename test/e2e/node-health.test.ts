@@ -11,12 +11,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, onTestFailed, test, vi } from 'vitest';
-import { childrenOf } from '../../scripts/bench/proc.ts';
 import { normalisePasscode, PASSCODE, Secret, type VaultClient } from '../../src/client/index.ts';
 import { makeTlsCertificates } from '../../src/operator/ceremony/development/certificates.ts';
 import { memberOf, requireLayout } from '../../src/operator/ceremony/development/layout.ts';
 import { stop } from '../../src/operator/dev/fleet/processes.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
+import { serverPidOf } from '../children.ts';
 import { MAIN } from '../cli/holdfast.ts';
 import { Device } from '../cli/person.ts';
 import { ownClock } from './clock.ts';
@@ -152,7 +152,7 @@ test('a node whose disk is full reports it, and stops voting until there is spac
 
 test('a node that runs out of file descriptors says so', async () => {
   // The server has the connections.
-  const pid = `${childrenOf(Number(readFileSync(join(fleet.folder, 'node-1', 'pid'), 'utf8')))[0]}`;
+  const pid = `${serverPidOf(Number(readFileSync(join(fleet.folder, 'node-1', 'pid'), 'utf8')))}`;
   const limit = (soft: number) => execFileSync('prlimit', ['--pid', pid, `--nofile=${soft}:`]);
   const before = Number(/^Max open files +(\d+)/m.exec(readFileSync(`/proc/${pid}/limits`, 'utf8'))?.[1]);
   const few = {

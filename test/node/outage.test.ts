@@ -14,7 +14,8 @@ import {
   requireLayout,
 } from '../../src/operator/ceremony/development/layout.ts';
 import { newFleet } from '../ceremonies.ts';
-import { Shim } from '../hsm/pkcs11/faults/shim.ts';
+import { modulePidOf } from '../children.ts';
+import { Shim, SILENCE } from '../hsm/pkcs11/faults/shim.ts';
 import { offline } from './offline.ts';
 import { endAll, Node, until } from './process.ts';
 
@@ -69,7 +70,7 @@ const get = (path: string, agent: Agent | false) =>
   });
 const healthy = async () => (await get('/health', false)) === 200;
 
-test('a node keeps running as the same process after its HSM dropped its sessions, was unplugged, and hung', async () => {
+test('a node keeps running as the same process after its HSM dropped its sessions, was unplugged, went silent, and crashed', async () => {
   const node = start();
   await until(healthy, node);
 
@@ -85,24 +86,27 @@ test('a node keeps running as the same process after its HSM dropped its session
 
   const kept = new Agent({ keepAlive: true, maxSockets: 1 });
   expect(await get('/ready', kept)).toBe(503);
-  shim.set({ function: 'C_Sign', action: 'hang', value: 30_000 });
-  const began = performance.now();
-  await expect(healthy()).rejects.toThrow();
+  shim.set({ function: 'C_Sign', ...SILENCE });
+  // Nobody asks the node for anything: its heartbeat finds the fault.
+  await until(async () => shim.hasFailed, node);
   // Both answer while the HSM hangs: over a connection that is there, and without TLS.
   expect(await get('/ready', kept)).toBe(503);
   expect((await fetch(new URL('/ready', member.metrics))).status).toBe(503);
   expect(await (await fetch(member.metrics ?? '')).text()).toMatch(/holdfast_membership/);
-  expect(performance.now() - began).toBeLessThan(20_000);
   kept.destroy();
   shim.heal();
-  expect(node.output).not.toContain('restarts with the PIN');
+  await until(async () => node.output.includes('the HSM did not answer C_Sign within 10 s'), node);
+  await until(healthy, node);
 
-  // A module that aborts takes the process with it. Its service manager starts the next one.
   shim.set({ function: 'C_Sign', action: 'abort', times: 1 });
-  await expect(healthy()).rejects.toThrow();
-  expect(await node.end()).toBe('SIGABRT');
-  const next = start();
-  await until(healthy, next);
+  await until(async () => node.output.includes('the PKCS#11 module crashed (SIGABRT)'), node);
+  await until(healthy, node);
+  expect(node.output.match(/the token is open/g)).toHaveLength(1);
+
+  // The output ends only when the module's process has gone too, although it is inside a call.
+  shim.set({ function: 'C_Sign', ...SILENCE });
+  await until(async () => shim.hasFailed, node);
+  expect(await node.end('SIGKILL')).toBe('SIGKILL');
 });
 
 test('a node waits for an HSM that is unavailable at start, and keeps a PIN that can be read only once', async () => {
@@ -113,5 +117,6 @@ test('a node waits for an HSM that is unavailable at start, and keeps a PIN that
   await until(healthy, node);
   const pin = readFileSync(join(member.folder, 'pin'), 'utf8').trim();
   for (const name of ['environ', 'cmdline'])
-    expect(readFileSync(`/proc/${node.pid}/${name}`, 'latin1')).not.toContain(pin);
+    for (const pid of [node.pid, modulePidOf(node.pid)])
+      expect(readFileSync(`/proc/${pid}/${name}`, 'latin1')).not.toContain(pin);
 });

@@ -1,8 +1,8 @@
 /** A node as a process, as a service manager runs it. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
-import { childrenOf } from '../../scripts/bench/proc.ts';
 import { inheritedEnvironment, MAIN, type Member } from '../../src/operator/ceremony/development/layout.ts';
+import { serverPidOf } from '../children.ts';
 import { QUICK_START } from '../quick-start.ts';
 
 const running = new Set<Node>();
@@ -48,7 +48,7 @@ export class Node {
 
   /** The process of the server that this core started, if it runs. */
   get serverPid(): number | undefined {
-    return childrenOf(this.pid)[0];
+    return serverPidOf(this.pid);
   }
 
   /** @param reads false to leave what it writes to standard error in the pipe, as a reader that hangs does */

@@ -33,6 +33,7 @@ import {
 import { Secret } from '../../src/protocol/base/secret.ts';
 import { parseEntry } from '../../src/protocol/fleet/entry.ts';
 import { newFleet } from '../ceremonies.ts';
+import { modulePidOf } from '../children.ts';
 import { Shim } from '../hsm/pkcs11/faults/shim.ts';
 import { offline } from './offline.ts';
 import { endAll, Node, until } from './process.ts';
@@ -299,7 +300,7 @@ describe('the two processes of a node', () => {
     expect(node.output).toMatch(/core and server run as the same user/);
     const server = () => node.serverPid ?? expect.fail('no server');
     const hasModule = (pid: number) => /softhsm|pkcs11\.node/.test(readFileSync(`/proc/${pid}/maps`, 'utf8'));
-    expect([hasModule(node.pid), hasModule(server())]).toEqual([true, false]);
+    expect([hasModule(modulePidOf(node.pid)!), hasModule(server())]).toEqual([true, false]);
     for (const [i, signal] of (['SIGKILL', 'SIGTERM'] as const).entries()) {
       await serves(node);
       process.kill(server(), signal);

@@ -1,4 +1,4 @@
-/** The other side of rpc.test.ts, as a thread or as a child process. */
+/** The other side of rpc.test.ts. */
 import { readFileSync } from 'node:fs';
 import { parentPort } from 'node:worker_threads';
 import { serve } from '../../src/platform/rpc.ts';
@@ -16,4 +16,4 @@ const api = {
   exit: () => process.exit(1),
 };
 export type Served = typeof api;
-const emit = serve<string>(parentPort ?? process, api);
+const emit = serve<string>(parentPort!, api);

@@ -1,20 +1,35 @@
-/** A call to a thread or a child process gets its own answer, its error, or the news that the other side ended. */
-import { fork } from 'node:child_process';
+/** A call to a thread gets its own answer, its error, or the news that the other side ended. */
+import { PassThrough } from 'node:stream';
 import { Worker } from 'node:worker_threads';
+import fc from 'fast-check';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Remote } from '../../src/platform/rpc.ts';
+import { StreamPort } from '../../src/platform/stream-port.ts';
 import { HoldfastError } from '../../src/protocol/base/errors.ts';
 import type { Served } from './rpc-program.ts';
 
 const FILE = new URL('./rpc-program.ts', import.meta.url);
 
-describe.each([
-  ['thread', () => new Worker(FILE)],
-  ['process', () => fork(FILE, { serialization: 'advanced', execArgv: [] })],
-])('a %s', (_, start) => {
+test('messages over a socket arrive whole and in order, wherever it splits them', () => {
+  const messages = fc.array(fc.tuple(fc.uint8Array(), fc.bigInt()), { minLength: 1 });
+  fc.assert(
+    fc.property(messages, fc.integer({ min: 1, max: 100 }), (sent, size) => {
+      const [near, far] = [new PassThrough().pause(), new PassThrough()];
+      const received: unknown[] = [];
+      new StreamPort(far).on('message', (message) => received.push(message));
+      const port = new StreamPort(near);
+      for (const message of sent) port.postMessage(message);
+      const bytes: Buffer = near.read(near.readableLength);
+      for (let at = 0; at < bytes.length; at += size) far.emit('data', bytes.subarray(at, at + size));
+      expect(received).toEqual(sent);
+    }),
+  );
+});
+
+describe('a thread', () => {
   function connect() {
-    const port = start();
-    const stop = async () => void ('terminate' in port ? await port.terminate() : port.kill());
+    const port = new Worker(FILE);
+    const stop = async () => void (await port.terminate());
     onTestFinished(stop);
     const events: string[] = [];
     const onEnd = vi.fn(() => new Error('ended'));

@@ -11,6 +11,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { MAIN, type Member, requireLayout } from '../../src/operator/ceremony/development/layout.ts';
 import { newFleet } from '../ceremonies.ts';
+import { modulePidOf } from '../children.ts';
 import { end } from '../end.ts';
 import { offline } from '../node/offline.ts';
 
@@ -80,9 +81,9 @@ test.runIf(isPossible)(
     const secrets = [pin, ...token, `/proc/${core.pid}/environ`];
     expect(secrets.filter((file) => mayRead(CORE, file))).toEqual(secrets);
     expect([...secrets, `/proc/${core.pid}/mem`].filter((file) => mayRead(SERVER, file))).toEqual([]);
-    const hasModule = (user: number, { pid }: ChildProcess) =>
+    const hasModule = (user: number, pid: number | undefined) =>
       /libsofthsm2/.test(`${execFileSync('setpriv', [...as(user), 'cat', `/proc/${pid}/maps`])}`);
-    expect([hasModule(CORE, core), hasModule(SERVER, server)]).toEqual([true, false]);
+    expect([hasModule(CORE, modulePidOf(core.pid)), hasModule(SERVER, server.pid)]).toEqual([true, false]);
 
     rmSync(pin);
     await end(server);

@@ -1,9 +1,10 @@
 /** Faults in what nodes rely on: their tokens, disks and databases. */
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Fault } from '../../../test/hsm/pkcs11/faults/shim.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Fault, SILENCE } from '../../../test/hsm/pkcs11/faults/shim.ts';
 import { liveNodes } from '../cluster.ts';
-import { type FaultTable, start } from './inject.ts';
+import type { FaultTable } from './inject.ts';
 
 const [CKR_FUNCTION_FAILED, CKR_DEVICE_REMOVED] = [0x06, 0x32];
 const FAULTS: readonly Fault[] = [
@@ -15,26 +16,34 @@ const FAULTS: readonly Fault[] = [
   { function: 'C_CreateObject', action: 'answer-after', value: CKR_FUNCTION_FAILED, times: 2 },
   { function: 'C_DestroyObject', action: 'answer-after', value: CKR_FUNCTION_FAILED, times: 2 },
   { function: 'C_Sign', action: 'hang', value: 8000, times: 1 },
-  { function: 'C_CreateObject', action: 'abort' },
-  { function: 'C_DestroyObject', action: 'abort' },
-  { function: 'C_DeriveKey', action: 'abort' },
 ];
+/** A write is read back, so a fault in C_GetAttributeValue may give up one that the token has. */
+const CALLS = ['C_CreateObject', 'C_GetAttributeValue', 'C_DestroyObject', 'C_DeriveKey', 'C_Sign'];
+const inEachCall = (fault: Fault): Fault[] => CALLS.map((name) => ({ ...fault, function: name }));
+
+const NOTICED_MS = 15_000;
+
+/** Nobody starts the node afterwards, so the run notices if it has ended. */
+const tokenFault = (weight: number, faults: readonly Fault[]): FaultTable[string] => ({
+  weight,
+  nodes: liveNodes,
+  happened: ({ cluster, node }) => cluster.shims.get(node)?.hasFailed === true,
+  inject: ({ cluster, chance, node }) => {
+    const [shim, fault] = [cluster.shims.get(node), chance.pick(faults)];
+    shim?.set({ ...fault, after: chance.below(20) });
+    return async () => {
+      const isStuck = fault.value === SILENCE.value && shim?.hasFailed;
+      shim?.heal();
+      // Another fault would restart the node before it has noticed.
+      if (isStuck) await sleep(NOTICED_MS);
+    };
+  },
+});
 
 export const STORAGE_FAULTS: FaultTable = {
-  'token fault': {
-    weight: 4,
-    nodes: liveNodes,
-    happened: ({ cluster, node }) => cluster.shims.get(node)?.hasFailed === true,
-    inject: ({ cluster, chance, history, node }) => {
-      const shim = cluster.shims.get(node);
-      shim?.set({ ...chance.pick(FAULTS), after: chance.below(20) });
-      return () => {
-        shim?.heal();
-        // Some faults end the process, as a crash of the vendor's library does.
-        return start(cluster, history, node);
-      };
-    },
-  },
+  'token fault': tokenFault(3, FAULTS),
+  'silent token': tokenFault(1, inEachCall(SILENCE)),
+  'module crash': tokenFault(1, inEachCall({ action: 'abort' })),
   'full disk': {
     weight: 1,
     nodes: ({ disk, roles }) => (disk === undefined ? [] : [roles.onDisk]),

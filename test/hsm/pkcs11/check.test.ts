@@ -61,9 +61,9 @@ describe('a check of an HSM', () => {
     const report = await checkHsm({ ...config, module: shim.module });
     expect(report.verdict).toMatchObject({
       suitable: false,
-      words: expect.stringContaining('because of: restart.'),
+      words: expect.stringContaining('because of: start.'),
     });
-    expect(trial(report, 'restart')?.found).toBe('C_Finalize answers CKR_DEVICE_ERROR');
+    expect(trial(report, 'start')?.found).toBe('C_Finalize answers CKR_DEVICE_ERROR');
     expect(inspectToken(config).objects).toEqual([]);
   });
 

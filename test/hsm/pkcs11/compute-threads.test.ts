@@ -1,11 +1,15 @@
 /** A token starts its further threads on demand, in sessions that it opened at its start. */
 import { readdirSync, readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import fc from 'fast-check';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { ComputeThreads } from '../../../src/hsm/pkcs11/compute-threads.ts';
 import { P11 } from '../../../src/hsm/pkcs11/constants.ts';
+import type { ConnectRequest } from '../../../src/hsm/pkcs11/messages.ts';
+import type { Thread } from '../../../src/hsm/pkcs11/thread.ts';
 import { openToken, type Token } from '../../../src/hsm/pkcs11/token.ts';
 import { createNodeKeys } from '../../../src/hsm/provisioning/creation.ts';
-import { Secret } from '../../../src/protocol/base/secret.ts';
+import { modulePidOf } from '../../children.ts';
 import { Shim } from './faults/shim.ts';
 import { makeSoftHsm } from './softhsm.ts';
 
@@ -18,8 +22,8 @@ afterAll(() => hsm.remove());
 
 const BYTES = Buffer.from('holdfast/v1/token/test');
 const threads = () =>
-  readdirSync('/proc/self/task').filter((task) =>
-    readFileSync(`/proc/self/task/${task}/comm`, 'utf8').startsWith('WorkerThread'),
+  readdirSync(`/proc/${modulePidOf()}/task`).filter((task) =>
+    readFileSync(`/proc/${task}/comm`, 'utf8').startsWith('WorkerThread'),
   ).length;
 
 /** More slow calls than there are sessions. @returns their MACs */
@@ -34,15 +38,15 @@ test('calls that come one by one need two threads, and a crowd gets one for each
   fc.assert(
     fc.asyncProperty(fc.integer({ min: 1, max: 4 }), async (workers) => {
       shim.heal();
-      const before = threads();
       const token = await openToken({ ...config, workers });
       const tag = await token.tag(BYTES);
       await token.signHandshake(BYTES);
-      expect(threads() - before).toBe(2);
-      for (const _ of [1, 2]) expect(await crowd(token)).toEqual(Array(6).fill(tag));
-      expect(threads() - before).toBe(workers + 2);
+      expect(threads()).toBe(2);
+      while (threads() < workers + 2) await crowd(token);
+      expect(await crowd(token)).toEqual(Array(6).fill(tag));
+      expect(threads()).toBe(workers + 2);
       await token.close();
-      expect(threads()).toBe(before);
+      expect(modulePidOf()).toBeUndefined();
     }),
     { numRuns: 3 },
   ));
@@ -50,7 +54,7 @@ test('calls that come one by one need two threads, and a crowd gets one for each
 test('after an outage the same threads work in new sessions, and closing ends all of those', async () => {
   const token = await openToken(config);
   // On a busy machine, the first crowd may find a thread free again before all have started.
-  await crowd(token);
+  while (threads() < 4) await crowd(token);
   const tags = await crowd(token);
   const before = threads();
   shim.set({ action: 'close-sessions', times: 1 });
@@ -58,11 +62,22 @@ test('after an outage the same threads work in new sessions, and closing ends al
   await expect.poll(() => token.state).toBe('up');
   expect(await crowd(token)).toEqual(tags);
   expect(threads()).toBe(before);
+  // There are three sessions besides the writer's.
+  shim.set({ function: 'C_CloseSession', action: 'hang', value: 0, after: 2 });
   await token.close();
-  // A session that was left open would keep the process logged in.
-  await expect(openToken({ ...config, pin: new Secret('not the PIN') })).rejects.toMatchObject({
-    code: 'pin-refused',
-  });
+  expect(shim.hasFailed).toBe(true);
+});
+
+test('no call waits for a thread that is still starting', async () => {
+  const first = {
+    call: (op: string) => (op === 'connect' ? { sessions: [{}, {}] } : sleep(150, 'answered')),
+  };
+  const neverReady = { call: () => new Promise(() => undefined) };
+  let started = 0;
+  const compute = new ComputeThreads(() => (started++ === 0 ? first : neverReady) as unknown as Thread);
+  await compute.connect({} as ConnectRequest);
+  expect(await Promise.all([1, 2, 3].map(() => compute.run([])))).toEqual(Array(3).fill('answered'));
+  expect(started).toBeGreaterThan(1);
 });
 
 test('if a new thread cannot initialise the module, the token reconnects', async () => {

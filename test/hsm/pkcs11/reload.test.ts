@@ -5,19 +5,19 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { findToken } from '../../../src/hsm/pkcs11/find.ts';
-import { Module } from '../../../src/hsm/pkcs11/pkcs11.ts';
 import { profiles } from '../../../src/hsm/pkcs11/profiles.ts';
 import { openToken } from '../../../src/hsm/pkcs11/token.ts';
 import { createNodeKeys } from '../../../src/hsm/provisioning/creation.ts';
 import { concatBytes } from '../../../src/protocol/base/bytes.ts';
 import { NEW_COUNTERS } from '../../../src/protocol/quorum/counters.ts';
 import { hash } from '../../../src/protocol/statements/signed.ts';
+import { Shim } from './faults/shim.ts';
 import { CONTEXT, sealFor } from './sealed.ts';
 import { makeSoftHsm, PIN, SOFTHSM } from './softhsm.ts';
 
 const hsm = makeSoftHsm(['node']);
-const config = { ...hsm.config('node'), deadlineMs: 120_000 };
+const shim = new Shim(hsm.folder);
+const config = { ...hsm.config('node'), module: shim.module, deadlineMs: 120_000 };
 const outside = { folder: join(hsm.folder, 'counters'), heal: false };
 beforeAll(() => void createNodeKeys({ ...config, pages: 4 }));
 afterAll(() => hsm.remove());
@@ -35,8 +35,8 @@ it.each([
   'loads SoftHSM again under load, and loses no call, no count and no vote: counters %s',
   async (name, where) => {
     const token = await openToken({ ...config, ...where, reloadAfter: 10 });
-    const module = new Module(SOFTHSM);
-    const bystander = module.openSession(findToken(module, { label: 'node' }), config.pin);
+    // It only notes the call.
+    shim.set({ function: 'C_Finalize', action: 'hang', value: 0 });
     const { sealed, publicShare } = sealFor(token, 7n);
     const evaluate = () => token.evaluate(sealed, CONTEXT, concatBytes(publicShare, publicShare));
     const [expected, start] = [await evaluate(), token.counters.sequence >> 32n];
@@ -51,8 +51,7 @@ it.each([
       }),
     );
 
-    // Only C_Finalize ends a session that is not the pool's.
-    expect(() => bystander.find({})).toThrow(/C_FindObjectsInit/);
+    expect(shim.hasFailed).toBe(true);
     // After a new start, other members would refuse the votes of running attempts.
     expect(token.counters.sequence >> 32n).toBe(start);
     await token.close();

@@ -1,21 +1,24 @@
 /**
- * The disk under a real SoftHSM takes no writes, or only the start of each file. A limit on the size of this
+ * The disk under a real SoftHSM takes no writes, or only the start of each file. A limit on the size of a
  * process's files has that effect without a mount: SoftHSM leaves empty or short files, and reports success.
  */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
-import { Module } from '../../../../src/hsm/pkcs11/pkcs11.ts';
 import { openToken } from '../../../../src/hsm/pkcs11/token.ts';
 import { createNodeKeys } from '../../../../src/hsm/provisioning/creation.ts';
+import { modulePidOf } from '../../../children.ts';
 import { slot, voted } from '../../counters/small.ts';
 import { makeSoftHsm } from '../softhsm.ts';
 
 const hsm = makeSoftHsm(['node']);
 const config = { ...hsm.config('node'), workers: 1, deadlineMs: 120_000 };
 const soon = { timeout: 120_000, interval: 20 };
-const limitFiles = (bytes: number | 'unlimited') =>
-  void execFileSync('prlimit', [`--pid=${process.pid}`, `--fsize=${bytes}:`]);
+/** A later process of the module inherits the limit. */
+function limitFiles(bytes: number | 'unlimited'): void {
+  for (const pid of [process.pid, modulePidOf()])
+    if (pid !== undefined) execFileSync('prlimit', [`--pid=${pid}`, `--fsize=${bytes}:`]);
+}
 const slots = Array.from({ length: 120 }, (_, n) => slot(n));
 let count = 0;
 
@@ -46,7 +49,6 @@ it.each([
     // A login would leave token.object empty, and every key with it.
     await expect(openToken({ ...config, ...where })).rejects.toMatchObject({ code: 'disk-full' });
     limitFiles('unlimited');
-    new Module(config.module).finalize();
     const again = await openToken({ ...config, ...where });
     expect([await again.counters.read(slot(119)), again.counters.quarantined]).toEqual([voted(count), false]);
     await again.close();

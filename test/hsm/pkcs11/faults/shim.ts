@@ -29,6 +29,9 @@ export interface Fault {
   readonly value?: number;
 }
 
+/** A call that does not return for an hour. */
+export const SILENCE: Fault = { action: 'hang', value: 3_600_000 };
+
 export class Shim {
   /** For the configuration of a token. */
   readonly module: string;
