@@ -1,6 +1,6 @@
 /**
  * The threads that sign, open and evaluate. The first opens the sessions of all, so a token that allows too
- * few fails at the start. The others start on demand, and never see the PIN. A call goes to the first thread
+ * few fails at the start. Most others start on demand, and none sees the PIN. A call goes to the first thread
  * that is free, and never to one that is still starting: on a busy machine that takes seconds.
  */
 import type { Call, Connected, ConnectRequest, IdleSession, Ran } from './messages.ts';
@@ -8,8 +8,6 @@ import type { Thread } from './thread.ts';
 
 /** About what a thread takes to start. More threads pay once calls have waited as long, in total. */
 const THREAD_START_MS = 100;
-/** More at once would take the processor from the calls that wait, and none would be ready soon. */
-const STARTING_MAX = 2;
 
 interface FreeThread {
   readonly thread: Thread;
@@ -25,16 +23,21 @@ export class ComputeThreads {
   #free: FreeThread[] = [];
   /** Those that have no thread yet. */
   #sessions: IdleSession[] = [];
-  #starting = 0;
+  /** Resolves when the threads of the constructor run. */
+  readonly #started: Promise<unknown>;
+  #isGrowing = false;
   #waitedMs = 0;
 
-  constructor(startThread: () => Thread) {
+  /** @param atOnce how many threads are ready before the first call */
+  constructor(startThread: () => Thread, atOnce = 1) {
     this.#startThread = startThread;
     this.#first = startThread();
+    this.#started = Promise.allSettled(Array.from({ length: atOnce - 1 }, () => this.#add()));
   }
 
   /** No call may run during this or `disconnect`. */
   async connect(request: ConnectRequest): Promise<Connected> {
+    await this.#started;
     const { sessions = [], ...connected } = await this.#first.call('connect', request);
     this.#sessions = [...sessions];
     for (const thread of this.#others) this.#giveSession(thread);
@@ -73,17 +76,22 @@ export class ComputeThreads {
     if (session !== undefined) this.#offer({ thread, session });
   }
 
-  #grow(): void {
-    if (this.#starting >= Math.min(STARTING_MAX, this.#waiting.length, this.#sessions.length)) return;
-    this.#starting += 1;
+  async #add(): Promise<void> {
     const thread = this.#startThread();
-    const started = (): void => {
-      this.#starting -= 1;
-      this.#others.push(thread);
-      this.#giveSession(thread);
+    await thread.call('ping');
+    this.#others.push(thread);
+    this.#giveSession(thread);
+  }
+
+  /** One at a time, because a start takes the processor from the calls that wait. */
+  #grow(): void {
+    if (this.#isGrowing || this.#waiting.length === 0 || this.#sessions.length === 0) return;
+    this.#isGrowing = true;
+    const again = (): void => {
+      this.#isGrowing = false;
       this.#grow();
     };
     // A thread that fails ends the process, and the pool hears of that.
-    thread.call('ping').then(started, () => undefined);
+    this.#add().then(again, () => undefined);
   }
 }

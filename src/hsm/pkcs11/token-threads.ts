@@ -38,7 +38,8 @@ export class TokenThreads {
     this.#options = options;
     this.process = startTokenProcess({ threadsMax: options.workers + 2 * Number(options.node), onLost });
     const start = (): Thread => this.process.startThread((lost) => onLost(fromErrorData(lost)));
-    this.compute = new ComputeThreads(start);
+    // Many sessions mean a slow HSM, where one thread is too few for the first crowd.
+    this.compute = new ComputeThreads(start, Math.ceil(options.workers / 4));
     this.writer = options.node ? start() : undefined;
   }
 
