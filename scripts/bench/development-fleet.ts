@@ -86,7 +86,9 @@ export class DevelopmentFleet {
     }
     const fleet = new DevelopmentFleet(folder, module, remove, main);
     for (const { config } of fleet.layout.nodes) {
-      const said = JSON.parse(readFileSync(config, 'utf8')) as { token: object };
+      const said = JSON.parse(readFileSync(config, 'utf8')) as { token: object; public: object };
+      // All people of the bench have one address.
+      said.public = { ...said.public, proxies: ['127.0.0.1'] };
       writeFileSync(config, JSON.stringify({ ...said, ...settings, token: { ...said.token, module } }));
     }
     return fleet;

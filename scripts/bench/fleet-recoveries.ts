@@ -24,6 +24,8 @@ export interface FleetLoad {
   readonly ceilingMs: number;
   /** Use raw clients, which cost almost no CPU (raw-client.ts), instead of the real client. */
   readonly raw: boolean;
+  /** Whether people share a few connections. By default each comes with a new one. */
+  readonly reusesConnections?: boolean;
   /** Additional delay of the tokens compared with SoftHSM, in milliseconds. */
   readonly deviceMs: number;
   /** `tokenSessions` of the nodes, and of the ceiling. By default that of the configuration. */
@@ -78,7 +80,16 @@ export async function fleetRecoveries(
       perSecond: (before.perSecond + after.perSecond) / 2,
       cpuMsEach: (before.cpuMsEach + after.cpuMsEach) / 2,
     };
-    const common = { nodes, clients: raw ? 'raw' : 'full', inFlight, accounts, deviceMs, sessions };
+    const connections = options.reusesConnections ? 'reused' : 'new';
+    const common = {
+      nodes,
+      connections,
+      clients: raw ? 'raw' : 'full',
+      inFlight,
+      accounts,
+      deviceMs,
+      sessions,
+    };
     report('fleet-registrations', { ...common, ...figuresOf(registering, ceiling, 'registrations') });
     report('fleet-recoveries', { ...common, ...figuresOf(recovering, ceiling, 'recoveries'), residentMiB });
     for (const { loaded } of [registering, recovering]) requireAllDone(loaded);
@@ -91,14 +102,14 @@ export async function fleetRecoveries(
 
 export function clientSetupOf(
   { profile }: DevelopmentFleet,
-  { accounts, inFlight, raw }: FleetLoad,
+  { accounts, inFlight, raw, reusesConnections }: FleetLoad,
 ): ClientSetup {
   return {
     entryLine: readFileSync(profile.entryFile, 'utf8'),
     authority: readFileSync(profile.caFile, 'utf8'),
     tenant: profile.tenant,
     accounts: profile.accounts,
-    connections: inFlight,
+    connections: reusesConnections ? inFlight : 'new',
     users: Array.from({ length: accounts }, (_, i) => `person-${i}`),
     raw,
   };

@@ -3,21 +3,18 @@
  * checks.
  */
 import { hash } from 'node:crypto';
-import { Agent, fetch as undiciFetch } from 'undici';
+import { type Dispatcher, fetch as undiciFetch } from 'undici';
 import { KDF_MIN, memoryMemos, PASSCODE, parseEntry, Secret, VaultClient } from '../../src/client/index.ts';
 import { nativeArgon2id } from '../../src/client/node/index.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { activeFleet } from '../../src/protocol/fleet/entry.ts';
 import { type Account, BENCH_POLICY, type BenchClient, INPUT } from './accounts.ts';
+import { type ConnectionOptions, visitsOver } from './dispatchers.ts';
 
-export interface FleetAccess {
+export interface FleetAccess extends ConnectionOptions {
   readonly entryLine: string;
-  /** PEM */
-  readonly authority: string;
   readonly tenant: string;
-  /** Number of connections to each node. */
-  readonly connections: number;
   /** Replaces Argon2id by one SHA-256, so that a time is that of the fleet and the protocol. */
   readonly skipsArgon2id?: boolean;
 }
@@ -37,14 +34,14 @@ export function fullClients({
 }: FleetAccess): (account: Account, via: number) => BenchClient {
   const entry = parseEntry(entryLine);
   const origins = activeFleet(entry, { allowSimulated: true }).nodes.map(({ url }) => new URL(url).origin);
-  const dispatcher = new Agent({ connect: { ca: authority }, connections });
+  const visit = visitsOver({ authority, connections });
   return ({ clientKey, pass }, via) => {
     const through = (url: string): string => {
       const { origin, pathname } = new URL(url);
       return `${origins[(origins.indexOf(origin) + via) % origins.length]}${pathname}`;
     };
     const memos = memoryMemos();
-    const client = async () =>
+    const client = async (dispatcher: Dispatcher) =>
       new VaultClient({
         entry,
         allowSimulated: true,
@@ -60,26 +57,34 @@ export function fullClients({
           >[1]) as unknown as Promise<Response>,
       });
     return {
-      register: async () => {
-        const done = await (await client()).deposit(PASSCODE, new Secret(systemRandom(32)), INPUT, {
-          kdf: KDF_MIN,
-          policy: BENCH_POLICY,
-        });
-        if (done.kind !== 'deposited') throw new Error(`register: ${done.kind}`);
-      },
-      typed: async () => {
-        const device = await client();
-        await device.prepare(PASSCODE);
-        const beganMs = performance.now();
-        const done = await device.recover(PASSCODE, INPUT, { confirmLater: true });
-        const ms = performance.now() - beganMs;
-        if (done.kind !== 'opened' || !(await device.flush())) throw new Error(`recover: ${done.kind}`);
-        return ms;
-      },
-      recover: async () => {
-        const done = await (await client()).recover(PASSCODE, INPUT);
-        if (done.kind !== 'opened' || !done.confirmed) throw new Error(`recover: ${done.kind}`);
-      },
+      register: () =>
+        visit(async (dispatcher) => {
+          const done = await (await client(dispatcher)).deposit(
+            PASSCODE,
+            new Secret(systemRandom(32)),
+            INPUT,
+            {
+              kdf: KDF_MIN,
+              policy: BENCH_POLICY,
+            },
+          );
+          if (done.kind !== 'deposited') throw new Error(`register: ${done.kind}`);
+        }),
+      typed: () =>
+        visit(async (dispatcher) => {
+          const device = await client(dispatcher);
+          await device.prepare(PASSCODE);
+          const beganMs = performance.now();
+          const done = await device.recover(PASSCODE, INPUT, { confirmLater: true });
+          const ms = performance.now() - beganMs;
+          if (done.kind !== 'opened' || !(await device.flush())) throw new Error(`recover: ${done.kind}`);
+          return ms;
+        }),
+      recover: () =>
+        visit(async (dispatcher) => {
+          const done = await (await client(dispatcher)).recover(PASSCODE, INPUT);
+          if (done.kind !== 'opened' || !done.confirmed) throw new Error(`recover: ${done.kind}`);
+        }),
     };
   };
 }

@@ -16,6 +16,7 @@ import { argon2id } from './argon2id.ts';
 import { backup, backupBesideRelease } from './backup.ts';
 import { built } from './built.ts';
 import { closeAll } from './cleanup.ts';
+import { connections } from './connections.ts';
 import { counters } from './counters.ts';
 import { DevelopmentFleet } from './development-fleet.ts';
 import { distance } from './distance.ts';
@@ -97,7 +98,8 @@ const benches: Readonly<Record<string, () => Promise<unknown>>> = {
   node: () => built(usual, quick ? 1_000 : 60_000),
   distance: () => distance({ ...usual, accounts: 4, inFlight: 1, durationMs: durationMs / 3 }, [0, 80]),
   overload: () => overload({ ...usual, accounts: deviceMs > 0 ? 512 : 1536 }),
-  'last-release': () => lastRelease(usual, quick ? 1_000 : 60_000),
+  connections: () => connections(usual),
+  'last-release': () => lastRelease({ ...usual, reusesConnections: true }, quick ? 1_000 : 60_000),
   slots: () => slots(counts, durationMs, values.postgres),
   heal: () => heal(usual, repaired),
   'heal-release': () => healBesideRelease(usual, Math.min(...repaired)),
@@ -111,6 +113,7 @@ const benches: Readonly<Record<string, () => Promise<unknown>>> = {
 const ON_REQUEST = [
   'token-ceiling',
   'overload',
+  'connections',
   'last-release',
   'heal',
   'heal-release',

@@ -1,13 +1,12 @@
 /**
  * Measures a fleet to which people come at five times the rate that it can serve: how many it serves, how
- * soon it refuses the others, and how soon it is back at its full rate.
+ * soon it refuses the others, and how soon it is back at its full rate. Each person has a new connection,
+ * whose handshake the token signs.
  */
 import { execFileSync } from 'node:child_process';
-import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pidOf } from '../../src/operator/dev/fleet/processes.ts';
-import { privateAuthority } from '../../test/private-authority.ts';
 import { Child } from './child.ts';
 import { DevelopmentFleet } from './development-fleet.ts';
 import { clientSetupOf, type FleetLoad } from './fleet-recoveries.ts';
@@ -20,20 +19,6 @@ const NICE = '10';
 const AFTERWARDS_MS = 5_000;
 
 const rateOf = ({ done, seconds }: LoadResult): number => done / seconds;
-
-/** As docs/spec/node.md advises for a launch: the token does not sign the handshakes of the crowd. */
-function useKeyFiles({ folder, layout, profile }: DevelopmentFleet): void {
-  const authority = privateAuthority(folder);
-  const { cert, key } = authority.issue('127.0.0.1');
-  const file = join(folder, 'public.pem');
-  writeFileSync(file, key + cert, { mode: 0o600 });
-  copyFileSync(authority.file, profile.caFile);
-  for (const node of layout.nodes) {
-    const config = JSON.parse(readFileSync(node.config, 'utf8')) as { public: object };
-    config.public = { ...config.public, tlsCertificateFile: file, tlsKeyFile: file };
-    writeFileSync(node.config, JSON.stringify(config));
-  }
-}
 
 /**
  * People have their own processors. At the nodes' priority, the clients would wait for a core more than a third
@@ -53,7 +38,6 @@ export async function overload(options: FleetLoad): Promise<void> {
   const { nodes, inFlight, durationMs, warmUpMs, deviceMs } = options;
   const at = await DevelopmentFleet.make(nodes, moduleAt(deviceMs));
   try {
-    useKeyFiles(at);
     await at.up();
     await lowerPriority(at);
     const clients = Child.start(new URL('./clients-process.ts', import.meta.url));
@@ -62,7 +46,7 @@ export async function overload(options: FleetLoad): Promise<void> {
       requireAllDone(loaded);
       return loaded;
     };
-    await clients.call('prepare', { ...clientSetupOf(at, options), connections: 2 * inFlight });
+    await clients.call('prepare', clientSetupOf(at, options));
     await completed('register', { inFlight });
     logProgress('finding the capacity');
     await completed('recover', { inFlight, durationMs: warmUpMs });

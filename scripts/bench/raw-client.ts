@@ -6,8 +6,7 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createSecureContext } from 'node:tls';
-import { Pool } from 'undici';
+import type { Dispatcher } from 'undici';
 import { KDF_MIN, PASSCODE, parseEntry, Secret } from '../../src/client/index.ts';
 import { dealRegistration } from '../../src/client/make-registration.ts';
 import { blindInput } from '../../src/client/open-secret.ts';
@@ -20,6 +19,7 @@ import { accountId } from '../../src/protocol/registration/slot.ts';
 import { decodeMessage, encodeMessage, type Operation } from '../../src/protocol/statements/message.ts';
 import { hash, keyId, type Signed, signMessage } from '../../src/protocol/statements/signed.ts';
 import { type Account, BENCH_POLICY, type BenchClient, INPUT } from './accounts.ts';
+import { visitsOver } from './dispatchers.ts';
 import type { FleetAccess } from './full-client.ts';
 import { Refused } from './load.ts';
 
@@ -48,13 +48,9 @@ export function rawClients(
 ): (account: Account, via: number) => Promise<BenchClient> {
   const entry = parseEntry(reach.entryLine);
   const { fleet, nodes } = activeFleet(entry, { allowSimulated: true });
-  // Otherwise each connection would read the authority again.
-  const secureContext = createSecureContext({ ca: reach.authority });
-  const pools = nodes.map(
-    ({ url }) =>
-      new Pool(new URL(url).origin, { connect: { secureContext }, connections: reach.connections }),
-  );
+  const visit = visitsOver(reach);
   return async ({ user, clientKey, pass }, via) => {
+    const { origin } = new URL(nodes[via % nodes.length]?.url ?? '');
     const place = { tenant: reach.tenant, account: accountId(entry.namespace, issuer, user), way: PASSCODE };
     const deposit = {
       secret: new Secret(systemRandom(32)),
@@ -78,9 +74,10 @@ export function rawClients(
     const signer = clientKeyId(clientKey.publicKey);
     let [tried, givesUp] = [0, false];
 
-    const post = async (operation: Operation, own: object): Promise<Envelope> => {
+    const post = async (dispatcher: Dispatcher, operation: Operation, own: object): Promise<Envelope> => {
       const beganMs = performance.now();
-      const { statusCode, body } = await (pools[via % pools.length] as Pool).request({
+      const { statusCode, body } = await dispatcher.request({
+        origin,
         method: 'POST',
         path: `/v1/${operation}`,
         headers: { authorization: `Bearer ${(await pass()).reveal()}`, 'content-type': 'application/json' },
@@ -93,7 +90,7 @@ export function rawClients(
       if (givesUp) throw new Refused(performance.now() - beganMs);
       // A client that asked again at once would keep the nodes busy with refusals.
       await sleep(RETRY_MS * (1 + Math.random()));
-      return post(operation, own);
+      return post(dispatcher, operation, own);
     };
     const request = async (
       operation: Operation,
@@ -118,47 +115,52 @@ export function rawClients(
     };
     /** A refused request is sent again as it is, so that a crowd takes little of the nodes' cores. */
     let unanswered: { readonly signed: SignedJson; readonly untilMs: number } | undefined;
-    const status = async () => {
+    const status = async (dispatcher: Dispatcher) => {
       if (unanswered === undefined || unanswered.untilMs < Date.now())
         unanswered = {
           signed: await request('status', {}, 0, NO_ID),
           untilMs: Date.now() + 500 * LIFETIME_SECONDS,
         };
-      const answer = await post('status', { request: unanswered.signed });
+      const answer = await post(dispatcher, 'status', { request: unanswered.signed });
       unanswered = undefined;
       return enough('status', answer);
     };
-    const attempt = async () => {
+    const attempt = async (dispatcher: Dispatcher) => {
       const asked = await request('attempt', { generation, digest }, tried + 1, elementHash);
-      const attempted = await post('attempt', { request: asked, element: toBase64url(element) });
+      const attempted = await post(dispatcher, 'attempt', { request: asked, element: toBase64url(element) });
       enough('attempt', attempted);
       tried += 1;
       return attempted;
     };
-    const confirm = async ({ votes }: Envelope) => {
+    const confirm = async (dispatcher: Dispatcher, { votes }: Envelope) => {
       const signed = toJson(signMessage('unlock/confirm', { ...head, attempt: tried }, dealt.sign));
-      enough('confirm', await post('confirm', { confirmed: { confirm: signed, votes } }));
+      enough('confirm', await post(dispatcher, 'confirm', { confirmed: { confirm: signed, votes } }));
     };
     return {
-      register: async () => {
-        await status();
-        const encoded = toBase64url(dealt.registration);
-        const asked = await request('register', { generation, digest }, 0, digest);
-        const votes = enough('register', await post('register', { request: asked, registration: encoded }));
-        const standing = {
-          registration: encoded,
-          votes: votes.map(({ signed, signature }) => ({ signed, signature })),
-          activation,
-        };
-        enough('activate', await post('activate', { standing }));
-      },
-      recover: async (once = false) => {
-        givesUp = once;
-        const [first] = await status();
-        if (first && decodeMessage('node/status', Buffer.from(first.signed, 'base64url')).tried > tried)
-          throw new Error('a refused request cost a guess');
-        await confirm(await attempt());
-      },
+      register: () =>
+        visit(async (dispatcher) => {
+          await status(dispatcher);
+          const encoded = toBase64url(dealt.registration);
+          const asked = await request('register', { generation, digest }, 0, digest);
+          const votes = enough(
+            'register',
+            await post(dispatcher, 'register', { request: asked, registration: encoded }),
+          );
+          const standing = {
+            registration: encoded,
+            votes: votes.map(({ signed, signature }) => ({ signed, signature })),
+            activation,
+          };
+          enough('activate', await post(dispatcher, 'activate', { standing }));
+        }),
+      recover: (once = false) =>
+        visit(async (dispatcher) => {
+          givesUp = once;
+          const [first] = await status(dispatcher);
+          if (first && decodeMessage('node/status', Buffer.from(first.signed, 'base64url')).tried > tried)
+            throw new Error('a refused request cost a guess');
+          await confirm(dispatcher, await attempt(dispatcher));
+        }),
     };
   };
 }

@@ -41,6 +41,7 @@ const latency = {
 const load = {
   nodes: v.literal(3),
   clients: v.literal('raw'),
+  connections: v.literal('new'),
   accounts: integer,
   deviceMs: integer,
   sessions: integer,
