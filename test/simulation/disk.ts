@@ -84,7 +84,7 @@ export function storePort({ checks, story, machines }: Simulation, node: Node, l
         return {
           changes: changes.filter(({ proof }) => Object.keys(proof).length > 0),
           next: rows.at(-1)?.[1] ?? cursor,
-          head: disk.head,
+          head: disk.changed.size === 0 ? 0 : disk.head,
         };
       }),
     // One record a page, so that much can happen during a listing.
