@@ -65,7 +65,10 @@ export function* activate(
   if (storedAck !== undefined && known?.standing !== undefined && stored !== undefined) {
     if (copies === known.copies) return storedAck;
     // A copy is of use only with its sealed share, which a coordinator may have left out.
-    active.standing = { ...known.standing, registration: addShares(stored, registration) };
+    const whole = addShares(stored, registration);
+    // The same object need not be parsed and encoded again.
+    const isUnchanged = whole.length === stored.bytes.length;
+    active.standing = isUnchanged ? known.standing : { ...known.standing, registration: whole };
     // A successor may have waited for just this copy.
     if (decodeMessage('node/activation-ack', storedAck.bytes).opened) {
       yield* perform('save', { slot, record: { ...known, ...active } });
