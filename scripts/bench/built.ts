@@ -50,6 +50,7 @@ export async function built(options: FleetLoad, restMs: number): Promise<void> {
   const at = await DevelopmentFleet.make(options.nodes, moduleAt(options.deviceMs), {}, main);
   try {
     await at.up();
+    const startCpuSeconds = round(at.spent().nodes / options.nodes);
     logProgress(`they rest, ${(2 * restMs) / 1000} s`);
     await sleep(restMs);
     const before = at.spent().nodes;
@@ -77,6 +78,7 @@ export async function built(options: FleetLoad, restMs: number): Promise<void> {
     const loadedMiB = await loadedForAThird();
     report('node', {
       nodes: options.nodes,
+      startCpuSeconds,
       idleMiB,
       idleCpuPercent: cpuPercent,
       recoveries,

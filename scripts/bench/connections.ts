@@ -92,17 +92,23 @@ async function reusedConnections(options: FleetLoad, mains: readonly string[]): 
     sides.push({ at, clients, turns: [] });
   }
   logProgress('both fleets recover in turn');
+  const spentBefore = sides.map(({ at }) => at.spent().nodes);
   for (let turn = 0; turn < TURNS; turn += 1)
     for (const { clients, turns } of sides) {
       await sleep(SETTLE_MS);
       turns.push(await clients.call('recover', { inFlight, durationMs: durationMs / 3 }));
     }
   const [now = 0, before = 0] = sides.map(({ turns }) => round(rateOf(turns).perSecond));
+  const [nodeCpuMsEach, nodeCpuMsBefore] = sides.map(({ at, turns }, i) =>
+    round((1000 * (at.spent().nodes - (spentBefore[i] ?? 0))) / sumOf(turns, ({ done }) => done)),
+  );
   report('reused-connections', {
     recoveriesPerSecond: now,
     version: VERSION,
     before,
     ratio: round(now / before),
+    nodeCpuMsEach,
+    nodeCpuMsBefore,
   });
   for (const { at, clients } of sides) await clients.end().finally(() => at.remove());
 }

@@ -5,7 +5,7 @@
  *   npm run bench -- [--quick] [--long] [--only NAME,NAME] [--goals] [--raw-clients] [--nodes N,N] [--slots N,N] [--seconds S]
  *     [--postgres] [--device-ms MS] [--cpu-prof FOLDER]
  *
- * --goals measures only what goals.ts lists, except what needs `--only` with overload, last-release or node.
+ * --goals measures only what goals.ts lists, except what needs `--only` with overload, connections or node.
  */
 
 import { cpus } from 'node:os';

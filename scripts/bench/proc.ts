@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 /** Unit of `utime` and `stime`: 100 per second on every Linux that Node.js supports. */
 const TICKS_PER_SECOND = 100;
 
-/** A node's process is its core, and the server is its child. */
+/** A node's process is its core, whose children are the server and the process of the PKCS#11 module. */
 export function childrenOf(pid: number): number[] {
   return (readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').match(/\d+/g) ?? []).map(Number);
 }

@@ -76,13 +76,19 @@ export function rawClients(
 
     const post = async (dispatcher: Dispatcher, operation: Operation, own: object): Promise<Envelope> => {
       const beganMs = performance.now();
-      const { statusCode, body } = await dispatcher.request({
-        origin,
-        method: 'POST',
-        path: `/v1/${operation}`,
-        headers: { authorization: `Bearer ${(await pass()).reveal()}`, 'content-type': 'application/json' },
-        body: JSON.stringify({ ...caller, ...own }),
-      });
+      const { statusCode, body } = await dispatcher
+        .request({
+          origin,
+          method: 'POST',
+          path: `/v1/${operation}`,
+          headers: { authorization: `Bearer ${(await pass()).reveal()}`, 'content-type': 'application/json' },
+          body: JSON.stringify({ ...caller, ...own }),
+        })
+        .catch((error: NodeJS.ErrnoException) => {
+          // A node refuses a handshake by closing its connection.
+          const isRefused = givesUp && operation === 'status' && error.code === 'ECONNRESET';
+          throw isRefused ? new Refused(performance.now() - beganMs) : error;
+        });
       const answer: unknown = await body.json();
       if (statusCode === 200) return answer as Envelope;
       const { code } = (answer as { error: { code: string } }).error;

@@ -134,6 +134,7 @@ const line = v.variant('bench', [
   v.strictObject({
     bench: v.literal('node'),
     nodes: v.literal(3),
+    startCpuSeconds: rate,
     idleMiB: rate,
     idleCpuPercent: v.number(),
     recoveries: rate,
