@@ -7,7 +7,9 @@
 
 import { configuredLocation, locationAt, ONE_SOURCE, oneSource } from '#hsm/config';
 import { documented, readConfiguration, word } from '#platform/system';
+import { proposedChange } from '#protocol/attestation';
 import { isId, toId } from '#protocol/base';
+import { custodyPolicy } from '#protocol/formats';
 import * as v from '#protocol/schema';
 import { VALID_DAYS_MAX } from './publish/draft.ts';
 
@@ -30,6 +32,10 @@ const releaseToken = v.pipe(
   ),
 );
 
+/** The signature of a retired host over `node/destroyed`. */
+export const destroyedToken = v.strictObject({ node: id, incarnation: v.int(0), signature: word });
+export type DestroyedToken = v.Output<typeof destroyedToken>;
+
 const fleet = v.strictObject({
   transcript: word,
   measurements: v.optional(v.list(v.strictObject({ digest: id, rebuild: word }), 0, 16), []),
@@ -40,6 +46,9 @@ const fleet = v.strictObject({
   hosts: v.optional(word),
   custody: v.optional(v.array(word), []),
   waiting: v.optional(v.list(id, 0, 16), []),
+  proposed: v.optional(v.list(proposedChange, 0, 16)),
+  policy: v.optional(custodyPolicy),
+  destroyed: v.optional(v.array(destroyedToken)),
 });
 
 const config = v.strictObject({
@@ -116,8 +125,9 @@ const config = v.strictObject({
     'The fleets. `transcript` is the file of the ceremony that made the fleet: the keys come only from there. `measurements` (`digest`, `rebuild`) name the code that it may run. ' +
       '`evidence` names files (`about`, `file`) and where they are published (`url`). `weight` says how many new accounts the fleet takes, in proportion to the others: 0 to 100, by default 1. ' +
       "`attestations` names the makers' attestations of sealing keys in hardware, also of spares (`format`, `file`), and where they are published (`url`). " +
-      '`successions` lists the transcripts of all its `prepare-spare` and `replace-node` ceremonies. `hosts` is that of its last `enrol-host` ceremony. ' +
-      '`custody` lists those that gave tokens to TPMs, and `waiting` the measurements of images to which these may pass their PINs.',
+      '`successions` lists the transcripts of all ceremonies that certified a spare, or let one take over. `hosts` is that of its last `enrol-host` ceremony. ' +
+      '`custody` lists those that gave tokens to TPMs, and `waiting` the measurements of images to which these may pass their PINs. ' +
+      '`holdfast deploy` writes their sealed `policy`, the spares and the policy that are `proposed`, and the proofs of hosts that are `destroyed`.',
     ENTRY,
   ),
   cosignaturesLimitMs: documented(

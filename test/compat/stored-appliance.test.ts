@@ -43,8 +43,12 @@ describe.each(releasesSince('0.4'))('the appliances of $version', ({ version }) 
   test('a token under TPM custody opens, with its keys, its policy and its anchor', async () => {
     const { approval, keys, pages, anchor, statement } = readJson('kept.json').byTpm;
     const { agent } = await boot('by-tpm', 1);
-    expect(agent.statement).toMatchObject(statement);
-    expect(agent.statement.custody).toMatchObject({ isOwn: true, unverifiedStarts: 1 });
+    // Release 0.4 authenticated only a part of the state, so no later image vouches for it.
+    expect(agent.statement).toMatchObject({
+      ...statement,
+      custody: { ...statement.custody, isOwn: version !== '0.4' },
+    });
+    expect(agent.statement.custody).toMatchObject({ unverifiedStarts: 1 });
     for (const [label, key] of Object.entries<object>(keys))
       expect(await agent.call('readKey', label, approval)).toMatchObject(key);
     expect(await agent.call('readPages', undefined, approval)).toEqual(pages);

@@ -14,9 +14,9 @@ import { QUICK_START } from '../quick-start.ts';
 export type Person = (shown: string) => string | undefined;
 
 /** @returns a PATH whose `holdfast` starts the bundled program (build-program.ts), from a file in `folder` */
-export function pathWithCommand(folder: string): string {
+export function pathWithCommand(folder: string, main = MAIN): string {
   mkdirSync(join(folder, 'bin'), { recursive: true });
-  const command = `#!/bin/sh\nexec '${process.execPath}' ${QUICK_START.join(' ')} '${MAIN}' "$@"\n`;
+  const command = `#!/bin/sh\nexec '${process.execPath}' ${QUICK_START.join(' ')} '${main}' "$@"\n`;
   writeFileSync(join(folder, 'bin/holdfast'), command, { mode: 0o755 });
   return `${join(folder, 'bin')}:${process.env['PATH']}`;
 }

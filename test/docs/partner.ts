@@ -52,6 +52,12 @@ export class Partner extends Machine {
     return screen;
   }
 
+  /** @returns the screen */
+  approve(): Promise<string> {
+    cpSync(join(this.#vault, 'proposals.json'), join(this.home, 'proposals.json'));
+    return this.type(typed('approve'), (shown) => (shown.includes('[y/N]') ? 'y' : undefined));
+  }
+
   async stop(): Promise<void> {
     if (this.#running?.kill()) await once(this.#running, 'exit');
     this.#running = undefined;

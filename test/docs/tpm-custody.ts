@@ -1,8 +1,7 @@
 /** Types docs/operate/tpm-custody.md without an HSM. The operator has all disks and cards, and the release key. */
-import { globSync, rmSync } from 'node:fs';
+import { appendFileSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { readImage } from '../../src/operator/appliance/build.ts';
 import { tpmFleet } from './tpm-fleet.ts';
 import { copyDisk, type Hosts } from './tpm-hosts.ts';
 
@@ -11,13 +10,14 @@ export async function typeTpmCustody(kind: Hosts, timeout: number): Promise<void
   const { PATIENT, LONG, folder, vault, operator, room, hosts, serving, file, witnessPort, agent } = fleet;
   const { typed, save, until, powerOn, allVote, unverifiedStarts, eventually } = fleet;
   const { prepare, signRoot, install, publish, verified, backUp, restore } = fleet;
-  let key = '';
+  const { witness, tryPublish, afterWait, signNextImage, upgrade } = fleet;
+  const refused = async (command: string) => (await operator.try(command)).screen;
 
   test(
     'the images make their own tokens in the ceremony, and the first certifies its spare',
     LONG,
     async () => {
-      key = await prepare();
+      await prepare();
       await operator.type(typed('Start a fleet', 'holdfast deploy ceremony'), room.person);
       expect(globSync('**/token.object', { cwd: vault() }).filter((path) => path.includes('node-'))).toEqual(
         [],
@@ -41,6 +41,9 @@ export async function typeTpmCustody(kind: Hosts, timeout: number): Promise<void
     await allVote();
     await publish();
     await expect.poll(verified, PATIENT).toMatch(/(custody node-\d is good.*){3}/s);
+    expect(await verified()).toMatch(
+      /guesses is noted: .* at most 30 guesses.*login node-1 is good: .*logins of http/s,
+    );
     await backUp();
   });
 
@@ -78,49 +81,92 @@ export async function typeTpmCustody(kind: Hosts, timeout: number): Promise<void
     },
   );
 
-  test('a host is destroyed, and its spare takes over with no client online', LONG, async () => {
+  test('a host dies, and its spare takes over at once, with no client online', LONG, async () => {
     await hosts[0]!.powerOff();
-    rmSync(hosts[0]!.disk, { recursive: true });
     serving[0] = 3;
-    await Promise.all([3, 4].map(powerOn));
-    for (const host of [3, 4]) await until(host, { state: 'unconfigured' });
-    file.sites[0].spare.agent = agent(4);
-    save();
+    await powerOn(3);
+    await until(3, { state: 'unconfigured' });
     await operator.type(typed('Replace a host', 'holdfast deploy replace'), room.person);
     await install(0);
     await allVote();
     await publish();
-    await expect.poll(verified, PATIENT).toMatch(/tokens is good.*image node-1 is good/s);
+    await expect
+      .poll(verified, PATIENT)
+      .toMatch(/tokens is noted.*answer guesses: 1.*at most 35 guesses.*image node-1 is good/s);
+  });
+
+  test('the old host comes back, destroys its keys, and proves it', LONG, async () => {
+    const retire = typed('Replace a host', 'holdfast appliance retire');
+    await powerOn(0);
+    await until(0, { custody: { gate: { phase: 'active' } } });
+    expect(await refused(retire.replace('node-1', 'node-2'))).toContain('has not been replaced');
+    await eventually(() => operator.type(retire));
+    await hosts[0]!.powerOff();
+    await powerOn(0);
+    await until(0, { state: 'unconfigured', custody: { gate: { phase: 'erased' } } });
+    await operator.type(retire);
+    await hosts[0]!.powerOff();
   });
 
   test(
-    'a signed image gets no PIN until it has waited in the log, and then all hosts upgrade',
+    'the next spare is certified only when the witness has approved it, and it has waited',
     LONG,
     async () => {
-      const upgrade = (node: string) =>
-        typed('Upgrade', 'holdfast appliance upgrade').replace('node-1', node);
-      await kind.build(operator, vault(), 2, key);
-      const [first, second] = [1, 2].map((serial) => readImage(vault(`image-${serial}`)).measurement);
-      Object.assign(file, { release: 'image-2', logged: { ...file.logged, measurements: [first] } });
+      const addSpare = typed('Add a spare', 'holdfast deploy spare');
+      await powerOn(4);
+      await until(4, { state: 'unconfigured' });
+      file.sites[0].spare.agent = agent(4);
       save();
-      await operator.type(typed('Upgrade', 'holdfast deploy sign'), room.person);
-      expect((await operator.try(upgrade('node-2'))).screen).toContain('no entry with a waiting image');
+      await operator.type(addSpare, room.person);
+      await expect.poll(async () => (await tryPublish()).screen, PATIENT).toContain('has not approved');
+      expect(await witness.approve()).toMatch(/proposes the spare .* firmware/s);
+      expect(await refused(addSpare)).toContain('does not list this change');
       await publish();
-      expect((await operator.try(upgrade('node-2'))).screen).toContain('has not waited long enough');
-      expect(await verified()).toContain('waiting is noted');
-      expect(
-        await operator.type(`curl -s --cacert ca.pem https://localhost:${witnessPort}/waiting`),
-      ).toContain(second);
-      const before = await unverifiedStarts();
-      await eventually(() =>
-        operator.type(`${typed('Upgrade', 'holdfast operator refresh')} && ${upgrade('node-1-spare-2')}`),
+      expect(await verified()).toMatch(
+        /tokens is good.*at most 30 guesses.*waiting is noted: Hosts accept the spare/s,
       );
-      for (const node of ['node-1', 'node-2', 'node-3']) await operator.type(upgrade(node));
-      for (const host of [...serving, 4]) await until(host, { image: second, settled: true });
-      await allVote();
-      expect(await unverifiedStarts()).toEqual(before);
+      await afterWait(addSpare);
+      await install(0);
     },
   );
+
+  test('a new policy and a new image wait side by side, and then all hosts take them', LONG, async () => {
+    const changePolicy = typed('Change the sealed policy', 'holdfast appliance policy');
+    expect(await operator.type(changePolicy)).toContain('that the deployment file describes');
+    appendFileSync(vault('tpm-makers.pem'), readFileSync(vault('ca.pem')));
+    expect(await operator.type(changePolicy)).toContain('A new policy is proposed');
+    const second = await signNextImage();
+    expect(await refused(upgrade('node-2'))).toContain('has not approved');
+    const [, image] = /approved: (\w{64})/.exec(await witness.approve())!;
+    await publish();
+    expect(await refused(upgrade('node-2'))).toContain('has not waited long enough');
+    expect(await verified()).toMatch(/Hosts accept the image.*Hosts accept the policy 2/s);
+    expect(await operator.type(`curl -s --cacert ca.pem https://localhost:${witnessPort}/waiting`)).toContain(
+      second,
+    );
+    expect(await afterWait(changePolicy)).toContain('have sealed the new policy');
+    await publish();
+
+    await witness.type(`holdfast witness withdraw ${image}`);
+    expect(await refused(upgrade('node-2'))).toContain('has not approved');
+    await witness.approve();
+    const before = await unverifiedStarts();
+    for (const node of ['node-1-spare-2', 'node-1', 'node-2', 'node-3']) await operator.type(upgrade(node));
+    for (const host of [...serving, 4]) await until(host, { image: second, settled: true });
+    await allVote();
+    expect(await unverifiedStarts()).toEqual(before);
+    expect(await verified()).not.toContain(' is bad');
+  });
+
+  test('verify shows for good that the operator has changed who may log in', LONG, async () => {
+    const keys = vault('hosts/node-2/etc/jwks.json');
+    await install(1);
+    appendFileSync(keys, ' ');
+    await operator.type('holdfast appliance install node-2 --key ada.key');
+    await install(1);
+    await allVote();
+    await expect.poll(verified, PATIENT).toMatch(/login node-2 is noted: .*CHANGED: 2/);
+  });
 
   test('the key opens, with the guesses that it had', LONG, async () => {
     await hosts[2]!.powerOff();

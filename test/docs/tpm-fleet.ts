@@ -3,11 +3,14 @@
  * third party. Images wait for seconds, and not for a week.
  */
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer, type Server } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import express from 'express';
 import { afterAll, beforeAll, beforeEach, expect } from 'vitest';
 import { parse, stringify } from 'yaml';
+import { readImage } from '../../src/operator/appliance/build.ts';
 import { agentStatus, callAgent } from '../../src/operator/appliance/client.ts';
 import { freePorts } from '../../src/operator/ceremony/development/ports.ts';
 import { startProvider, WITH_DPOP } from '../e2e/web/provider.ts';
@@ -34,11 +37,12 @@ export async function tpmFleet(kind: Hosts, timeout: number) {
     Partner,
   ];
   const room = new Room();
-  const ports = await freePorts(17);
+  const ports = await freePorts(18);
   const sites = [0, 1, 2].map(
     (i): Address => ({ clients: ports[3 * i]!, peer: ports[3 * i + 1]!, metrics: ports[3 * i + 2]! }),
   );
-  const [witnessPort, operatorPort, thirdPort, ...agentPorts] = ports.slice(9) as [
+  const [witnessPort, operatorPort, thirdPort, imagesPort, ...agentPorts] = ports.slice(9) as [
+    number,
     number,
     number,
     number,
@@ -51,6 +55,7 @@ export async function tpmFleet(kind: Hosts, timeout: number) {
   const serving = [0, 1, 2];
   const file = parse(codeBlocks(GUIDE, 'yaml')[0]!);
   let provider: Awaited<ReturnType<typeof startProvider>>;
+  let images: Server | undefined;
   let [devices, hasFailed] = [0, false];
 
   const status = (host: number) =>
@@ -98,22 +103,53 @@ export async function tpmFleet(kind: Hosts, timeout: number) {
       }
   }
 
+  async function tryPublish() {
+    const socket = 'operator/desk/custodians';
+    let isOver = false;
+    const publishing = operator.try(PUBLISH).finally(() => {
+      isOver = true;
+    });
+    await expect.poll(() => isOver || existsSync(vault(socket)), PATIENT).toBe(true);
+    for (const name of isOver ? [] : ['Carl', 'Dora'])
+      await desk.type(
+        `holdfast custodian give --socket ${socket} --shares ceremonies`,
+        room.custodian(name, 'publishing'),
+      );
+    return publishing;
+  }
+
   const publish = () =>
     eventually(async () => {
-      const socket = 'operator/desk/custodians';
-      let isOver = false;
-      const publishing = operator.try(PUBLISH).finally(() => {
-        isOver = true;
-      });
-      await expect.poll(() => isOver || existsSync(vault(socket)), PATIENT).toBe(true);
-      for (const name of isOver ? [] : ['Carl', 'Dora'])
-        await desk.type(
-          `holdfast custodian give --socket ${socket} --shares ceremonies`,
-          room.custodian(name, 'publishing'),
-        );
-      const { code, screen } = await publishing;
+      const { code, screen } = await tryPublish();
       expect(code, screen).toBe(0);
     }, 3);
+
+  /** Types the command once the change has waited. */
+  const afterWait = (command: string) =>
+    eventually(
+      () =>
+        operator.type(`${typed('Publish a change', 'holdfast operator refresh')} && ${command}`, room.person),
+      30,
+    );
+
+  /** Builds and signs the second image, and serves its folder. @returns its measurement */
+  async function signNextImage(): Promise<string> {
+    const { tlsKeyFile, tlsCertificateFile } = JSON.parse(
+      readFileSync(join(third.home, 'witness.json'), 'utf8'),
+    ).public;
+    const [key, cert] = [tlsKeyFile, tlsCertificateFile].map((name) => readFileSync(join(third.home, name)));
+    images = createServer({ key, cert }, express().use('/image-2', express.static(vault('image-2'))));
+    images.listen(imagesPort, '127.0.0.1');
+    await kind.build(operator, vault(), 2, file.people.operator.key);
+    const [first, second] = [1, 2].map((serial) => readImage(vault(`image-${serial}`)).measurement);
+    file.release = 'image-2';
+    Object.assign(file.logged, { measurements: [first], imagesUrl: `https://localhost:${imagesPort}` });
+    save();
+    await operator.type(typed('Upgrade', 'holdfast deploy sign'), room.person);
+    return second!;
+  }
+
+  const upgrade = (node: string) => typed('Upgrade', 'holdfast appliance upgrade').replace('node-1', node);
 
   async function verified(): Promise<string> {
     const trust = '--root clients/root.json --ca ca.pem --allow-simulated';
@@ -149,11 +185,12 @@ export async function tpmFleet(kind: Hosts, timeout: number) {
   afterAll(async () => {
     await Promise.all([...hosts.map((host) => host.powerOff()), witness.stop(), third.stop()]);
     provider?.close();
+    images?.close();
     rmSync(folder, { recursive: true, force: true });
   });
 
-  /** All that comes before the first ceremony. @returns the operator's key */
-  async function prepare(): Promise<string> {
+  /** All that comes before the first ceremony. */
+  async function prepare(): Promise<void> {
     const key = (await operator.type('holdfast ceremony key --out ada.key')).trim();
     const observerKey = (await operator.type('holdfast ceremony key --out bea.key')).trim();
     await kind.build(operator, vault(), 1, key);
@@ -169,7 +206,10 @@ export async function tpmFleet(kind: Hosts, timeout: number) {
     const config = join(witness.home, 'witness.json');
     writeFileSync(
       config,
-      readFileSync(config, 'utf8').replace('"origin"', '"cosignIntervalMs": 5000, "origin"'),
+      readFileSync(config, 'utf8').replace(
+        '"origin"',
+        `"cosignIntervalMs": 5000, "evidenceInternal": true, "evidenceAuthorityFile": "${vault('ca.pem')}", "origin"`,
+      ),
     );
 
     const {
@@ -177,7 +217,7 @@ export async function tpmFleet(kind: Hosts, timeout: number) {
       ...changes
     } = parse(codeBlocks(PAGE, 'yaml')[0]!);
     Object.assign(file, changes, { logged: { witness: 'witness.json', thirdParties: ['third.json'] } });
-    Object.assign(file.appliance, { timeServers: [], waitSeconds: 10 });
+    Object.assign(file.appliance, { timeServers: [], waitSeconds: timeout / 6000 });
     [file.people.operator.key, file.people.observers[0].key] = [key, observerKey];
     file.login = { ...file.login, issuer: provider.issuer, node: { jwksFile: 'jwks.json' } };
     file.node = {
@@ -194,7 +234,6 @@ export async function tpmFleet(kind: Hosts, timeout: number) {
       });
     save();
     for (const host of [0, 1, 2, 3]) await until(host, { state: 'unconfigured' });
-    return key;
   }
 
   async function signRoot(): Promise<void> {
@@ -227,6 +266,7 @@ export async function tpmFleet(kind: Hosts, timeout: number) {
       save,
     },
     ...{ until, powerOn, allVote, unverifiedStarts, eventually },
+    ...{ witness, tryPublish, afterWait, signNextImage, upgrade },
     ...{ prepare, signRoot, install, publish, verified, backUp, restore },
   };
 }

@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { resolveLocation } from '../../src/hsm/provisioning/locations.ts';
 import { tpmFleet } from './tpm-fleet.ts';
-import { PROCESSES } from './tpm-hosts.ts';
+import { processes } from './tpm-hosts.ts';
 
-const fleet = await tpmFleet(PROCESSES, 300_000);
+const fleet = await tpmFleet(processes(), 300_000);
 const { LONG, PATIENT, folder, operator, room, hosts, file, typed, save, powerOn, until, allVote } = fleet;
 const handOver = typed('Hand over', 'holdfast deploy handover');
 const [site] = file.sites;
@@ -54,13 +54,22 @@ test('the ceremony shows that the cards open neither token any more', LONG, asyn
 test('its spare takes over, and the key opens with the guesses that it had', LONG, async () => {
   for (const host of [0, 3]) await hosts[host]!.powerOff();
   fleet.serving[0] = 3;
-  await Promise.all([3, 4].map(powerOn));
-  for (const host of [3, 4]) await until(host, { state: 'unconfigured' });
-  site.spare = { module: 'third', agent: fleet.agent(4) };
-  save();
+  await powerOn(3);
+  await until(3, { state: 'unconfigured' });
   await operator.type(typed('Replace a host', 'holdfast deploy replace'), room.person);
   await fleet.install(0);
   await allVote();
+  await powerOn(4);
+  site.spare = { module: 'third', agent: fleet.agent(4) };
+  save();
+  const addSpare = typed('Add a spare', 'holdfast deploy spare');
+  await operator.type(addSpare, room.person);
+  await fleet.witness.approve();
+  await fleet.publish();
+  await fleet.afterWait(addSpare);
+  await hosts[0]!.powerOn(undefined, []);
+  await operator.type(typed('Replace a host', 'holdfast appliance retire'));
+  await fleet.install(0);
   await fleet.publish();
   await hosts[2]!.powerOff();
   expect(await fleet.restore('222333')).toContain('8 guesses are left');

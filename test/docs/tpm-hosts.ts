@@ -95,23 +95,30 @@ export const VIRTUAL_MACHINES: Hosts = {
 
 const images: SmallImage[] = [];
 
-export const PROCESSES: Hosts = {
+/** The code of an image. */
+interface Code {
+  readonly SoftwareHost: typeof SoftwareHost;
+  readonly MAIN: string;
+}
+const TODAY: Code = { SoftwareHost, MAIN };
+
+/** @param first the code of the first image */
+export const processes = (first = TODAY): Hosts => ({
   network: '127.0.0.1',
   async build(_, vault, serial) {
     images[serial] = smallImage(join(vault, `image-${serial}`), serial);
   },
   async make(folder, agentPort, vault, maker) {
-    const host = new ProcessHost(folder, agentPort);
-    host.software.operatorKey = String(
-      execFileSync('openssl', ['pkey', '-in', join(vault, 'ada.key'), '-pubout']),
-    );
+    const operatorKey = String(execFileSync('openssl', ['pkey', '-in', join(vault, 'ada.key'), '-pubout']));
+    const host = new ProcessHost(folder, agentPort, operatorKey, first);
     await host.software.manufacture(maker);
     return host;
   },
-};
+});
 
 class ProcessHost implements Host {
-  readonly software: SoftwareHost;
+  /** For the first image, and for all later ones. */
+  readonly #versions: { software: SoftwareHost; main: string }[];
   readonly disk: string;
   #log = '';
   #site: Address | undefined;
@@ -120,10 +127,8 @@ class ProcessHost implements Host {
   #node: ChildProcess | undefined;
   #sockets: Server[] = [];
 
-  constructor(folder: string, agentPort: number) {
-    this.software = new SoftwareHost(folder, agentPort);
-    this.disk = this.software.disk;
-    this.software.machine = {
+  constructor(folder: string, agentPort: number, operatorKey: string, first: Code) {
+    const machine: SoftwareHost['machine'] = {
       log: (line) => {
         this.#log += `agent: ${line}\n`;
       },
@@ -137,12 +142,25 @@ class ProcessHost implements Host {
         this.#serial.current = this.#serial.running;
       },
     };
-    this.software.restart = async () => {
+    const restart = async () => {
       await pause(200);
       await this.#stopNode('SIGTERM');
       await this.powerOff();
       await this.powerOn(this.#site);
     };
+    this.#versions = [first, TODAY].map((code) => ({
+      software: Object.assign(new code.SoftwareHost(folder, agentPort), { machine, restart, operatorKey }),
+      main: code.MAIN,
+    }));
+    this.disk = this.software.disk;
+  }
+
+  get #running() {
+    return this.#versions[this.#serial.running === 1 ? 0 : 1]!;
+  }
+
+  get software(): SoftwareHost {
+    return this.#running.software;
   }
 
   #at = (name: string): string => join(this.software.folder, name);
@@ -171,7 +189,8 @@ class ProcessHost implements Host {
   #apply(settings: Settings, storage: 'hsm' | 'disk' | undefined): void {
     const image = this.software.moduleOf(storage);
     const config = confinedConfig(settings, image);
-    const { clients, peer, metrics } = this.#site!;
+    // A host that was replaced has lost its addresses.
+    const { clients, peer, metrics } = this.#site ?? { clients: 0, peer: 0, metrics: 0 };
     const own = {
       ...config,
       core: { socket: this.#at('core'), dataDir: join(this.disk, 'core') },
@@ -193,7 +212,14 @@ class ProcessHost implements Host {
       HOLDFAST_QUOTES: this.#at('quotes'),
       HOLDFAST_MEASUREMENT: images[this.#serial.running]!.measurement,
     };
-    const args = [...QUICK_START, MAIN, 'node', 'start', '--config', this.#at('settings/node.json')];
+    const args = [
+      ...QUICK_START,
+      this.#running.main,
+      'node',
+      'start',
+      '--config',
+      this.#at('settings/node.json'),
+    ];
     const node = spawn(process.execPath, args, { env, detached: true });
     this.#node = node;
     node.stdin.end(`${pin.reveal()}\n`);

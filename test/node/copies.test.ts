@@ -26,6 +26,8 @@ let at: TestFleet;
 let known: KnownSpares;
 let successions: Succession[];
 const inForce = [0, 0, 0];
+/** What each successor would tell the agent of an appliance. */
+const lacking = new Map<number, number>();
 const people: Record<string, Person> = {};
 
 const labelOf = (node: number, incarnation: number) =>
@@ -41,7 +43,11 @@ beforeAll(async () => {
   at.partsOf = async (node, token) => {
     const own = () => successions[node]!.incarnations[inForce[node]!]!;
     await enterEpoch(token.counters, own());
-    return { chain: own().chain, spare: () => own().spare, spares: known };
+    const agent = {
+      lastTakeover: async () => ({}),
+      tookOver: async (count: string) => lacking.set(node, Number(count)),
+    };
+    return { chain: own().chain, spare: () => own().spare, spares: known, takeover: own().chain && agent };
   };
   for (const node of [0, 1, 2]) {
     await at.stop(node);
@@ -249,6 +255,8 @@ test('a successor that takes over without copies counts the shares that its pred
   await destroy(2);
   at.join(2);
   await startSuccessor(2);
+  await vi.waitFor(() => expect(lacking.get(2)).toBeGreaterThanOrEqual(1), WAIT);
+  expect(lacking.get(0)).toBe(0);
   await makeSpare(2);
   await vi.waitFor(async () => expect(await lost(2)).toBeGreaterThanOrEqual(1), WAIT);
   expect(await lost(0)).toBeUndefined();

@@ -70,7 +70,7 @@ async function operate(plan: Plan, anchor = (agent: AnchorPort) => agent) {
   };
 }
 
-test('clean restarts, and power cuts with any old disk at a minority, cost nothing', PATIENT, async () => {
+test('clean restarts, and power cuts with any old disk at a minority, cost no guess', PATIENT, async () => {
   for (const plan of plans(Math.max(4, SEEDS / 50))) {
     const { simulation, nodes, guess, restart, starts, open } = await operate(plan);
     const { chance } = simulation.world;
@@ -78,6 +78,8 @@ test('clean restarts, and power cuts with any old disk at a minority, cost nothi
     for (let round = 0; round < 6; round += 1) {
       await guess();
       for (const node of nodes) old.get(node)!.push(node.snapshot());
+      // As if half a year had passed. laws-custody.test.ts has the allowances.
+      for (const node of nodes) node.tpm = { ...node.tpm, resets: [] };
       const minority = chance.shuffled(nodes).slice(plan.quorum);
       if (chance.happens(0.4)) await restart(chance.some(nodes), 'cleanly');
       else

@@ -266,10 +266,10 @@ export class Node {
     if (what === 'rejoined' || what === 'readmitted' || what === 'resynced') this.#rejoined = true;
     // Nothing in the simulation makes a task fail, or a peer unreachable in another way. So this is a bug.
     const unexpected =
-      // Except that the others refuse the requests of a second chain, a TPM a third unverified start, and a
+      // Except that the others refuse the requests of a second chain, a TPM a start beyond its allowance, and a
       // stopping appliance each commit.
       (what === 'task-failed' &&
-        !/second successor|unverified starts|counts no guess/.test(String(fields['why']))) ||
+        !/second successor|its allowance|counts no guess/.test(String(fields['why']))) ||
       what === 'peer-runs-other-code' ||
       (what === 'peer-unreachable' && fields['why'] !== SILENT);
     if (unexpected) world.fail(new Error(`${this.name}: ${what} ${JSON.stringify(fields)}`));

@@ -4,6 +4,7 @@
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { custodyPolicy } from '#protocol/formats';
 import * as v from '#protocol/schema';
 import type { CreationSlot } from './remote-token-thread.ts';
 
@@ -30,7 +31,7 @@ export const applianceLocation = v.strictObject({
   provider: v.optional(v.nonEmptyText(255)),
   /** How the people in the room know that nobody can clone or restore the token in this HSM. */
   uncloneable: v.optional(v.nonEmptyText(1000)),
-  /** What the token is bound to for good, besides its fleet (node/appliance/terms.ts). */
+  /** What the token is bound to for good, besides its fleet (node/appliance/custody/terms.ts). */
   terms: v.strictObject({
     witnessRootKey: v.string(),
     makers: v.list(v.string(), 1),
@@ -38,6 +39,8 @@ export const applianceLocation = v.strictObject({
     /** Unless this ceremony makes the key. */
     releaseKey: v.optional(v.string()),
   }),
+  /** Images of release 0.4 take none. Its release key is by default that of the terms. */
+  policy: v.optional(v.strictObject({ ...custodyPolicy.entries, releaseKey: v.optional(v.string()) })),
 });
 export type ApplianceLocation = v.Output<typeof applianceLocation>;
 const appliance = v.optional(applianceLocation);

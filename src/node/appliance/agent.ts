@@ -1,22 +1,27 @@
 /**
  * The rules by which an appliance gets its PIN, keeps it, and passes it to the next image. `Machine` does what
- * needs a real host.
+ * needs a real host. Under TPM custody, custody/machine.ts decides.
  */
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { ShareCollector } from '#hsm/config';
 import { oneAtATime, writeAtomically } from '#platform/system';
 import type { Statement } from '#protocol/attestation';
-import { fail, type Id, Secret, systemClock } from '#protocol/base';
+import { fail, type Id, isoSeconds, Secret, systemClock } from '#protocol/base';
 import * as v from '#protocol/schema';
+import type { TakeoverPort } from '../core/tasks/takeover.ts';
 import { Anchor } from './anchor.ts';
-import { Custody, type Slot, slotSchema, type TokenMachine, takingSchema } from './custody.ts';
+import { type Taking, takingSchema } from './custody/first-state.ts';
+import type { Event } from './custody/machine.ts';
+import { policyOf, type Slot, slotSchema } from './custody/state.ts';
+import { requireWithin } from './custody/terms.ts';
+import { Custody, type TokenMachine } from './custody.ts';
+import { custodyCalls } from './custody-calls.ts';
 import { signedImage } from './image.ts';
 import { imagePcrsOf, measurementOf } from './measure.ts';
 import { type HeldPin, SealedPin } from './sealed-pin.ts';
 import { filesSchema, parseSettings, type Settings, type SettingsFiles } from './settings.ts';
-import { requireWaited, requireWithin, type Terms } from './terms.ts';
-import { tokenCalls } from './token-calls.ts';
+import { type Call, tokenCalls } from './token-calls.ts';
 import type { Tpm } from './tpm.ts';
 
 /** What the running node reports: its core has opened the token, it is ready, or the token refused the PIN. */
@@ -42,11 +47,20 @@ export interface Machine extends TokenMachine {
 /** The node reads these by itself when they change. */
 const RELOADED = /^tls\.pem$|\.(succession|shares)\.json$/;
 
+const serving = (settings: Settings): Event => ({ kind: 'serve', settings, time: isoSeconds(systemClock()) });
+
+function callNamed(calls: Readonly<Record<string, Call>>, name: string): Call {
+  const call = Object.hasOwn(calls, name) ? calls[name] : undefined;
+  return call ?? fail('not-allowed', `nobody may ask an appliance for ${name}`);
+}
+
 export class Agent {
   readonly anchor: Anchor;
+  readonly takeover: TakeoverPort = {
+    lastTakeover: async () => ({ lacking: this.#custody.required.lacking }),
+    tookOver: (lacking) => this.#custody.apply({ kind: 'took-over', lacking: Number(lacking) }),
+  };
   readonly #custody: Custody;
-  readonly #calls: ReturnType<typeof tokenCalls>;
-  readonly #imagePcrs: Buffer;
   readonly #machine: Machine;
   readonly #sealed: SealedPin;
   readonly #measurement: Id;
@@ -58,23 +72,22 @@ export class Agent {
   /** Whether the node was ready in this boot, and all earlier seals have ended. */
   #isSettled = false;
   #isStaged = false;
-  /** The image that has waited in the log. */
-  #waited: Id | undefined;
 
   constructor(machine: Machine, tpm: Tpm) {
     this.#machine = machine;
     this.#sealed = new SealedPin(tpm, machine.folder);
     this.#measurement = measurementOf(tpm.imagePcrs);
-    this.#imagePcrs = tpm.imagePcrs;
-    this.#custody = new Custody(machine, this.#sealed, tpm);
-    this.#calls = tokenCalls(this.#custody, this.#measurement);
+    const monotonicMs = (): number => performance.now();
+    this.#custody = new Custody({
+      machine,
+      tpm,
+      monotonicMs,
+      seal: (pin, images) => this.#sealed.revokeOthers({ pin, terms: 'custody' }, images),
+      onStopped: () => this.#stopForGood(),
+    });
     this.anchor = new Anchor(
-      (change) =>
-        this.#custody.update((state) => {
-          const counters = change(state.counters);
-          return counters === state.counters ? state : { ...state, counters };
-        }),
-      () => performance.now(),
+      (change) => this.#custody.apply({ kind: 'count', change }),
+      monotonicMs,
       systemClock,
     );
   }
@@ -101,7 +114,7 @@ export class Agent {
     try {
       const stored = this.#read('settings');
       if (stored !== undefined)
-        this.#use(this.#permitted(parseSettings(v.parse(filesSchema, JSON.parse(stored)))));
+        await this.#use(this.#permitted(parseSettings(v.parse(filesSchema, JSON.parse(stored)))));
       // A spare has no node that could get ready.
       else if (this.#custody.state?.images)
         await this.#custody.use((token) => token.describe()).then(() => this.#settle());
@@ -116,7 +129,7 @@ export class Agent {
     );
   }
 
-  get statement(): Pick<Statement, 'state' | 'node' | 'terms' | 'custody'> {
+  get statement(): Pick<Statement, 'state' | 'node' | 'terms' | 'custody' | 'login'> {
     const custody = this.#custody.statement;
     if (this.#settings === undefined) return { state: 'unconfigured', custody };
     const started = this.#isOpen ? 'running' : 'starting';
@@ -126,6 +139,7 @@ export class Agent {
       state: this.#held ? started : without,
       node: this.#settings.node.id,
       terms: this.#settings.terms,
+      login: this.#settings.login,
     };
   }
 
@@ -150,12 +164,15 @@ export class Agent {
       const before = this.#settings?.files ?? {};
       const changed = Object.keys({ ...before, ...files }).filter((name) => before[name] !== files[name]);
       writeAtomically(this.#path('settings'), JSON.stringify(files));
-      if (settings.terms === this.#settings?.terms && changed.every((name) => RELOADED.test(name))) {
+      // Attack: the issuer's keys are in a file with such a name, and quotes show other keys than the core has read.
+      const isSame =
+        settings.terms === this.#settings?.terms && settings.login.digest === this.#settings.login.digest;
+      if (isSame && changed.every((name) => RELOADED.test(name))) {
         this.#settings = settings;
         return this.#machine.apply(settings, this.#custody.state?.slot.storage);
       }
       await this.#machine.stopNode();
-      this.#use(settings);
+      await this.#use(settings);
     });
   }
 
@@ -170,7 +187,7 @@ export class Agent {
       if (pin === undefined) return this.#machine.log('a custodian has come');
       this.#held = { pin, terms };
       this.#isSettled = false;
-      this.#use(this.settings, true);
+      await this.#use(this.settings, true);
     });
   }
 
@@ -181,10 +198,13 @@ export class Agent {
       if (name === 'take')
         return this.#takeToken(v.decodeJson(takingSchema, argument, 'the token'), approval);
       if (this.#custody.requireApproval(approval).pending) await this.#custody.open();
-      if (!Object.hasOwn(this.#calls, name))
-        fail('not-allowed', `no ceremony may ask an appliance for ${name}`);
-      return this.#calls[name as keyof ReturnType<typeof tokenCalls>](argument);
+      return callNamed(tokenCalls(this.#custody), name)(argument);
     });
+  }
+
+  /** A call of the operator alone (custody-calls.ts). */
+  ask(name: string, argument: unknown): Promise<unknown> {
+    return this.#inTurn(async () => callNamed(custodyCalls(this.#custody), name)(argument));
   }
 
   async #readSlot(slot: Slot): Promise<unknown> {
@@ -197,7 +217,7 @@ export class Agent {
     return token.readSlot().finally(() => token.close());
   }
 
-  async #takeToken(taking: v.Output<typeof takingSchema>, approval: string): Promise<void> {
+  async #takeToken(taking: Taking, approval: string): Promise<void> {
     const settings = this.#settings;
     // A seal that opens under other firmware, or on a newer disk, would end with this.
     if (settings?.custody && !this.#custody.state)
@@ -210,32 +230,23 @@ export class Agent {
       await this.#custody.take(taking, approval);
       await this.#custody.open();
     } finally {
-      if (settings) this.#use(settings);
+      if (settings) await this.#use(settings);
     }
   }
 
   /** @throws `not-allowed` */
   #permitted(settings: Settings): Settings {
-    const { state } = this.#custody;
     if (settings.custody?.isSpare)
       fail('not-allowed', 'a spare gets settings when it takes over: holdfast deploy replace');
-    if (state === undefined) return settings;
-    const { label } = settings.config.token;
-    if (label !== state.slot.label)
-      fail('not-allowed', `this appliance holds ${state.slot.label}, not ${label}`);
-    requireWithin(settings, this.#terms);
+    if (this.#custody.state) this.#custody.check(serving(settings));
     return settings;
   }
 
-  get #terms(): Terms {
-    const { bound, pending } = this.#custody.state ?? {};
-    return bound?.terms ?? pending?.terms ?? fail('not-allowed', 'this token belongs to no fleet yet');
-  }
-
-  /** Under the custody of the TPM, this comes before `upgrade`. @throws as `requireWaited` */
-  admit(image: Id, waited: Parameters<typeof requireWaited>[1]): void {
-    requireWaited(image, waited, this.#terms);
-    this.#waited = image;
+  async #stopForGood(): Promise<void> {
+    await this.#machine.stopNode();
+    this.#settings = undefined;
+    this.#held = undefined;
+    rmSync(this.#path('settings'), { force: true });
   }
 
   /** Stages a signed image that is newer than this one, and seals the PIN for it. @throws `release-refused` */
@@ -244,11 +255,11 @@ export class Agent {
       const { state } = this.#custody;
       const { serial, measurement } = signedImage(
         note,
-        state ? this.#terms.releaseKey : this.settings.releaseKeys,
+        state ? policyOf(state).releaseKey : this.settings.releaseKeys,
       );
-      if (state && measurement !== this.#waited)
-        fail('release-refused', 'this image has not waited in the log');
       const pcrs = imagePcrsOf(kernel);
+      const staging: Event = { kind: 'stage', imagePcrs: pcrs };
+      if (state) this.#custody.check(staging);
       if (measurementOf(pcrs) !== measurement)
         fail('release-refused', 'the signature is for another image', { got: measurementOf(pcrs) });
       // Attack: the operator goes back to an image with a known flaw, whose signature is still good.
@@ -263,16 +274,16 @@ export class Agent {
       await this.#machine.stageImage(kernel, root);
       // Before the seal: an image that has the PIN and is not on trial would end the old one's, and not replace it.
       writeAtomically(this.#path('trial'), measurement);
-      const images = [this.#imagePcrs, pcrs].map((one) => one.toString('base64url'));
-      if (state) await this.#custody.update((before) => ({ ...before, images }));
+      if (state) await this.#custody.apply(staging);
       else if (this.#held && this.settings.sealPin) await this.#sealed.keep(this.#held, pcrs);
       this.#isStaged = true;
     });
   }
 
   /** @param isNew whether custodians gave the PIN just now */
-  #use(settings: Settings, isNew = false): void {
+  async #use(settings: Settings, isNew = false): Promise<void> {
     const { log } = this.#machine;
+    if (this.#custody.state) await this.#custody.apply(serving(settings));
     [this.#settings, this.#isOpen] = [settings, false];
     this.#collector?.clear();
     this.#collector = undefined;
@@ -300,7 +311,7 @@ export class Agent {
     } else if (event === 'refused') {
       await this.#machine.stopNode();
       this.#held = undefined;
-      if (!this.#custody.state) this.#use(this.settings);
+      if (!this.#custody.state) await this.#use(this.settings);
     } else if (!this.#isSettled && !this.#isStaged) await this.#settle();
   }
 
@@ -308,8 +319,7 @@ export class Agent {
     // In this order: the old image needs its seal for as long as the firmware may start it.
     if (this.#isOnTrial) await this.#machine.commitImage();
     rmSync(this.#path('trial'), { force: true });
-    if (this.#custody.state)
-      await this.#custody.update((state) => (state.images ? { ...state, images: undefined } : state));
+    if (this.#custody.state) await this.#custody.apply({ kind: 'settle' });
     else await this.#sealed.revokeOthers(this.settings.sealPin ? this.#held : undefined);
     this.#isSettled = true;
     this.#machine.log('ready: no earlier seal of the PIN opens any more');

@@ -1,5 +1,6 @@
 /** The agent's side of core/anchored-counters.ts. Its state is sealed with the PIN, so no old disk brings it back. */
 import { type Clock, fail, isoSeconds } from '#protocol/base';
+import { ALLOWANCES } from '#protocol/trust';
 import type { AnchorPort } from '../core/anchored-counters.ts';
 
 export interface AnchorState {
@@ -10,13 +11,27 @@ export interface AnchorState {
   readonly unverifiedStarts: number;
   /** The last of them. */
   readonly unverified: readonly { readonly ranMs: number; readonly at: string }[];
+  /** The running times of the last unclean starts, and of all resets. Release 0.4 kept neither. */
+  readonly unclean?: readonly number[];
+  readonly resets?: readonly number[];
 }
 
 export const NO_ANCHOR: AnchorState = { anchor: '0', ranMs: 0, unverifiedStarts: 0, unverified: [] };
 
 const DAY_MS = 86_400_000;
-export const [STARTS_MAX, MONTH_MS] = [2, 30 * DAY_MS];
 const LISTED_MAX = 48;
+
+/** @param earlier running times, oldest first @throws `rate-limited` */
+function requireAllowed(what: keyof typeof ALLOWANCES, earlier: readonly number[], ranMs: number): void {
+  const { times, days } = ALLOWANCES[what];
+  const oldest = earlier.at(-times) ?? Number.NEGATIVE_INFINITY;
+  const daysLeft = Math.ceil(days + (oldest - ranMs) / DAY_MS);
+  if (daysLeft > 0)
+    fail(
+      'rate-limited',
+      `this host has used its allowance of ${what}: ${times} in ${days} days. Days until the next: ${daysLeft}`,
+    );
+}
 
 export class Anchor implements AnchorPort {
   readonly #update: (change: (state: AnchorState) => AnchorState) => Promise<unknown>;
@@ -55,14 +70,27 @@ export class Anchor implements AnchorPort {
 
   allowUnverified(): Promise<unknown> {
     return this.#change(({ unverified, unverifiedStarts }, ranMs) => {
-      const days = Math.ceil(((unverified.at(-STARTS_MAX)?.ranMs ?? -MONTH_MS) + MONTH_MS - ranMs) / DAY_MS);
-      if (days > 0)
-        fail(
-          'rate-limited',
-          `this host has had ${STARTS_MAX} unverified starts in 30 days. Days until the next: ${days}`,
-        );
+      requireAllowed(
+        'unverified starts',
+        unverified.map((one) => one.ranMs),
+        ranMs,
+      );
       const latest = [...unverified, { ranMs, at: isoSeconds(this.#clock()) }];
       return { unverifiedStarts: unverifiedStarts + 1, unverified: latest.slice(-LISTED_MAX) };
+    });
+  }
+
+  allowUnclean(): Promise<unknown> {
+    return this.#change(({ unclean = [] }, ranMs) => {
+      requireAllowed('unclean starts', unclean, ranMs);
+      return { unclean: [...unclean, ranMs].slice(-LISTED_MAX) };
+    });
+  }
+
+  allowReset(): Promise<unknown> {
+    return this.#change(({ resets = [] }, ranMs) => {
+      requireAllowed('counter resets', resets, ranMs);
+      return { resets: [...resets, ranMs] };
     });
   }
 

@@ -52,10 +52,17 @@ function isForEndorsementKey({ ca, keyUsage: extendedKeyUsage, raw }: X509Certif
 
 /** @param makers PEM: roots, and the authorities between them and TPMs */
 export function isEndorsed(certificate: string, makers: string, roots = rootsOf(makers)): boolean {
+  return (
+    hasVendorRoot(certificate, makers, roots) &&
+    isForEndorsementKey(parseCertificate(fromBase64url(certificate)))
+  );
+}
+
+/** Enough for a host that people enrol. Release 0.4 let them certify its key themselves, in any form. */
+export function hasVendorRoot(certificate: string, makers: string, roots = rootsOf(makers)): boolean {
   const named = certificatesIn(makers);
   // No dates: a TPM outlives its certificate, and a transcript must verify for good.
   let current: X509Certificate | undefined = parseCertificate(fromBase64url(certificate));
-  if (!isForEndorsementKey(current)) return false;
   for (const _ of named) {
     const below: X509Certificate = current;
     current = named.find((one) => one.ca && below.checkIssued(one) && below.verify(one.publicKey));

@@ -10,12 +10,11 @@ import { readBody, readUpTo } from '#platform/http';
 import { compress } from '#platform/openssl';
 import { NO_END_MS, toErrorData, writeCertificate } from '#platform/system';
 import { STATEMENT_TYPE } from '#protocol/attestation';
-import { codes, fail, HoldfastError, isId, parseJsonText, toBase64url, toId } from '#protocol/base';
+import { codes, fail, HoldfastError, isId, parseJsonText, toBase64url } from '#protocol/base';
 import * as v from '#protocol/schema';
 import type { Agent } from './agent.ts';
 import { batchQuotes } from './quotes.ts';
 import { filesSchema } from './settings.ts';
-import { waitedSchema } from './terms.ts';
 import type { Tpm } from './tpm.ts';
 import { sha256 } from './tpm-objects.ts';
 
@@ -36,11 +35,10 @@ const MIB = 1 << 20;
 const CHALLENGE_REST_MS = 1_000;
 const IEEE = 'ieee-p1363';
 const text = (bytesMax: number) => v.strictObject({ text: v.text(bytesMax) });
-const tokenCall = v.strictObject({
-  name: v.text(32),
-  argument: v.optional(v.unknown()),
-  approval: v.text(64),
-});
+const custodyCall = v.strictObject({ name: v.text(32), argument: v.optional(v.unknown()) });
+const tokenCall = v.strictObject({ ...custodyCall.entries, approval: v.text(64) });
+/** A proof of a wait has every entry since the listing. */
+const CALL_BYTES_MAX = 16 * MIB;
 const installation = v.strictObject({
   files: filesSchema,
   tokens: v.dictionary(v.pipe(v.string(), v.regex(/^[\w-]+\/\w[\w.-]*$/)), v.string()),
@@ -101,11 +99,14 @@ export async function createListener(
   } as const;
   const server = createServer(options, serve(routes)).setTimeout(300_000);
   server.maxConnections = 1024;
-  const anchor = (['start', 'raise', 'stop', 'allowUnverified'] as const).map((name): [string, Route] => [
-    `POST /${name}`,
-    (_, query) => agent.anchor[name]([...query.keys()].join()),
-  ]);
-  return { server, quotes: serve(quotes), anchor: serve(Object.fromEntries(anchor)) };
+  const anchor = (['start', 'raise', 'stop', 'allowUnverified', 'allowUnclean', 'allowReset'] as const).map(
+    (name): [string, Route] => [`POST /${name}`, (_, query) => agent.anchor[name]([...query.keys()].join())],
+  );
+  const takeover: Record<string, Route> = {
+    'POST /lastTakeover': () => agent.takeover.lastTakeover(),
+    'POST /tookOver': (_, query) => agent.takeover.tookOver([...query.keys()].join()),
+  };
+  return { server, quotes: serve(quotes), anchor: serve({ ...Object.fromEntries(anchor), ...takeover }) };
 }
 
 function enrolmentRoutes(tpm: Tpm): Record<string, Route> {
@@ -146,11 +147,19 @@ function operatorRoutes(agent: Agent, controls: Controls): Record<string, Route>
       return agent.status;
     },
     'POST /v1/token': async (request) => {
-      const { name, argument, approval } = await bodyOf(request, tokenCall, MIB);
+      const { name, argument, approval } = await bodyOf(request, tokenCall, CALL_BYTES_MAX);
       return { result: await agent.call(name, argument, approval) };
     },
-    'POST /v1/waited': async (request, query) =>
-      agent.admit(toId(query.get('image') ?? ''), await bodyOf(request, waitedSchema, MIB)),
+    'POST /v1/custody': async (request) => {
+      const { name, argument } = await bodyOf(request, custodyCall, CALL_BYTES_MAX);
+      return { result: await agent.ask(name, argument) };
+    },
+    // Two old bundles cannot show that the image has not been withdrawn since.
+    'POST /v1/waited': () =>
+      fail(
+        'release-refused',
+        'this host needs a fresh head of the log: use the command of release 0.5 or later',
+      ),
     'POST /v1/kernel': async (request) => {
       kernel = await readUpTo(
         request,

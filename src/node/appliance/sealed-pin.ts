@@ -66,7 +66,10 @@ export class SealedPin {
    * @param held undefined to keep no PIN
    * @param images the PCRs of the images that keep it
    */
-  async revokeOthers(held: HeldPin | undefined, images = [this.#tpm.imagePcrs]): Promise<void> {
+  async revokeOthers(
+    held: HeldPin | undefined,
+    images: readonly Uint8Array[] = [this.#tpm.imagePcrs],
+  ): Promise<void> {
     for (let steps = this.#isRevoked ? 1 : 2; steps > 0; steps -= 1) {
       for (const image of images) await (held ? this.keep(held, image) : this.#tpm.readCounter());
       await this.#tpm.raiseCounter();

@@ -3,12 +3,13 @@
  * time, so none may load code, name a file outside of them, or change whom the PIN is entrusted to.
  */
 import { join } from 'node:path';
-import { host } from '#protocol/attestation';
+import { host, type LoginSettings } from '#protocol/attestation';
 import { fail, type Id, parseJsonText, utf8 } from '#protocol/base';
 import { type EntryFleet, type EntryNode, type FleetEntry, hash, parseEntry } from '#protocol/formats';
 import * as v from '#protocol/schema';
 import { type ConfigFile, configSchema } from '../core/config.ts';
 import { type Image, PORTS } from './image.ts';
+import { loginSettingsOf } from './login-settings.ts';
 
 export const APPLIANCE_FILE = 'appliance.json';
 const FILE_NAME = /^\w[\w.-]{0,99}$/;
@@ -36,6 +37,7 @@ export interface Settings extends v.Output<typeof applianceSchema> {
   readonly node: EntryNode;
   readonly fleet: EntryFleet;
   readonly releaseKeys: string;
+  readonly login: LoginSettings;
   /** The names on the custodians' cards. */
   readonly cards: { readonly ceremony: string; readonly token: string };
   /**
@@ -56,7 +58,11 @@ export function parseSettings(files: SettingsFiles): Settings {
     fail('configuration', `the settings have no file ${name}`);
   const json = (name: string): unknown => parseJsonText(text(name), name);
   const appliance = v.decodeJson(applianceSchema, json(APPLIANCE_FILE), APPLIANCE_FILE);
-  const { self, entryFile, token, transparency } = v.decodeJson(configSchema, json('node.json'), 'node.json');
+  const { self, entryFile, token, transparency, tenants } = v.decodeJson(
+    configSchema,
+    json('node.json'),
+    'node.json',
+  );
   // Attack: database.passwordFile names the token's files, or the memory of a process.
   const config = JSON.parse(text('node.json'), (key, value) => {
     if (key.endsWith('File') && typeof value === 'string' && !FILE_NAME.test(value))
@@ -92,6 +98,7 @@ export function parseSettings(files: SettingsFiles): Settings {
     files,
     config,
     releaseKeys,
+    login: loginSettingsOf(tenants, files),
     cards,
     terms: hash(utf8(JSON.stringify(terms))),
   };

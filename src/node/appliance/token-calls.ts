@@ -1,30 +1,33 @@
 /**
- * What a ceremony may ask of a token in the custody of the TPM. The operator sends each call, with the custodians'
- * approval. Neither is trusted: no call gives away a PIN, or signs what the caller chooses with the identity key.
+ * What a ceremony may ask of a token in TPM custody. The operator sends each call, with the custodians' approval.
+ * Neither is trusted: no call gives away a PIN, or signs what the caller chooses with the identity key.
  */
-import { randomBytes } from 'node:crypto';
 import { type KeySpec, NODE_KEYS } from '#hsm/config';
 import { type CeremonyToken, certifySpare } from '#hsm/provisioning';
-import { type HeldToken, parseQuote, tokenKind, verifyQuote } from '#protocol/attestation';
-import { concatBytes, fail, fromBase64url, type Id, idFromBytes, toBase64url } from '#protocol/base';
-import {
-  encodeSuccession,
-  keyId,
-  parseEntry,
-  parseSuccession,
-  SEALING_SUITES,
-  verifyP256,
-  verifySuccession,
-} from '#protocol/formats';
+import { tokenKind } from '#protocol/attestation';
+import { fail, fromBase64url, idFromBytes, systemRandom, toBase64url } from '#protocol/base';
+import { encodeSuccession, SEALING_SUITES } from '#protocol/formats';
 import * as v from '#protocol/schema';
+import { waitProofSchema } from './custody/gate.ts';
+import type { Event } from './custody/machine.ts';
+import { spareOf } from './custody/state.ts';
+import { lineageOf } from './custody/succession.ts';
+import { bindingSchema } from './custody/terms.ts';
 import type { Custody } from './custody.ts';
-import { attestationKeyOf, endorsementSchema, isEndorsed, makeCredential } from './endorsement.ts';
-import { termsSchema } from './terms.ts';
+import { endorsementSchema, makeCredential } from './endorsement.ts';
 
 const key = v.pipe(
   v.picklist(Object.values(NODE_KEYS).map(({ label }) => label)),
   v.transform((label) => Object.values(NODE_KEYS).find((spec) => spec.label === label) as KeySpec),
 );
+/** In the first ceremony, only the spare's quote. */
+const acceptance = v.union([
+  v.pipe(
+    v.string(),
+    v.transform((quote) => ({ quote, proof: undefined })),
+  ),
+  v.strictObject({ quote: v.string(), proof: waitProofSchema }),
+]);
 const certification = v.strictObject({
   /** The file so far, unless this is the node's first token. */
   succession: v.optional(v.string()),
@@ -33,83 +36,68 @@ const certification = v.strictObject({
 });
 const DER_SEQUENCE = 0x30;
 
-/** @param image the measurement of the running image */
-export function tokenCalls(custody: Custody, image: Id) {
-  const call =
-    <T>(schema: v.Schema<T>, work: (token: CeremonyToken, argument: T) => Promise<unknown>) =>
-    (argument: unknown): Promise<unknown> =>
-      custody.use((token) => work(token, v.decodeJson(schema, argument, 'the argument')));
-  const plain = (work: (token: CeremonyToken) => Promise<unknown>) => call(v.unknown(), work);
-  const bound = () => custody.state?.bound ?? fail('not-allowed', 'this token belongs to no fleet yet');
-  // Attack: custodians destroy the counters, and make new ones.
-  const unbound = (token: CeremonyToken): CeremonyToken =>
-    custody.state?.bound ? fail('not-allowed', 'this token is complete') : token;
-  let challenged: { readonly attestationKey: Uint8Array; readonly secret: Uint8Array } | undefined;
+export type Call = (argument: unknown) => Promise<unknown>;
+
+export const callWith =
+  <T>(schema: v.Schema<T>, work: (argument: T) => Promise<unknown>): Call =>
+  async (argument) =>
+    work(v.decodeJson(schema, argument, 'the argument'));
+
+export function tokenCalls(custody: Custody) {
+  type Work = (token: CeremonyToken) => Promise<unknown>;
+  const reading =
+    (work: Work): Call =>
+    () =>
+      custody.use(work);
+  const after = (event: Event, work: Work): Promise<unknown> =>
+    custody.apply(event).then(() => custody.use(work));
   return {
-    probe: plain((token) => token.probe()),
-    describe: plain((token) => token.describe()),
-    probeCopies: plain((token) => token.probeCopies()),
-    tryMisuse: plain((token) => token.tryMisuse()),
-    readPages: plain((token) => token.readPages()),
-    readKey: call(key, (token, spec) => token.readKey(spec)),
-    createKey: call(key, (token, spec) => unbound(token).createKey(spec)),
-    createPages: call(v.int(1), (token, pages) => unbound(token).createPages(pages)),
-    destroyKey: call(key, (token, spec) => token.destroyKey(spec)),
-    destroyData: plain((token) => token.destroyData()),
-    destroySpareMark: plain((token) => token.destroySpareMark()),
-    readSpareMark: plain(async (token) => (await token.readSpareMark()) && custody.state?.spare),
-    bind: call(termsSchema, (_, terms) => custody.bind(terms)),
-    approve: call(v.nonEmptyText(64), (_, approval) => custody.update((state) => ({ ...state, approval }))),
+    probe: reading((token) => token.probe()),
+    describe: reading((token) => token.describe()),
+    probeCopies: reading((token) => token.probeCopies()),
+    tryMisuse: reading((token) => token.tryMisuse()),
+    readPages: reading((token) => token.readPages()),
+    readKey: callWith(key, (spec) => custody.use((token) => token.readKey(spec))),
+    readSpareMark: reading(async (token) => (await token.readSpareMark()) && custody.required.spare),
+    createKey: callWith(key, (spec) => after({ kind: 'create' }, (token) => token.createKey(spec))),
+    createPages: callWith(v.int(1), (pages) =>
+      after({ kind: 'create' }, (token) => token.createPages(pages)),
+    ),
+    destroyKey: callWith(key, (spec) => after({ kind: 'stop' }, (token) => token.destroyKey(spec))),
+    destroyData: () => after({ kind: 'destroy-data' }, (token) => token.destroyData()),
+    destroySpareMark: () => after({ kind: 'destroy-data' }, (token) => token.destroySpareMark()),
+    bind: callWith(bindingSchema, async (binding) =>
+      custody.apply({ kind: 'bind', binding, contents: await custody.readContents() }),
+    ),
+    approve: callWith(v.nonEmptyText(64), (approval) => custody.apply({ kind: 'approve', approval })),
     /** No TLS handshake begins as a certificate request does. */
-    signRequest: call(v.string(), async (token, text) => {
+    signRequest: callWith(v.string(), async (text) => {
       if (fromBase64url(text)[0] !== DER_SEQUENCE) fail('not-allowed', 'this is no certificate request');
-      return toBase64url(await token.sign(NODE_KEYS.tls, fromBase64url(text)));
+      return toBase64url(await custody.use((token) => token.sign(NODE_KEYS.tls, fromBase64url(text))));
     }),
     /** The ceremony carries the result to the spare's TPM, and uses what that decrypts as the nonce of a quote. */
-    challenge: call(v.object({ ...endorsementSchema.entries, makers: v.string() }), async (_, spare) => {
-      if (!isEndorsed(spare.certificate, spare.makers, bound().terms.makers))
-        fail('not-allowed', "no maker to which this token is bound has certified the spare's TPM");
-      challenged = { attestationKey: attestationKeyOf(spare), secret: randomBytes(32) };
-      return toBase64url(await makeCredential(spare, challenged.secret));
-    }),
-    acceptSpare: call(v.string(), async (token, quote) => {
-      const { attestationKey, secret } = challenged ?? fail('missing', 'the challenge comes first');
-      const attested = verifyQuote(parseQuote(quote), attestationKey, idFromBytes(secret), verifyP256);
-      if (attested.image !== image) fail('not-allowed', "the spare's host runs another image than this one");
-      const keys = keysOfSpare(attested.custody, custody.statement);
-      // In the seal, because the disk's blocks can be put back, and the token's mark with them.
-      await custody.update((state) =>
-        (state.spare ?? toBase64url(keys)) === toBase64url(keys)
-          ? { ...state, spare: toBase64url(keys) }
-          : fail('not-allowed', 'the token has certified a spare already'),
-      );
-      if ((await token.readSpareMark()) === undefined) await token.writeSpareMark(keys);
-    }),
-    certifySpare: call(certification, async (token, { succession, sealing, token: kind }) => {
-      const { terms, identityKey } = bound();
-      const keys = fromBase64url(custody.state?.spare ?? fail('not-allowed', 'no spare was accepted'));
-      const [{ fleet } = fail('alarm', 'an entry without a fleet')] = parseEntry(terms.entry).fleets;
-      const before =
-        succession === undefined
-          ? verifySuccession(fleet, keyId(fromBase64url(identityKey)), [], verifyP256)
-          : parseSuccession(succession, [fleet], verifyP256);
-      const own = { sealing, sign: (bytes: Uint8Array) => token.sign(NODE_KEYS.identity, bytes) };
-      const spare = { identityKey: keys.subarray(0, 33), sealingKey: keys.subarray(33), token: kind };
-      return encodeSuccession(await certifySpare(before, own, spare));
-    }),
+    challenge: callWith(
+      v.object({ ...endorsementSchema.entries, makers: v.string() }),
+      async ({ makers, ...spare }) => {
+        const secret = systemRandom(32);
+        await custody.apply({ kind: 'challenge', spare, makers, secret: idFromBytes(secret) });
+        return toBase64url(await makeCredential(spare, secret));
+      },
+    ),
+    /** The seal decides, and not the token's mark, because the disk's blocks can be put back. */
+    acceptSpare: callWith(acceptance, (given) =>
+      after({ kind: 'accept-spare', ...given }, async (token) => {
+        if ((await token.readSpareMark()) === undefined)
+          await token.writeSpareMark(fromBase64url(custody.required.spare ?? ''));
+      }),
+    ),
+    certifySpare: callWith(certification, ({ succession, sealing, token: kind }) =>
+      custody.use(async (token) => {
+        const spare = { ...spareOf(custody.required), token: kind };
+        const own = { sealing, sign: (bytes: Uint8Array) => token.sign(NODE_KEYS.identity, bytes) };
+        return encodeSuccession(await certifySpare(lineageOf(custody.required, succession), own, spare));
+      }),
+    ),
   };
 }
 export type TokenCall = keyof ReturnType<typeof tokenCalls> | 'readSlot' | 'take';
-
-/** A spare opens all shares of its site, so it must be no easier to open than the token. @throws `not-allowed` */
-export function keysOfSpare(spare: HeldToken | undefined, own: HeldToken | undefined): Uint8Array {
-  const refuse = (why: string): never => fail('not-allowed', `this is no spare for this token: ${why}`);
-  if (!spare?.isOwn || spare.bound === undefined)
-    return refuse('its image has not made its PIN and its keys');
-  if (spare.bound.terms !== own?.bound?.terms) refuse('it is bound to other terms');
-  // Whoever had the PIN may have put keys of their own there. A security officer elsewhere can do as much.
-  const waysBack = [...spare.waysBack, ...(spare.isHandedOver ? (['officer'] as const) : [])];
-  const more = waysBack.find((way) => !own?.waysBack.includes(way));
-  if (more !== undefined) refuse(`it has a way back that the token has not (${more})`);
-  return concatBytes(fromBase64url(spare.bound.identityKey), fromBase64url(spare.bound.sealingKey));
-}

@@ -7,17 +7,24 @@ import { request } from 'node:http';
 import { json } from 'node:stream/consumers';
 import type { TokenCounters } from '#hsm/token';
 import { type Code, fail, type Id } from '#protocol/base';
-import { GUESSES_LEFT, UNPROVEN } from '#protocol/formats';
+import { GUESSES_LEFT } from '#protocol/formats';
 import { epochOf } from '#protocol/member';
+import {
+  type AllowancePort,
+  isVote,
+  LOSS,
+  type Loss,
+  limitForgetting,
+  refuseGuess,
+} from './forgotten-votes.ts';
+import type { TakeoverPort } from './tasks/takeover.ts';
 
 /** What the agent keeps under the TPM's counter (appliance/anchor.ts). Sequences are decimal. */
-export interface AnchorPort {
+export interface AnchorPort extends AllowancePort {
   /** @returns the anchor, and where the last process stopped, which counts for one start only */
   start(): Promise<{ readonly anchor: string; readonly stopped?: string | undefined }>;
   raise(sequence: string): Promise<unknown>;
   stop(sequence: string): Promise<unknown>;
-  /** Records an unverified start. @throws `rate-limited` if this month has had its share */
-  allowUnverified(): Promise<unknown>;
 }
 
 export interface AnchoredCounters extends TokenCounters {
@@ -41,9 +48,11 @@ export async function anchorCounters(
   let anchor = BigInt(started.anchor);
   // Otherwise two copies could both be above the anchor.
   if (epochOf(counters.sequence) <= epochOf(anchor)) await counters.restart(anchor);
+  const isAtAnchor = counters.vouchedSequence >= anchor;
   // The token's own mark means that it lost counts in another way, so this quarantine is only kept in memory.
-  const isRecent = anchor > 0n && counters.vouchedSequence >= anchor && !counters.quarantined;
-  let isUnverified = anchor > 0n && `${counters.foundSequence}` !== started.stopped;
+  const isRecent = anchor > 0n && isAtAnchor && !counters.quarantined;
+  // Attack on the sequence alone: start an old copy until it happens to have the one at which the host will stop.
+  let isUnverified = anchor > 0n && !(isAtAnchor && `${counters.foundSequence}` === started.stopped);
   let phase: 'starting' | 'voting' | 'stopped' = 'starting';
   /** By slot: the sequences of its last counts. */
   const counted = new Map<Id, readonly bigint[]>();
@@ -77,12 +86,11 @@ export async function anchorCounters(
     },
     async commit(slot, next) {
       const before = await counters.read(slot);
-      const isVote = next.guess !== before.guess && next.guess > UNPROVEN;
+      const votes = isVote(before, next);
       // Votes on new generations would be in no anchor.
-      if (phase === 'stopped' || (phase === 'starting' && isVote))
-        fail('quarantined', 'this node counts no guess until its counters are known to be current');
+      if (phase === 'stopped' || (phase === 'starting' && votes)) refuseGuess();
       const counts =
-        isVote || (phase === 'voting' && next.tried > (next.active === before.active ? before.tried : 0));
+        votes || (phase === 'voting' && next.tried > (next.active === before.active ? before.tried : 0));
       if (!counts) return counters.commit(slot, next);
       // Before the commit, because a vote that is asked for again commits nothing.
       while (isDue(slot)) {
@@ -99,11 +107,6 @@ export async function anchorCounters(
       await counters.vouch();
       [phase, isUnverified] = ['voting', false];
     },
-    async readmit(entry, lifts) {
-      // Attack: the operator publishes a readmission for each rollback, which gives three guesses.
-      if (lifts && own.quarantined && entry > counters.readmitted) await port.allowUnverified();
-      await counters.readmit(entry, lifts);
-    },
     allowUnverified: async () => isRecent && port.allowUnverified().then(() => true),
     async stop() {
       phase = 'stopped';
@@ -111,12 +114,34 @@ export async function anchorCounters(
       if (!isUnverified) await port.stop(`${counters.sequence}`);
     },
   };
-  return Object.setPrototypeOf(own, counters);
+  const loss = (): Loss => {
+    if (counters.quarantined) return LOSS.all;
+    if (!isUnverified) return LOSS.none;
+    return isAtAnchor ? LOSS.sinceAnchor : LOSS.all;
+  };
+  return limitForgetting<AnchoredCounters>(Object.setPrototypeOf(own, counters), port, loss, anchor > 0n);
+}
+
+/**
+ * A token of class `device` cannot be rolled back. But the operator can delete its counter tree, and so quarantine it.
+ * Its anchor only says that it has voted.
+ */
+export async function limitDevice(counters: TokenCounters, port: AnchorPort): Promise<TokenCounters> {
+  let hasVoted = BigInt((await port.start()).anchor) > 0n;
+  const commit: TokenCounters['commit'] = async (slot, next) => {
+    if (!hasVoted && isVote(await counters.read(slot), next)) {
+      await port.raise(`${counters.sequence}`);
+      hasVoted = true;
+    }
+    return counters.commit(slot, next);
+  };
+  const loss = (): Loss => (counters.quarantined ? LOSS.all : LOSS.none);
+  return limitForgetting(Object.setPrototypeOf({ commit }, counters), port, loss, hasVoted);
 }
 
 /** Its calls throw what the agent refuses, and errors of its socket. */
-export function agentAt(socketPath: string): AnchorPort {
-  const ask = (name: keyof AnchorPort) => async (sequence?: string) => {
+export function agentAt(socketPath: string): AnchorPort & TakeoverPort {
+  const ask = (name: keyof AnchorPort | keyof TakeoverPort) => async (sequence?: string) => {
     const answer = await new Promise<unknown>((resolve, reject) =>
       request({ socketPath, method: 'POST', path: `/${name}?${sequence}`, agent: false }, (it) =>
         resolve(json(it)),
@@ -124,7 +149,11 @@ export function agentAt(socketPath: string): AnchorPort {
         .on('error', reject)
         .end(),
     );
-    const { error, ...value } = answer as { anchor: string; error?: { code: Code; message: string } };
+    const { error, ...value } = answer as {
+      anchor: string;
+      lacking?: number;
+      error?: { code: Code; message: string };
+    };
     return error === undefined ? value : fail(error.code, error.message);
   };
   return {
@@ -132,5 +161,9 @@ export function agentAt(socketPath: string): AnchorPort {
     raise: ask('raise'),
     stop: ask('stop'),
     allowUnverified: ask('allowUnverified'),
+    allowUnclean: ask('allowUnclean'),
+    allowReset: ask('allowReset'),
+    lastTakeover: ask('lastTakeover'),
+    tookOver: ask('tookOver'),
   };
 }

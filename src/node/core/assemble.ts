@@ -9,7 +9,7 @@ import { type Closers, writeAtomically } from '#platform/system';
 import { type Clock, type HoldfastError, type Id, NO_ID, type Secret } from '#protocol/base';
 import { type FleetEntry, fleetsBeside, keyId } from '#protocol/formats';
 import { verifyEvidence } from '#protocol/member';
-import { agentAt, anchorCounters } from './anchored-counters.ts';
+import { agentAt, anchorCounters, limitDevice } from './anchored-counters.ts';
 import type { PublicationPolicy } from './bundle-check.ts';
 import type { Config } from './config.ts';
 import { Core } from './core.ts';
@@ -88,20 +88,22 @@ export async function takeToken({ config, entry, pin, clock, log, logEvent, part
   if (successor !== undefined) await enterEpoch(token.counters, successor);
   // Earlier releases wrote class `device` for HA groups into entries that are still in force.
   const tokenClass = isHaGroup(description) ? 'host' : description.class;
-  const socket = tokenClass === 'host' ? process.env['HOLDFAST_ANCHOR'] : undefined;
+  const socket = process.env['HOLDFAST_ANCHOR'];
+  const agent = socket === undefined ? undefined : agentAt(socket);
   const anchored =
-    socket === undefined
+    agent === undefined || tokenClass === 'device'
       ? undefined
       : parts.add(
           await anchorCounters(
             token.counters,
-            agentAt(socket),
+            agent,
             () => syncTokens(process.env),
             () => performance.now(),
           ),
           (it) => it.stop(),
         );
-  return { token, tokenClass, anchored, services, own, succession, entryFleet };
+  const counters = anchored ?? (agent ? await limitDevice(token.counters, agent) : token.counters);
+  return { token, tokenClass, counters, agent, anchored, services, own, succession, entryFleet };
 }
 
 export type Identity = Awaited<ReturnType<typeof takeToken>>;
@@ -191,7 +193,16 @@ export async function assemble(
 
 function makeCore(
   { config, entry, measurement, clock, log, logEvent, resync }: Setup,
-  { token, tokenClass, anchored, own: { self, successor }, succession, entryFleet }: Identity,
+  {
+    token,
+    tokenClass,
+    counters,
+    agent,
+    anchored,
+    own: { self, successor },
+    succession,
+    entryFleet,
+  }: Identity,
   link: ServerLink,
   store: StoreWithOutbox,
   publication: Publication,
@@ -215,7 +226,7 @@ function makeCore(
     spare: succession.spare,
     countsLostRecords: true,
     tokenSessions: config.tokenSessions,
-    token: { counters: anchored ?? token.counters, open, tag, evaluate, copy, sign },
+    token: { counters, open, tag, evaluate, copy, sign },
     store,
     server: link.peers,
     clock,
@@ -225,6 +236,7 @@ function makeCore(
     timing,
     resync: resync || successor !== undefined || anchored !== undefined,
     allowUnverified: anchored?.allowUnverified,
+    takeover: successor && agent,
     rulesOf: rulesOf(config.tenants),
     getsNotices: (tenant) =>
       config.tenants.some(({ name, eventsUrl }) => name === tenant && eventsUrl !== undefined),

@@ -24,6 +24,7 @@ import { Pacer } from './tasks/pacer.ts';
 import { firstMembership, rejoinTask } from './tasks/rejoin.ts';
 import { RepairProgress } from './tasks/repair-progress.ts';
 import { Resync } from './tasks/resync.ts';
+import { type TakeoverPort, takeoverTask } from './tasks/takeover.ts';
 import { jitter, Tasks, type Turn } from './tasks/tasks.ts';
 import { DEFAULT_TIMING, type Timing } from './time.ts';
 
@@ -40,6 +41,8 @@ export interface CoreParts extends MemberParts {
   readonly syncToken?: () => void;
   /** On an appliance: see anchored-counters.ts. */
   readonly allowUnverified?: (() => Promise<boolean>) | undefined;
+  /** For a successor in TPM custody. */
+  readonly takeover?: TakeoverPort | undefined;
   /** Whether to compare the whole store with the token after each start. By default not. */
   readonly countsLostRecords?: boolean;
   /** By default code from source, which no entry restricts. */
@@ -134,6 +137,12 @@ export class Core implements CorePort {
     });
     if (parts.countsLostRecords)
       this.#tasks.start('lost-records', lostRecordsTask(parts, driver, dueIntervalMs), dueIntervalMs);
+    if (parts.takeover)
+      this.#tasks.start(
+        'takeover',
+        takeoverTask(parts, driver, parts.takeover, rejoinIntervalMs),
+        rejoinIntervalMs,
+      );
     this.#loops = {
       rejoin: this.#tasks.start('rejoin', this.#rejoin, rejoinIntervalMs),
       readmission: this.#tasks.start('readmission', readmit, rejoinIntervalMs),

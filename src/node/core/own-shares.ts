@@ -9,6 +9,7 @@ import {
   type CopyBinding,
   copiesIn,
   coreOf,
+  decodeMessage,
   type Fleet,
   type FleetNode,
   incarnationOf,
@@ -18,6 +19,7 @@ import {
   shareContext,
   shareIndex,
 } from '#protocol/formats';
+import type { Proof } from '#protocol/member';
 
 /** As in `MemberParts`. */
 interface ShareHolder {
@@ -90,4 +92,25 @@ export async function copyOwnShare(
     if (wrapped !== undefined) return wrapped;
   }
   return undefined;
+}
+
+/**
+ * Whether an earlier token of this member opened a share that is still in use. Only its own vote or copy proves
+ * that, because any depositor can send a share that opens nowhere.
+ */
+export function wasHeldBefore(
+  parts: ShareHolder,
+  { standing, lock, copies }: Proof,
+  { core }: Registration,
+): boolean {
+  const incarnation = incarnationOf(parts);
+  const hasVoted = standing?.votes.some(
+    (vote) =>
+      decodeMessage('node/register-vote', vote.bytes).signer === parts.self &&
+      incarnationOf(vote) < incarnation,
+  );
+  const hasCopied = copiesIn(copies).some(
+    ({ byMember, node, recipient }) => byMember && node === parts.self && recipient <= incarnation,
+  );
+  return (hasVoted || hasCopied) && !core.tombstone && lock === undefined;
 }

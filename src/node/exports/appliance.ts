@@ -1,10 +1,16 @@
 /** What the operator's tools share with the agent of an appliance. */
 export { CURRENT_KERNEL } from '../appliance/boot-slots.ts';
-export type { Slot } from '../appliance/custody.ts';
+export { passGate, type WaitProof } from '../appliance/custody/gate.ts';
+export { spareChangeOf } from '../appliance/custody/spare.ts';
+export type { Slot } from '../appliance/custody/state.ts';
+export type { Takeover } from '../appliance/custody/succession.ts';
+export { adoptedPolicy, type Binding, digestOf, fleetOf, requireUsable } from '../appliance/custody/terms.ts';
+export type { CustodyCall } from '../appliance/custody-calls.ts';
 export {
   attestationKeyOf,
   type Endorsement,
   endorsementSchema,
+  hasVendorRoot,
   isEndorsed,
   makeCredential,
   parseCertificate,
@@ -30,6 +36,5 @@ export {
   type Settings,
   withoutHosts,
 } from '../appliance/settings.ts';
-export { digestOf, type Terms } from '../appliance/terms.ts';
 export type { TokenCall } from '../appliance/token-calls.ts';
 export { runTool } from '../appliance/tool.ts';

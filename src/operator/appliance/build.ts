@@ -32,6 +32,9 @@ export const IMAGE = {
   kernel: 'kernel.efi',
   root: 'root.img',
   lock: 'packages.lock',
+  /** Copies of what it was built from, so that others can build it again. */
+  release: 'release.tar',
+  add: 'add.tar',
 } as const;
 /** In the folder that `--add` names. */
 const MODULE_FILE = 'etc/holdfast-module.json';
@@ -122,6 +125,8 @@ export async function buildImage(options: BuildOptions, say: (line: string) => v
   } finally {
     rmSync(work, { recursive: true, force: true });
   }
+  if (release !== join(out, IMAGE.release)) cpSync(release, join(out, IMAGE.release), { dereference: true });
+  if (add) await runTool('tar', ['-cf', join(out, IMAGE.add), '-C', add, '.']);
   const measurement = measurementOf(imagePcrsOf(readFileSync(join(out, IMAGE.kernel))));
   const made = { version: manifest.version, platform: platformOf(serial), measurement };
   writeAtomically(join(out, IMAGE.facts), jsonText({ ...made, release: measure(bytes) }), { isPublic: true });

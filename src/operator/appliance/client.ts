@@ -59,6 +59,10 @@ export async function callAgent<T>(
   throw new HoldfastError(code, message, evidence);
 }
 
+/** Nobody signs it. */
+export const fetchStatus = (url: string): Promise<AgentStatus> =>
+  callAgent({ url }, '/v1/status', agentStatus);
+
 /** The caller must verify it. */
 export async function fetchQuote(
   url: string,

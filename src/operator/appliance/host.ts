@@ -1,23 +1,19 @@
 /** What custodians and the operator do with an appliance, from their copy of its host's folder. */
 import { createReadStream, existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import {
-  APPLIANCE_FILE,
-  operatorChallenge,
-  parseSettings,
-  type Settings,
-  signedImage,
-} from '#node/appliance';
+import { APPLIANCE_FILE, parseSettings, type Settings, signedImage } from '#node/appliance';
 import { NOTE_FILE } from '#node/release';
 import { readJson, readText } from '#platform/system';
-import { type Attested, verifyHost } from '#protocol/attestation';
-import { fail, HoldfastError, type Secret, toBase64url } from '#protocol/base';
+import { type Attested, changeId, verifyHost } from '#protocol/attestation';
+import { fail, HoldfastError, type Id, type Secret } from '#protocol/base';
 import { verifyP256 } from '#protocol/formats';
 import * as v from '#protocol/schema';
 import type { Signer } from '../ceremony/transcript/signature.ts';
 import type { OperatorState } from '../publish/state.ts';
 import { IMAGE } from './build.ts';
 import { type AgentAccess, type AgentStatus, agentStatus, callAgent, fetchQuote } from './client.ts';
+import { askHost, operatorAccess, waitProofFor } from './custody.ts';
+import type { LogAccess } from './wait-proof.ts';
 
 export interface Host {
   readonly folder: string;
@@ -72,8 +68,7 @@ export async function checkForCustodian({ folder, settings }: Host) {
 /** Any image will do, so that the operator can look at a host that runs a wrong one. */
 export async function asOperator({ settings }: Host, signer: Signer): Promise<AgentAccess> {
   const { certificate } = await attest(settings);
-  const authorization = toBase64url(await signer.sign(operatorChallenge(certificate)));
-  return { url: settings.url, certificate, authorization };
+  return operatorAccess(settings.url, certificate, signer);
 }
 
 export function install({ folder, settings }: Host, access: AgentAccess): Promise<AgentStatus> {
@@ -85,8 +80,19 @@ export function install({ folder, settings }: Host, access: AgentAccess): Promis
   return callAgent(access, '/v1/settings', agentStatus, { files, tokens: Object.fromEntries(tokens) });
 }
 
+/** Takes the image through the gate of a host in TPM custody. */
+export async function admitImage(
+  { settings }: Host,
+  access: AgentAccess,
+  image: Id,
+  log: LogAccess,
+): Promise<void> {
+  const change = changeId(settings.fleet.fleet.id, { kind: 'image', image });
+  await askHost(access, 'admitImage', { image, proof: await waitProofFor(access, log, change) });
+}
+
 /**
- * Shows a host whose TPM has the only PIN that the image has waited in the log.
+ * The same for a host of release 0.4, which takes two bundles.
  * @throws `missing`; what the host says of the newest entry, if it accepts none
  */
 export async function showWaited(
@@ -130,6 +136,9 @@ export function describeStatus(
     custodians: `waits for custodians${needed > 0 ? `: ${given.length} of ${needed} have come` : ''}`,
     starting: 'has its PIN, and starts',
     running: settled ? 'runs' : 'runs, and has not been ready yet',
+    stopped: 'has stopped for good on this host, which keeps its keys',
+    erased: 'has retired on this host, and its keys are destroyed',
   };
-  return `${settings.node.name} ${states[state] ?? state} (image ${serial}, ${image})`;
+  const words = states[custody?.gate?.phase ?? ''] ?? states[state] ?? state;
+  return `${settings.node.name} ${words} (image ${serial}, ${image})`;
 }

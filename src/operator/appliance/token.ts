@@ -1,25 +1,31 @@
 /** A ceremony's token behind an appliance, whose agent holds the PIN (node/appliance/token-calls.ts). */
 import { type ApplianceLocation, type KeySpec, NODE_KEYS, type PinId, type TokenLocation } from '#hsm/config';
 import type { CeremonyToken, Facts, SpareToken } from '#hsm/provisioning';
-import { isEndorsed, operatorChallenge, type Slot, type Terms, type TokenCall } from '#node/appliance';
+import { type Binding, hasVendorRoot, isEndorsed, type Slot, type TokenCall } from '#node/appliance';
 import { readSecret } from '#platform/system';
 import { type Attested, verifyQuote } from '#protocol/attestation';
-import { fail, fromBase64url, idFromBytes, type Secret, toBase64url } from '#protocol/base';
+import { fail, fromBase64url, type Id, idFromBytes, type Secret, toBase64url } from '#protocol/base';
 import { encodeSuccession, type SealingSuite, type Succession, verifyP256 } from '#protocol/formats';
 import * as v from '#protocol/schema';
 import type { Signer } from '../ceremony/transcript/signature.ts';
-import { callAgent, fetchQuote } from './client.ts';
+import { type AgentAccess, callAgent, fetchQuote } from './client.ts';
+import { operatorAccess, waitProofFor } from './custody.ts';
 import { activate, type Enrolment, enrol, fetchEndorsement } from './enrol.ts';
+import type { LogAccess } from './wait-proof.ts';
 
 type Pin = Parameters<CeremonyToken['adopt']>[0];
 const textOf = (pin: Pin): string => ('pin' in pin ? pin.pin : readSecret(pin.file, 'the PIN file'));
 
+/** A host that gets a sealed policy needs a true endorsement certificate, as its spares will. */
+export const isCertified = ({ certificate }: Enrolment, { makers, policy }: ApplianceLocation): boolean =>
+  policy ? isEndorsed(certificate, makers) : hasVendorRoot(certificate, makers);
+
 /** Enrols the host. @throws `not-allowed` unless it is one that the location permits; as `enrol` */
-export async function requireHost({ url, images, makers, ...known }: ApplianceLocation): Promise<Enrolment> {
+export async function requireHost(location: ApplianceLocation): Promise<Enrolment> {
+  const { url, images, ...known } = location;
   const found = await enrol(url, known.endorsement);
   const refuse = (what: string): never => fail('not-allowed', `the host at ${url} ${what}`);
-  if (!isEndorsed(found.certificate, makers))
-    refuse('has a TPM that none of "appliance.makers" has certified');
+  if (!isCertified(found, location)) refuse('has a TPM that none of "appliance.makers" has certified as one');
   if (!images.includes(found.image)) refuse(`runs the image ${found.image}, which is not signed`);
   if (found.attestationKey !== (known.attestationKey ?? found.attestationKey))
     refuse('is not the enrolled one');
@@ -32,12 +38,18 @@ export interface ApplianceAccess {
   readonly approval: () => Promise<string>;
 }
 
+/** Where a spare has waited, and under which id. */
+export interface Wait {
+  readonly log: LogAccess;
+  readonly change: Id;
+}
+
 export class ApplianceToken implements CeremonyToken {
   readonly #slot: Slot;
   readonly #appliance: ApplianceLocation;
   readonly #access: ApplianceAccess;
   #host: Promise<Enrolment> | undefined;
-  #agent: Promise<Parameters<typeof callAgent>[0]> | undefined;
+  #agent: Promise<AgentAccess> | undefined;
 
   constructor(name: string, location: TokenLocation, appliance: ApplianceLocation, access: ApplianceAccess) {
     const { label = name, slot, serial, hardware, pins } = 'module' in location ? location : {};
@@ -63,7 +75,7 @@ export class ApplianceToken implements CeremonyToken {
   readonly destroyKey = ({ label }: KeySpec) => this.#call<void>('destroyKey', label);
   readonly destroyData = () => this.#call<void>('destroyData');
   readonly destroySpareMark = () => this.#call<void>('destroySpareMark');
-  readonly bind = (terms: Terms) => this.#call<void>('bind', terms);
+  readonly bind = (terms: Binding) => this.#call<void>('bind', terms);
   readonly writeSpareMark = async () =>
     fail('not-allowed', 'the spare of this token must be on an appliance too');
   readonly drill = async () => fail('not-allowed', 'an appliance opens no copies for a ceremony');
@@ -88,20 +100,22 @@ export class ApplianceToken implements CeremonyToken {
   /** Gives the agent the PINs of a token that has its keys. It replaces them. */
   handOver(
     old: { readonly user: string; readonly officer?: string | undefined },
-    terms: Terms,
+    terms: Binding,
   ): Promise<void> {
     return this.#call('take', { slot: this.#slot, old, terms }, old.user);
   }
 
   /** Carries the messages by which this token's agent checks the spare's host. */
-  async acceptSpare(spare: ApplianceToken): Promise<void> {
+  async acceptSpare(spare: ApplianceToken, wait?: Wait): Promise<void> {
     const { url, makers, endorsement } = spare.#appliance;
     const credential = await this.#call<string>('challenge', {
       ...(await fetchEndorsement(url, endorsement)),
       makers,
     });
     const { quote } = await fetchQuote(url, idFromBytes(fromBase64url(await activate(url, credential))));
-    await this.#call('acceptSpare', JSON.stringify(quote));
+    const text = JSON.stringify(quote);
+    const proof = wait && (await waitProofFor(await this.#connect(), wait.log, wait.change));
+    await this.#call('acceptSpare', proof ? { quote: text, proof } : text);
   }
 
   /** @returns the text of the succession file */
@@ -127,12 +141,15 @@ export class ApplianceToken implements CeremonyToken {
     [this.#host, this.#agent] = [undefined, undefined];
   }
 
+  #connect(): Promise<AgentAccess> {
+    this.#agent ??= this.attest().then(async ({ attested }) =>
+      operatorAccess(this.#appliance.url, attested.certificate, await this.#access.operator()),
+    );
+    return this.#agent;
+  }
+
   async #call<T>(name: TokenCall, argument?: unknown, given?: string): Promise<T> {
-    this.#agent ??= this.attest().then(async ({ attested: { certificate } }) => {
-      const signature = await (await this.#access.operator()).sign(operatorChallenge(certificate));
-      return { url: this.#appliance.url, certificate, authorization: toBase64url(signature) };
-    });
-    const [agent, approval] = [await this.#agent, given ?? (await this.#access.approval())];
+    const [agent, approval] = [await this.#connect(), given ?? (await this.#access.approval())];
     const answer = v.object({ result: v.optional(v.unknown()) });
     return (await callAgent(agent, '/v1/token', answer, { name, argument, approval })).result as T;
   }

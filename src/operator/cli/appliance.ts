@@ -2,12 +2,13 @@
 import { join, resolve } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { print, printJson, say } from '#platform/output';
-import { fail } from '#protocol/base';
+import { fail, toId } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { buildImage, readImage } from '../appliance/build.ts';
-import { type AgentAccess, agentStatus, callAgent } from '../appliance/client.ts';
+import { type AgentAccess, callAgent, fetchStatus } from '../appliance/client.ts';
 import { DISK_GIB_MIN, writeDisk } from '../appliance/disk.ts';
 import {
+  admitImage,
   asOperator,
   describeStatus,
   findHost,
@@ -18,9 +19,9 @@ import {
 } from '../appliance/host.ts';
 import { keyObjectOf } from '../ceremony/transcript/signature.ts';
 import { HOSTS, OPERATOR } from '../deployment/layout.ts';
+import { readLogAccess } from '../publish/log-access.ts';
 import { OperatorState } from '../publish/state.ts';
-import { LineReader } from './ceremony/line-reader.ts';
-import { openSigningKey } from './ceremony/signing-key.ts';
+import { custodyCommands, openOperatorKey } from './appliance-custody.ts';
 import { showParts } from './doctor.ts';
 
 const atLeast = (least: number) => (text: string) => {
@@ -48,19 +49,19 @@ export function applianceCommands(): Command {
       .option('--hosts <folder>', 'what "holdfast deploy" wrote', HOSTS)
       .action(async (node: string, options: T & { key: string; hosts: string }) => {
         const host = findHost(options.hosts, node);
-        const reader = new LineReader();
-        const signer = await openSigningKey(options.key, reader).finally(() => reader.close());
-        await run(host, await asOperator(host, signer), options);
+        await run(host, await asOperator(host, await openOperatorKey(options.key)), options);
       });
   onHost('install', 'send a host its settings and certificate', async (host, access) =>
     print(describeStatus(host, await install(host, access))),
   );
-  onHost<{ image: string; state: string }>(
+  onHost<{ image: string; state: string; config?: string }>(
     'upgrade',
     'have a host try a new image, which must be signed',
-    async (host, access, { image, state }) => {
+    async (host, access, { image, state, config = join(state, '../operator.json') }) => {
       const { measurement } = readImage(image);
-      if (host.settings.custody) await showWaited(host, access, measurement, new OperatorState(state));
+      const { custody } = await fetchStatus(access.url);
+      if (custody?.gate) await admitImage(host, access, toId(measurement), readLogAccess(config));
+      else if (host.settings.custody) await showWaited(host, access, measurement, new OperatorState(state));
       await upgrade(host, access, image);
       print(
         'The host restarts with the new image. If its node is not ready in 20 minutes, the old one comes back.',
@@ -68,7 +69,12 @@ export function applianceCommands(): Command {
     },
   )
     .requiredOption('--image <folder>', 'what "holdfast appliance build" wrote')
-    .option('--state <folder>', "with custody: tpm, the operator's stateDir", `${OPERATOR}/state`);
+    .option('--state <folder>', "with custody: tpm, the operator's stateDir", `${OPERATOR}/state`)
+    .option(
+      '--config <file>',
+      "with custody: tpm, the operator's configuration (default: beside that folder)",
+    );
+  for (const command of custodyCommands()) group.addCommand(command);
   onHost('logs', 'print what agent, core and server have logged last', async (_, access) => {
     for (const line of await callAgent(access, '/v1/logs', v.array(v.string()))) print(line);
   });
@@ -92,7 +98,7 @@ export function applianceCommands(): Command {
     .option('--json', 'print JSON')
     .action(async (node: string, { hosts, json }: { hosts: string; json?: true }) => {
       const host = findHost(hosts, node);
-      const status = await callAgent({ url: host.settings.url }, '/v1/status', agentStatus);
+      const status = await fetchStatus(host.settings.url);
       if (json) printJson(status);
       else print(describeStatus(host, status));
     });

@@ -11,12 +11,14 @@ import { ENROL_HOST } from '../ceremony/plans/enrol-host.ts';
 import { HAND_OVER } from '../ceremony/plans/hand-over.ts';
 import { warningsOf } from '../ceremony/plans/kind.ts';
 import { kindOf } from '../ceremony/plans/kinds.ts';
+import { TAKE_OVER } from '../ceremony/plans/take-over.ts';
 import { requireTokens } from '../ceremony/run/preflight.ts';
 import { renderHtml } from '../ceremony/script/html.ts';
 import { buildScript } from '../ceremony/script/script.ts';
 import { successionIn } from '../ceremony/steps/existing-fleet.ts';
 import { COPIES_FILE } from '../ceremony/steps/replacement.ts';
 import { certifyHosts } from '../deployment/certificates.ts';
+import { hasGate, spareCeremony, takeOverParameters } from '../deployment/custody/spares.ts';
 import { firstParameters } from '../deployment/first-ceremony.ts';
 import { generate, requireSameFleet } from '../deployment/generate.ts';
 import { History } from '../deployment/history.ts';
@@ -129,11 +131,15 @@ export function deployCommands(): Command {
   onNodes('spare <node>', 'make a spare for a node that has none').action(
     async (node: string, options: Options) => {
       const loaded = await load(options);
+      if (await hasGate(loaded.history, loaded.history.tokensOf(node).inForce)) {
+        const { kind, parameters } = await spareCeremony(loaded, node);
+        return hold(loaded, kind, parameters, options);
+      }
       return hold(loaded, 'prepare-spare', spareParameters(loaded, node), options);
     },
   );
   onNodes('replace <node>', "make a node's spare its token, and give it a new spare")
-    .option('--dead', 'the old token does not work any more')
+    .option('--dead', 'the old token does not work any more, or is in TPM custody')
     .option('--copies <file>', 'if it works: what "holdfast node export-copies" wrote')
     .option(
       '--metrics <url>',
@@ -149,6 +155,8 @@ export function deployCommands(): Command {
         say(
           `Shares of ${node} that "holdfast operator shares" counts as without a copy are lost with its token.`,
         );
+      if (options.dead && (await hasGate(loaded.history, loaded.history.tokensOf(node).spare)))
+        return hold(loaded, TAKE_OVER, takeOverParameters(loaded, node), options);
       return hold(loaded, 'replace-node', replaceParameters(loaded, node, options.dead === true), options);
     });
   onNodes(
@@ -210,7 +218,7 @@ async function generateAll({ deployment, release }: Context): Promise<void> {
   await writeOperatorSecrets(deployment, history);
   generate(deployment, history, release);
   await certifyHosts(deployment);
-  showGenerated(deployment, history);
+  showGenerated(deployment, history, release);
 }
 
 async function hold(loaded: Context, kind: string, wanted: object, options: Options): Promise<void> {

@@ -2,8 +2,9 @@
 import type { ApplianceLocation } from '#hsm/config';
 import { APPLIANCE_FILE, type ApplianceFile, rootsOf } from '#node/appliance';
 import { NOTE_FILE } from '#node/release';
-import { fail, jsonText, utf8 } from '#protocol/base';
+import { fail, jsonText, toId, utf8 } from '#protocol/base';
 import { hash } from '#protocol/formats';
+import { parseVkey } from '#protocol/trust';
 import type { ShareFile } from '../ceremony/cards/share-files.ts';
 import type { NamedToken } from '../ceremony/plans/kind.ts';
 import type { TpmCustody } from '../ceremony/steps/tpm-custody.ts';
@@ -33,6 +34,30 @@ export const signedImages = (history: History, { measurement }: Release): string
   ...new Set([measurement, ...history.files(NOTE_FILE).flatMap((note) => /^\w{64}$/m.exec(note) ?? [])]),
 ];
 
+/** The policy that the file asks for, as a first one. */
+export function policyInFile(deployment: Deployment): NonNullable<ApplianceLocation['policy']> {
+  const { witness, thirdParties } = readPartners(deployment);
+  const { makers, cosignerThreshold, releaseKey } = applianceOf(deployment);
+  return {
+    version: 1,
+    origin: parseVkey(witness.log.vkey).name,
+    cosigners: thirdParties.map(({ vkey }) => vkey),
+    threshold: cosignerThreshold,
+    vendorRoots: rootsOf(readAuthority(deployment.at(makers), 'appliance.makers')).map(toId),
+    releaseKey,
+    isAdopted: false,
+  };
+}
+
+function policyFor(
+  deployment: Deployment,
+  { version }: Release,
+  history: History | undefined,
+): ApplianceLocation['policy'] {
+  if (history?.tpmCustody.length) return history.policy;
+  return version.startsWith('0.4.') ? undefined : policyInFile(deployment);
+}
+
 /**
  * Where a token of a site with `custody: tpm` goes. All tokens of a deployment have the terms of the first.
  * @param history undefined for the first ceremony
@@ -56,7 +81,7 @@ export function applianceFor(
     releaseKey: history && releaseKeyOf(history),
   };
   const images = history ? signedImages(history, release) : [release.measurement];
-  return { ...found, images, provider, uncloneable, terms };
+  return { ...found, images, provider, uncloneable, terms, policy: policyFor(deployment, release, history) };
 }
 
 /** The token on its appliance, if the site has `custody: tpm`. */

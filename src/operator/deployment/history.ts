@@ -6,6 +6,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { TokenLocation } from '#hsm/config';
 import { readText } from '#platform/system';
+import type { CustodyPolicy } from '#protocol/attestation';
 import { fail, HoldfastError, jsonText, utf8 } from '#protocol/base';
 import { type FleetEntry, hash, successionFileName } from '#protocol/formats';
 import { HANDOVER } from '../ceremony/cards/custody.ts';
@@ -14,10 +15,11 @@ import type { Facts } from '../ceremony/plan.ts';
 import { kindOf } from '../ceremony/plans/kinds.ts';
 import { TRANSCRIPT_FILE } from '../ceremony/run/run.ts';
 import { successionIn } from '../ceremony/steps/existing-fleet.ts';
-import type { TpmCustody } from '../ceremony/steps/tpm-custody.ts';
+import { type ProposedSpare, type TpmCustody, termsOf } from '../ceremony/steps/tpm-custody.ts';
 import { END, parseTranscript, SIGNATURE } from '../ceremony/transcript/transcript.ts';
 import { type VerifiedTranscript, verifyTranscript } from '../ceremony/transcript/verify.ts';
-import type { Deployment } from './deployment.ts';
+import { CustodyRecords } from './custody/records.ts';
+import type { Deployment, Site } from './deployment.ts';
 import { CEREMONIES } from './layout.ts';
 
 export interface Ceremony {
@@ -30,13 +32,18 @@ export interface Ceremony {
   readonly verified?: VerifiedTranscript;
 }
 
+export const tokenName = (node: string, incarnation: number): string =>
+  incarnation === 0 ? node : `${node}-spare-${incarnation}`;
+
 export class History {
+  readonly records: CustodyRecords;
   /** Oldest first. */
   readonly ceremonies: readonly Ceremony[];
   readonly folder: string;
 
   /** @throws errors of `verifyTranscript` */
   constructor({ at }: Pick<Deployment, 'at'>) {
+    this.records = new CustodyRecords(at);
     this.folder = at(CEREMONIES);
     const names = existsSync(this.folder) ? readdirSync(this.folder) : [];
     this.ceremonies = names
@@ -76,9 +83,37 @@ export class History {
   tokensOf(node: string): { inForce: string; spare?: string; succession?: string; replaced: number } {
     const [succession] = this.files(successionFileName(node));
     if (succession === undefined) return { inForce: node, replaced: 0 };
-    const spares = successionIn(this.entry, succession).succession.steps.length;
-    const inForce = spares === 1 ? node : `${node}-spare-${spares - 1}`;
-    return { inForce, spare: `${node}-spare-${spares}`, succession, replaced: spares - 1 };
+    const { node: id, steps } = successionIn(this.entry, succession).succession;
+    const last = steps.length;
+    const newest = this.#finished.find(({ verified }) => verified?.succession?.node === id);
+    if (newest?.verified?.succession?.takenOver)
+      return { inForce: tokenName(node, last), succession, replaced: last };
+    return {
+      inForce: tokenName(node, last - 1),
+      spare: tokenName(node, last),
+      succession,
+      replaced: last - 1,
+    };
+  }
+
+  /** The name of the token that follows the one in force. */
+  nextSpareOf(node: string): string {
+    return tokenName(node, this.tokensOf(node).replaced + 1);
+  }
+
+  /** The token that waits to become the site's spare. Naming another host in the file withdraws it. */
+  proposedSpareOf({ name, spareHost }: Site): ProposedSpare | undefined {
+    const all = this.#finished.flatMap(({ verified }) => verified?.proposedSpare ?? []);
+    const newest = all.find((one) => one.name === this.nextSpareOf(name));
+    return newest && newest.appliance.url === spareHost.agent && !this.tokensOf(name).spare
+      ? newest
+      : undefined;
+  }
+
+  /** What the hosts in TPM custody have sealed. Those of release 0.4 have none. */
+  get policy(): CustodyPolicy | undefined {
+    const [first] = this.tpmCustody;
+    return this.records.policy ?? (first && termsOf(first.appliance, { entry: this.entry }).policy);
   }
 
   /** The tokens in TPM custody, oldest first. */
@@ -92,7 +127,9 @@ export class History {
 
   /** Where the ceremony that made a token found it. @throws `missing` */
   locationOf(token: string): TokenLocation {
-    for (const { folder, plan, parameters } of this.#finished.reverse()) {
+    for (const { folder, plan, parameters, verified } of this.#finished.reverse()) {
+      // Another token may have been certified under that name.
+      if (verified?.proposedSpare) continue;
       const found = kindOf(plan).attended?.locations(parameters)[token];
       if (found !== undefined)
         return 'softhsm' in found ? { softhsm: resolve(folder, found.softhsm) } : found;

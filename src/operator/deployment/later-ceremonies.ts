@@ -9,7 +9,7 @@ import type { AttendedParameters } from '../ceremony/participants.ts';
 import { applianceFor, hostOf, signedImages, withCustody } from './appliance.ts';
 import { type Deployment, LOGGED_ROLES, RELEASE_ROLE, type Site } from './deployment.ts';
 import { attendedOf, keyNameOf } from './first-ceremony.ts';
-import type { History } from './history.ts';
+import { type History, tokenName } from './history.ts';
 import { type Release, releaseKeyOf } from './release.ts';
 
 export interface Context {
@@ -23,17 +23,21 @@ export interface Context {
 export const ceremonyName = ({ deployment, history }: Context): string =>
   `${deployment.name} ${history.nextNumber}`;
 
-function siteNamed({ deployment: { sites } }: Context, name: string): Site {
+export function siteNamed({ deployment: { sites } }: Context, name: string): Site {
   const known = sites.map((site) => site.name).join(', ');
   return sites.find((site) => site.name === name) ?? fail('configuration', `${name} is none of ${known}`);
 }
 
-/** A token of an earlier ceremony. It has its label now, and may be in another slot. */
+/** A token that a ceremony has made has its label, and may be in another slot. */
+export const withLabel = (made: TokenLocation): TokenLocation =>
+  'module' in made ? { ...made, slot: undefined, adopt: undefined } : made;
+
+/** A token of an earlier ceremony. */
 export function existing({ history, release }: Context, name: string) {
   const made = history.locationOf(name);
   const held = history.tpmCustodyOf(name)?.appliance;
   const token: TokenLocation = {
-    ...('module' in made ? { ...made, slot: undefined, adopt: undefined } : made),
+    ...withLabel(made),
     ...(held && { appliance: { ...held, images: signedImages(history, release) } }),
   };
   return { name, ceremony: history.custodyOf(name).ceremony, token };
@@ -52,8 +56,8 @@ function inForce(context: Context, node: string) {
   );
 }
 
-function newSpare({ deployment, history, release }: Context, site: Site, number: number) {
-  const name = `${site.name}-spare-${number}`;
+export function newSpare({ deployment, history, release }: Context, site: Site, number: number) {
+  const name = tokenName(site.name, number);
   const { token } =
     site.spare ?? fail('configuration', `give ${site.name} a blank token as "spare" in the file`);
   const spare = { name, token: 'softhsm' in token ? { softhsm: name } : token };
@@ -75,10 +79,14 @@ export function attendedByHolders(
   };
 }
 
+export function requireNoSpare(history: History, name: string): void {
+  if (history.tokensOf(name).spare !== undefined)
+    fail('not-allowed', `${name} has a spare, and a token certifies no second one`);
+}
+
 export function spareParameters(context: Context, name: string): object {
   const site = siteNamed(context, name);
-  if (context.history.tokensOf(name).spare !== undefined)
-    fail('not-allowed', `${name} has a spare, and a token certifies no second one`);
+  requireNoSpare(context.history, name);
   const spare = newSpare(context, site, 1);
   return {
     ...attendedByHolders(context, [name, spare.name]),

@@ -13,6 +13,7 @@ import {
 } from '#node/release';
 import { readText } from '#platform/system';
 import { fail } from '#protocol/base';
+import { tryVerify } from '#protocol/formats';
 import { readImage } from '../appliance/build.ts';
 import type { Deployment } from './deployment.ts';
 import type { History } from './history.ts';
@@ -48,7 +49,14 @@ export const releaseKeyOf = (history: History): string => history.files('keys.vk
 export function noteOf(release: Release, history: History): string | undefined {
   const beside = `${release.file}.note`;
   const notes = [...history.files(NOTE_FILE), ...(existsSync(beside) ? [readText(beside)] : [])];
-  const note = notes.find((one) => one.startsWith(noteText(release, release.measurement)));
-  if (note !== undefined) openNote(note, [parseReleaseKey(releaseKeyOf(history))]);
+  const own = notes.filter((one) => one.startsWith(noteText(release, release.measurement)));
+  // Hosts in TPM custody may have sealed another key.
+  const sealed = history.policy?.releaseKey;
+  const bySealed = sealed && own.find((one) => tryVerify(() => openNote(one, [parseReleaseKey(sealed)])));
+  if (bySealed) return bySealed;
+  const [note] = own;
+  // A key that the policy has replaced since may have signed the running image. The hosts check the next one.
+  if (note !== undefined && history.records.policy === undefined)
+    openNote(note, [parseReleaseKey(releaseKeyOf(history))]);
   return note;
 }

@@ -150,7 +150,7 @@ function loggedProblems({ signing, logged }: DeploymentFile, { level, sites }: D
   ];
 }
 
-function custodyProblems({ sites, runtime, level, logged }: Deployment): Problem[] {
+function custodyProblems({ sites, runtime, level, logged, appliance }: Deployment): Problem[] {
   const held = sites.flatMap((site, i) => (site.custody === 'tpm' ? [{ ...site, path: ['sites', i] }] : []));
   const providers = held.map(({ provider, spareHost }) => [provider, spareHost.provider]);
   const crowded = providerViolation(providers, Math.floor(sites.length / 2) + 1)?.evidence['provider'];
@@ -171,6 +171,11 @@ function custodyProblems({ sites, runtime, level, logged }: Deployment): Problem
         'a host for the spare, in "spare.agent"',
       ),
     ]),
+    ...when(
+      (appliance?.cosignerThreshold ?? 1) > (logged?.thirdParties.length ?? 1),
+      ['appliance', 'cosignerThreshold'],
+      'expected at most the number of logged.thirdParties',
+    ),
     ...when(
       crowded !== undefined,
       ['sites'],

@@ -102,6 +102,10 @@ const logged = v.strictObject({
     'Releases that nodes may run besides `release`: during an upgrade, the one before.',
   ),
   attestationsUrl: described(v.optional(v.httpsUrl(160)), 'Where you serve the folder `attestations`.'),
+  imagesUrl: described(
+    v.optional(v.httpsUrl(160)),
+    'With `custody: tpm`: where you serve the folders of images, each under its own name, so that anybody can rebuild one that waits.',
+  ),
 });
 
 export const deploymentSchema = v.strictObject({
@@ -138,7 +142,15 @@ export const deploymentSchema = v.strictObject({
       ),
       waitSeconds: described(
         v.optional(v.int(0), WAIT_SECONDS),
-        'With `custody: tpm`: how long a new image waits in the log. Permanent. Less than a week is for trials.',
+        'With `custody: tpm`: how long a new image, spare or policy waits in the log. Permanent. Less than a week is for trials.',
+      ),
+      cosignerThreshold: described(
+        v.optional(v.int(1, 16), 1),
+        'With `custody: tpm`: how many of the third parties must attest that time.',
+      ),
+      releaseKey: described(
+        v.optional(v.nonEmptyText(400)),
+        'With `custody: tpm`: a key that is to sign images in place of that of the first ceremony.',
       ),
     }),
   ),

@@ -9,10 +9,12 @@ import { fail, type Id, isoSeconds, NO_ID } from '#protocol/base';
 import {
   type FleetEntry,
   type FleetInput,
+  incarnationInForce,
   makeEntry,
   type PublishedSuccession,
   requireKnown,
 } from '#protocol/formats';
+import { forEarlierReleases, withTakeover } from '#protocol/publishing';
 import { HOST_MEMBER } from '../ceremony/steps/fleet-entry.ts';
 
 const HOUR_MS = 3_600_000;
@@ -30,18 +32,25 @@ const WEIGHT = 'fleets.weight';
 /** For them a replaced node is absent. */
 const SUCCESSIONS = 'fleets.successions';
 
-/** Each ceremony states all tokens of its node so far, and the one that it destroyed. */
+/**
+ * Each ceremony states all tokens of its node so far, and the one that it destroyed.
+ * @param retired the proofs of hosts that destroyed their tokens themselves
+ */
 export function mergeSuccessions(
   { nodes }: Pick<FleetInput, 'nodes'>,
   ceremonies: readonly PublishedSuccession[],
+  retired: readonly { node: Id; incarnation: number; signature: string }[] = [],
 ): Pick<FleetInput, 'successions'> {
   const successions = nodes.flatMap(({ id }): PublishedSuccession[] => {
     const own = ceremonies
       .filter(({ node }) => node === id)
-      .sort((a, b) => a.tokens.length - b.tokens.length);
-    const destroyed = own.flatMap((one) => one.destroyed ?? []);
+      .sort((a, b) => a.tokens.length - b.tokens.length || incarnationInForce(a) - incarnationInForce(b));
+    const destroyed = [
+      ...own.flatMap((one) => one.destroyed ?? []),
+      ...retired.flatMap(({ node, ...proof }) => (node === id ? proof : [])),
+    ].sort((a, b) => a.incarnation - b.incarnation);
     const last = own.at(-1);
-    return last ? [{ node: id, tokens: last.tokens, ...(destroyed.length > 0 && { destroyed }) }] : [];
+    return last ? [{ ...last, ...(destroyed.length > 0 && { destroyed }) }] : [];
   });
   return successions.length > 0 ? { successions } : {};
 }
@@ -105,13 +114,19 @@ export function nextEntry(last: FleetEntry | undefined, options: DraftOptions): 
     fail('configuration', 'no transcript in the configuration belongs to this fleet', {
       fleet: change.fleet,
     });
-  const all = [...planned, ...retired];
+  const spelled = planned.map((one) =>
+    one.successions ? { ...one, successions: one.successions.map(forEarlierReleases) } : one,
+  );
+  const all = [...spelled, ...retired];
   const ignorable = [
     ...(all.some(({ weight }) => weight !== undefined) ? [WEIGHT] : []),
     ...(all.some(({ successions }) => successions !== undefined) ? [SUCCESSIONS] : []),
+    ...(all.some(({ successions }) => successions?.some(({ takenOver }) => takenOver))
+      ? [`${SUCCESSIONS}.takenOver`]
+      : []),
     ...(all.some(({ nodes }) => nodes.some(({ host }) => host)) ? [HOST_MEMBER] : []),
     // A client that ignores these trusts the fleet no more than it would without them.
-    ...(['custody', 'waiting'] as const).flatMap((name) =>
+    ...(['custody', 'waiting', 'proposed', 'policy'] as const).flatMap((name) =>
       all.some((one) => one[name]) ? `fleets.${name}` : [],
     ),
   ];
@@ -138,7 +153,7 @@ function absence(
 ): Pick<FleetInput, 'nodes'> & Partial<Pick<FleetInput, 'absent'>> {
   const previous = lastFleet?.absent ?? [];
   const isAbsent = (id: string) =>
-    successions.some(({ node, tokens }) => node === id && tokens.length > 1) ||
+    successions.some((one) => one.node === id && incarnationInForce(one) > 0) ||
     (!counting.some((one) => one === id) &&
       [...without, ...previous.map(({ node }) => node)].includes(id as Id));
   const absentNodes = nodes.filter(({ id }) => isAbsent(id)) as (FleetInput['nodes'][number] & {
@@ -171,10 +186,11 @@ function absentSuccessors(
   lastFleet: FleetInput | undefined,
   { without = [], counting = [] }: DraftOptions,
 ): Pick<FleetInput, 'successions'> {
-  const isAbsent = ({ node, tokens }: PublishedSuccession): boolean => {
-    const before = lastFleet?.successions?.find((one) => one.node === node);
-    const wasAbsent = before?.absent === true && before.tokens.length === tokens.length;
-    return tokens.length > 1 && !counting.includes(node as Id) && (wasAbsent || without.includes(node as Id));
+  const isAbsent = (succession: PublishedSuccession): boolean => {
+    const [{ node }, inForce] = [succession, incarnationInForce(succession)];
+    const before = lastFleet?.successions?.map(withTakeover).find((one) => one.node === node);
+    const wasAbsent = before?.absent === true && incarnationInForce(before) === inForce;
+    return inForce > 0 && !counting.includes(node as Id) && (wasAbsent || without.includes(node as Id));
   };
   return successions
     ? { successions: successions.map((one) => (isAbsent(one) ? { ...one, absent: true } : one)) }
@@ -192,7 +208,7 @@ function withReadmission(
   const { entry, nodes } =
     readmit === undefined && before ? before : { entry: sequence, nodes: readmit ?? [] };
   const successions = fleet.successions?.map((one) =>
-    one.tokens.length > 1 && nodes.includes(one.node as Id) ? { ...one, readmitted: entry } : one,
+    incarnationInForce(one) > 0 && nodes.includes(one.node as Id) ? { ...one, readmitted: entry } : one,
   );
   const named = fleet.nodes
     .map(({ id }) => id as Id)

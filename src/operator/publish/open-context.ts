@@ -92,6 +92,9 @@ export function plannedOf({
   hosts,
   custody = [],
   waiting = [],
+  proposed = [],
+  policy,
+  destroyed,
 }: Omit<FleetConfig, 'custody' | 'waiting'> & Partial<FleetConfig>): PlannedFleet[] {
   const { entry, successions: first = [] } = verifyTranscript(
     readConfiguredFile(transcript, 'fleets.transcript'),
@@ -127,9 +130,11 @@ export function plannedOf({
         measurements,
         evidence: published,
         ...share,
-        ...mergeSuccessions(fleet, [...first, ...spares]),
+        ...mergeSuccessions(fleet, [...first, ...spares], destroyed),
         ...(held.length > 0 && { custody: held.map((one) => one.published) }),
         ...(waiting.length > 0 && { waiting }),
+        ...(proposed.length > 0 && { proposed }),
+        ...(policy && { policy }),
       },
       attested,
     ),

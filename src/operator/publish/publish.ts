@@ -6,6 +6,7 @@
  * A command may be interrupted at every arrow. The next one continues with the same entry, and finds in the
  * log what was submitted. The operator countersigns only a log that `checkLog` has just verified.
  */
+import { changeIdsIn, checkChanges, checkPolicies } from '#protocol/attestation';
 import { EXPIRIES, fail, HoldfastError, type Id, REMEDIES } from '#protocol/base';
 import type { EntryFleet, FleetEntry } from '#protocol/formats';
 import {
@@ -20,6 +21,7 @@ import {
   lastSignedBy,
   linesOf,
   type NoteSignature,
+  parseProof,
   parseSignedEntry,
   type Root,
   type SignedEntry,
@@ -200,6 +202,8 @@ function requireAdmissible(entry: FleetEntry, last: FleetEntry | undefined, root
     checkPrevious(entry, last),
     checkValidity(entry, nowMs),
     checkSuccessions(entry, last),
+    checkPolicies(entry, last),
+    ...entry.fleets.map(checkChanges),
     ...signingFleets(entry).map(checkPresent),
     ...signingFleets(entry).map((fleet) => checkSpreadUnder(root, fleet)),
     ...signingFleets(entry).map(checkAttested),
@@ -229,6 +233,8 @@ async function distribute(
   requireNotEnded('entry', validUntil, clock());
   const { bundle, missing } = await countersignAndBundle(context, checked);
   if (entry.fleets.some(({ waiting }) => waiting)) context.state.saveWaiting(sequence, bundle.line);
+  if (changeIdsIn(entry).length > 0)
+    context.state.saveCheckpoint(sequence, parseProof(bundle.proof).checkpoint);
   return {
     sequence,
     entry: digest,

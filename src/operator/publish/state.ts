@@ -7,14 +7,16 @@
  *   seen-<key id>.checkpoint       for each key of the log: the largest tree seen, with only own entries
  *   candidate.json                 an unfinished entry, with the signatures collected so far
  *   bundle.json                    the last bundle
- *   waiting/<sequence>.json        the first and the last bundle of an entry with a waiting image
+ *   waiting/*.checkpoint           the first cosignatures of each entry with a waiting change
+ *   waiting/<sequence>.json        for hosts of release 0.4: the first and the last bundle of such an entry
  *   evidence/<what>-<time>/        what was refused, for the people who investigate it
  */
 import { existsSync, globSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeAtomically } from '#platform/system';
 import { toHex, utf8 } from '#protocol/base';
-import { leafHash, type Vkey } from '#protocol/trust';
+import { hash } from '#protocol/formats';
+import { leafHash, parseNote, type Vkey } from '#protocol/trust';
 
 export class OperatorState {
   readonly folder: string;
@@ -59,6 +61,17 @@ export class OperatorState {
 
   saveBundle(text: string): void {
     this.#write('bundle.json', text);
+  }
+
+  /** Keeps the first one with each set of cosigners, because one of them may come late. */
+  saveCheckpoint(sequence: number, text: string): void {
+    const signers = parseNote(text).signatures.map(({ name, keyId }) => `${name}+${keyId}`);
+    const name = join('waiting', `${sequence}-${hash(utf8(signers.sort().join()))}.checkpoint`);
+    if (this.#read(name) === undefined) this.#write(name, text);
+  }
+
+  get checkpoints(): string[] {
+    return globSync('waiting/*.checkpoint', { cwd: this.folder }).flatMap((name) => this.#read(name) ?? []);
   }
 
   saveWaiting(sequence: number, last: string): void {

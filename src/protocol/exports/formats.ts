@@ -84,6 +84,8 @@ export {
   requireKnown,
   simulatedNodes,
 } from '../fleet/entry.ts';
+export { custodyPolicy } from '../fleet/entry-fields.ts';
+export { incarnationInForce } from '../fleet/entry-successions.ts';
 export {
   type Fleet,
   type FleetNode,

@@ -9,6 +9,7 @@ export {
   stateProblem,
 } from '../codec/overview.ts';
 export type { AdmissionItem, admitted, notAdmitted } from '../codec/witness-api.ts';
+export { forEarlierReleases, withTakeover } from '../fleet/entry-successions.ts';
 export { cosign, cosignatureMessage, cosignatureTime } from '../tlog/cosignature.ts';
 export { formatAddEntries, type MirrorInfo, nextPackage, parseMirrorInfo } from '../tlog/mirror.ts';
 export { assembleRoot, makeRoot, serialiseRoot } from '../trust/make-root.ts';

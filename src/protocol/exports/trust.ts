@@ -76,7 +76,13 @@ export { BUNDLE_BYTES_MAX, type Bundle, makeBundle, parseBundle } from '../trust
 export { isNewer, type Rank, rankOf } from '../trust/bundle-rank.ts';
 export { type Check, Checklist, type CheckName, type CheckResult, checkNames } from '../trust/check.ts';
 export { CHECK_SUMMARIES } from '../trust/check-summaries.ts';
-export { checkCustody, checkTpmCustody, custodiesOf, WAIT_SECONDS } from '../trust/custody.ts';
+export {
+  ALLOWANCES,
+  checkCustody,
+  checkTpmCustody,
+  custodiesOf,
+  WAIT_SECONDS,
+} from '../trust/custody.ts';
 export { checkFleetSpread, checkSimulated, type Purpose } from '../trust/entry-checks.ts';
 export { checkPresent, checkValidity, isoTime, type RuleResult } from '../trust/entry-rules.ts';
 export {

@@ -72,6 +72,18 @@ const signature = v.pipe(
   v.transform((text) => fromBase64url(text)),
 );
 
+const successionState = {
+  /** The signatures of replaced tokens over `node/destroyed`, in ascending order. */
+  destroyed: v.optional(v.array(v.strictObject({ incarnation: v.int(0), signature }))),
+  /** The successor in force does not sign this entry. */
+  absent: v.optional(v.literal(true)),
+  /**
+   * The number of the entry that readmitted the successor. Earlier releases refuse an entry whose `readmitted`
+   * names an absent node.
+   */
+  readmitted: v.optional(v.int(1)),
+};
+
 /** The later tokens of a node. */
 export const succession = v.strictObject({
   node: id,
@@ -89,15 +101,9 @@ export const succession = v.strictObject({
     v.minLength(1),
     v.maxLength(INCARNATION_MAX),
   ),
-  /** The signatures of replaced tokens over `node/destroyed`, in ascending order. */
-  destroyed: v.optional(v.array(v.strictObject({ incarnation: v.int(0), signature }))),
-  /** The successor in force does not sign this entry. */
-  absent: v.optional(v.literal(true)),
-  /**
-   * The number of the entry that readmitted the successor. Earlier releases refuse an entry whose `readmitted`
-   * names an absent node.
-   */
-  readmitted: v.optional(v.int(1)),
+  ...successionState,
+  /** The last token is in force, and has no spare yet. Its state is then in here (entry-successions.ts). */
+  takenOver: v.optional(v.strictObject(successionState)),
 });
 
 /**
@@ -121,3 +127,40 @@ export const custody = v.strictObject({
   witness: id,
   waitSeconds: v.int(0),
 });
+
+const vkeyText = v.pipe(v.string(), v.regex(/^[^\p{C}\s]+$/u));
+const keyText = v.pipe(v.string(), v.regex(/^[\w-]{44}$/));
+
+/** What a host in TPM custody judges changes by (docs/spec/custody.md). */
+export const custodyPolicy = v.strictObject({
+  version: v.int(1),
+  /** Of the log in which changes wait. */
+  origin: word,
+  cosigners: v.list(vkeyText, 1, 32),
+  /** How many of them must attest the waiting time. */
+  threshold: v.int(1, 32),
+  /** The SHA-256 of each root certificate under which the TPM of a spare may be. */
+  vendorRoots: v.list(id, 0, 256),
+  releaseKey: vkeyText,
+  /** Whether TPMs had the fleet's tokens before they had a policy. */
+  isAdopted: v.boolean(),
+});
+
+export const policyChange = v.strictObject({ kind: v.literal('policy'), policy: custodyPolicy });
+
+export const spareChange = v.strictObject({
+  kind: v.literal('spare'),
+  /** The identity key of the token that is to certify it. */
+  certifier: keyText,
+  identityKey: keyText,
+  sealingKey: keyText,
+  storage: tokenStorage,
+  tokenClass: tokenKind.entries.class,
+  waysBack,
+  /** These three are as in `host`. */
+  attestationKey: keyText,
+  endorsement: id,
+  firmware: id,
+});
+
+export const proposedChange = v.variant('kind', [spareChange, policyChange]);

@@ -16,7 +16,20 @@ import { fail } from '../base/errors.ts';
 import * as v from '../base/schema.ts';
 import { pinSuccessors } from '../statements/chain.ts';
 import { hash } from '../statements/signed.ts';
-import { attestation, custody, host, id, point, succession, time, tokenKind, word } from './entry-fields.ts';
+import {
+  attestation,
+  custody,
+  custodyPolicy,
+  host,
+  id,
+  point,
+  proposedChange,
+  succession,
+  time,
+  tokenKind,
+  word,
+} from './entry-fields.ts';
+import { incarnationInForce, readmissionOf, requireSuccessions, withTakeover } from './entry-successions.ts';
 import { type Fleet, makeFleet, SEALING_SUITES, type SealingSuite } from './fleet.ts';
 import { readIgnoring } from './unknown-members.ts';
 
@@ -88,8 +101,12 @@ const fleet = v.strictObject({
   successions: v.optional(v.pipe(v.array(succession), v.minLength(1), v.maxLength(7))),
   /** The tokens and spares that are in the custody of a TPM. */
   custody: v.optional(v.list(custody, 1)),
-  /** Images to which those TPMs may pass their PINs, once this entry has been the newest for long enough. */
+  /** Images to which those TPMs may pass their PINs, once the log has listed them for long enough. */
   waiting: v.optional(v.list(id, 1, 16)),
+  /** Spares and policies that wait in the same way (trust/changes.ts). */
+  proposed: v.optional(v.list(proposedChange, 1, 16)),
+  /** The policy that those TPMs have sealed. */
+  policy: v.optional(custodyPolicy),
 });
 
 const entry = v.strictObject({
@@ -163,7 +180,12 @@ export function parseEntry(text: string): FleetEntry {
   if (read.validFrom >= read.validUntil) fail('malformed', 'validUntil: expected a time after validFrom');
   if ((read.sequence === 1) !== (read.previous === NO_ID))
     fail('malformed', 'previous: expected zeros in the first entry, and only there');
-  const fleets = listed.map((one) => checkFleet(read.namespace, one));
+  const fleets = listed.map((one) =>
+    checkFleet(
+      read.namespace,
+      one.successions ? { ...one, successions: one.successions.map(withTakeover) } : one,
+    ),
+  );
   // If two fleets shared a key, it would survive the destruction of a retired fleet's keys.
   const keys = fleets
     .flatMap(({ nodes, successions = [] }) => [...nodes, ...successions.flatMap(({ tokens }) => tokens)])
@@ -223,7 +245,7 @@ function checkFleet(
   if (absent.size > 0 && rest.state === 'retired')
     fail('malformed', 'absent: of a retired fleet no node signs', { fleet: claimed });
   const { readmitted, successions = [] } = rest;
-  checkSuccessions(rest, claimed);
+  requireSuccessions(rest, claimed);
   const isNamed = (one: Id) => computed.nodes.some(({ id: member }) => member === one) && !absent.has(one);
   if (
     readmitted !== undefined &&
@@ -233,45 +255,15 @@ function checkFleet(
       fleet: claimed,
     });
   const all = readmissionOf(rest);
-  const isReadmittedRightly = ({ readmitted: since, tokens, absent: isLost }: EntrySuccession) =>
-    since === undefined || (since === all?.entry && tokens.length > 1 && !isLost);
+  const isReadmittedRightly = (one: EntrySuccession) =>
+    one.readmitted === undefined ||
+    (one.readmitted === all?.entry && incarnationInForce(one) > 0 && !one.absent);
   if (!successions.every(isReadmittedRightly))
     fail('malformed', 'successions: expected as readmitted only successors that sign, all by one entry', {
       fleet: claimed,
     });
   pinTokens(computed, rest);
   return { ...rest, ...(all && { readmitted: all }), fleet: computed };
-}
-
-/** Joins the readmitted successors with the other readmitted nodes. */
-function readmissionOf({ readmitted, nodes, successions = [] }: Omit<EntryFleet, 'fleet'>) {
-  const successors = successions.filter((one) => one.readmitted !== undefined);
-  const since = successors[0]?.readmitted;
-  if (since === undefined) return readmitted;
-  const named = [...(readmitted?.nodes ?? []), ...successors.map((one) => one.node)];
-  return {
-    entry: readmitted?.entry ?? since,
-    nodes: nodes.map((one) => one.id).filter((one) => named.includes(one)),
-  };
-}
-
-function checkSuccessions(
-  { nodes, state, absent = [], successions = [] }: Omit<EntryFleet, 'fleet'>,
-  claimed: Id,
-): void {
-  const refuse = (expected: string) =>
-    fail('malformed', `successions: expected ${expected}`, { fleet: claimed });
-  if (
-    nodes.filter((one) => successions.some(({ node: other }) => other === one.id)).length < successions.length
-  )
-    refuse('nodes of the fleet, each once');
-  for (const { node: member, tokens, destroyed = [], absent: isLost } of successions) {
-    const inForce = tokens.length - 1;
-    if (!destroyed.every(({ incarnation }, i) => incarnation < (destroyed[i + 1]?.incarnation ?? inForce)))
-      refuse('only replaced tokens as destroyed, in ascending order');
-    if (inForce === 0 ? isLost : state !== 'retired' && !absent.some((one) => one.node === member))
-      refuse('the first token of a replaced node in absent, and only a successor marked as absent');
-  }
 }
 
 function knownSuite(name: string): SealingSuite {

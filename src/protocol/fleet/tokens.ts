@@ -5,6 +5,7 @@
 import type { Id } from '../base/bytes.ts';
 import { encodeMessage } from '../statements/message.ts';
 import type { EntryFleet, EntryNode, EntrySuccession } from './entry.ts';
+import { incarnationInForce } from './entry-successions.ts';
 
 type EntryToken = Pick<EntryNode, 'identityKey' | 'sealingKey' | 'token' | 'attestation'>;
 
@@ -15,7 +16,7 @@ export function successionOf(
   return successions?.find(({ node }) => node === id);
 }
 
-/** All tokens of a node, by incarnation. If there are several, the last one is the spare. */
+/** All tokens of a node, by incarnation. One after that in force is the spare. */
 export function tokensOf(fleet: EntryFleet, node: EntryNode): readonly EntryToken[] {
   return [node, ...(successionOf(fleet, node)?.tokens ?? [])];
 }
@@ -29,7 +30,8 @@ export function namedTokensOf(fleet: EntryFleet): readonly EntryNode[] {
 
 /** How often the node's token was replaced, which is the incarnation in force. */
 export function replacementsOf(fleet: Pick<EntryFleet, 'successions'>, node: Pick<EntryNode, 'id'>): number {
-  return (successionOf(fleet, node)?.tokens.length ?? 1) - 1;
+  const succession = successionOf(fleet, node);
+  return succession ? incarnationInForce(succession) : 0;
 }
 
 /**

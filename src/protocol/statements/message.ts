@@ -167,7 +167,9 @@ const shapes = {
     spareIdentityKey: point,
     spareSealingKey: point,
   },
-  /** The last statement of a replaced token: a ceremony has destroyed this sealing key. */
+  /** A successor in TPM custody votes, and lacks this many shares that an earlier token of its node had. */
+  'node/takeover': { incarnation: u32, lacking: u32 },
+  /** The last statement of a replaced token: this sealing key is destroyed. */
   'node/destroyed': { incarnation: u32, sealingKey: point },
   /** The member's copy of its share for its spare, the next incarnation (registration/copy.ts). */
   'node/copy': { ...slotHead, incarnation: u32, to: point, from: point, wrapped: wrappedKey },

@@ -40,3 +40,11 @@ export function checkCustody(
     evidence: { fleet: fleet.fleet.id },
   };
 }
+
+/** How often a host lets its token vote again after it may have forgotten votes, in days of running. */
+export const ALLOWANCES = {
+  'unclean starts': { times: 6, days: 30 },
+  /** Those of them without a resynchronisation. */
+  'unverified starts': { times: 2, days: 30 },
+  'counter resets': { times: 1, days: 180 },
+} as const;

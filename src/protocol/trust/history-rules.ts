@@ -1,7 +1,7 @@
 /** How an entry must follow the earlier entries of its log. entry-rules.ts says who checks these rules. */
 import { type Id, NO_ID } from '../base/bytes.ts';
 import { type EntryFleet, type FleetEntry, nodeText } from '../fleet/entry.ts';
-import { isAbsent, successionOf, tokensOf } from '../fleet/tokens.ts';
+import { isAbsent, replacementsOf, successionOf, tokensOf } from '../fleet/tokens.ts';
 import { hash } from '../statements/signed.ts';
 import { type RuleResult, violation } from './entry-rules.ts';
 import { isReplacedUnlogged } from './signed-entry.ts';
@@ -126,7 +126,12 @@ export function checkSuccessions(entry: FleetEntry, previous: FleetEntry | undef
     for (const node of fleet.nodes) {
       const [had = [], has = []] = [before, fleet].map((one) => successionOf(one, node)?.tokens);
       const kept = isAbsent(fleet, node) ? has : has.slice(0, had.length);
-      if (JSON.stringify(kept) !== JSON.stringify(had))
+      const takeovers = replacementsOf(fleet, node) - replacementsOf(before, node);
+      if (
+        JSON.stringify(kept) !== JSON.stringify(had) ||
+        takeovers < 0 ||
+        (takeovers > 0 && isAbsent(fleet, node))
+      )
         return violation('the entry changes or drops tokens of a node, or adds some to an absent one', {
           fleet: fleet.fleet.id,
           node: node.id,

@@ -6,7 +6,7 @@ import { equalBytes, fromBase64url, type Id, idToBytes, utf8 } from '../base/byt
 import { fail } from '../base/errors.ts';
 import * as v from '../base/schema.ts';
 import type { EntryNode } from '../fleet/entry.ts';
-import { id, tokenStorage, waysBack } from '../fleet/entry-fields.ts';
+import { id, tokenKind, tokenStorage, waysBack } from '../fleet/entry-fields.ts';
 import { type Quote, quoteSchema } from '../fleet/quote-format.ts';
 import { hash, type Verify } from '../statements/signed.ts';
 import {
@@ -28,13 +28,52 @@ export const FIRMWARE_PCRS = [0, 2];
  */
 export const IMAGE_PCRS = [4, 11, 12, 13];
 
+const gateState = v.object({
+  /** `stopped`: it never runs a node again. */
+  phase: v.picklist(['active', 'stopped', 'erased']),
+  tokenClass: tokenKind.entries.class,
+  /** Once it is bound: the TUF key id of the witness's root key. */
+  witness: v.optional(id),
+  /** The digest of the sealed policy. A token of release 0.4 has none until it is adopted. */
+  policy: v.optional(id),
+  /** Whether it may still accept a spare of the first ceremony, which does not wait. */
+  awaitsFirstSpare: v.boolean(),
+  /** The sealing key of its spare, in base64url. */
+  spare: v.optional(v.string()),
+  /** During an upgrade: the measurements of both images that can read the state. */
+  images: v.array(id),
+  /** How often the token has voted again after it had lost its counters. */
+  resets: v.int(0),
+  /** How often the login settings have changed, and since when the present ones hold. */
+  login: v.optional(v.object({ changes: v.int(0), since: v.isoTime() })),
+});
+
+/** Who may log in at a host. `digest` covers all settings of its tenants, and the files that they name. */
+const loginSettings = v.object({
+  digest: id,
+  tenants: v.array(
+    v.object({
+      name: v.string(),
+      issuers: v.array(v.object({ issuer: v.string(), keys: v.string() })),
+      guessDelaysMs: v.array(v.int(0)),
+      /** The origin to which notices go. */
+      notices: v.optional(v.string()),
+      coolingOffSeconds: v.int(0),
+      erasureKeys: v.int(0),
+    }),
+  ),
+  /** How many tenants are left out, because a quote has little room. */
+  omitted: v.int(0),
+});
+export type LoginSettings = v.Output<typeof loginSettings>;
+
 /** What an agent says of the token whose PIN its TPM keeps (node/appliance/custody.ts). */
 export const heldToken = v.object({
   storage: tokenStorage,
   waysBack,
   /** Whether people had the PIN before. */
   isHandedOver: v.boolean(),
-  /** Whether the running image made the PIN. Anybody can seal one for an image. */
+  /** Whether the running image made the whole state, and no change has passed its gate. */
   isOwn: v.boolean(),
   /** Once the token belongs to a fleet. `terms` is their digest, and the keys are in base64url. */
   bound: v.optional(
@@ -43,6 +82,8 @@ export const heldToken = v.object({
   /** How often its counters went on without proof that they were current, and the last times by its own clock. */
   unverifiedStarts: v.int(0),
   unverifiedAt: v.array(v.isoTime()),
+  /** Hosts of release 0.4 have none. */
+  gate: v.optional(gateState),
 });
 export type HeldToken = v.Output<typeof heldToken>;
 
@@ -57,6 +98,7 @@ const statement = v.object({
   /** The digest of the settings that custodians agree to. */
   terms: v.optional(id),
   custody: v.optional(heldToken),
+  login: v.optional(loginSettings),
 });
 export type Statement = v.Output<typeof statement>;
 

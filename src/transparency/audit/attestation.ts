@@ -11,6 +11,7 @@ import {
   type Verify,
 } from '#protocol/formats';
 import { auditHeld } from './custody.ts';
+import { auditLogin } from './login.ts';
 import { type Finding, finding, type Result } from './report.ts';
 
 interface QuoteOptions {
@@ -50,7 +51,8 @@ export async function auditImage(
     const attested = verifyHost(quote, hosted, fleet.nodes, nonce, verify);
     return [
       finding(name, ...assess(attested, fleet, hosted), { image: attested.image }),
-      ...(held ? [auditHeld(node, held, attested.custody)] : []),
+      ...(held ? [auditHeld(fleet, node, held, attested.custody)] : []),
+      ...auditLogin(node, attested),
     ];
   } catch (error) {
     if (!(error instanceof HoldfastError)) throw error;

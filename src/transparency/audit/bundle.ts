@@ -4,14 +4,21 @@
  */
 
 import type { Id } from '#protocol/base';
-import { type EntryFleet, type EntryNode, type FleetEntry, replacementsOf } from '#protocol/formats';
+import {
+  custodyOf,
+  type EntryFleet,
+  type EntryNode,
+  type FleetEntry,
+  replacementsOf,
+  successionOf,
+  tokensOf,
+} from '#protocol/formats';
 import {
   type Check,
   Checklist,
   type CheckName,
   checkFleetSpread,
   checkSimulated,
-  custodiesOf,
   sharedOrganisation,
   signingFleets,
   type Trusted,
@@ -20,7 +27,7 @@ import {
   verifyBundle,
 } from '#protocol/trust';
 import { auditNames } from './confusable-names.ts';
-import { auditCustody } from './custody.ts';
+import { auditCustody, auditWaiting } from './custody.ts';
 import { type Finding, finding } from './report.ts';
 
 /** The result of auditing one bundle. */
@@ -73,6 +80,8 @@ export function auditBundle(text: string, given: Omit<VerifyOptions, 'purpose'>)
       ...auditNames(entry),
       ...auditTokens(entry),
       ...signingFleets(entry).flatMap((one) => auditCustody(one, roots)),
+      // Also of retired fleets, whose hosts may still have their keys.
+      ...entry.fleets.flatMap(auditWaiting),
     );
   const trusted = bundle && entry && roots && seenAfter ? { bundle, entry, roots, seenAfter } : undefined;
   return { findings, unverified: registering.unverified, ...(trusted && { trusted }) };
@@ -121,13 +130,19 @@ function findingOf({ name, result, words, evidence }: Check, recovering: Check |
 
 // Reports the spares and replacements of an entry, and the old tokens that may still hold shares.
 
-const UNCOUNTED_HOSTS = ' That leaves out replaced hosts in TPM custody, which may still answer guesses.';
+/** For each replaced token that is not proven destroyed: whether only its host's TPM can open it. */
+function oldTokens(fleet: EntryFleet, node: EntryNode): boolean[] {
+  const destroyed = successionOf(fleet, node)?.destroyed?.map(({ incarnation }) => incarnation) ?? [];
+  return tokensOf(fleet, node)
+    .slice(0, replacementsOf(fleet, node))
+    .filter((_, incarnation) => !destroyed.includes(incarnation))
+    .map((token) => custodyOf(fleet, token)?.waysBack.length === 0);
+}
 
-/** Without those in TPM custody with no way back. The last two of a node that has any are in force, and its spare. */
 const notDestroyed = (fleet: EntryFleet, node: EntryNode): number =>
-  custodiesOf(fleet, node)
-    .slice(0, -2)
-    .filter((held) => held?.waysBack.length !== 0).length;
+  oldTokens(fleet, node).filter((isSealed) => !isSealed).length;
+const notRetired = (fleet: EntryFleet, node: EntryNode): number =>
+  oldTokens(fleet, node).filter((isSealed) => isSealed).length;
 
 /**
  * @param entry its signatures must be verified
@@ -141,19 +156,26 @@ function auditTokens(entry: FleetEntry): readonly Finding[] {
       const sum = (count: typeof notDestroyed) => nodes.reduce((all, node) => all + count(fleet, node), 0);
       const sites = nodes.filter((node) => notDestroyed(fleet, node) > 0).map(({ name }) => name);
       const counts = {
-        spares: successions.length,
+        spares: successions.filter(({ takenOver }) => !takenOver).length,
         replacements: sum(replacementsOf),
         notDestroyed: sum(notDestroyed),
+        ...(fleet.custody && { notRetired: sum(notRetired) }),
       };
       const risk =
         sites.length === 0
           ? '.'
           : `, of ${sites.join(', ')}. Count each as compromised: tokens of ${fleet.fleet.threshold} different nodes allow unlimited guesses.`;
-      const uncounted = fleet.custody && counts.replacements > counts.notDestroyed ? UNCOUNTED_HOSTS : '';
-      const words = `${counts.spares} of ${nodes.length} nodes have a spare. Replaced tokens: ${counts.replacements}. Not proven destroyed: ${counts.notDestroyed}${risk}${uncounted}`;
+      const hosts = counts.notRetired
+        ? ` Besides, replaced hosts in TPM custody that have not retired, and may still answer guesses: ${counts.notRetired}.`
+        : '';
+      const words = `${counts.spares} of ${nodes.length} nodes have a spare. Replaced tokens: ${counts.replacements}. Not proven destroyed: ${counts.notDestroyed}${risk}${hosts}`;
       return finding(
         'tokens',
-        sites.length === 0 ? 'good' : sites.length < fleet.fleet.threshold ? 'noted' : 'bad',
+        sites.length === 0 && !counts.notRetired
+          ? 'good'
+          : sites.length < fleet.fleet.threshold
+            ? 'noted'
+            : 'bad',
         words,
         {
           fleet: fleet.fleet.id,

@@ -3,6 +3,7 @@
  * their keys.
  */
 
+import { changesOf, describeChange } from '#protocol/attestation';
 import { toHex } from '#protocol/base';
 import {
   custodyOf,
@@ -83,6 +84,8 @@ function custodyChanges(old: EntryFleet | undefined, now: EntryFleet): readonly 
     const tpm = held ? [`the TPM with the key ${toHex(held.host.attestationKey)}`] : [];
     return [...tpm, ...openersOf(held)].join(', and ');
   };
+  const waited = changesOf(old ?? {}).map(describeChange);
+  const waiting = changesOf(now).map(describeChange);
   return [
     ...namedTokensOf(now)
       .filter((token) => describe(old, token) !== describe(now, token))
@@ -90,9 +93,15 @@ function custodyChanges(old: EntryFleet | undefined, now: EntryFleet): readonly 
         (token) =>
           `  ${name}, node ${token.name}: ${describe(now, token)} can open ${toHex(token.sealingKey)}`,
       ),
-    ...(now.waiting ?? [])
-      .filter((image) => !old?.waiting?.includes(image))
-      .map((image) => `+ ${name}: the image ${image} is WAITING, and can get the PINs when its time is over`),
+    ...waiting
+      .filter((change) => !waited.includes(change))
+      .map((change) => `+ ${name}: ${change} is WAITING, and hosts accept it when its time is over`),
+    ...waited
+      .filter((change) => !waiting.includes(change))
+      .map((change) => `- ${name}: ${change} waits no longer`),
+    ...(now.policy && now.policy.version !== old?.policy?.version
+      ? [`  ${name}: its hosts have sealed ${describeChange({ kind: 'policy', policy: now.policy })}`]
+      : []),
   ];
 }
 

@@ -1,8 +1,16 @@
 /** Says who can open the tokens of a fleet in which TPMs keep PINs (docs/understand/threat-model.md). */
-import type { HeldToken } from '#protocol/attestation';
+import {
+  changeId,
+  changesOf,
+  describeChange,
+  type HeldToken,
+  isPolicyOf,
+  policyDigest,
+} from '#protocol/attestation';
 import { toBase64url } from '#protocol/base';
-import type { EntryCustody, EntryFleet, EntryNode } from '#protocol/formats';
-import { checkTpmCustody, custodiesOf, type Root, WAIT_SECONDS } from '#protocol/trust';
+import { type EntryCustody, type EntryFleet, type EntryNode, tokensOf } from '#protocol/formats';
+import { ALLOWANCES, checkTpmCustody, custodiesOf, type Root, WAIT_SECONDS } from '#protocol/trust';
+import { guessBound } from './guess-bound.ts';
 import { type Finding, finding } from './report.ts';
 
 const WAYS_BACK: Readonly<Record<EntryCustody['waysBack'][number], string>> = {
@@ -11,7 +19,10 @@ const WAYS_BACK: Readonly<Record<EntryCustody['waysBack'][number], string>> = {
   copies: 'copies or clones',
 };
 
-const EXPERIMENTAL = 'TPM custody is experimental, and does not protect keys from the operator.';
+const NO_POLICY =
+  'Its hosts have no sealed policy. With an image of release 0.4, they do not protect keys from the operator.';
+const ADOPTED =
+  'Its tokens were adopted from release 0.4. Their past is unproven: the operator may have reached their keys then.';
 
 const daysOf = (seconds: number): string => `${+(seconds / 86_400).toFixed(2)} days`;
 
@@ -32,45 +43,97 @@ export function auditCustody(fleet: EntryFleet, root: Root | undefined): Finding
     return openers.size > 0 ? `${node.name} by ${[...openers].join(' and by ')}` : [];
   });
   const vouched = root?.custody?.includes(fleet.fleet.id) && !checkTpmCustody(fleet);
-  const closed = `The entry says that TPMs keep all PINs. ${EXPERIMENTAL}${vouched ? '' : ' The root does not demand this, so a new fleet may do without.'}`;
-  const waitSeconds = Math.min(...fleet.custody.map((one) => one.waitSeconds));
-  return [
-    open.length > 0
-      ? finding(
-          'custody',
-          'noted',
-          `TPMs keep PINs, but these can be opened: ${open.join('; ')}. ${EXPERIMENTAL}`,
-          evidence,
-        )
-      : finding('custody', vouched ? 'good' : 'noted', closed, evidence),
-    ...(fleet.waiting ?? []).map((image) =>
-      finding(
-        'waiting',
-        'noted',
-        `A new image is waiting. It can get the PINs ${daysOf(waitSeconds)} after this entry was logged.`,
-        {
-          ...evidence,
-          image,
-        },
-      ),
-    ),
+  const doubts = [
+    ...(open.length === 0 && !vouched
+      ? ['The root does not demand this, so a new fleet may do without.']
+      : []),
+    ...policyDoubts(fleet, root),
   ];
+  const who =
+    open.length > 0
+      ? `TPMs keep PINs, but these can be opened: ${open.join('; ')}.`
+      : 'The entry says that TPMs keep all PINs.';
+  const result = open.length + doubts.length === 0 ? 'good' : 'noted';
+  return [finding('custody', result, [who, ...doubts].join(' '), evidence), ...auditGuesses(fleet)];
+}
+
+function policyDoubts({ policy }: EntryFleet, root: Root | undefined): string[] {
+  if (policy === undefined) return [NO_POLICY];
+  const others = `Its sealed policy trusts a log or cosigners that the root does not name: ${policy.origin}; ${policy.cosigners.join(', ')}.`;
+  return [...(policy.isAdopted ? [ADOPTED] : []), ...(root && !isPolicyOf(root, policy) ? [others] : [])];
+}
+
+/** @returns nothing if people can open a token, because no bound holds for them */
+function auditGuesses(fleet: EntryFleet): Finding[] {
+  const isSealed = fleet.nodes.every((node) =>
+    custodiesOf(fleet, node).every((one) => one?.waysBack.length === 0),
+  );
+  if (!isSealed || fleet.policy === undefined) return [];
+  const bound = guessBound(fleet);
+  const past = bound.ever > bound.now ? ` With the hosts that have retired, that was ${bound.ever}.` : '';
+  const words = `By running spares and replaced hosts side by side, the operator can make at most ${bound.now} guesses at a passcode, and as many for each success of its owner.${past} By erasing counters it can repeat those once in ${ALLOWANCES['counter resets'].days} days. Power cuts add at most ${bound.monthly} in ${ALLOWANCES['unclean starts'].days} days.`;
+  return [finding('guesses', 'noted', words, { fleet: fleet.fleet.id, ...bound })];
+}
+
+export function auditWaiting(fleet: EntryFleet): Finding[] {
+  const { id } = fleet.fleet;
+  const waitSeconds = Math.min(...(fleet.custody?.map((one) => one.waitSeconds) ?? [0]));
+  return changesOf(fleet).map((change) =>
+    finding(
+      'waiting',
+      'noted',
+      `Hosts accept ${describeChange(change)} once the log has listed it for ${daysOf(waitSeconds)}.`,
+      { fleet: id, change: changeId(id, change), ...(change.kind === 'image' && { image: change.image }) },
+    ),
+  );
 }
 
 /** Compares what the entry says of a token with what its host's TPM has signed. */
-export function auditHeld({ name }: EntryNode, listed: EntryCustody, held: HeldToken | undefined): Finding {
-  const found = (...args: [Finding['result'], string]) => finding(`custody ${name}`, ...args);
+export function auditHeld(
+  fleet: EntryFleet,
+  node: EntryNode,
+  listed: EntryCustody,
+  held: HeldToken | undefined,
+): Finding {
+  const found = (...args: [Finding['result'], string]) => finding(`custody ${node.name}`, ...args);
   if (held?.bound === undefined) return found('unknown', 'Its host does not hold the token now.');
   const isTrue =
     held.bound.sealingKey === toBase64url(listed.sealingKey) &&
     held.bound.waitSeconds === listed.waitSeconds &&
+    (held.gate === undefined || held.gate.witness === listed.witness) &&
     held.storage === listed.storage &&
     held.waysBack.every((way) => listed.waysBack.includes(way));
   if (!isTrue) return found('bad', 'Its host holds another token, or on other terms, than the entry says.');
-  if (held.unverifiedStarts === 0)
-    return found('good', 'Its host keeps the PIN, and reports no unverified start.');
-  return found(
-    'noted',
-    `Times that its counters may have been rolled back, each by up to three guesses for a passcode: ${held.unverifiedStarts}. By its own clock: ${held.unverifiedAt.join(', ')}.`,
-  );
+  const hidden = unpublished(fleet, node, held);
+  if (hidden !== undefined) return found('bad', `Its host has ${hidden}.`);
+  const notes = [
+    ...(held.gate?.images.length
+      ? [`An upgrade is unfinished: both ${held.gate.images.join(' and ')} can get the PIN.`]
+      : []),
+    ...(held.gate?.resets ? [`Times that it has lost its counters: ${held.gate.resets}.`] : []),
+    ...(held.unverifiedStarts > 0
+      ? [
+          `Times that its counters may have been rolled back, each by up to three guesses for a passcode: ${held.unverifiedStarts}. By its own clock: ${held.unverifiedAt.join(', ')}.`,
+        ]
+      : []),
+  ];
+  return notes.length > 0
+    ? found('noted', notes.join(' '))
+    : found('good', 'Its host keeps the PIN, and reports no unverified start.');
+}
+
+/** A change that waits counts as published, because hosts accept it one after the other. */
+function unpublished(fleet: EntryFleet, node: EntryNode, { gate }: HeldToken): string | undefined {
+  const changes = changesOf(fleet);
+  if (fleet.policy !== undefined) {
+    const policies = [fleet.policy, ...changes.flatMap((one) => (one.kind === 'policy' ? one.policy : []))];
+    if (!policies.some((one) => policyDigest(one) === gate?.policy))
+      return 'not sealed the policy that the entry names';
+  }
+  if (gate?.awaitsFirstSpare) return 'the right to certify a spare without a wait';
+  const spares = [
+    ...tokensOf(fleet, node).map(({ sealingKey }) => toBase64url(sealingKey)),
+    ...changes.flatMap((one) => (one.kind === 'spare' ? one.sealingKey : [])),
+  ];
+  return gate?.spare && !spares.includes(gate.spare) ? 'a spare that the entry does not name' : undefined;
 }

@@ -111,11 +111,21 @@ const OTHERS = {
     means:
       "Who keeps the PINs of the fleet's tokens, by the entry. With a node's name: its TPM confirmed that just now.",
     provesNot:
-      'That the operator cannot reach the keys, that nobody used a PIN before a TPM got it, or that the hosts are the machines that they seem.',
+      'That the image has no flaw, that nobody used a PIN before a TPM got it, or that the hosts are the machines that they seem.',
   },
   waiting: {
-    means: 'The operator has announced an upgrade. That image will be able to open every key.',
-    provesNot: 'That it is harmless: build it from its source, and read that, before the time is over.',
+    means: 'The operator has announced a new image, spare or policy. Each widens who can reach the keys.',
+    provesNot: 'That it is harmless. Rebuild an image, and read its source, before the time is over.',
+  },
+  guesses: {
+    means:
+      'The most guesses at one passcode that the operator can get from these hosts, if it also controls the login.',
+    provesNot: 'That the operator tries, or that the bound holds for a host that was broken into.',
+  },
+  login: {
+    means:
+      'Whose logins the host accepts, how it delays guesses, and where it sends notices. The operator sets these alone.',
+    provesNot: 'That an issuer is honest, that notices arrive, or what the settings were before a change.',
   },
   evidence: {
     means: 'The file is the one that the signed entry names.',
@@ -177,7 +187,7 @@ const OTHERS = {
   },
   tokens: {
     means:
-      'Each spare was certified by the token before it. A token that counts as destroyed signed that after a ceremony had destroyed its sealing key.',
+      'Each spare was certified by the token before it. A token that counts as destroyed signed that after a ceremony or its host had destroyed its sealing key.',
     provesNot: 'That the ceremony was honest: read its transcript. Nor that a spare still works.',
   },
   mirror: {

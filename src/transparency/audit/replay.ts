@@ -7,6 +7,7 @@
  * An entry may be signed under any root of the chain, but not under an older one than the previous entry.
  */
 
+import { checkPolicies } from '#protocol/attestation';
 import { fail, fromUtf8, HoldfastError, sentence } from '#protocol/base';
 import type { FleetEntry, Verify } from '#protocol/formats';
 import {
@@ -96,6 +97,7 @@ export class Replay {
       ...signingFleets(entry).map(checkPresent),
       checkAbsent(entry, this.#entries),
       checkSuccessions(entry, this.latest),
+      checkPolicies(entry, this.latest),
       checkReadmitted(entry, this.#entries.at(-1)),
     ];
   }

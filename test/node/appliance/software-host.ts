@@ -7,7 +7,7 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -15,62 +15,16 @@ import { resolveLocation } from '../../../src/hsm/provisioning/locations.ts';
 import type { CeremonyToken } from '../../../src/hsm/provisioning/remote-token.ts';
 import { Agent, type Machine, type NodeEvent } from '../../../src/node/appliance/agent.ts';
 import { tokenIn } from '../../../src/node/appliance/custody.ts';
-import { platformOf } from '../../../src/node/appliance/image.ts';
 import { createListener } from '../../../src/node/appliance/listener.ts';
-import { eventsOf, imagePcrsOf, measurementOf } from '../../../src/node/appliance/measure.ts';
+import { eventsOf } from '../../../src/node/appliance/measure.ts';
 import { runTool } from '../../../src/node/appliance/tool.ts';
 import { Tpm, type Tpm2 } from '../../../src/node/appliance/tpm.ts';
 import { MAKER_FILES, manufactureTpm } from '../../../src/operator/dev/fleet/vm.ts';
 import { type Listener, listen } from '../../../src/platform/http/listen.ts';
 import { IMAGE_PCRS } from '../../../src/protocol/trust/quote.ts';
+import { type SmallImage, smallImage } from './small-image.ts';
 
-/** The smallest PE32+ file with these sections. */
-function portableExecutable(sections: Readonly<Record<string, Buffer>>): Buffer {
-  const head = Buffer.alloc(512);
-  const entries = Object.entries(sections);
-  head.writeUInt32LE(64, 0x3c);
-  head.writeUInt16LE(entries.length, 70);
-  head.writeUInt16LE(240, 84);
-  head.writeUInt32LE(head.length, 88 + 60);
-  let start = head.length;
-  for (const [i, [name, { length }]] of entries.entries()) {
-    const at = 88 + 240 + 40 * i;
-    head.write(name, at);
-    for (const [field, value] of [
-      [8, length],
-      [16, length],
-      [20, start],
-    ] as const)
-      head.writeUInt32LE(value, at + field);
-    start += length;
-  }
-  return Buffer.concat([head, ...Object.values(sections)]);
-}
-
-/** Writes an image's folder whose kernel can be measured, but not run. */
-export function smallImage(folder: string, serial: number, variant = '') {
-  const text = Buffer.from(`${serial}${variant}`);
-  const kernel = portableExecutable({
-    '.osrel': text,
-    '.cmdline': text,
-    '.linux': portableExecutable({ '.text': text }),
-    '.initrd': text,
-  });
-  const facts = {
-    version: '0.4.0',
-    platform: platformOf(serial),
-    measurement: measurementOf(imagePcrsOf(kernel)),
-  };
-  mkdirSync(folder, { recursive: true });
-  for (const [name, content] of Object.entries({
-    'kernel.efi': kernel,
-    'root.img': text,
-    'image.json': JSON.stringify(facts),
-  }))
-    writeFileSync(join(folder, name), content);
-  return { ...facts, folder, serial, kernel };
-}
-export type SmallImage = ReturnType<typeof smallImage>;
+export { type SmallImage, smallImage };
 
 export const makersIn = (maker: string): string =>
   MAKER_FILES.map((name) => readFileSync(join(maker, name), 'utf8')).join('');

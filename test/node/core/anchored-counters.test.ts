@@ -2,19 +2,14 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { TokenCounters } from '../../../src/hsm/pkcs11/token.ts';
-import {
-  Anchor,
-  type AnchorState,
-  MONTH_MS,
-  NO_ANCHOR,
-  STARTS_MAX,
-} from '../../../src/node/appliance/anchor.ts';
-import { anchorCounters } from '../../../src/node/core/anchored-counters.ts';
+import { Anchor, type AnchorState, NO_ANCHOR } from '../../../src/node/appliance/anchor.ts';
+import { anchorCounters, limitDevice } from '../../../src/node/core/anchored-counters.ts';
 import type { Id } from '../../../src/protocol/base/bytes.ts';
 import { type Counters, NEW_COUNTERS } from '../../../src/protocol/quorum/counters.ts';
 import { refused } from '../../refusal.ts';
 
 const MINUTE_MS = 60_000;
+const [STARTS_MAX, MONTH_MS] = [2, 30 * 24 * 60 * MINUTE_MS];
 const [SLOT, OTHER] = ['a', 'b'].map((digit) => digit.repeat(64)) as [Id, Id];
 
 /** A TPM and a token, which outlast each boot. */
@@ -34,11 +29,11 @@ function host() {
       () => it.wallMs,
     );
   };
-  async function boot() {
+  async function boot(vouchedSequence = it.sequence) {
     const found = it.sequence;
     it.sequence = ((found >> 32n) + 1n) << 32n;
     const token = {
-      ...{ foundSequence: found, vouchedSequence: found, quarantined: false },
+      ...{ foundSequence: found, vouchedSequence, quarantined: false },
       get sequence() {
         return it.sequence;
       },
@@ -133,6 +128,60 @@ test('a readmission after a power cut counts as an unverified start', async () =
   const { counters } = await boot();
   await expect(counters.readmit(3, true)).rejects.toEqual(refused('rate-limited'));
   expect([it.readmitted, counters.quarantined]).toEqual([2, true]);
+});
+
+test.for(['readmit', 'endQuarantine'] as const)(
+  'a token of class device that has voted leaves a quarantine by %s once in half a year',
+  async (how) => {
+    const { it, bootAgent } = host();
+    const lift = async () => void Object.assign(token, { quarantined: false });
+    const token = {
+      quarantined: true,
+      readmitted: 0,
+      sequence: 1n,
+      readmit: lift,
+      endQuarantine: lift,
+      read: async () => NEW_COUNTERS,
+      commit: async () => 1n,
+    };
+    const boot = () => limitDevice(token as unknown as TokenCounters, bootAgent());
+    const forgetAndVote = async (counters: TokenCounters) => {
+      token.quarantined = true;
+      const vote = () => counters.commit(SLOT, { ...NEW_COUNTERS, tried: 1, guess: 2n });
+      await expect(vote()).rejects.toEqual(refused('quarantined'));
+      await counters[how](1, true);
+      await vote();
+    };
+    const running = await boot();
+    for (const resets of [0, 1]) {
+      await forgetAndVote(running);
+      expect(it.sealed.resets?.length ?? 0).toBe(resets);
+    }
+    const restarted = await boot();
+    it.uptimeMs += 6 * MONTH_MS - 1;
+    await expect(forgetAndVote(restarted)).rejects.toEqual(refused('rate-limited', 'counter resets'));
+    it.uptimeMs += 1;
+    await forgetAndVote(restarted);
+  },
+);
+
+test('a host votes again after six power cuts in 30 days, and not after a seventh', async () => {
+  const { it, boot } = host();
+  for (let cuts = 0; cuts <= 6; cuts += 1) await (await boot()).counters.vouch();
+  const [{ counters }, { writes }] = [await boot(), it];
+  await expect(counters.vouch()).rejects.toEqual(refused('rate-limited', 'unclean starts'));
+  expect([counters.quarantined, it.writes]).toEqual([true, writes]);
+  it.uptimeMs += MONTH_MS;
+  await counters.vouch();
+});
+
+test('a copy from before the anchor is no clean stop, whatever its sequence is', async () => {
+  const { it, boot } = host();
+  const { counters } = await boot();
+  await counters.vouch();
+  await counters.stop();
+  await (await boot(0n)).counters.vouch();
+  expect(it.sealed.resets).toHaveLength(1);
 });
 
 test('a clean stop spares one start the quarantine, and nothing is counted after it', async () => {

@@ -145,6 +145,10 @@ export const LAYOUTS: Record<MessageType, Layout> = {
     ['spareIdentityKey', 'point'],
     ['spareSealingKey', 'point'],
   ],
+  'node/takeover': [
+    ['incarnation', 'u32'],
+    ['lacking', 'u32'],
+  ],
   'node/destroyed': [
     ['incarnation', 'u32'],
     ['sealingKey', 'point'],
@@ -241,6 +245,7 @@ export const SAMPLES: { readonly [T in MessageType]: Message<T> } = {
     spareIdentityKey: new Uint8Array(33).fill(2),
     spareSealingKey: new Uint8Array(33).fill(4),
   },
+  'node/takeover': { ...head, incarnation: 1, lacking: 2 },
   'node/destroyed': { ...head, incarnation: 1, sealingKey: new Uint8Array(33).fill(3) },
   'node/copy': { ...slot, incarnation: 1, from, ...copy },
   'tenant/free': { ...head, slot: idNamed('slot'), owner: new Uint8Array(33).fill(2), until: 1_800_000_000n },

@@ -35,7 +35,16 @@ async function judge({ held = [], isNamed = true, isSoftware = false, policy }: 
   });
   const nodes = fleet.nodes.map((node) => ({ ...node, token: { ...node.token, simulated: isSoftware } }));
   const root = isNamed ? world.rotate({ custody: [fleet.id] }) : world.roots[0]!;
-  const { entry } = await world.publish({ fleets: [{ ...fleet, nodes, custody }] });
+  const keys = { cosigners: [world.thirdParties[0]!.vkey.text], releaseKey: world.release[0]!.vkey.text };
+  const sealed = {
+    ...keys,
+    version: 1,
+    origin: world.log.vkey.name,
+    threshold: 1,
+    vendorRoots: [],
+    isAdopted: false,
+  };
+  const { entry } = await world.publish({ fleets: [{ ...fleet, nodes, custody, policy: sealed }] });
   const { line } = await world.bundle();
   const failed = (purpose: Parameters<typeof verifyBundle>[1]['purpose']) =>
     verifyBundle(
@@ -53,10 +62,10 @@ async function judge({ held = [], isNamed = true, isSoftware = false, policy }: 
 }
 
 describe('a root that demands the custody', () => {
-  test('admits a fleet with no way back, and says that this is experimental', async () => {
+  test('admits a fleet with no way back', async () => {
     expect(await judge({ policy: { custody: 'tpm' } })).toEqual({
       ...{ register: [], recover: [] },
-      audit: expect.stringMatching(/^good: .*TPMs keep all PINs.*experimental/),
+      audit: expect.stringMatching(/^good: .*TPMs keep all PINs/),
     });
   });
 

@@ -5,11 +5,11 @@
  */
 
 import { equalBytes, type Id } from '#protocol/base';
-import { copiesIn, decodeMessage, incarnationOf, registrationOf, type Spare } from '#protocol/formats';
+import { copiesIn, registrationOf, type Spare } from '#protocol/formats';
 import { keepOwnCopy, type Proof } from '#protocol/member';
 import type { Driver } from '../driver.ts';
 import type { MemberParts } from '../member-parts.ts';
-import { copyOwnShare } from '../own-shares.ts';
+import { copyOwnShare, wasHeldBefore } from '../own-shares.ts';
 import type { Pacer } from './pacer.ts';
 import type { RepairProgress } from './repair-progress.ts';
 import type { Turn } from './tasks.ts';
@@ -95,15 +95,7 @@ async function copy(
   const held = { registration, copies: record.copies };
   const wrapped = await copyOwnShare(parts, held, { ...keys, node: parts.self, digest });
   const { incarnation } = spare;
-  if (wrapped === undefined) {
-    // Only the member's own vote proves that. Any depositor can send a share that opens nowhere.
-    const wasOpened = record.standing.votes.some(
-      (vote) =>
-        decodeMessage('node/register-vote', vote.bytes).signer === parts.self &&
-        incarnationOf(vote) < incarnation,
-    );
-    return wasOpened && !registration.core.tombstone && record.lock === undefined ? 'lost' : 'nothing';
-  }
+  if (wrapped === undefined) return wasHeldBefore(parts, record, registration) ? 'lost' : 'nothing';
   const isKept = await driver.run([slot], (member) =>
     keepOwnCopy(member, { slot, generation, digest, incarnation, ...keys, wrapped }),
   );

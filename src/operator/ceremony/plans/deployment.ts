@@ -88,7 +88,10 @@ function deployment(value: unknown): Plan<CeremonyWorkspace> {
     prepared.flatMap((steps) => steps.slice(1)),
   ];
   const binding = (tokens: readonly NamedToken[]) =>
-    custodySteps(tokens, (recorded) => bindingOf(params, recorded));
+    tokens.flatMap((token) => {
+      const awaitsFirstSpare = spares.some(({ node }) => node === token.name);
+      return custodySteps([token], (recorded) => ({ ...bindingOf(params, recorded), awaitsFirstSpare }));
+    });
   const making = [
     ...createKeySteps(signer),
     ...signReleaseSteps(release, [signer]),

@@ -7,7 +7,7 @@ import type { FleetEntry, PublishedSuccession } from '#protocol/formats';
 import { type AttendedParameters, custodiansOf } from '../participants.ts';
 import type { Facts, Plan, RecordedFacts } from '../plan.ts';
 import type { RehearsalPrompter } from '../run/rehearsal.ts';
-import type { TpmCustody } from '../steps/tpm-custody.ts';
+import type { ProposedSpare, TpmCustody } from '../steps/tpm-custody.ts';
 import type { TemplateOptions } from './templates.ts';
 
 /** The results that can be derived from a transcript alone. */
@@ -20,6 +20,7 @@ export interface Outcome {
   /** The same, if the nodes of a new fleet got their spares with it. */
   readonly successions?: readonly PublishedSuccession[];
   readonly custody?: readonly TpmCustody[];
+  readonly proposedSpare?: ProposedSpare;
 }
 
 /** Runs an earlier ceremony that this one depends on. @returns its derived files */

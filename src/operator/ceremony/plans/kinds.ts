@@ -4,6 +4,7 @@ import { parseDevelopmentParameters } from '../development/parameters.ts';
 import { DEVELOPMENT_FLEET, developmentFleet } from '../development/plan.ts';
 import { developmentSpareKind } from '../development/succession.ts';
 import { deriveEntry, ENTRY_FILE } from '../steps/fleet-entry.ts';
+import { certifySpareKind } from './certify-spare.ts';
 import { changeCustodyKind } from './change-custody.ts';
 import { deploymentKind } from './deployment.ts';
 import { enrolHostKind } from './enrol-host.ts';
@@ -13,10 +14,12 @@ import type { CeremonyKind } from './kind.ts';
 import { nextRootKind } from './next-root.ts';
 import { operatorKeysKind } from './operator-keys.ts';
 import { prepareSpareKind } from './prepare-spare.ts';
+import { proposeSpareKind } from './propose-spare.ts';
 import { releaseSigningKind } from './release-signing.ts';
 import { replaceNodeKind } from './replace-node.ts';
 import { retireFleetKind } from './retire-fleet.ts';
 import { rootKeysKind } from './root-keys.ts';
+import { takeOverKind } from './take-over.ts';
 import { tlsRenewalKind } from './tls-renewal.ts';
 
 const developmentKind: CeremonyKind = {
@@ -45,7 +48,16 @@ export const CEREMONY_KINDS: readonly CeremonyKind[] = [
 /** @throws `malformed` if this version does not know the plan */
 export function kindOf(name: unknown): CeremonyKind {
   // Only `holdfast deploy` and `holdfast dev` perform these.
-  const unlisted = [deploymentKind, enrolHostKind, handOverKind, operatorKeysKind, developmentSpareKind];
+  const unlisted = [
+    deploymentKind,
+    enrolHostKind,
+    handOverKind,
+    takeOverKind,
+    proposeSpareKind,
+    certifySpareKind,
+    operatorKeysKind,
+    developmentSpareKind,
+  ];
   const found = [...CEREMONY_KINDS, ...unlisted].find((kind) => kind.name === name);
   return (
     found ??

@@ -80,11 +80,20 @@ export function attendedSpareSteps(
   plan: SparePlan,
 ): Step<CeremonyWorkspace>[] {
   const binding = custodySteps([params.spare], () => ({ entry: parseEntry(params.entry) }));
+  return newTokenSteps(params, spareSteps(plan, binding));
+}
+
+/** Initialises the spare's token. `filling` runs once the custodians have shown that their cards open it. */
+export function newTokenSteps(
+  params: AttendedParameters & { readonly spare: NamedToken },
+  filling: readonly Step<CeremonyWorkspace>[],
+): Step<CeremonyWorkspace>[] {
+  const { spare } = params;
   return [
-    handoverStep(params, [plan.spare]),
-    ...prepareTokenSteps([params.spare], true),
-    custodyProofStep(params, [plan.spare]),
-    ...spareSteps(plan, binding).map((step) => ({ ...step, dependsOn: [CUSTODY_PROOF, ...step.dependsOn] })),
+    handoverStep(params, [spare.name]),
+    ...prepareTokenSteps([spare], true),
+    custodyProofStep(params, [spare.name]),
+    ...filling.map((step) => ({ ...step, dependsOn: [CUSTODY_PROOF, ...step.dependsOn] })),
   ];
 }
 

@@ -4,7 +4,7 @@ import { type ApplianceLocation, adoptedPinFile, resolveLocation } from '#hsm/co
 import { RemoteToken } from '#hsm/provisioning';
 import { readSecret } from '#platform/system';
 import { fail, HoldfastError } from '#protocol/base';
-import { agentStatus, callAgent } from '../../appliance/client.ts';
+import { fetchStatus } from '../../appliance/client.ts';
 import { requireHost } from '../../appliance/token.ts';
 import type { CeremonyKind } from '../plans/kind.ts';
 import { inspectStepId } from '../steps/common.ts';
@@ -36,7 +36,7 @@ export async function requireTokens(kind: CeremonyKind, parameters: unknown, fol
 async function requireAppliance(name: string, appliance: ApplianceLocation, isNew: boolean): Promise<void> {
   const { url } = appliance;
   await requireHost(appliance);
-  if (((await callAgent({ url }, '/v1/status', agentStatus)).custody === undefined) !== isNew)
+  if (((await fetchStatus(url)).custody === undefined) !== isNew)
     fail(
       'configuration',
       `nothing was done: the host of ${name} at ${url} holds ${isNew ? 'a token already' : 'no token'}`,

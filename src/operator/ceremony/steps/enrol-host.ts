@@ -1,5 +1,5 @@
 /** Enrols the hosts of nodes that are appliances. The fleet entry then names their TPMs. */
-import { isEndorsed } from '#node/appliance';
+import { hasVendorRoot } from '#node/appliance';
 import * as v from '#protocol/schema';
 import { enrol, enrolment, entryHost } from '../../appliance/enrol.ts';
 import type { RecordedFacts, Step } from '../plan.ts';
@@ -39,7 +39,7 @@ export function enrolSteps(nodes: readonly Hosted[], dependsOn: readonly string[
       postconditions: [
         {
           must: "a maker that the parameters name has certified the TPM's endorsement key",
-          holds: ({ certificate }) => isEndorsed(String(certificate), host.makers),
+          holds: ({ certificate }) => hasVendorRoot(String(certificate), host.makers),
         },
         { must: `the TPM has measured the image ${host.image}`, holds: ({ image }) => image === host.image },
         {

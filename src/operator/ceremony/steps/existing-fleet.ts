@@ -110,9 +110,12 @@ export const identifyStepId = (name: string): string => `${name}/identified`;
  * Compares the token's keys with the entry before anything is destroyed. With the wrong HSM in the slot, a
  * fleet would be lost.
  */
-export function identifyNodeStep(name: string, keys: Keys): Step<TokenFolder> {
+export function identifyNodeStep(
+  name: string,
+  keys: Keys,
+  source: string = keys.incarnation ? 'the succession file' : 'the fleet entry',
+): Step<TokenFolder> {
   const expected = { identity: toBase64url(keys.identityKey), sealing: toBase64url(keys.sealingKey) };
-  const source = keys.incarnation ? 'the succession file' : 'the fleet entry';
   return {
     id: identifyStepId(name),
     role: 'observer',

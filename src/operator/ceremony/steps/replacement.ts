@@ -30,7 +30,10 @@ const DESTROYED = 'old/destroyed';
 const predecessorIn = ({ incarnations }: Succession) => incarnations.at(-2) as Incarnation;
 
 /** The successor was offline for years, so its keys are tried again. */
-export function successorSteps({ node, certifier }: SparePlan): Step<TokenFolder>[] {
+export function successorSteps({
+  node,
+  certifier,
+}: Pick<SparePlan, 'node' | 'certifier'>): Step<TokenFolder>[] {
   const tls = keyStepId(certifier, 'tls');
   return [
     {
@@ -126,30 +129,40 @@ export function destroyOldSteps(plan: SparePlan, old: string): Step<TokenFolder>
   );
 }
 
-/** The results of a ceremony that made a spare, with or without a replacement. */
-export function spareOutcome({ node, succession, certifier }: SparePlan, recorded: RecordedFacts): Outcome {
-  const { steps, incarnations } = certifiedIn(recorded, succession);
+/** A succession as an entry lists it. */
+export function publishedSuccession({ node, steps, incarnations }: Succession): PublishedSuccession {
+  const tokens = steps.map(({ link, token }, i) => {
+    const { identityKey, sealingKey } = incarnations[i + 1] as Incarnation;
+    return {
+      identityKey: toBase64url(identityKey),
+      sealingKey: toBase64url(sealingKey),
+      link: toBase64url(link),
+      token,
+    };
+  });
+  return { node, tokens };
+}
+
+/** The results of a ceremony that certified a spare. */
+export function certifiedOutcome(
+  { node, succession }: Pick<SparePlan, 'node' | 'succession'>,
+  recorded: RecordedFacts,
+): Outcome {
   const signature = recorded.get(DESTROYED)?.['signature'];
-  const published: PublishedSuccession = {
-    node: node.id,
-    tokens: steps.map(({ link, token }, i) => {
-      const { identityKey, sealingKey } = incarnations[i + 1] as Incarnation;
-      return {
-        identityKey: toBase64url(identityKey),
-        sealingKey: toBase64url(sealingKey),
-        link: toBase64url(link),
-        token,
-      };
-    }),
-    ...(signature !== undefined && {
-      destroyed: [{ incarnation: predecessorIn(succession).incarnation, signature: String(signature) }],
-    }),
-  };
   return {
-    files: {
-      [successionFileName(node.name)]: String(recorded.get(CERTIFIED)?.['succession']),
-      ...requestsOf(succession.steps.length > 0 ? [certifier] : [], recorded),
+    files: { [successionFileName(node.name)]: String(recorded.get(CERTIFIED)?.['succession']) },
+    succession: {
+      ...publishedSuccession(certifiedIn(recorded, succession)),
+      ...(signature !== undefined && {
+        destroyed: [{ incarnation: predecessorIn(succession).incarnation, signature: String(signature) }],
+      }),
     },
-    succession: published,
   };
+}
+
+/** The same, with the certificate request of a successor that took over in this ceremony. */
+export function spareOutcome(plan: SparePlan, recorded: RecordedFacts): Outcome {
+  const outcome = certifiedOutcome(plan, recorded);
+  const requests = requestsOf(plan.succession.steps.length > 0 ? [plan.certifier] : [], recorded);
+  return { ...outcome, files: { ...outcome.files, ...requests } };
 }

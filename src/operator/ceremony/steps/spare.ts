@@ -16,7 +16,7 @@ import {
   successionFileName,
   verifyP256,
 } from '#protocol/formats';
-import { ApplianceToken } from '../../appliance/token.ts';
+import { ApplianceToken, type Wait } from '../../appliance/token.ts';
 import type { RecordedFacts, Step } from '../plan.ts';
 import { requireToken, type TokenFolder, tokenStepId } from './create-key.ts';
 import { identifyNodeStep, identifyStepId } from './existing-fleet.ts';
@@ -37,10 +37,10 @@ export interface SparePlan {
 export const CERTIFIED = 'spare/certified';
 const unmarkedStepId = (token: string): string => `${token}/no-spare`;
 
-const lastOf = ({ incarnations }: Succession): Incarnation => incarnations.at(-1) as Incarnation;
+export const lastOf = ({ incarnations }: Succession): Incarnation => incarnations.at(-1) as Incarnation;
 
 /** Comes before the spare is made, so that nobody makes one in vain. */
-export function certifierSteps({ succession, certifier }: SparePlan): Step<TokenFolder>[] {
+export function certifierSteps({ succession, certifier }: Omit<SparePlan, 'pages'>): Step<TokenFolder>[] {
   return [
     identifyNodeStep(certifier, lastOf(succession)),
     copiesStep(certifier),
@@ -73,7 +73,7 @@ export function spareSteps(plan: SparePlan, binding: readonly Step<TokenFolder>[
     copiesStep(spare),
     ...nodeTokenSteps(spare, pages),
     ...binding,
-    markStep(certification, unmarkedStepId(certifier)),
+    markStep(certification, [unmarkedStepId(certifier), ...filled(certifier, spare)]),
     certifyStep(certification),
   ];
 }
@@ -92,7 +92,29 @@ export function firstSpareSteps(
     copiesStep(spare),
     ...nodeTokenSteps(spare, pages),
     ...binding,
-    markStep(certification, misuseStepId(certifier)),
+    markStep(certification, [misuseStepId(certifier), ...filled(certifier, spare)]),
+    certifyStep(certification),
+  ];
+}
+
+/**
+ * The same for a spare in TPM custody that an earlier ceremony made.
+ * @param identifying the steps that find it again
+ */
+export function waitedSpareSteps(
+  plan: Omit<SparePlan, 'pages'>,
+  identifying: readonly Step<TokenFolder>[],
+  waited: Required<Pick<Certification, 'keys' | 'wait'>>,
+): Step<TokenFolder>[] {
+  const { node, certifier, spare } = plan;
+  const certification = { id: CERTIFIED, name: node.name, certifier, spare, planOf: () => plan, ...waited };
+  const before = [...certifierSteps(plan), ...identifying];
+  return [
+    ...before,
+    markStep(
+      certification,
+      before.map(({ id }) => id),
+    ),
     certifyStep(certification),
   ];
 }
@@ -102,12 +124,15 @@ interface Certification extends Pick<SparePlan, 'certifier' | 'spare'> {
   readonly id: string;
   /** The node's. */
   readonly name: string;
-  readonly planOf: (recorded: RecordedFacts) => SparePlan;
+  readonly planOf: (recorded: RecordedFacts) => Pick<SparePlan, 'node' | 'succession'>;
+  /** By default those that this ceremony made. */
+  readonly keys?: Pick<SpareToken, 'identityKey' | 'sealingKey'>;
+  readonly wait?: Wait;
 }
 
 const copiesStepId = (token: string): string => `${token}/copies`;
 
-function copiesStep(token: string): Step<TokenFolder> {
+export function copiesStep(token: string): Step<TokenFolder> {
   return {
     id: copiesStepId(token),
     role: 'observer',
@@ -121,12 +146,18 @@ function copiesStep(token: string): Step<TokenFolder> {
   };
 }
 
+const filled = (certifier: string, spare: string): string[] => [
+  ...[certifier, spare].map(copiesStepId),
+  pagesStepId(spare),
+  misuseStepId(spare),
+];
+
 const markStepId = (token: string): string => `${token}/marked`;
 
-function spareIn(recorded: RecordedFacts, spare: string): SpareToken {
+function spareIn(recorded: RecordedFacts, spare: string, keys: Certification['keys']): SpareToken {
   return {
-    identityKey: publicKeyOf(recorded, spare, 'identity'),
-    sealingKey: publicKeyOf(recorded, spare, 'sealing'),
+    identityKey: keys?.identityKey ?? publicKeyOf(recorded, spare, 'identity'),
+    sealingKey: keys?.sealingKey ?? publicKeyOf(recorded, spare, 'sealing'),
     token: tokenKindOf(recorded.get(tokenStepId(spare))),
   };
 }
@@ -135,14 +166,17 @@ const keysOf = ({ identityKey, sealingKey }: Pick<SpareToken, 'identityKey' | 's
   concatBytes(identityKey, sealingKey);
 
 /** The token remembers before it signs. So an interrupted ceremony cannot lead to two certified spares. */
-function markStep({ name, certifier, spare, planOf }: Certification, after: string): Step<TokenFolder> {
+function markStep(
+  { name, certifier, spare, planOf, keys: known, wait }: Certification,
+  dependsOn: readonly string[],
+): Step<TokenFolder> {
   const isWeaker = (recorded: RecordedFacts) =>
-    spareIn(recorded, spare).token.simulated && !planOf(recorded).node.token.simulated;
+    spareIn(recorded, spare, known).token.simulated && !planOf(recorded).node.token.simulated;
   return {
     id: markStepId(certifier),
     role: 'operator',
     title: `record in ${certifier} that ${spare} is its only spare`,
-    dependsOn: [after, ...[certifier, spare].map(copiesStepId), pagesStepId(spare), misuseStepId(spare)],
+    dependsOn,
     confirm: [
       {
         by: 'observer',
@@ -153,8 +187,8 @@ function markStep({ name, certifier, spare, planOf }: Certification, after: stri
     execute: async (workspace, recorded) => {
       if (isWeaker(recorded)) return;
       const token = requireToken(workspace, certifier);
-      if (token instanceof ApplianceToken) await token.acceptSpare(applianceToken(workspace, spare));
-      else await token.writeSpareMark(keysOf(spareIn(recorded, spare)));
+      if (token instanceof ApplianceToken) await token.acceptSpare(applianceToken(workspace, spare), wait);
+      else await token.writeSpareMark(keysOf(spareIn(recorded, spare, known)));
     },
     readBack: async (workspace, recorded) => {
       const mark = await requireToken(workspace, certifier).readSpareMark();
@@ -169,7 +203,7 @@ function markStep({ name, certifier, spare, planOf }: Certification, after: stri
       },
       {
         must: 'the mark names the identity key and the sealing key of this spare',
-        holds: ({ keys }, recorded) => keys === toBase64url(keysOf(spareIn(recorded, spare))),
+        holds: ({ keys }, recorded) => keys === toBase64url(keysOf(spareIn(recorded, spare, known))),
       },
     ],
   };
@@ -180,7 +214,7 @@ export function certifiedIn(recorded: RecordedFacts, { fleet }: Succession): Suc
   return parseSuccession(String(recorded.get(CERTIFIED)?.['succession']), [fleet], verifyP256);
 }
 
-function certifyStep({ id, name, certifier, spare, planOf }: Certification): Step<TokenFolder> {
+function certifyStep({ id, name, certifier, spare, planOf, keys: known }: Certification): Step<TokenFolder> {
   const file = successionFileName(name);
   return {
     id,
@@ -190,7 +224,7 @@ function certifyStep({ id, name, certifier, spare, planOf }: Certification): Ste
     creates: [file],
     execute: async (workspace, recorded) => {
       const { node, succession } = planOf(recorded);
-      const [token, next] = [requireToken(workspace, certifier), spareIn(recorded, spare)];
+      const [token, next] = [requireToken(workspace, certifier), spareIn(recorded, spare, known)];
       const suite = succession.steps.length === 0 ? node.sealing : (await token.probe())['sealing'];
       const sealing = (suite ?? 'aes-cbc') as SealingSuite;
       const sign = (bytes: Uint8Array) => token.sign(NODE_KEYS.identity, bytes);
@@ -211,7 +245,7 @@ function certifyStep({ id, name, certifier, spare, planOf }: Certification): Ste
         holds: (facts, recorded) => {
           const { succession } = planOf(recorded);
           const after = certifiedIn(new Map([[CERTIFIED, facts]]), succession);
-          const [added, wanted] = [lastOf(after), spareIn(recorded, spare)];
+          const [added, wanted] = [lastOf(after), spareIn(recorded, spare, known)];
           return (
             after.node === succession.node &&
             isDeepStrictEqual(after.steps.slice(0, -1), succession.steps) &&

@@ -1,14 +1,14 @@
 /** The step that binds a token on an appliance to its fleet, and records what the host's TPM says of it. */
 import { isDeepStrictEqual } from 'node:util';
-import type { ApplianceLocation } from '#hsm/config';
-import { digestOf, isEndorsed, type Terms, withoutHosts } from '#node/appliance';
-import { heldToken } from '#protocol/attestation';
+import type { ApplianceLocation, TokenLocation } from '#hsm/config';
+import { digestOf, type Binding as Terms, withoutHosts } from '#node/appliance';
+import { heldToken, policyDigest, type SpareChange } from '#protocol/attestation';
 import { fail, fromBase64url, toBase64url } from '#protocol/base';
 import type { EntryNode, FleetEntry, PublishedCustody } from '#protocol/formats';
 import * as v from '#protocol/schema';
 import { tufKeyId } from '#protocol/trust';
 import { enrolment, entryHost } from '../../appliance/enrol.ts';
-import { ApplianceToken } from '../../appliance/token.ts';
+import { ApplianceToken, isCertified } from '../../appliance/token.ts';
 import type { RecordedFacts, Step } from '../plan.ts';
 import { asFacts } from '../plans/parameters.ts';
 import { requireToken, type TokenWorkspace } from './create-key.ts';
@@ -23,10 +23,20 @@ export interface TpmCustody {
   readonly published: PublishedCustody;
 }
 
+/** A token that waits in the log, to become a spare. */
+export interface ProposedSpare {
+  readonly name: string;
+  readonly token: TokenLocation;
+  readonly appliance: ApplianceLocation;
+  readonly change: SpareChange;
+}
+
 /** What may be known only once other steps are on record. */
 export interface Binding {
   readonly entry: FleetEntry;
   readonly releaseKey?: string;
+  /** For a site's first token, if the same ceremony makes its spare. */
+  readonly awaitsFirstSpare?: boolean;
   /** By default those that this ceremony made. */
   readonly keys?: Pick<EntryNode, 'identityKey' | 'sealingKey'>;
 }
@@ -39,14 +49,18 @@ type BindingOf = (recorded: RecordedFacts) => Binding;
 export const custodyStepId = (token: string): string => `${token}/custody`;
 const recordedSchema = v.object({ host: enrolment, held: heldToken });
 
-export function termsOf(
-  { terms }: ApplianceLocation,
-  { entry, releaseKey = terms.releaseKey }: Binding,
-): Terms {
+export const recordedCustody = (recorded: RecordedFacts, token: string): v.Output<typeof recordedSchema> =>
+  v.decodeJson(recordedSchema, recorded.get(custodyStepId(token)), custodyStepId(token));
+
+export function termsOf({ terms, policy }: ApplianceLocation, binding: Binding): Terms {
+  const releaseKey = binding.releaseKey ?? terms.releaseKey ?? fail('malformed', 'terms: no releaseKey');
+  const permanent = { ...terms, entry: withoutHosts(binding.entry), releaseKey };
+  if (policy === undefined) return permanent;
+  const { awaitsFirstSpare = false } = binding;
   return {
-    ...terms,
-    entry: withoutHosts(entry),
-    releaseKey: releaseKey ?? fail('malformed', 'terms: no releaseKey'),
+    ...permanent,
+    policy: { ...policy, releaseKey: policy.releaseKey ?? releaseKey },
+    awaitsFirstSpare,
   };
 }
 
@@ -73,7 +87,7 @@ export function custodyStep<Workspace extends TokenWorkspace>(
     confirm: [
       {
         by: 'custodian',
-        statement: `that host will keep the PIN of ${name}, and upgrades will wait in the log for ${+days.toFixed(2)} days. This is experimental, and does not protect keys from the operator. If the host is lost, so is the token`,
+        statement: `that host will keep the PIN of ${name}, and upgrades will wait in the log for ${+days.toFixed(2)} days. This is experimental${appliance.policy ? '' : ', and does not protect keys from the operator'}. If the host is lost, so is the token`,
       },
       {
         by: 'observer',
@@ -89,8 +103,8 @@ export function custodyStep<Workspace extends TokenWorkspace>(
       {
         must: 'a named maker has certified the TPM, and it has measured a signed image',
         holds: (facts) => {
-          const { certificate, image } = read(facts).host;
-          return isEndorsed(certificate, appliance.makers) && appliance.images.includes(image);
+          const { host } = read(facts);
+          return isCertified(host, appliance) && appliance.images.includes(host.image);
         },
       },
       { must: 'that image has made the PIN', holds: (facts) => read(facts).held.isOwn },
@@ -106,6 +120,17 @@ export function custodyStep<Workspace extends TokenWorkspace>(
             identityKey: keyOf('identity'),
             sealingKey: keyOf('sealing'),
           });
+        },
+      },
+      {
+        must: 'it has sealed this policy, and can certify no spare without a wait but the one of this ceremony',
+        holds: (facts, recorded) => {
+          const { policy, awaitsFirstSpare = false } = termsOf(appliance, bindingOf(recorded));
+          const { gate } = read(facts).held;
+          return (
+            gate?.policy === (policy && policyDigest(policy)) &&
+            (gate?.awaitsFirstSpare ?? false) === awaitsFirstSpare
+          );
         },
       },
     ],
@@ -125,12 +150,8 @@ export function custodyOutcome(
 ): { readonly custody?: readonly TpmCustody[] } {
   const custody = tokens.flatMap(({ name, token: { appliance } }): TpmCustody[] => {
     if (appliance === undefined) return [];
-    const { host, held } = v.decodeJson(
-      recordedSchema,
-      recorded.get(custodyStepId(name)),
-      custodyStepId(name),
-    );
-    const { entry: _, ...terms } = termsOf(appliance, binding);
+    const { host, held } = recordedCustody(recorded, name);
+    const terms = { ...appliance.terms, releaseKey: termsOf(appliance, binding).releaseKey };
     // No call of PKCS#11 tells whether an HSM's administrators can clone a token.
     const mayBeCopied = held.storage === 'hsm' && appliance.uncloneable === undefined;
     const published: PublishedCustody = {

@@ -28,7 +28,8 @@ export interface RecordedException {
   readonly must?: string;
 }
 
-export interface VerifiedTranscript extends Pick<Outcome, 'succession' | 'successions' | 'custody'> {
+export interface VerifiedTranscript
+  extends Pick<Outcome, 'succession' | 'successions' | 'custody' | 'proposedSpare'> {
   readonly plan: string;
   /**
    * Whether this version's plan has the same wording as the recorded one. If so, its script shows what people

@@ -4,28 +4,33 @@ import { existsSync } from 'node:fs';
 import { relative } from 'node:path';
 import { readRequest, requestDigest } from '#platform/deployment';
 import { print } from '#platform/output';
-import type { Deployment } from '../../deployment/deployment.ts';
+import type { Deployment, Site } from '../../deployment/deployment.ts';
 import { formerCustodians } from '../../deployment/former-custodians.ts';
-import type { History } from '../../deployment/history.ts';
+import { type History, tokenName } from '../../deployment/history.ts';
 import {
+  APPROVE,
   CEREMONIES,
   CLIENTS,
   GIVE_TO_PUBLISH,
   HOSTS,
   OPERATOR,
+  OPERATOR_CONFIG,
   REQUEST_FILE,
   SHEETS,
 } from '../../deployment/layout.ts';
+import { proposalsOf } from '../../deployment/logged/operator-files.ts';
 import { pendingRoot, signedRoots } from '../../deployment/logged/roots.ts';
+import type { Release } from '../../deployment/release.ts';
 
-export function showGenerated(deployment: Deployment, history: History): void {
+export function showGenerated(deployment: Deployment, history: History, release: Release): void {
   const { at, sites, runtime, level } = deployment;
   const shown = (path: string): string => relative('.', at(path));
   const uncertified = sites.filter(({ name }) => !existsSync(at(`${HOSTS}/${name}/tls.pem`)));
   const install = runtime === 'kubernetes' ? 'kubectl apply -k NODE' : 'sh NODE/install.sh';
   const isPublished = existsSync(at(`${OPERATOR}/state/bundle.json`));
   const toPublish = [
-    `Run "holdfast operator publish --config ${shown(`${OPERATOR}/operator.json`)}". If it waits, custodians run: ${GIVE_TO_PUBLISH}`,
+    ...(proposalsOf(deployment, history, release).length > 0 ? [APPROVE] : []),
+    `Run "holdfast operator publish --config ${shown(OPERATOR_CONFIG)}". If it waits, custodians run: ${GIVE_TO_PUBLISH}`,
     ...(isPublished ? [] : [`Install the timer, as root: sh ${shown(`${OPERATOR}/install.sh`)}`]),
   ];
   const toLog =
@@ -47,10 +52,24 @@ export function showGenerated(deployment: Deployment, history: History): void {
       ? `Give each custodian a copy of ${shown(HOSTS)}. For each node, run: holdfast appliance install NODE --key KEY`
       : `Bring each folder of ${shown(HOSTS)} to its host, and run there: ${install}`,
     ...(level === 'logged' ? toLog : []),
+    ...sites.flatMap((site) => custodySteps(site, history)),
     `Give users the folder ${shown(CLIENTS)}, and each custodian their sheet from ${shown(SHEETS)}.`,
   ];
   const next = pendingRoot(deployment, history) ? [steps[0], ...toSign()] : steps;
   print(
     `\nThe files are written. Next:\n${[...formerCustodians(deployment, history), ...next].map((step) => `  * ${step}`).join('\n')}`,
   );
+}
+
+/** What is left to do after a takeover in TPM custody. */
+function custodySteps(site: Site, history: History): string[] {
+  const { name } = site;
+  if (history.proposedSpareOf(site))
+    return [`When the spare of ${name} has waited in the log, run again: holdfast deploy spare ${name}`];
+  const { spare, replaced } = history.tokensOf(name);
+  if (spare !== undefined || replaced === 0) return [];
+  return [
+    `If the old host of ${name} still works, have it destroy its keys: holdfast appliance retire ${tokenName(name, replaced - 1)} --key KEY`,
+    `${name} has no spare. Name a new host in "spare.agent", and run: holdfast deploy spare ${name}`,
+  ];
 }

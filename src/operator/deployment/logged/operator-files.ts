@@ -1,19 +1,30 @@
 /** The generated files of a logged deployment: the request to the partners, and the folder `operator`. */
 import { X509Certificate } from 'node:crypto';
-import { globSync } from 'node:fs';
+import { existsSync, globSync } from 'node:fs';
 import { userInfo } from 'node:os';
-import { join, relative, resolve } from 'node:path';
+import { basename, join, relative, resolve } from 'node:path';
 import { REQUEST, type Request } from '#platform/deployment';
 import { spkiDigest } from '#platform/server';
 import { readText } from '#platform/system';
-import { fail, jsonText, toId } from '#protocol/base';
+import { changesOf, IMAGE_SOURCES, imageEvidence, type Proposal } from '#protocol/attestation';
+import { fail, type Id, jsonText, toId } from '#protocol/base';
+import { IMAGE } from '../../appliance/build.ts';
 import { TRANSCRIPT_FILE } from '../../ceremony/run/run.ts';
 import type { OperatorConfig } from '../../config.ts';
 import { VALID_DAYS_MAX } from '../../publish/draft.ts';
 import { tokenConfig } from '../configs.ts';
 import { type Deployment, LOGGED_ROLES } from '../deployment.ts';
 import type { History } from '../history.ts';
-import { ATTESTATIONS, type Files, OPERATOR, REQUEST_FILE, ROOTS, within } from '../layout.ts';
+import {
+  ATTESTATIONS,
+  type Files,
+  OPERATOR,
+  OPERATOR_CONFIG,
+  PROPOSALS_FILE,
+  REQUEST_FILE,
+  ROOTS,
+  within,
+} from '../layout.ts';
 import type { Release } from '../release.ts';
 import { CREDENTIAL } from './operator-secrets.ts';
 import { loggedOf, readPartners } from './partners.ts';
@@ -35,6 +46,9 @@ export function loggedFiles(deployment: Deployment, history: History, release: R
   const place = history.locationOf(LOGGED_ROLES.publishing[1]);
   return {
     [REQUEST_FILE]: jsonText(request),
+    ...(history.tpmCustody.length > 0 && {
+      [PROPOSALS_FILE]: jsonText(proposalsOf(deployment, history, release)),
+    }),
     ...within(OPERATOR, {
       'operator.json': jsonText(operatorConfig(deployment, history, release)),
       ...(witness.authority !== undefined && { 'witness-ca.pem': witness.authority }),
@@ -49,10 +63,14 @@ export function loggedFiles(deployment: Deployment, history: History, release: R
 /** @param path spells a path; by default it stays absolute */
 export function fleetConfig(
   deployment: Deployment,
-  { ceremonies, tpmCustody }: History,
+  history: History,
   measurements: readonly string[],
   path = (file: string): string => file,
 ): FleetConfig {
+  const { ceremonies, tpmCustody, policy, records } = history;
+  // During an upgrade the file names the new image first.
+  const waiting =
+    tpmCustody.length > 0 && new Set(measurements).size > 1 ? measurements.slice(0, 1).map(toId) : [];
   const transcripts = (what: 'entry' | 'succession' | 'custody'): string[] =>
     ceremonies.flatMap(({ folder, verified }) =>
       verified?.[what] ? path(join(folder, TRANSCRIPT_FILE)) : [],
@@ -65,14 +83,15 @@ export function fleetConfig(
     transcript: transcripts('entry')[0] ?? '',
     successions: transcripts('succession'),
     custody: transcripts('custody'),
-    // During an upgrade the file names the new image first.
-    waiting: tpmCustody.length > 0 && measurements.length > 1 ? measurements.slice(0, 1).map(toId) : [],
+    waiting,
+    ...(policy && { policy, proposed: proposedChanges(deployment, history) }),
+    ...(records.destroyed.length > 0 && { destroyed: records.destroyed }),
     ...(transcripts('entry').length > 1 && { hosts: transcripts('entry').at(-1) }),
     measurements: [...new Set(measurements)].map((one) => ({
       digest: toId(one),
       rebuild: deployment.runtime === 'appliance' ? 'holdfast appliance build' : 'npm run release',
     })),
-    evidence: [],
+    evidence: waiting.flatMap((image) => imageSources(deployment, image, path)),
     attestations: attestations.map((name) => ({
       format: name.split('/')[0] ?? '',
       url: [attestationsUrl?.replace(/\/$/, ''), ...name.split('/').map(encodeURIComponent)].join('/'),
@@ -81,7 +100,43 @@ export function fleetConfig(
   };
 }
 
-function operatorConfig(deployment: Deployment, history: History, { measurement }: Release): object {
+function proposedChanges({ sites }: Deployment, history: History): FleetConfig['proposed'] {
+  const policy = history.records.nextPolicy;
+  const spares = sites.flatMap((site) => history.proposedSpareOf(site)?.change ?? []);
+  return policy ? [...spares, { kind: 'policy', policy }] : spares;
+}
+
+/** `publish` says it if one is missing. */
+function imageSources(
+  deployment: Deployment,
+  image: Id,
+  path: (file: string) => string,
+): FleetConfig['evidence'] {
+  const { imagesUrl } = loggedOf(deployment);
+  if (imagesUrl === undefined) return [];
+  const folder = deployment.at(deployment.release);
+  return [...IMAGE_SOURCES, IMAGE.add]
+    .filter((name) => existsSync(join(folder, name)))
+    .map((name) => ({
+      about: imageEvidence(image, name),
+      url: [imagesUrl.replace(/\/$/, ''), encodeURIComponent(basename(folder)), name].join('/'),
+      file: path(join(folder, name)),
+    }));
+}
+
+const measurementsOf = (deployment: Deployment, { measurement }: Release): string[] => [
+  measurement,
+  ...loggedOf(deployment).measurements,
+];
+
+/** What the witness must approve before it admits the next entry. */
+export function proposalsOf(deployment: Deployment, history: History, release: Release): Proposal[] {
+  if (history.tpmCustody.length === 0) return [];
+  const changes = changesOf(fleetConfig(deployment, history, measurementsOf(deployment, release)));
+  return history.entry.fleets.flatMap(({ fleet }) => changes.map((change) => ({ fleet: fleet.id, change })));
+}
+
+function operatorConfig(deployment: Deployment, history: History, release: Release): object {
   const { at, tls } = deployment;
   const { url, log, authority } = readPartners(deployment).witness;
   const path = (file: string): string => relative(at(OPERATOR), at(file));
@@ -92,7 +147,7 @@ function operatorConfig(deployment: Deployment, history: History, { measurement 
       'desk/custodians',
     );
   const [entries, operator] = LOGGED_ROLES.publishing;
-  const measurements = [measurement, ...loggedOf(deployment).measurements];
+  const measurements = measurementsOf(deployment, release);
   return {
     stateDir: 'state',
     rootsDir: path(ROOTS),
@@ -112,7 +167,7 @@ const quoted = (text: string): string => JSON.stringify(text).replaceAll('%', '%
 
 function timerFiles({ at }: Deployment, environment: Readonly<Record<string, string>>): Files {
   const command = resolve(process.env['HOLDFAST_COMMAND'] ?? '/usr/local/bin/holdfast');
-  const config = at(`${OPERATOR}/operator.json`).replaceAll('$', '$$$$');
+  const config = at(OPERATOR_CONFIG).replaceAll('$', '$$$$');
   const variables = Object.entries(environment).map((pair) => `Environment=${quoted(pair.join('='))}\n`);
   return {
     'holdfast-refresh.service': `[Unit]

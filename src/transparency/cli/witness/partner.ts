@@ -17,7 +17,7 @@ import { joinDeployment } from '../../witness/join.ts';
 import { withRootKey } from '../../witness/keys/root.ts';
 import { setUpWitness } from '../../witness/setup.ts';
 
-const configOption = (): Option =>
+export const configOption = (): Option =>
   new Option('--config <file>', 'its configuration; the other files are beside it').default('witness.json');
 const pinOptions = () => ({ trace: stderrLogger(), stop: new AbortController().signal });
 

@@ -9,6 +9,7 @@
  */
 
 import { containsKey } from '#platform/deployment';
+import { changeIdsIn, checkChanges, checkPolicies, isPolicyOf } from '#protocol/attestation';
 import { type Evidence, HoldfastError, type Id, toHex } from '#protocol/base';
 import {
   type EntryFleet,
@@ -51,6 +52,8 @@ export interface PolicyContext {
   readonly verify: Verify;
   /** Measurements that this witness knows. If undefined, any is admitted. */
   readonly measurements: ReadonlySet<string> | undefined;
+  /** The ids of the changes that a person here has approved. By default none. */
+  readonly approved?: ReadonlySet<Id>;
   /** Roots of makers who attest with X.509. */
   readonly attestationRoots: AttestationRoots;
   /** The fetched files by URL; undefined if they were not fetched yet. */
@@ -66,6 +69,9 @@ interface PolicyRule {
 }
 
 const violation = (message: string, evidence: Evidence = {}): RuleResult => ({ words: message, evidence });
+
+export const NOT_APPROVED =
+  'the witness has not approved a waiting change: send it proposals.json, for "holdfast witness approve"';
 
 const items: readonly PolicyRule[] = [
   {
@@ -187,6 +193,25 @@ const items: readonly PolicyRule[] = [
       'If the root demands TPM custody, it names every active fleet. No token of theirs lists a way back, and new images wait a week or longer.',
     check: ({ entry }, { root }) =>
       firstOf(entry.fleets, (fleet) => (fleet.state === 'active' ? checkCustody(fleet, root) : undefined)),
+  },
+  {
+    item: 'changes',
+    words:
+      'A person at the witness has approved each image, spare and policy that waits for hosts in TPM custody. An image is among the measurements, and its sources among the evidence. A spare is for a token in force that has none. Nothing waits in a retired fleet. A fleet’s first sealed policy names only this log and the third parties of the root, and a later one has waited.',
+    check: ({ entry }, { approved, admitted, root }) =>
+      firstOf(entry.fleets, checkChanges) ??
+      checkPolicies(entry, admitted.at(-1)) ??
+      firstOf(entry.fleets, ({ fleet, policy }) => {
+        const isFirst = !admitted.at(-1)?.fleets.some((one) => one.fleet.id === fleet.id && one.policy);
+        return policy && isFirst && !isPolicyOf(root, policy)
+          ? violation('the sealed policy names another log or other cosigners than the root', {
+              fleet: fleet.id,
+            })
+          : undefined;
+      }) ??
+      firstOf(changeIdsIn(entry), (change) =>
+        approved?.has(change) ? undefined : violation(NOT_APPROVED, { change }),
+      ),
   },
   {
     item: 'attestation',

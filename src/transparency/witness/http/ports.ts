@@ -25,6 +25,8 @@ export interface LogPort {
   /** Undefined before the first checkpoint. */
   checkpoint(): Promise<string | undefined>;
   tile(tile: Tile): Promise<Uint8Array | undefined>;
+  /** Signs the newest tree for a host's nonce. @throws `not-allowed` unless the change is approved */
+  head(nonce: Id, change: Id): Promise<string>;
   /** The admission policy, for JSON. */
   policy(): object;
   root(version: number): string | undefined;

@@ -6,6 +6,7 @@
  *   GET  /checkpoint  /tile/...                    c2sp.org/tlog-tiles; only if the witness keeps a log
  *   GET  /policy  /roots/<version>.root.json       the admission policy; the roots
  *   GET  /waiting                                  the images that the newest entry lists as waiting
+ *   GET  /head/<change>/<nonce>                    the newest tree, signed for a host that is to accept that change
  *   POST /add-checkpoint  /sign-subtree            c2sp.org/tlog-witness
  *   GET  /<SHA-256 of an origin, hex>/checkpoint   the latest cosigned checkpoint of that log
  *   GET  /health  /ready
@@ -68,6 +69,9 @@ function addLogRoutes(app: Express, log: LogPort): void {
   );
   app.get('/waiting', (_, response) =>
     send(response, 'application/json', 'never', JSON.stringify(log.metrics().waiting)),
+  );
+  app.get('/head/:change/:nonce', async ({ params }, response) =>
+    send(response, TEXT, 'never', await log.head(toId(params.nonce), toId(params.change))),
   );
   app.get('/roots/:file', ({ params }, response) => {
     const [, version] = /^([1-9][0-9]{0,8})\.root\.json$/.exec(params.file) ?? [];

@@ -10,8 +10,9 @@
  */
 
 import { type Files, oneAtATime } from '#platform/system';
-import { alarm, type Clock, equalBytes, HoldfastError, type Id, utf8 } from '#protocol/base';
-import type { FleetEntry, Verify } from '#protocol/formats';
+import { changeIdsIn, headPrefix } from '#protocol/attestation';
+import { alarm, type Clock, equalBytes, fail, HoldfastError, type Id, utf8 } from '#protocol/base';
+import { type FleetEntry, tryVerify, type Verify } from '#protocol/formats';
 import { cosignatureTime } from '#protocol/publishing';
 import {
   checkpointText,
@@ -24,6 +25,7 @@ import {
   type NoteSignature,
   nodeHash,
   parseCheckpoint,
+  parseSignedEntry,
   type SignBytes,
   type SignedEntry,
   signaturesOf,
@@ -32,6 +34,7 @@ import {
   treeRoot,
   type Vkey,
 } from '#protocol/trust';
+import { isApproved } from '../admission/approvals.ts';
 import type { AttestationRoots } from '../admission/attestation.ts';
 import { filesOf } from '../admission/evidence.ts';
 import { type FetchLimits, fetchEvidence } from '../admission/fetch.ts';
@@ -39,6 +42,7 @@ import {
   evaluatePolicy,
   firstFailed,
   isAdmitted,
+  NOT_APPROVED,
   type PolicyContext,
   type PolicyResult,
   publishedItems,
@@ -153,6 +157,14 @@ export class TransparencyLog implements LogPort, SubmitPort {
     };
   }
 
+  /** Not in turn, so that strangers delay no submission. It signs only what is published. */
+  async head(nonce: Id, change: Id): Promise<string> {
+    const { files, vkey, sign } = this.#options;
+    if (!(await isApproved(files, change, this.#entries))) fail('not-allowed', NOT_APPROVED, { change });
+    const text = headPrefix(nonce, change) + this.#checkpointNote().text;
+    return formatNote({ text, signatures: [await signNote(text, vkey, sign)] });
+  }
+
   submit(text: string): Promise<Submitted> {
     return this.#exclusive(async () => {
       const index = this.#indexOf(text);
@@ -207,6 +219,7 @@ export class TransparencyLog implements LogPort, SubmitPort {
       verify,
       measurements: measurements && new Set(measurements),
       attestationRoots,
+      approved: await this.#approvedIn(text),
       fetched: undefined,
     };
     const first = evaluatePolicy(text, context);
@@ -215,6 +228,13 @@ export class TransparencyLog implements LogPort, SubmitPort {
       ...context,
       fetched: await fetchEvidence(filesOf(first.signed.entry, this.#entries), evidence),
     });
+  }
+
+  async #approvedIn(text: string): Promise<ReadonlySet<Id>> {
+    const approved = new Set<Id>();
+    for (const change of tryVerify(() => changeIdsIn(parseSignedEntry(text).entry)) ?? [])
+      if (await isApproved(this.#options.files, change, this.#entries)) approved.add(change);
+    return approved;
   }
 
   async #append({ leaf, text, entry }: SignedEntry): Promise<void> {

@@ -1,0 +1,125 @@
+/**
+ * The one check through which an image, a spare or a policy must pass (docs/spec/custody.md, "The gate"). The caller
+ * brings all evidence, and the sealed terms and policy judge it. Pure.
+ */
+import { type Change, type CustodyPolicy, changeId, changeIdsIn, headPrefix } from '#protocol/attestation';
+import { fromBase64url, type Id, toBase64url } from '#protocol/base';
+import { cosignatureTime } from '#protocol/publishing';
+import * as v from '#protocol/schema';
+import {
+  type Checkpoint,
+  isSignedBy,
+  leafHash,
+  type Note,
+  parseCheckpoint,
+  parseNote,
+  parseSignedEntry,
+  parseVkey,
+  type Root,
+  signingFleets,
+  type TreeHead,
+  type Vkey,
+  verifyConsistency,
+  verifyInclusion,
+} from '#protocol/trust';
+import { refuseUnless } from './refusals.ts';
+import { fleetOf, openWitnessedRoot, type Terms } from './terms.ts';
+
+/** A Merkle proof, in base64url. */
+const hashes = v.list(v.text(43), 0, 63);
+
+export const waitProofSchema = v.strictObject({
+  root: v.string(),
+  /** The answer of the witness's `/head`. */
+  head: v.string(),
+  /** From the host's position to the head. */
+  consistency: hashes,
+  /** The last entries of the log, oldest first. */
+  entries: v.list(v.strictObject({ text: v.string(), inclusion: hashes }), 1, 1024),
+  checkpoints: v.list(v.strictObject({ text: v.string(), consistency: hashes }), 0, 1024),
+});
+export type WaitProof = v.Output<typeof waitProofSchema>;
+
+export interface LogPosition {
+  readonly size: number;
+  /** The tree's hash, in base64url. */
+  readonly hash: string;
+  readonly rootVersion: number;
+}
+
+export interface Gate {
+  readonly terms: Terms;
+  readonly policy: CustodyPolicy;
+  readonly position?: LogPosition | undefined;
+  readonly nonce: Id;
+}
+
+/** @returns the new position @throws as `refuseUnless`; `malformed`, `not-signed` */
+export function passGate(gate: Gate, change: Change, proof: WaitProof): LogPosition {
+  const { terms, policy, position } = gate;
+  const id = changeId(fleetOf(terms).id, change);
+  const root = openWitnessedRoot(proof.root, terms);
+  const head = openHead(proof.head, root, headPrefix(gate.nonce, id));
+  if (position !== undefined) {
+    refuseUnless(root.version >= position.rootVersion, 'oldRoot');
+    const seen = { size: position.size, root: fromBase64url(position.hash) };
+    refuseUnless(extendsTree(head, seen, proof.consistency), 'behindPosition');
+  }
+
+  const firstIndex = head.size - proof.entries.length;
+  for (const [i, { text, inclusion }] of proof.entries.entries()) {
+    const { entry, leaf } = parseSignedEntry(text);
+    const claim = {
+      ...head,
+      leaf: leafHash(leaf),
+      index: firstIndex + i,
+      proof: inclusion.map(fromBase64url),
+    };
+    refuseUnless(verifyInclusion(claim), 'notInLog');
+    refuseUnless(changeIdsIn({ fleets: signingFleets(entry) }).includes(id), 'notListed', { change: id });
+  }
+
+  const cosigned = proof.checkpoints.map(({ text, consistency }) => {
+    const note = parseNote(text);
+    const checkpoint = parseCheckpoint(note.text);
+    // Attack: the change waits in another log that these cosigners sign, where nobody looks for it.
+    refuseUnless(checkpoint.origin === policy.origin, 'otherLog');
+    refuseUnless(checkpoint.size > firstIndex, 'beforeListing');
+    refuseUnless(extendsTree(head, checkpoint, consistency), 'otherHistory');
+    return note;
+  });
+  requireWaited(cosigned, root.witness, gate);
+  return { size: head.size, hash: toBase64url(head.root), rootVersion: root.version };
+}
+
+/** (Attack: show the log as it was before the change was withdrawn.) */
+function openHead(text: string, { log }: Root, prefix: string): Checkpoint {
+  const note = parseNote(text);
+  refuseUnless(isSignedBy(note, log), 'unsignedHead');
+  refuseUnless(note.text.startsWith(prefix), 'staleHead');
+  return parseCheckpoint(note.text.slice(prefix.length));
+}
+
+function extendsTree({ size, root }: TreeHead, old: TreeHead, proof: readonly string[]): boolean {
+  return verifyConsistency({
+    oldSize: old.size,
+    oldRoot: old.root,
+    size,
+    root,
+    proof: proof.map(fromBase64url),
+  });
+}
+
+/** The operator sets the host's clock. So only the cosigners' clocks count, each compared with itself. */
+function requireWaited(notes: readonly Note[], witness: Vkey, { terms, policy }: Gate): void {
+  const secondsLeft = (cosigner: Vkey): number => {
+    const times = notes.flatMap((note) => cosignatureTime(note, cosigner) ?? []);
+    return terms.waitSeconds - (times.length > 0 ? Math.max(...times) - Math.min(...times) : 0);
+  };
+  const forWitness = secondsLeft(witness);
+  refuseUnless(forWitness <= 0, 'witnessWait', { hoursLeft: Math.ceil(forWitness / 3600) });
+  const late = policy.cosigners.map(parseVkey).filter((cosigner) => secondsLeft(cosigner) > 0);
+  refuseUnless(policy.cosigners.length - late.length >= policy.threshold, 'cosignerWait', {
+    waitingFor: late.map(({ name }) => name).join(', '),
+  });
+}

@@ -1,0 +1,297 @@
+/**
+ * The state machine of TPM custody (docs/spec/custody.md, "Transitions"). It alone decides what a host may do with
+ * its token. ../custody.ts seals each new state before it acts on it. Pure.
+ */
+import {
+  type Change,
+  type CustodyPolicy,
+  isNextPolicy,
+  parseQuote,
+  policyDigest,
+  verifyQuote,
+} from '#protocol/attestation';
+import { concatBytes, fail, fromBase64url, type Id, toBase64url } from '#protocol/base';
+import { hash, successionFileName, verifyP256 } from '#protocol/formats';
+import type { AnchorState } from '../anchor.ts';
+import { attestationKeyOf, type Endorsement, isEndorsed, parseCertificate } from '../endorsement.ts';
+import { measurementOf } from '../measure.ts';
+import type { Settings } from '../settings.ts';
+import { firstState, type NewToken } from './first-state.ts';
+import { passGate, type WaitProof } from './gate.ts';
+import { refuseUnless } from './refusals.ts';
+import { requireFitSpare, spareChangeOf } from './spare.ts';
+import { boundOf, type CustodyState, classOf, type PublicKeys, policyOf, statementOf } from './state.ts';
+import { lineageOf, requireTakeover, type Takeover } from './succession.ts';
+import {
+  adoptedPolicy,
+  type Binding,
+  digestOf,
+  fleetOf,
+  openWitnessedRoot,
+  requireUsable,
+  requireWithin,
+} from './terms.ts';
+
+/** One boot of a host. Only `sealed` outlasts it. */
+export interface Host {
+  /** Of the running image. */
+  readonly imagePcrs: Uint8Array;
+  readonly sealed?: CustodyState;
+  readonly nonce?: Expiring | undefined;
+  /** The image that has passed the gate. */
+  readonly admitted?: Expiring | undefined;
+  readonly challenge?: (Endorsement & { readonly secret: Id }) | undefined;
+}
+
+interface Expiring {
+  readonly value: Id;
+  readonly untilMs: number;
+}
+
+/** (Attack: get the witness's signature, withdraw the change, and use it when nobody looks any more.) */
+export const NONCE_MS = 10 * 60_000;
+/** Long enough to upload an image. */
+export const ADMISSION_MS = 50 * 60_000;
+
+/** What the shell has read from the token. `spare` is its mark, if it certified one before a handover. */
+export type TokenContents = PublicKeys & { readonly spare: string | undefined };
+
+export type Event =
+  | ({ readonly kind: 'take' } & NewToken)
+  | { readonly kind: 'taken'; readonly isSimulated: boolean; readonly contents: TokenContents | undefined }
+  | { readonly kind: 'approve'; readonly approval: string }
+  | { readonly kind: 'create' }
+  | { readonly kind: 'bind'; readonly binding: Binding; readonly contents: TokenContents }
+  | { readonly kind: 'adopt'; readonly root: string }
+  | { readonly kind: 'serve'; readonly settings: Settings; readonly time: string }
+  | { readonly kind: 'count'; readonly change: (counters: AnchorState) => AnchorState }
+  | { readonly kind: 'nonce'; readonly nonce: Id }
+  | { readonly kind: 'admit-image'; readonly image: Id; readonly proof: WaitProof }
+  | { readonly kind: 'stage'; readonly imagePcrs: Uint8Array }
+  | { readonly kind: 'settle' }
+  | { readonly kind: 'change-policy'; readonly policy: CustodyPolicy; readonly proof: WaitProof }
+  | { readonly kind: 'challenge'; readonly spare: Endorsement; readonly makers: string; readonly secret: Id }
+  | { readonly kind: 'accept-spare'; readonly quote: string; readonly proof: WaitProof | undefined }
+  | { readonly kind: 'took-over'; readonly lacking: number }
+  | { readonly kind: 'replaced'; readonly succession: string; readonly takeover: Takeover }
+  | { readonly kind: 'destroyed'; readonly signature: string }
+  | { readonly kind: 'erase' }
+  | { readonly kind: 'stop' }
+  | { readonly kind: 'destroy-data' };
+type EventOf<Kind> = Extract<Event, { kind: Kind }>;
+
+/** Of an event: what it changes in the sealed state, and in the memory. */
+type Update = Partial<CustodyState> & { readonly memory?: Omit<Host, 'imagePcrs' | 'sealed'> };
+
+interface Context extends Host {
+  readonly sealed: CustodyState;
+  readonly nowMs: number;
+}
+
+/** @throws `missing` */
+export const sealedOf = ({ sealed }: Host): CustodyState =>
+  sealed ?? fail('missing', 'this appliance holds no token, or its TPM does not release it');
+
+/**
+ * @param nowMs by a clock that nobody can set
+ * @returns the next host. Its `sealed` is the same object if nothing has to be sealed.
+ * @throws why the event is refused. Nothing changes then.
+ */
+export function transition(host: Host, event: Event, nowMs: number): Host {
+  if (event.kind === 'take') {
+    refuseUnless(host.sealed === undefined, 'occupied');
+    // Now, because a token that has its new PINs must not be left unbound.
+    if (event.terms?.policy) requireUsable(event.terms.policy);
+    return { ...host, sealed: firstState(event) };
+  }
+  const sealed = sealedOf(host);
+  const { memory, ...changed } = updateOf({ ...host, sealed, nowMs }, event);
+  const isSame = Object.entries(changed).every(
+    ([name, value]) => sealed[name as keyof CustodyState] === value,
+  );
+  return { ...host, ...memory, sealed: isSame ? sealed : { ...sealed, ...changed } };
+}
+
+function updateOf(host: Context, event: Exclude<Event, { kind: 'take' }>): Update {
+  const { sealed, nowMs } = host;
+  switch (event.kind) {
+    case 'taken':
+      return taken(sealed, event);
+    case 'approve':
+      return { approval: event.approval };
+    case 'create':
+      // Attack: custodians make new counters.
+      refuseUnless(sealed.bound === undefined, 'complete');
+      return {};
+    case 'bind':
+      return bind(sealed, event);
+    case 'adopt':
+      return adopt(sealed, event);
+    case 'serve':
+      return serve(sealed, event);
+    case 'count':
+      return { counters: event.change(sealed.counters) };
+    case 'nonce':
+      return { memory: { nonce: { value: event.nonce, untilMs: nowMs + NONCE_MS } } };
+    case 'admit-image':
+      return admitImage(host, event);
+    case 'stage':
+      return stage(host, event);
+    case 'settle':
+      return { images: undefined };
+    case 'change-policy':
+      return changePolicy(host, event);
+    case 'challenge':
+      return challenge(sealed, event);
+    case 'accept-spare':
+      return acceptSpare(host, event);
+    case 'took-over':
+      return { lacking: event.lacking };
+    case 'replaced':
+      requireTakeover(lineageOf(sealed, event.succession), event.takeover);
+      return { ...stop(sealed), isRedundant: sealed.isRedundant || event.takeover.lacking === 0 };
+    case 'destroyed':
+      refuseUnless(sealed.isRedundant === true, 'sharesLacking');
+      return { destroyed: event.signature };
+    case 'erase':
+      refuseUnless(sealed.destroyed !== undefined, 'notDestroyed');
+      return { pin: '', diskKey: '' };
+    case 'stop':
+      return sealed.bound ? stop(sealed) : {};
+    case 'destroy-data':
+      // Attack: destroy the counters, and have the node begin them again.
+      refuseUnless(sealed.bound === undefined || sealed.isStopped === true, 'notStopped');
+      return {};
+  }
+}
+
+function taken(
+  { pending, slot, waysBack }: CustodyState,
+  { isSimulated, contents }: EventOf<'taken'>,
+): Update {
+  // A software token outside the encrypted partition is a folder that the operator can copy.
+  const copies = isSimulated && slot.storage === 'hsm' ? (['copies'] as const) : [];
+  return {
+    ...(pending?.terms && contents && boundTo({ ...pending.terms, awaitsFirstSpare: false }, contents)),
+    waysBack: [...waysBack, ...copies],
+    pending: undefined,
+  };
+}
+
+function boundTo({ policy, awaitsFirstSpare, ...terms }: Binding, { spare, ...keys }: TokenContents): Update {
+  return { bound: { terms, ...keys }, policy, awaitsFirstSpare, spare };
+}
+
+function bind(sealed: CustodyState, { binding, contents }: EventOf<'bind'>): Update {
+  const { bound, policy } = sealed;
+  if (bound !== undefined) {
+    const isSamePolicy =
+      (policy && policyDigest(policy)) === (binding.policy && policyDigest(binding.policy));
+    refuseUnless(digestOf(bound.terms) === digestOf(binding) && isSamePolicy, 'otherTerms');
+    return {};
+  }
+  refuseUnless(sealed.isOwn, 'foreignState');
+  if (binding.policy) requireUsable(binding.policy);
+  if (binding.awaitsFirstSpare) {
+    const firstTokens = fleetOf(binding).nodes.map(({ identityKey }) => toBase64url(identityKey));
+    refuseUnless(firstTokens.includes(contents.identityKey), 'notFirstToken');
+  }
+  return boundTo(binding, contents);
+}
+
+function adopt(sealed: CustodyState, { root }: EventOf<'adopt'>): Update {
+  const { terms } = boundOf(sealed);
+  refuseUnless(sealed.policy === undefined, 'adopted');
+  // The image of release 0.4 could still read the state, and would ignore the policy.
+  refuseUnless(sealed.images === undefined, 'onTrial');
+  const policy = adoptedPolicy(terms, openWitnessedRoot(root, terms));
+  requireUsable(policy);
+  return { policy };
+}
+
+function serve(sealed: CustodyState, { settings, time }: EventOf<'serve'>): Update {
+  const { config, files, login } = settings;
+  refuseUnless(!sealed.isStopped, 'stopped');
+  refuseUnless(config.token.label === sealed.slot.label, 'otherLabel', { holds: sealed.slot.label });
+  requireWithin(settings, sealed.pending?.terms ?? boundOf(sealed).terms);
+  const file = files[successionFileName(config.self)];
+  if (sealed.bound && file !== undefined) {
+    // Attack: this unsigned field says `device`, and the core does not anchor counters that can be rolled back.
+    const claimed = lineageOf(sealed, file).own.token?.class;
+    refuseUnless(claimed !== 'device' || classOf(sealed) === 'device', 'otherClass');
+  }
+  if (login.digest === sealed.login?.digest) return {};
+  const changes = sealed.login ? sealed.login.changes + 1 : 0;
+  return { login: { digest: login.digest, changes, since: time }, awaitsFirstSpare: false };
+}
+
+function stop({ images, policy }: CustodyState): Update {
+  // An image of release 0.4 that can still read the state would ignore the flag.
+  refuseUnless(images === undefined || policy !== undefined, 'onTrial');
+  return { isStopped: true };
+}
+
+/** Whatever has passed may come to know the state. So that is no longer this image's own. */
+function throughGate(
+  { sealed, nonce, nowMs }: Context,
+  change: Change,
+  proof: WaitProof | undefined,
+): Update {
+  const [{ terms }, policy] = [boundOf(sealed), policyOf(sealed)];
+  if (proof === undefined || nonce === undefined)
+    return fail(
+      'not-allowed',
+      `this ${change.kind} must wait in the log: ask for a nonce, and bring the proof`,
+    );
+  refuseUnless(nowMs <= nonce.untilMs, 'staleNonce');
+  const position = passGate({ terms, policy, position: sealed.position, nonce: nonce.value }, change, proof);
+  return { position, isOwn: false, memory: { nonce: undefined, admitted: undefined } };
+}
+
+function admitImage(host: Context, { image, proof }: EventOf<'admit-image'>): Update {
+  refuseUnless(!host.sealed.formerImages?.includes(image), 'formerImage');
+  const passed = throughGate(host, { kind: 'image', image }, proof);
+  const admitted = { value: image, untilMs: host.nowMs + ADMISSION_MS };
+  return { ...passed, memory: { ...passed.memory, admitted } };
+}
+
+function stage({ sealed, admitted, imagePcrs, nowMs }: Context, next: EventOf<'stage'>): Update {
+  refuseUnless(admitted?.value === measurementOf(next.imagePcrs), 'notAdmitted');
+  refuseUnless(nowMs <= (admitted?.untilMs ?? nowMs), 'staleAdmission');
+  return {
+    images: [imagePcrs, next.imagePcrs].map(toBase64url),
+    formerImages: [...new Set([...(sealed.formerImages ?? []), measurementOf(imagePcrs)])],
+  };
+}
+
+function changePolicy(host: Context, { policy, proof }: EventOf<'change-policy'>): Update {
+  refuseUnless(isNextPolicy(policyOf(host.sealed), policy), 'oldPolicy');
+  requireUsable(policy);
+  const passed = throughGate(host, { kind: 'policy', policy }, proof);
+  // A TPM that was challenged under the old vendors counts no longer.
+  return { ...passed, policy, memory: { ...passed.memory, challenge: undefined } };
+}
+
+function challenge(sealed: CustodyState, { spare, makers, secret }: EventOf<'challenge'>): Update {
+  const vendorRoots = sealed.policy?.vendorRoots ?? boundOf(sealed).terms.makers;
+  refuseUnless(isEndorsed(spare.certificate, makers, vendorRoots), 'otherVendor');
+  return { memory: { challenge: { ...spare, secret } } };
+}
+
+function acceptSpare(host: Context, { quote, proof }: EventOf<'accept-spare'>): Update {
+  const { sealed, challenge: challenged = fail('missing', 'the challenge comes first') } = host;
+  const attestationKey = attestationKeyOf(challenged);
+  const attested = verifyQuote(parseQuote(quote), attestationKey, challenged.secret, verifyP256);
+  const machine = {
+    attestationKey: toBase64url(attestationKey),
+    endorsement: hash(parseCertificate(fromBase64url(challenged.certificate)).raw),
+    firmware: attested.firmware,
+  };
+  const change = spareChangeOf(boundOf(sealed).identityKey, machine, attested.custody);
+  const spare = toBase64url(concatBytes(fromBase64url(change.identityKey), fromBase64url(change.sealingKey)));
+  if (spare === sealed.spare) return {};
+  refuseUnless(sealed.spare === undefined, 'secondSpare');
+  requireFitSpare(attested, statementOf(sealed), measurementOf(host.imagePcrs));
+  const passed = sealed.awaitsFirstSpare ? {} : throughGate(host, change, proof);
+  return { ...passed, spare, awaitsFirstSpare: false };
+}

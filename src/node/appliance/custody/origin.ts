@@ -1,0 +1,18 @@
+/**
+ * Writes and reads the text that is sealed. Anybody can seal a text for an image, so the image's own state carries
+ * an HMAC of all its members, under a key that the TPM gives only to this image. Pure.
+ */
+import { createHmac } from 'node:crypto';
+import type { CustodyState } from './state.ts';
+
+const macOf = (members: object, imageKey: Uint8Array): string =>
+  createHmac('sha256', imageKey).update(JSON.stringify(members)).digest('hex');
+
+export function encodeState({ isOwn, ...members }: CustodyState, imageKey: Uint8Array | undefined): string {
+  return JSON.stringify({ ...members, origin: isOwn && imageKey ? macOf(members, imageKey) : undefined });
+}
+
+export function decodeState(text: string, imageKey: Uint8Array | undefined): CustodyState {
+  const { origin, ...members } = JSON.parse(text);
+  return { ...members, isOwn: imageKey !== undefined && origin === macOf(members, imageKey) };
+}

@@ -1,0 +1,47 @@
+/** A spare opens all shares of its site. So its host must be no easier to open than the site's. Pure. */
+import type { Attested, HeldToken, SpareChange } from '#protocol/attestation';
+import { fail, type Id } from '#protocol/base';
+import { refuseUnless } from './refusals.ts';
+
+/** @param own what this host's quotes say @param image the measurement of the running image */
+export function requireFitSpare(
+  { image: booted, custody: spare }: Attested,
+  own: HeldToken,
+  image: Id,
+): void {
+  refuseUnless(booted === image, 'spareImage');
+  if (spare?.bound === undefined) return fail('not-allowed', "the spare's host has no finished token");
+  refuseUnless(spare.isOwn, 'spareState');
+  refuseUnless(spare.bound.terms === own.bound?.terms, 'spareTerms');
+  refuseUnless(spare.gate?.policy === own.gate?.policy, 'sparePolicy');
+  const { phase, spare: next, awaitsFirstSpare } = spare.gate ?? {};
+  refuseUnless(phase === 'active' && next === undefined && !awaitsFirstSpare, 'spareUsed');
+  // Whoever had the PIN may have put keys of their own there. A security officer elsewhere can do as much.
+  const waysBack = spare.isHandedOver ? [...spare.waysBack, 'officer' as const] : spare.waysBack;
+  const further = waysBack.filter((way) => !own.waysBack.includes(way));
+  refuseUnless(further.length === 0, 'spareAccess', { further: further.join(', ') });
+}
+
+/** The spare as the log must list it. @param certifier the identity key of the site's token */
+export function spareChangeOf(
+  certifier: string,
+  { attestationKey, endorsement, firmware }: Pick<SpareChange, 'attestationKey' | 'endorsement' | 'firmware'>,
+  held: HeldToken | undefined,
+): SpareChange {
+  if (!held?.bound || !held.gate) return fail('not-allowed', "the spare's host has no finished token");
+  const { identityKey, sealingKey } = held.bound;
+  const { storage, waysBack } = held;
+  const { tokenClass } = held.gate;
+  return {
+    kind: 'spare',
+    certifier,
+    identityKey,
+    sealingKey,
+    storage,
+    tokenClass,
+    waysBack,
+    attestationKey,
+    endorsement,
+    firmware,
+  };
+}

@@ -1,0 +1,67 @@
+/** A token's place among the tokens of its node, and what it signs about a takeover. Pure. */
+import { fail, fromBase64url } from '#protocol/base';
+import {
+  destroyedStatement,
+  encodeMessage,
+  type Incarnation,
+  incarnationWith,
+  keyId,
+  parseSuccession,
+  type Succession,
+  verifyP256,
+  verifySuccession,
+} from '#protocol/formats';
+import * as v from '#protocol/schema';
+import { refuseUnless } from './refusals.ts';
+import { boundOf, type CustodyState } from './state.ts';
+import { fleetOf } from './terms.ts';
+
+/** `node/takeover`, with its signature in base64url. */
+export const takeoverSchema = v.strictObject({
+  incarnation: v.int(1),
+  lacking: v.int(0),
+  signature: v.string(),
+});
+export type Takeover = v.Output<typeof takeoverSchema>;
+
+export interface Lineage extends Succession {
+  readonly own: Incarnation;
+}
+
+/** @param file the node's succession file, if it has one @throws as `parseSuccession`; `not-allowed` */
+export function lineageOf(state: CustodyState, file: string | undefined): Lineage {
+  const bound = boundOf(state);
+  const [fleet, identityKey] = [fleetOf(bound.terms), fromBase64url(bound.identityKey)];
+  const succession =
+    file === undefined
+      ? verifySuccession(fleet, keyId(identityKey), [], verifyP256)
+      : parseSuccession(file, [fleet], verifyP256);
+  const own =
+    incarnationWith(succession, identityKey) ??
+    fail('not-allowed', 'the succession file does not name this token');
+  return { ...succession, own };
+}
+
+export function takeoverStatement(
+  { fleet, node }: Succession,
+  { incarnation, lacking }: Omit<Takeover, 'signature'>,
+): Uint8Array {
+  return encodeMessage('node/takeover', { fleet: fleet.id, signer: node, incarnation, lacking });
+}
+
+/** The chain leads through this token's own link, so no earlier token can forge a later one. */
+export function requireTakeover(lineage: Lineage, takeover: Takeover): void {
+  const successor = lineage.incarnations[takeover.incarnation];
+  const isSigned =
+    successor !== undefined &&
+    successor.incarnation > lineage.own.incarnation &&
+    verifyP256(
+      successor.identityKey,
+      takeoverStatement(lineage, takeover),
+      fromBase64url(takeover.signature),
+    );
+  refuseUnless(isSigned, 'noTakeover');
+}
+
+export const lastStatement = ({ fleet, node, own }: Lineage): Uint8Array =>
+  destroyedStatement(fleet.id, node, own);

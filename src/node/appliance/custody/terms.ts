@@ -1,0 +1,74 @@
+/** What a token in TPM custody is bound to, and which settings stay within that. Pure. */
+import type { CustodyPolicy } from '#protocol/attestation';
+import { fail, type Id, toHex, toId, utf8 } from '#protocol/base';
+import { custodyPolicy, type Fleet, hash, parseEntry } from '#protocol/formats';
+import * as v from '#protocol/schema';
+import { NOTE_KEY, openRoot, parseVkey, type Root, tufKeyId } from '#protocol/trust';
+import { parseReleaseKey } from '../../release/note.ts';
+import { type Settings, withoutHosts } from '../settings.ts';
+import { refuseUnless } from './refusals.ts';
+
+const termsSchema = v.strictObject({
+  /** The line of the fleet's first entry, `withoutHosts`. */
+  entry: v.string(),
+  /** In base64url. */
+  witnessRootKey: v.string(),
+  waitSeconds: v.int(0),
+  /** As at the first ceremony. These two only go into an adopted policy, which then takes their place. */
+  releaseKey: v.string(),
+  makers: v.array(v.string()),
+});
+export type Terms = v.Output<typeof termsSchema>;
+
+/** What a ceremony binds a token to. One of release 0.4 sends only the terms. */
+export const bindingSchema = v.strictObject({
+  ...termsSchema.entries,
+  policy: v.optional(custodyPolicy),
+  awaitsFirstSpare: v.optional(v.boolean()),
+});
+export type Binding = v.Output<typeof bindingSchema>;
+
+export const digestOf = ({ entry, witnessRootKey, releaseKey, makers, waitSeconds }: Terms): Id =>
+  hash(utf8(JSON.stringify([entry, witnessRootKey, releaseKey, makers, waitSeconds])));
+
+export const fleetOf = ({ entry }: Terms): Fleet =>
+  parseEntry(entry).fleets[0]?.fleet ?? fail('alarm', 'an entry without a fleet');
+
+export const witnessOf = ({ witnessRootKey }: Terms): Id =>
+  tufKeyId(Buffer.from(witnessRootKey, 'base64url'));
+
+/** No side reaches a root's threshold alone, so the only key of the witness's side has signed. */
+export function openWitnessedRoot(text: string, terms: Terms): Root {
+  const root = openRoot(text);
+  refuseUnless(root.sides.witness.join() === witnessOf(terms), 'otherWitness');
+  return root;
+}
+
+/** Release 0.4 demanded one cosigner, of any root. */
+export function adoptedPolicy({ makers, releaseKey }: Terms, { log, thirdParties }: Root): CustodyPolicy {
+  return {
+    version: 1,
+    origin: log.name,
+    cosigners: thirdParties.map(({ text }) => text),
+    threshold: 1,
+    vendorRoots: makers.map(toId),
+    releaseKey: releaseKey.trim(),
+    isAdopted: true,
+  };
+}
+
+/** A policy that nothing can satisfy could never be changed. And one key under two names must not count twice. */
+export function requireUsable({ cosigners, threshold, releaseKey }: CustodyPolicy): void {
+  parseReleaseKey(releaseKey);
+  const keys = cosigners.map(parseVkey).flatMap(({ type, key }) => (type === NOTE_KEY ? [] : toHex(key)));
+  refuseUnless(new Set(keys).size === cosigners.length && threshold <= cosigners.length, 'unusablePolicy');
+}
+
+/** @throws `not-allowed` if the node would believe others than the terms name */
+export function requireWithin({ files, config, entry }: Settings, terms: Terms): void {
+  const { rootFile, thirdParties = 1 } =
+    config.transparency ?? fail('not-allowed', 'TPM custody needs a logged fleet: holdfast deploy root');
+  openWitnessedRoot(files[rootFile] ?? '', terms);
+  refuseUnless(thirdParties >= 1, 'noCosigner');
+  refuseUnless(withoutHosts(entry) === terms.entry, 'otherEntry');
+}

@@ -1,0 +1,34 @@
+/** The operator's calls to a host in TPM custody (node/appliance/custody-calls.ts). */
+import { type CustodyCall, operatorChallenge, type WaitProof } from '#node/appliance';
+import { type HeldToken, verifyQuote } from '#protocol/attestation';
+import { fromBase64url, type Id, toBase64url } from '#protocol/base';
+import { verifyP256 } from '#protocol/formats';
+import * as v from '#protocol/schema';
+import type { Signer } from '../ceremony/transcript/signature.ts';
+import { type AgentAccess, callAgent, fetchQuote } from './client.ts';
+import { type Challenge, fetchWaitProof, type LogAccess } from './wait-proof.ts';
+
+/** @param certificate from a quote that is verified */
+export async function operatorAccess(url: string, certificate: string, signer: Signer): Promise<AgentAccess> {
+  return { url, certificate, authorization: toBase64url(await signer.sign(operatorChallenge(certificate))) };
+}
+
+/** @throws `not-signed` unless the TPM with this key answers; `unreachable` */
+export async function reachHost(
+  { url, attestationKey }: { readonly url: string; readonly attestationKey: string },
+  signer: Signer,
+): Promise<{ access: AgentAccess; held: HeldToken | undefined }> {
+  const { quote, nonce } = await fetchQuote(url);
+  const { certificate, custody } = verifyQuote(quote, fromBase64url(attestationKey), nonce, verifyP256);
+  return { access: await operatorAccess(url, certificate, signer), held: custody };
+}
+
+export async function askHost<T>(access: AgentAccess, name: CustodyCall, argument?: unknown): Promise<T> {
+  const answer = v.object({ result: v.optional(v.unknown()) });
+  return (await callAgent(access, '/v1/custody', answer, { name, argument })).result as T;
+}
+
+/** The proof is good for this host alone, and for ten minutes. */
+export async function waitProofFor(access: AgentAccess, log: LogAccess, change: Id): Promise<WaitProof> {
+  return fetchWaitProof(log, change, await askHost<Challenge>(access, 'nonce'));
+}

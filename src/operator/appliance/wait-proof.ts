@@ -1,0 +1,96 @@
+/** Collects from the log what a host's gate needs to accept a change (node/appliance/custody/gate.ts). */
+import type { WaitProof } from '#node/appliance';
+import { changeIdsIn, headPrefix } from '#protocol/attestation';
+import { fail, fromUtf8, type Id, toBase64url } from '#protocol/base';
+import * as v from '#protocol/schema';
+import {
+  consistencyProof,
+  inclusionProof,
+  leafHash,
+  MemoryTree,
+  parseCheckpoint,
+  parseEntries,
+  parseNote,
+  parseSignedEntry,
+  TILE_WIDTH,
+  tilePath,
+} from '#protocol/trust';
+import { Web } from '../clients/https.ts';
+
+export const logAccess = v.strictObject({
+  url: v.httpsUrl(255),
+  authority: v.optional(v.string()),
+  /** The newest root. */
+  root: v.string(),
+  /** Cosigned checkpoints that the operator has kept. The witness serves only the latest cosignatures. */
+  checkpoints: v.array(v.string()),
+});
+export type LogAccess = v.Output<typeof logAccess>;
+
+/** What a host asks for. `size` is that of the log when its gate last saw it. */
+export interface Challenge {
+  readonly nonce: Id;
+  readonly size: number;
+}
+
+/** @throws `missing` if the newest entry does not list the change; `unreachable`; the witness's refusal */
+export async function fetchWaitProof(
+  log: LogAccess,
+  change: Id,
+  { nonce, size: seen }: Challenge,
+): Promise<WaitProof> {
+  const web = new Web({ authority: log.authority, who: 'the witness' });
+  const get = async (path: string): Promise<Uint8Array> =>
+    (await web.get(`${log.url}/${path}`)) ??
+    fail('not-found', `the witness has no /${path.split('/')[0]}: it must run release 0.5 or later`);
+  try {
+    const checkpoints = [...log.checkpoints, fromUtf8(await get('checkpoint'))];
+    const head = fromUtf8(await get(`head/${change}/${nonce}`));
+    const { size } = parseCheckpoint(parseNote(head).text.slice(headPrefix(nonce, change).length));
+    if (size < seen) fail('alarm', 'the log is shorter than this host has seen it', { size, seen });
+    const leaves: Uint8Array[] = [];
+    for (let index = 0; leaves.length < size; index += 1) {
+      const width = Math.min(TILE_WIDTH, size - leaves.length);
+      leaves.push(...parseEntries(await get(tilePath({ level: 'entries', index, width })), width));
+    }
+    const first =
+      leaves.findLastIndex((leaf) => !changeIdsIn(parseSignedEntry(fromUtf8(leaf)).entry).includes(change)) +
+      1;
+    if (first === size)
+      fail(
+        'missing',
+        'the newest entry does not list this change as waiting: run "holdfast operator publish"',
+        { change },
+      );
+    const sinceListing = checkpoints.filter((text) => first < sizeOf(text) && sizeOf(text) <= size);
+    return { root: log.root, head, ...(await merkleProofs(leaves, first, sinceListing, seen)) };
+  } finally {
+    await web.close();
+  }
+}
+
+const sizeOf = (checkpoint: string): number => parseCheckpoint(parseNote(checkpoint).text).size;
+
+/** @param first the index of the first entry to show @param seen as `Challenge.size` */
+export async function merkleProofs(
+  leaves: readonly Uint8Array[],
+  first: number,
+  checkpoints: readonly string[],
+  seen: number,
+): Promise<Omit<WaitProof, 'root' | 'head'>> {
+  const tree = new MemoryTree();
+  for (const leaf of leaves) tree.append(leafHash(leaf));
+  const from = async (size: number): Promise<string[]> =>
+    (await consistencyProof(size, tree.size, tree.read)).map(toBase64url);
+  const entries = leaves.slice(first).map(async (leaf, i) => ({
+    text: fromUtf8(leaf),
+    inclusion: (await inclusionProof(first + i, tree.size, tree.read)).map(toBase64url),
+  }));
+  return {
+    consistency: await from(seen),
+    entries: await Promise.all(entries),
+    checkpoints: await Promise.all(
+      checkpoints.map(async (text) => ({ text, consistency: await from(sizeOf(text)) })),
+    ),
+  };
+}

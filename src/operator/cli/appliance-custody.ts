@@ -1,0 +1,74 @@
+/** The commands of `holdfast appliance` for a deployment in TPM custody. */
+import { Command } from 'commander';
+import { print } from '#platform/output';
+import type { Signer } from '../ceremony/transcript/signature.ts';
+import { advancePolicy, type PolicyStep } from '../deployment/custody/policy.ts';
+import { retireHost } from '../deployment/custody/retire.ts';
+import type { Deployment } from '../deployment/deployment.ts';
+import { generate } from '../deployment/generate.ts';
+import { History } from '../deployment/history.ts';
+import { APPROVE, OPERATOR_CONFIG } from '../deployment/layout.ts';
+import { DEPLOYMENT_FILE, readDeployment } from '../deployment/read.ts';
+import { readRelease } from '../deployment/release.ts';
+import { LineReader } from './ceremony/line-reader.ts';
+import { openSigningKey } from './ceremony/signing-key.ts';
+
+interface Options {
+  readonly key: string;
+  readonly file: string;
+}
+
+const PUBLISH = `holdfast operator publish --config ${OPERATOR_CONFIG}`;
+const DONE: Readonly<Record<PolicyStep, string>> = {
+  adopted: `The hosts have sealed a policy with the cosigners of the root. Next: ${PUBLISH}`,
+  proposed: `A new policy is proposed. ${APPROVE} Then: ${PUBLISH}\nAfter the waiting time, run this command again.`,
+  changed: `The hosts have sealed the new policy. Next: ${PUBLISH}`,
+  unchanged: 'The hosts have sealed the policy that the deployment file describes.',
+};
+
+export function openOperatorKey(file: string): Promise<Signer> {
+  const reader = new LineReader();
+  return openSigningKey(file, reader).finally(() => reader.close());
+}
+
+/** Runs `work`, and then writes the generated files again, which the next entry is made from. */
+async function onDeployment<T>(
+  { key, file }: Options,
+  work: (deployment: Deployment, history: History, signer: Signer) => Promise<T>,
+): Promise<T> {
+  const deployment = readDeployment(file);
+  const [history, release] = [new History(deployment), await readRelease(deployment)];
+  const result = await work(deployment, history, await openOperatorKey(key));
+  generate(deployment, history, release);
+  return result;
+}
+
+export function custodyCommands(): Command[] {
+  const command = (name: string, description: string): Command =>
+    new Command(name)
+      .description(description)
+      .requiredOption('--key <file>', "the operator's signing key, for which the disks were made")
+      .option('--file <file>', 'the deployment file', DEPLOYMENT_FILE);
+  const policy = command(
+    'policy',
+    "under TPM custody: bring the hosts' sealed policy to what the deployment file says",
+  )
+    .option('--without <tokens...>', 'leave out the hosts of these tokens, such as a dead spare')
+    .action(async ({ without = [], ...options }: Options & { without?: string[] }) => {
+      const step = await onDeployment(options, (deployment, history, signer) =>
+        advancePolicy(deployment, history, { signer, without }),
+      );
+      print(DONE[step]);
+    });
+  const retire = command('retire', 'under TPM custody: have a replaced host destroy its keys, and prove it')
+    .argument('<token>', 'the replaced token: node-1, or a later one such as node-1-spare-1')
+    .option('--agent <url>', "where its host's agent is now (default: where it was)")
+    .option('--stop', 'if its successor lacks shares: stop it for good all the same')
+    .action(async (token: string, options: Options & { agent?: string; stop?: true }) => {
+      await onDeployment(options, (deployment, history, signer) =>
+        retireHost(deployment, history, token, { ...options, signer }),
+      );
+      print(`The host of ${token} has destroyed its keys. To make its proof public: ${PUBLISH}`);
+    });
+  return [policy, retire];
+}

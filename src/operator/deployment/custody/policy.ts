@@ -1,0 +1,130 @@
+/**
+ * `holdfast appliance policy`: takes the next step that brings the hosts' sealed policy to what the deployment file
+ * says. It adopts tokens of release 0.4, proposes a new policy, or shows the hosts one that has waited.
+ */
+import { adoptedPolicy, fleetOf, requireUsable } from '#node/appliance';
+import { type CustodyPolicy, changeId, policyDigest } from '#protocol/attestation';
+import { fail, HoldfastError, type Id } from '#protocol/base';
+import type { Root } from '#protocol/trust';
+import type { AgentAccess } from '../../appliance/client.ts';
+import { askHost, reachHost, waitProofFor } from '../../appliance/custody.ts';
+import { type TpmCustody, termsOf } from '../../ceremony/steps/tpm-custody.ts';
+import type { Signer } from '../../ceremony/transcript/signature.ts';
+import { readLogAccess } from '../../publish/log-access.ts';
+import { policyInFile } from '../appliance.ts';
+import type { Deployment } from '../deployment.ts';
+import type { History } from '../history.ts';
+import { OPERATOR_CONFIG } from '../layout.ts';
+import { signedRoots } from '../logged/roots.ts';
+
+export interface PolicyOptions {
+  readonly signer: Signer;
+  /** The names of tokens whose hosts are left out. */
+  readonly without: readonly string[];
+}
+
+export type PolicyStep = 'adopted' | 'proposed' | 'changed' | 'unchanged';
+
+interface Reached {
+  readonly token: string;
+  readonly access: AgentAccess;
+  readonly policy: Id | undefined;
+}
+
+/** It may be cut short and repeated, because it asks each host what that has sealed. */
+export async function advancePolicy(
+  deployment: Deployment,
+  history: History,
+  options: PolicyOptions,
+): Promise<PolicyStep> {
+  const { records } = history;
+  const [first = fail('configuration', 'no site of this deployment has "custody: tpm"')] = history.tpmCustody;
+  const terms = termsOf(first.appliance, { entry: history.entry });
+  const root =
+    signedRoots(deployment).at(-1) ?? fail('missing', 'there is no signed root: holdfast deploy root');
+  const adopted = adoptedPolicy(terms, root);
+  const hosts = await adopt(await reachAll(deployment, history, options), root, policyDigest(adopted));
+  const { policy } = history;
+  if (policy === undefined) {
+    records.saveAdopted(adopted);
+    return 'adopted';
+  }
+
+  const next = records.nextPolicy;
+  const newest = next ?? policy;
+  const wanted = wantedPolicy(deployment, newest);
+  const behind = hosts.filter((host) => host.policy !== policyDigest(newest));
+  // A host that was left out needs a change that waits anew.
+  if (policyDigest(wanted) !== policyDigest(newest) || (next === undefined && behind.length > 0)) {
+    records.saveNextPolicy({ ...wanted, version: newest.version + 1 });
+    return 'proposed';
+  }
+  if (next === undefined) return 'unchanged';
+
+  const log = readLogAccess(deployment.at(OPERATOR_CONFIG));
+  const change = changeId(fleetOf(terms).id, { kind: 'policy', policy: next });
+  for (const { token, access } of behind)
+    await naming(token, async () =>
+      askHost(access, 'changePolicy', { policy: next, proof: await waitProofFor(access, log, change) }),
+    );
+  records.putNextPolicyInForce();
+  return 'changed';
+}
+
+function wantedPolicy(deployment: Deployment, newest: CustodyPolicy): CustodyPolicy {
+  const { cosigners, threshold, vendorRoots, releaseKey = newest.releaseKey } = policyInFile(deployment);
+  const wanted = { ...newest, cosigners, threshold, vendorRoots, releaseKey };
+  requireUsable(wanted);
+  const named = signedRoots(deployment)
+    .at(-1)
+    ?.thirdParties.map(({ text }) => text);
+  // The hosts could never accept a change again if these did not cosign.
+  if (!cosigners.every((one) => named?.includes(one)))
+    fail(
+      'configuration',
+      'the newest root does not name the third parties in the file: run "holdfast deploy root" first',
+    );
+  return wanted;
+}
+
+/** Before any of them is changed. */
+function reachAll(
+  { sites }: Deployment,
+  history: History,
+  { signer, without }: PolicyOptions,
+): Promise<Reached[]> {
+  const tokens = sites.flatMap(({ name }) => {
+    const { inForce, spare = '' } = history.tokensOf(name);
+    return [inForce, spare].flatMap((token) => history.tpmCustodyOf(token) ?? []);
+  });
+  const names = tokens.map(({ token }) => token);
+  const unknown = without.find((name) => !names.includes(name));
+  if (unknown !== undefined) fail('configuration', `--without: ${unknown} is none of ${names.join(', ')}`);
+  const reach = async ({ token, published }: TpmCustody): Promise<Reached> => {
+    const { access, held = fail('missing', 'its host cannot open the token') } = await reachHost(
+      published.host,
+      signer,
+    );
+    const { policy } = held.gate ?? fail('not-allowed', 'its host runs release 0.4: upgrade it first');
+    return { token, access, policy };
+  };
+  return Promise.all(
+    tokens.filter(({ token }) => !without.includes(token)).map((one) => naming(one.token, () => reach(one))),
+  );
+}
+
+async function adopt(hosts: readonly Reached[], root: Root, adopted: Id): Promise<Reached[]> {
+  for (const { token, access, policy } of hosts)
+    if (policy === undefined) await naming(token, () => askHost(access, 'adopt', root.text));
+  return hosts.map((host) => ({ ...host, policy: host.policy ?? adopted }));
+}
+
+async function naming<T>(token: string, work: () => Promise<T>): Promise<T> {
+  try {
+    return await work();
+  } catch (error) {
+    if (!(error instanceof HoldfastError)) throw error;
+    const advice = error.code === 'unreachable' ? `. Switch it on, or give --without ${token}` : '';
+    return fail(error.code, `${token}: ${error.message}${advice}`, error.evidence, error);
+  }
+}

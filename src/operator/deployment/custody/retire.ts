@@ -1,0 +1,67 @@
+/** `holdfast appliance retire`: shows a replaced host its successor's takeover, and keeps its proof of destruction. */
+import type { Takeover } from '#node/appliance';
+import { fail, fromBase64url } from '#protocol/base';
+import { destroyedStatement, verifyP256 } from '#protocol/formats';
+import { askHost, reachHost } from '../../appliance/custody.ts';
+import { successionIn } from '../../ceremony/steps/existing-fleet.ts';
+import type { Signer } from '../../ceremony/transcript/signature.ts';
+import type { Deployment } from '../deployment.ts';
+import { type History, tokenName } from '../history.ts';
+
+export interface RetireOptions {
+  readonly signer: Signer;
+  /** The URL of the replaced host's agent, if that has moved. */
+  readonly agent?: string;
+  /** Whether it is to stop although its successor lacks shares. */
+  readonly stop?: boolean;
+}
+
+/**
+ * @param token the name of the replaced token
+ * @throws `not-allowed` if the host has stopped, but must keep its keys
+ */
+export async function retireHost(
+  { sites }: Deployment,
+  history: History,
+  token: string,
+  { signer, agent: url, stop }: RetireOptions,
+): Promise<void> {
+  const replaced = sites.flatMap(({ name: site }) =>
+    Array.from({ length: history.tokensOf(site).replaced }, (_, incarnation) => ({
+      site,
+      incarnation,
+      name: tokenName(site, incarnation),
+    })),
+  );
+  const known = replaced.map(({ name }) => name).join(', ') || 'none';
+  const { site, incarnation } =
+    replaced.find(({ name }) => name === token) ??
+    fail('not-allowed', `${token} has not been replaced. Replaced tokens: ${known}`);
+  const { inForce, succession: file = '' } = history.tokensOf(site);
+  const hostOf = (name: string) =>
+    history.tpmCustodyOf(name)?.published.host ?? fail('not-allowed', `${name} is not in TPM custody`);
+
+  const old = await reachHost({ ...hostOf(token), ...(url !== undefined && { url }) }, signer);
+  if (old.held && !old.held.gate)
+    fail('not-allowed', `the host of ${token} runs release 0.4, which cannot retire`);
+  const successor = await reachHost(hostOf(inForce), signer);
+  const takeover = await askHost<Takeover>(successor.access, 'proveTakeover', file);
+  if (takeover.lacking > 0 && !stop)
+    fail(
+      'not-allowed',
+      `${inForce} lacks ${takeover.lacking} shares that ${token} may have. Bring all other nodes up, and try again in ten minutes. With --stop, ${token} stops for good all the same, and keeps its keys`,
+    );
+  const signature =
+    (await askHost<string | undefined>(old.access, 'retire', { succession: file, takeover })) ??
+    fail(
+      'not-allowed',
+      `${token} has stopped for good, but keeps its keys, because ${inForce} lacks ${takeover.lacking} shares`,
+    );
+
+  // A false proof would keep every later entry out of the log.
+  const { fleet, node, incarnations } = successionIn(history.entry, file).succession;
+  const own = incarnations[incarnation] ?? fail('alarm', 'a replaced token is not in the succession file');
+  if (!verifyP256(own.identityKey, destroyedStatement(fleet.id, node, own), fromBase64url(signature)))
+    fail('not-signed', `the host of ${token} answered with a proof that does not verify`);
+  history.records.saveDestroyed(token, { node, incarnation, signature });
+}

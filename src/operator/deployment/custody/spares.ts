@@ -1,0 +1,124 @@
+/** The parameters of the ceremonies by which a site in TPM custody gets a spare, or lets it take over. */
+import { PAGES_DEFAULT } from '#hsm/provisioning';
+import { fleetOf, passGate } from '#node/appliance';
+import { changeId } from '#protocol/attestation';
+import { fail, idFromBytes, systemRandom, toBase64url } from '#protocol/base';
+import { INCARNATION_MAX } from '#protocol/formats';
+import { type AgentStatus, fetchStatus } from '../../appliance/client.ts';
+import { fetchWaitProof } from '../../appliance/wait-proof.ts';
+import { CERTIFY_SPARE } from '../../ceremony/plans/certify-spare.ts';
+import { PROPOSE_SPARE } from '../../ceremony/plans/propose-spare.ts';
+import { firstSuccessionIn, successionIn } from '../../ceremony/steps/existing-fleet.ts';
+import { lastOf } from '../../ceremony/steps/spare.ts';
+import { type ProposedSpare, termsOf } from '../../ceremony/steps/tpm-custody.ts';
+import { readLogAccess } from '../../publish/log-access.ts';
+import type { History } from '../history.ts';
+import {
+  attendedByHolders,
+  type Context,
+  existing,
+  newSpare,
+  requireNoSpare,
+  siteNamed,
+  withLabel,
+} from '../later-ceremonies.ts';
+import { OPERATOR_CONFIG } from '../layout.ts';
+
+/** Whether this token's spare must wait in the log. A host of release 0.4 certifies one at once. */
+export async function hasGate(history: History, token: string | undefined): Promise<boolean> {
+  const held = token === undefined ? undefined : history.tpmCustodyOf(token);
+  if (held === undefined) return false;
+  if (history.policy !== undefined) return true;
+  // The ceremony says it if the host does not answer.
+  const status = await fetchStatus(held.appliance.url).catch(() => undefined);
+  return status?.custody?.gate !== undefined;
+}
+
+export function takeOverParameters(context: Context, node: string): object {
+  const { spare = fail('alarm', 'a takeover without a spare'), succession } = context.history.tokensOf(node);
+  const entry = context.history.entry.line;
+  return { ...attendedByHolders(context, [spare]), entry, succession, successor: existing(context, spare) };
+}
+
+/** @returns the ceremony that is due or unfinished: first one that makes the token, and then one that certifies it */
+export async function spareCeremony(
+  context: Context,
+  node: string,
+): Promise<{ kind: string; parameters: object }> {
+  const { history } = context;
+  const site = siteNamed(context, node);
+  requireNoSpare(history, node);
+  const { plan = '', parameters } = history.unfinished ?? {};
+  const isBegun =
+    [PROPOSE_SPARE, CERTIFY_SPARE].includes(plan) &&
+    Object(parameters?.['spare']).name === history.nextSpareOf(node);
+  if (isBegun && parameters) return { kind: plan, parameters };
+  if (history.policy === undefined)
+    fail('not-allowed', 'the hosts have no sealed policy yet: run "holdfast appliance policy" first');
+
+  const proposed = history.proposedSpareOf(site);
+  // A host whose disk was written anew begins again.
+  const status = proposed && (await fetchStatus(proposed.appliance.url));
+  return proposed && status?.custody
+    ? { kind: CERTIFY_SPARE, parameters: await certifyParameters(context, node, proposed, status) }
+    : { kind: PROPOSE_SPARE, parameters: proposeParameters(context, node) };
+}
+
+function proposeParameters(context: Context, node: string): object {
+  const { deployment, history } = context;
+  const { inForce, succession, replaced } = history.tokensOf(node);
+  if (replaced >= INCARNATION_MAX)
+    fail('not-allowed', `this node has had its ${INCARNATION_MAX} spares: move to a new fleet`);
+  const member =
+    succession === undefined
+      ? firstSuccessionIn(history.entry, node)
+      : successionIn(history.entry, succession);
+  const spare = newSpare(context, siteNamed(context, node), replaced + 1);
+  return {
+    ...attendedByHolders(context, [inForce, spare.name]),
+    entry: history.entry.line,
+    spare,
+    pages: deployment.pages ?? PAGES_DEFAULT,
+    certifier: toBase64url(lastOf(member.succession).identityKey),
+  };
+}
+
+/** Checks what the site's host will check, before the custodians come. */
+async function certifyParameters(
+  context: Context,
+  node: string,
+  proposed: ProposedSpare,
+  status: AgentStatus,
+): Promise<object> {
+  const { deployment, history } = context;
+  const { inForce, succession } = history.tokensOf(node);
+  const { name, appliance, change } = proposed;
+  const certifier = existing(context, inForce);
+  const own = await fetchStatus(certifier.token.appliance?.url ?? '');
+  if (own.image !== status.image || own.custody?.gate?.policy !== status.custody?.gate?.policy)
+    fail(
+      'not-allowed',
+      `${name} has another image or policy than ${node}: write its disk anew, with the image that ${node} runs, and run this again`,
+    );
+
+  const log = readLogAccess(deployment.at(OPERATOR_CONFIG));
+  const { policy = fail('alarm', 'a proposed spare without a policy'), ...terms } = termsOf(appliance, {
+    entry: history.entry,
+  });
+  const nonce = idFromBytes(systemRandom(32));
+  const proof = await fetchWaitProof(log, changeId(fleetOf(terms).id, change), { nonce, size: 0 });
+  passGate({ terms, policy, nonce }, change, proof);
+  return {
+    ...attendedByHolders(context, [inForce, name]),
+    entry: history.entry.line,
+    succession,
+    certifier,
+    spare: {
+      name,
+      ceremony: history.custodyOf(name).ceremony,
+      token: { ...withLabel(proposed.token), appliance },
+    },
+    change,
+    log: { ...log, checkpoints: proof.checkpoints.map(({ text }) => text) },
+  };
+}

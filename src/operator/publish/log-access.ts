@@ -1,0 +1,17 @@
+/** Reads from the operator's files what a proof of a wait needs. It opens no token. */
+import { newestOf, readRoots } from '#platform/deployment';
+import { readConfiguredFile } from '#platform/system';
+import type { LogAccess } from '../appliance/wait-proof.ts';
+import { readOperatorConfig } from '../config.ts';
+import { OperatorState } from './state.ts';
+
+/** @param file the operator's configuration */
+export function readLogAccess(file: string): LogAccess {
+  const { witness, rootsDir, stateDir } = readOperatorConfig(file);
+  return {
+    url: witness.url,
+    authority: witness.authorityFile && readConfiguredFile(witness.authorityFile, 'witness.authorityFile'),
+    root: newestOf(readRoots(rootsDir, 'rootsDir')).text,
+    checkpoints: new OperatorState(stateDir).checkpoints,
+  };
+}

@@ -1,0 +1,69 @@
+/** The rules for the member `successions` of a fleet entry (docs/spec/transparency.md, "Replaced tokens"). */
+import type { Id } from '../base/bytes.ts';
+import { fail } from '../base/errors.ts';
+import type * as v from '../base/schema.ts';
+import type { succession as successionSchema } from './entry-fields.ts';
+
+type EntrySuccession = v.Output<typeof successionSchema>;
+type PublishedSuccession = v.Input<typeof successionSchema>;
+
+/** The members of a fleet that these rules read. */
+interface Members {
+  readonly state: string;
+  readonly nodes: readonly { readonly id: Id }[];
+  readonly absent?: readonly { readonly node: Id }[] | undefined;
+  readonly readmitted?: { entry: number; nodes: Id[] } | undefined;
+  readonly successions?: readonly EntrySuccession[] | undefined;
+}
+
+export function incarnationInForce({ tokens, takenOver }: EntrySuccession | PublishedSuccession): number {
+  return takenOver ? tokens.length : tokens.length - 1;
+}
+
+/**
+ * Earlier releases take the last token for the spare. So while that token is in force, they are told that the node
+ * is absent, and the true members are in `takenOver`. This puts those in their place.
+ */
+export function withTakeover<T extends EntrySuccession | PublishedSuccession>(succession: T): T {
+  const { node, tokens, takenOver } = succession;
+  return takenOver === undefined ? succession : ({ node, tokens, takenOver, ...takenOver } as T);
+}
+
+/** The reverse of `withTakeover`. */
+export function forEarlierReleases(succession: PublishedSuccession): PublishedSuccession {
+  const { node, tokens, takenOver, ...members } = succession;
+  if (takenOver === undefined) return succession;
+  return { node, tokens, ...(tokens.length > 1 && { absent: true }), takenOver: members };
+}
+
+/** Joins the readmitted successors with the other readmitted nodes. */
+export function readmissionOf({ readmitted, nodes, successions = [] }: Members): Members['readmitted'] {
+  const successors = successions.filter((one) => one.readmitted !== undefined);
+  const since = successors[0]?.readmitted;
+  if (since === undefined) return readmitted;
+  const named = [...(readmitted?.nodes ?? []), ...successors.map((one) => one.node)];
+  return {
+    entry: readmitted?.entry ?? since,
+    nodes: nodes.map((one) => one.id).filter((one) => named.includes(one)),
+  };
+}
+
+export function requireSuccessions(
+  { nodes, state, absent = [], successions = [] }: Members,
+  claimed: Id,
+): void {
+  const refuse = (expected: string) =>
+    fail('malformed', `successions: expected ${expected}`, { fleet: claimed });
+  if (
+    nodes.filter((one) => successions.some(({ node: other }) => other === one.id)).length < successions.length
+  )
+    refuse('nodes of the fleet, each once');
+  for (const succession of successions) {
+    const { node: member, destroyed = [], absent: isLost } = succession;
+    const inForce = incarnationInForce(succession);
+    if (!destroyed.every(({ incarnation }, i) => incarnation < (destroyed[i + 1]?.incarnation ?? inForce)))
+      refuse('only replaced tokens as destroyed, in ascending order');
+    if (inForce === 0 ? isLost : state !== 'retired' && !absent.some((one) => one.node === member))
+      refuse('the first token of a replaced node in absent, and only a successor marked as absent');
+  }
+}

@@ -1,0 +1,130 @@
+/**
+ * The changes that widen who can reach the secrets of a fleet in TPM custody (docs/spec/custody.md, "The gate").
+ * Entries list them, the witness approves them, and hosts accept them when they have waited.
+ */
+import { canonicalize } from '@tufjs/canonical-json';
+import { type Id, toBase64url, utf8 } from '../base/bytes.ts';
+import * as v from '../base/schema.ts';
+import type { EntryFleet, FleetEntry } from '../fleet/entry.ts';
+import { type custodyPolicy, id, policyChange, spareChange } from '../fleet/entry-fields.ts';
+import { replacementsOf, tokensOf } from '../fleet/tokens.ts';
+import { hash } from '../statements/signed.ts';
+import { type RuleResult, violation } from './entry-rules.ts';
+import type { Root } from './root.ts';
+
+const changeSchema = v.variant('kind', [
+  v.strictObject({ kind: v.literal('image'), image: id }),
+  spareChange,
+  policyChange,
+]);
+export type Change = v.Output<typeof changeSchema>;
+export type SpareChange = v.Output<typeof spareChange>;
+export type CustodyPolicy = v.Output<typeof custodyPolicy>;
+
+/** The file that an operator sends the witness, for `holdfast witness approve`. */
+export const proposalsSchema = v.list(v.strictObject({ fleet: id, change: changeSchema }), 0, 256);
+export type Proposal = v.Output<typeof proposalsSchema>[number];
+
+const digestOf = (value: object): Id => hash(utf8(canonicalize(value)));
+
+export const changeId = (fleet: Id, change: Change): Id => digestOf({ fleet, change });
+export const policyDigest = (policy: CustodyPolicy): Id => digestOf(policy);
+
+/** Images have a member of their own, because hosts of release 0.4 look for them there. */
+export function changesOf({
+  waiting = [],
+  proposed = [],
+}: Pick<EntryFleet, 'waiting' | 'proposed'>): Change[] {
+  return [...waiting.map((image): Change => ({ kind: 'image', image })), ...proposed];
+}
+
+export function changeIdsIn({ fleets }: Pick<FleetEntry, 'fleets'>): Id[] {
+  return fleets.flatMap((one) => changesOf(one).map((change) => changeId(one.fleet.id, change)));
+}
+
+/** What a log's key signs before the text of its checkpoint. The second line is no number, so it is no checkpoint. */
+export const headPrefix = (nonce: Id, change: Id): string =>
+  `holdfast/head/v1\nnonce ${nonce}\nchange ${change}\n`;
+
+/** The files of an image's folder from which `holdfast appliance build` makes it again. */
+export const IMAGE_SOURCES = ['image.json', 'packages.lock', 'release.tar'] as const;
+
+/** The `about` of such a file in an entry's evidence. */
+export const imageEvidence = (image: Id, file: string): string => `${file} of the image ${image}`;
+
+/** Checks that the public can judge each change that a fleet lists. */
+export function checkChanges(fleet: EntryFleet): RuleResult {
+  for (const change of changesOf(fleet)) {
+    const why = whyNotListable(fleet, change);
+    if (why !== undefined) return violation(why, { change: changeId(fleet.fleet.id, change) });
+  }
+  return undefined;
+}
+
+function whyNotListable(fleet: EntryFleet, change: Change): string | undefined {
+  if (fleet.state === 'retired') return 'a change waits in a retired fleet';
+  if (change.kind === 'image') {
+    if (!fleet.measurements.some(({ digest }) => digest === change.image))
+      return 'a waiting image is not among the measurements of its fleet';
+    const missing = IMAGE_SOURCES.find(
+      (file) => !fleet.evidence.some(({ about }) => about === imageEvidence(change.image, file)),
+    );
+    return (
+      missing && `nobody can rebuild a waiting image: the evidence lacks its ${missing} (logged.imagesUrl)`
+    );
+  }
+  if (change.kind === 'policy')
+    return fleet.policy && isNextPolicy(fleet.policy, change.policy)
+      ? undefined
+      : 'a waiting policy does not follow the one in force';
+  // Attack: a spare that is switched off, and so gives no quotes, gets a spare that no entry names.
+  const lacksSpare = fleet.nodes.some((node) => {
+    const [inForce, spare] = tokensOf(fleet, node).slice(replacementsOf(fleet, node));
+    return inForce && toBase64url(inForce.identityKey) === change.certifier && spare === undefined;
+  });
+  return lacksSpare ? undefined : 'a spare waits for a token that is not in force, or has one';
+}
+
+/** A host's position belongs to one log, and an adoption is never forgotten. */
+export function isNextPolicy(before: CustodyPolicy, next: CustodyPolicy): boolean {
+  return (
+    next.version > before.version && next.origin === before.origin && next.isAdopted === before.isAdopted
+  );
+}
+
+/** Whether the policy names the root's log, and none but its cosigners. */
+export function isPolicyOf({ log, thirdParties }: Root, { origin, cosigners }: CustodyPolicy): boolean {
+  return origin === log.name && cosigners.every((one) => thirdParties.some(({ text }) => text === one));
+}
+
+/** A fleet's policy is that of the previous entry, or one that waited there. One that comes late is an adopted one. */
+export function checkPolicies(entry: FleetEntry, previous: FleetEntry | undefined): RuleResult {
+  for (const { fleet, policy } of entry.fleets) {
+    const before = previous?.fleets.find((one) => one.fleet.id === fleet.id);
+    if (before?.policy === undefined) {
+      if (before?.custody && policy?.isAdopted === false)
+        return violation('the entry hides that TPMs had these tokens before they had a policy', {
+          fleet: fleet.id,
+        });
+      continue;
+    }
+    const waited = changesOf(before).flatMap((change) => (change.kind === 'policy' ? change.policy : []));
+    if (!policy || ![before.policy, ...waited].map(policyDigest).includes(policyDigest(policy)))
+      return violation('the entry drops the sealed policy, or has one that did not wait', {
+        fleet: fleet.id,
+      });
+  }
+  return undefined;
+}
+
+/** For the people who approve or audit it. */
+export function describeChange(change: Change): string {
+  if (change.kind === 'image') return `the image ${change.image}`;
+  if (change.kind === 'policy') {
+    const { version, threshold, cosigners, releaseKey, vendorRoots } = change.policy;
+    return `the policy ${version} (${threshold} of the cosigners ${cosigners.join(', ')}; release key ${releaseKey}; TPM vendor roots ${vendorRoots.join(', ')})`;
+  }
+  const { sealingKey, certifier, endorsement, firmware, storage, tokenClass, waysBack } = change;
+  const token = `${storage === 'hsm' ? 'in an HSM' : 'on the disk'}, class ${tokenClass}`;
+  return `the spare ${sealingKey} of the token ${certifier} (${token}; endorsement certificate ${endorsement}; firmware ${firmware}; residual access: ${waysBack.join(', ') || 'none'})`;
+}

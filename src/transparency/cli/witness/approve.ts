@@ -1,0 +1,58 @@
+/** `holdfast witness approve` and `withdraw`: a person decides which changes may wait in the log. */
+import { Command } from 'commander';
+import { print, say } from '#platform/output';
+import { confirmed } from '#platform/prompts';
+import { Files, readConfiguration } from '#platform/system';
+import { type Change, changeId, describeChange, proposalsSchema } from '#protocol/attestation';
+import { fail, toId } from '#protocol/base';
+import { approve, withdraw } from '../../witness/admission/approvals.ts';
+import { readConfig } from '../../witness/config.ts';
+import { configOption } from './partner.ts';
+
+const QUESTIONS: Readonly<Record<Change['kind'], string>> = {
+  image: 'It will be able to open every key. Did you read its source, and rebuild this measurement from it?',
+  spare:
+    "It will open all shares of its site. Do you know that this is a real machine with its vendor's firmware, and that nobody can clone its token?",
+  policy:
+    'It will judge all later changes. Are these cosigners independent of the operator, and these vendors real?',
+};
+
+function filesOfLog(file: string): Files {
+  const { log, dataDir } = readConfig(file);
+  if (log === undefined)
+    fail('configuration', `${file} is that of a third party: only the witness approves changes`);
+  return new Files(dataDir);
+}
+
+export function approvalCommands(): Command[] {
+  const approving = new Command('approve')
+    .description('let a new image, spare or policy of a fleet in TPM custody wait in the log')
+    .argument('<proposals>', 'proposals.json from the operator')
+    .option('--yes', 'do not ask for confirmation')
+    .addOption(configOption())
+    .action(async (file: string, { config, yes }: { config: string; yes?: true }) => {
+      const files = filesOfLog(config);
+      const proposals = readConfiguration(file, proposalsSchema).value;
+      if (proposals.length === 0) say(`${file} proposes no change.`);
+      for (const { fleet, change } of proposals) {
+        say(`The operator of the fleet ${fleet} proposes ${describeChange(change)}.`);
+        const agrees =
+          yes ??
+          (await confirmed(QUESTIONS[change.kind])) ??
+          fail('configuration', 'there is no terminal to confirm at: give --yes');
+        const id = changeId(fleet, change);
+        await (agrees ? approve(files, id) : withdraw(files, id));
+        print(`${agrees ? 'approved' : 'not approved'}: ${id}`);
+      }
+    });
+  const withdrawing = new Command('withdraw')
+    .description('end an approval, so that no further host accepts the change')
+    .argument('<change>', 'the id that "approve" printed')
+    .addOption(configOption())
+    .action(async (change: string, { config }: { config: string }) => {
+      if (!(await withdraw(filesOfLog(config), toId(change))))
+        fail('not-found', 'no change with this id is approved');
+      print(`withdrawn: ${change}`);
+    });
+  return [approving, withdrawing];
+}

@@ -1,0 +1,55 @@
+/** Images for tests, whose kernels can be measured, but not run. */
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { platformOf } from '../../../src/node/appliance/image.ts';
+import { imagePcrsOf, measurementOf } from '../../../src/node/appliance/measure.ts';
+
+/** The smallest PE32+ file with these sections. */
+function portableExecutable(sections: Readonly<Record<string, Buffer>>): Buffer {
+  const head = Buffer.alloc(512);
+  const entries = Object.entries(sections);
+  head.writeUInt32LE(64, 0x3c);
+  head.writeUInt16LE(entries.length, 70);
+  head.writeUInt16LE(240, 84);
+  head.writeUInt32LE(head.length, 88 + 60);
+  let start = head.length;
+  for (const [i, [name, { length }]] of entries.entries()) {
+    const at = 88 + 240 + 40 * i;
+    head.write(name, at);
+    for (const [field, value] of [
+      [8, length],
+      [16, length],
+      [20, start],
+    ] as const)
+      head.writeUInt32LE(value, at + field);
+    start += length;
+  }
+  return Buffer.concat([head, ...Object.values(sections)]);
+}
+
+/** Writes an image's folder. */
+export function smallImage(folder: string, serial: number, variant = '') {
+  const text = Buffer.from(`${serial}${variant}`);
+  const kernel = portableExecutable({
+    '.osrel': text,
+    '.cmdline': text,
+    '.linux': portableExecutable({ '.text': text }),
+    '.initrd': text,
+  });
+  const facts = {
+    version: '0.5.0',
+    platform: platformOf(serial),
+    measurement: measurementOf(imagePcrsOf(kernel)),
+  };
+  mkdirSync(folder, { recursive: true });
+  for (const [name, content] of Object.entries({
+    'kernel.efi': kernel,
+    'root.img': text,
+    'packages.lock': text,
+    'release.tar': text,
+    'image.json': JSON.stringify(facts),
+  }))
+    writeFileSync(join(folder, name), content);
+  return { ...facts, folder, serial, kernel };
+}
+export type SmallImage = ReturnType<typeof smallImage>;
