@@ -7,6 +7,7 @@ import {
   deposit,
   type Permission,
   passcodeSalt,
+  type SlotStatus,
 } from '#protocol/client';
 import {
   ALL_WAYS,
@@ -21,6 +22,7 @@ import { memoryMemos } from './memo-store.ts';
 import { type Input, ownerOf } from './open-secret.ts';
 import { DEFAULT_POLICY, type DepositOptions, type RemoveOptions } from './options.ts';
 import type { Inputs, Session } from './run-machine.ts';
+import { fleetForClosing, isRemoval } from './tombstones.ts';
 
 /** What a deposit needs of the account's client. */
 interface Account {
@@ -28,6 +30,7 @@ interface Account {
   hasUnfinished(way: WayIn): Promise<boolean>;
   remove(way: WayIn, options: RemoveOptions): Promise<Deposited>;
   slot(way: WayIn): string;
+  status(way: WayIn): Promise<SlotStatus>;
 }
 
 type Run = (start: (client: Client) => ClientMachine<Deposited>, inputs: Inputs) => Promise<Deposited>;
@@ -126,7 +129,10 @@ export class Depositor {
     let hasClosed = false;
     for (const other of ALL_WAYS.filter((one) => one.kind !== 'passcode' && account.slot(one) !== own)) {
       if ((await account.holds(other)) !== 'votes') continue;
-      if ((await account.remove(other, by)).kind !== 'deposited') return false;
+      const { registration } = await account.status(other);
+      const movedTo = fleetForClosing(this.#session.fleet.id, isRemoval(registration));
+      if ((await account.remove(other, { ...by, ...(movedTo && { movedTo }) })).kind !== 'deposited')
+        return false;
       hasClosed = true;
     }
     return hasClosed;

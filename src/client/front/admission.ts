@@ -5,6 +5,7 @@
 import { hasOpenVote } from '#protocol/client';
 import { KEY_HISTORY, PASSCODE } from '#protocol/formats';
 import { type BackupKey, keeps, requireDeposited } from './account.ts';
+import { unopenedAmong } from './consent.ts';
 import { isMadeWith, isOccupied, overwriteVotes, type Slot, slotOf, writePlaceholder } from './slots.ts';
 
 /**
@@ -12,7 +13,7 @@ import { isMadeWith, isOccupied, overwriteVotes, type Slot, slotOf, writePlaceho
  * emptied yet: they may have the only copy of the secrets, and only the new fleet takes those.
  * @param slots of the other fleets, the newest first
  * @param keys all known keys
- * @param mayLoseUnopened whether a passcode of an unknown key may be overwritten
+ * @param mayLoseUnopened whether a slot of an unknown key may be overwritten
  */
 export async function claimOlderFleets(
   slots: readonly Slot[],
@@ -28,10 +29,9 @@ export async function claimOlderFleets(
     const approver = keys.find(isOwner);
     if (approver === undefined || isOwner(key)) continue;
     const passcode = slotOf(there, PASSCODE);
-    const isUnopened = isOccupied(passcode) && !keys.some((one) => keeps(passcode.registration, one));
-    if (isUnopened && !mayLoseUnopened) continue;
-    for (const slot of there.filter((one) => one !== passcode && hasOpenVote(one)))
-      requireDeposited(await overwriteVotes(slot, keys, approver));
+    const open = there.filter((one) => one !== passcode && hasOpenVote(one));
+    if (unopenedAmong([passcode, ...open], keys).length > 0 && !mayLoseUnopened) continue;
+    for (const slot of open) requireDeposited(await overwriteVotes(slot, keys, approver));
     requireDeposited(await writePlaceholder(passcode, current, approver));
   }
 }

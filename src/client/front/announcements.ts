@@ -1,5 +1,5 @@
 /** What waits for the owner's objection, in all fleets of the account. `Vault` documents these calls. */
-import { equalBytes } from '#protocol/base';
+import { equalBytes, fail } from '#protocol/base';
 import type { Owner } from '#protocol/client';
 import { PASSCODE } from '#protocol/formats';
 import {
@@ -18,6 +18,10 @@ import {
   refuseKey,
   skipFleet,
 } from './account.ts';
+import { readEarlierKeys } from './earlier-keys.ts';
+
+/** For a fleet that a rotation did not reach. */
+type EarlierOwners = () => Promise<readonly Owner[]>;
 
 export async function announced(account: Account): Promise<readonly PendingChange[]> {
   const { results, errors } = await inEachFleet(account, (at) => announcedIn(at, account));
@@ -26,8 +30,12 @@ export async function announced(account: Account): Promise<readonly PendingChang
   return results;
 }
 
-export async function cancelAll(account: Account, owner: Owner): Promise<readonly Cancellation[]> {
-  const { results, errors } = await inEachFleet(account, (at) => cancelIn(at, account, owner));
+export async function cancelAll(
+  account: Account,
+  owner: Owner,
+  earlierOwners: EarlierOwners = async () => [],
+): Promise<readonly Cancellation[]> {
+  const { results, errors } = await inEachFleet(account, (at) => cancelIn(at, account, owner, earlierOwners));
   if (errors.length === 0) return results;
   // The next try would no longer list what was late.
   failIfLate(results);
@@ -35,7 +43,8 @@ export async function cancelAll(account: Account, owner: Owner): Promise<readonl
 }
 
 export async function cancelWithKey(account: Account, key: BackupKey): Promise<number> {
-  const done = await cancelAll(account, ownerOf(key));
+  const earlierOwners = async () => (await readEarlierKeys(account, key)).map(ownerOf);
+  const done = await cancelAll(account, ownerOf(key), earlierOwners);
   failIfLate(done);
   return done.length;
 }
@@ -72,12 +81,27 @@ async function announcedIn(at: Account, account: Account): Promise<readonly Pend
   }
 }
 
-async function cancelIn(at: Account, account: Account, owner: Owner): Promise<readonly Cancellation[]> {
+async function cancelIn(
+  at: Account,
+  account: Account,
+  owner: Owner,
+  earlierOwners: EarlierOwners,
+): Promise<readonly Cancellation[]> {
   const waiting = await announcedIn(at, account);
   if (waiting.length === 0) return [];
-  const { registration } =
-    (await at.client.activeWays()).find((one) =>
-      equalBytes(one.registration.core.ownerKey, owner.publicKey),
-    ) ?? refuseKey();
-  return cancelChanges(at.client, waiting, { registration, owner });
+  const methods = await at.client.activeWays();
+  const objectorsOf = (one: Owner) =>
+    methods
+      .filter(({ registration }) => equalBytes(registration.core.ownerKey, one.publicKey))
+      .map(({ registration }) => ({ registration, owner: one }));
+  const [own] = objectorsOf(owner);
+  if (own === undefined && at === account) refuseKey();
+  const objector = own ?? (await earlierOwners()).flatMap(objectorsOf)[0] ?? refuseOtherKey(at);
+  return cancelChanges(at.client, waiting, objector);
 }
+
+const refuseOtherKey = ({ fleet }: Account): never =>
+  fail(
+    'not-allowed',
+    `a change still waits in fleet ${fleet.id.slice(0, 8)}, where the account has another key: object with that key, or finish the rotation`,
+  );

@@ -16,6 +16,7 @@ import { addSecrets, secretsIn } from './secrets.ts';
 import {
   beginWithCopy,
   deleteSlot,
+  endsOriginals,
   isMadeWith,
   isOccupied,
   readSlot,
@@ -23,7 +24,6 @@ import {
   registrationsOf,
   type Slot,
   slotOf,
-  wasRemoved,
   writeCopy,
 } from './slots.ts';
 
@@ -33,7 +33,7 @@ export interface Moved {
   readonly fleet: Id;
   /** What this call moved, each with the fleet that it came from. */
   readonly moved: readonly AccountItem[];
-  /** What this call deleted without a copy, because it had been removed in the new fleet. */
+  /** What this call deleted without a copy, because it had been removed in a newer fleet. */
   readonly ended: readonly AccountItem[];
   /** What stays in a retiring fleet and ends with it: it belongs to another key, or conflicts with the new fleet's. */
   readonly left: readonly AccountItem[];
@@ -49,14 +49,16 @@ export async function move(
   const deletable: Slot[] = [];
   const left: Slot[] = [];
   const ended: Slot[] = [];
+  const sources: (readonly Slot[])[] = [];
   for (const from of home.elsewhere('retiring')) {
     const source = await readSlots(from);
+    sources.push(source);
     const occupied = source.filter(isOccupied);
     const isOwned = occupied.some(({ way }) => way !== KEY_HISTORY);
     // A client of 0.4 leaves the history behind.
     if (!isOwned && !isMadeWith(slotOf(source, KEY_HISTORY).registration, key)) continue;
     if (occupied.some(({ isLost }) => isLost)) fail('record-lost', RECORD_LOST);
-    const { copied, removed } = await copyAccount(source, home, key);
+    const { copied, removed } = await copyAccount(source, home, key, sources.slice(0, -1));
     const unneeded = occupied.filter((slot) => [...copied, ...removed].includes(slot) || isClaim(slot, key));
     if (unneeded.some(({ way }) => way !== KEY_HISTORY)) deletable.push(...unneeded);
     ended.push(...removed);
@@ -87,13 +89,15 @@ async function prepareAdmission(home: Account, key: BackupKey): Promise<void> {
 /**
  * Copies what this key made in one fleet. What it has made in the same slot at home is newer, and stays.
  * @param source from `readSlots`
- * @returns the slots of the source that are no longer needed: they are at home, or were removed there
+ * @param between the slots of each retiring fleet that is newer than the source
+ * @returns the slots of the source that are no longer needed: they are at home, or were removed since
  * @throws `not-allowed` unless the account's passcode has this key
  */
 export async function copyAccount(
   source: readonly Slot[],
   home: Account,
   key: BackupKey,
+  between: readonly (readonly Slot[])[] = [],
 ): Promise<{ copied: readonly Slot[]; removed: readonly Slot[] }> {
   let target = await readSlots(home);
   const passcode = slotOf(target, PASSCODE).registration ?? slotOf(source, PASSCODE).registration;
@@ -110,13 +114,16 @@ export async function copyAccount(
     target = target.map((one) => (one === slot ? written : one));
   };
 
+  // The tombstones of a deleted account say nothing about this one.
+  const newer = [target, ...between].filter((slots) => !slotOf(slots, PASSCODE).isRemoved).flat();
+  const successorsOf = ({ way }: Slot): readonly Slot[] => newer.filter((slot) => slot.way === way);
   const made = source.filter(({ registration }) => isMadeWith(registration, key));
-  const removed = made.filter(({ way }) => wasRemoved(slotOf(target, way)));
+  const removed = made.filter((slot) => successorsOf(slot).some(endsOriginals));
   const own = made.filter((slot) => !removed.includes(slot));
   const stay: Slot[] = [];
   for (const slot of own.filter(({ way }) => !isDataSlot(way))) {
     const registration = slot.registration as Registration;
-    const place = placeFor(registration, slotOf(target, slot.way), target);
+    const place = placeFor(registration, slotOf(target, slot.way), target, successorsOf(slot));
     const copy = slot.way === PASSCODE ? beginWithCopy : writeCopy;
     if (place !== undefined && !isOccupied(place)) await write(place, copy(place, registration, key));
     else if (!isMadeWith(place?.registration, key)) stay.push(slot);
@@ -134,13 +141,18 @@ export async function copyAccount(
 }
 
 /** A passkey that was added in the new fleet may have the slot of one that is still in the old fleet. */
-function placeFor({ core }: Registration, same: Slot, target: readonly Slot[]): Slot | undefined {
+function placeFor(
+  { core }: Registration,
+  same: Slot,
+  target: readonly Slot[],
+  successors: readonly Slot[],
+): Slot | undefined {
   if (same.way.kind !== 'passkey') return same;
   const places = [same, ...target.filter(({ way }) => way.kind === 'passkey')];
   const copy = places.find(
     ({ registration }) => registration && equalBytes(registration.core.unlockKey, core.unlockKey),
   );
   // A deletion does not say which passkey it removed. A copy, its deletion and another passkey take three generations.
-  const mayBeRemoved = same.generation >= (isOccupied(same) ? 3 : 1);
+  const mayBeRemoved = successors.some((slot) => (isOccupied(slot) ? slot.generation >= 3 : slot.isRemoved));
   return copy ?? (mayBeRemoved ? undefined : places.find((slot) => !isOccupied(slot)));
 }

@@ -68,10 +68,11 @@ export async function revokeAtHome(revocation: Revocation): Promise<readonly Acc
     const foreign = slots.filter((slot) => isOccupied(slot) && !isMadeWith(slot.registration, key));
     const slot = slotOf(slots, SECRETS);
     for (const one of foreign) if (one !== slot) await write(deleteSlot(one, key));
+    // This deletion is no removal: a fleet that does not answer may have further secrets.
     if (!isMadeWith(slot.registration, key))
       await write(
         addSecrets(slot, key, keys, secrets, policy) ??
-          (isOccupied(slot) ? deleteSlot(slot, key) : undefined),
+          (isOccupied(slot) ? deleteSlot(slot, key, home.fleet.id) : undefined),
       );
     if (foreign.length > 0 || hasCancelled) return;
 

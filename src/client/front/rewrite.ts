@@ -4,11 +4,11 @@
  */
 import { fail } from '#protocol/base';
 import { type Deposited, isAtMost, mergeAppSecrets, openAppSecrets } from '#protocol/client';
-import type { Registration, WayIn } from '#protocol/formats';
+import { PASSCODE, type Registration, type WayIn } from '#protocol/formats';
 import { sleep } from '../abort.ts';
 import { randomFraction } from '../call-fleet.ts';
 import { type Account, type BackupKey, requireDeposited, skipFleet } from './account.ts';
-import { deleteSlot, isMadeWith, readRecord, readSlot, type Slot, wasRemoved } from './slots.ts';
+import { deleteSlot, endsOriginals, isMadeWith, readRecord, readSlot, type Slot } from './slots.ts';
 
 const TRIES_MAX = 8;
 /** About as long as one write takes, doubled for each try. */
@@ -26,10 +26,11 @@ export async function read(account: Account, way: WayIn): Promise<Held> {
   if (slot.reports.length === 0)
     fail('not-allowed', `these nodes run an earlier release, which keeps no ${way.kind}: tell the operator`);
   const here = { ...slot, isSettled: isAtMost(account, slot, 'voted', slot.generation) };
-  if (slot.registration !== undefined || wasRemoved(slot)) return here;
+  if (slot.registration !== undefined || slot.isRemoved) return here;
   for (const at of account.elsewhere('retiring')) {
     const there = await readRecord(at, way);
     if (there.registration !== undefined) return { ...there, isSettled: true };
+    if (endsOriginals(there) && !(await readSlot(at, PASSCODE)).isRemoved) break;
   }
   return here;
 }
@@ -37,7 +38,7 @@ export async function read(account: Account, way: WayIn): Promise<Held> {
 /** Deletes what an interrupted move has left of a slot. It would outlive a change of the copy, and undo a removal. */
 export async function deleteOriginals(copy: Slot, key: BackupKey): Promise<void> {
   const { at: account, way, registration } = copy;
-  if (!account.isActive || !(wasRemoved(copy) || isMadeWith(registration, key))) return;
+  if (!account.isActive || !(endsOriginals(copy) || isMadeWith(registration, key))) return;
   const deleteIn = async (at: Account): Promise<void> => {
     const original = await readSlot(at, way);
     if (!isMadeWith(original.registration, key)) return;

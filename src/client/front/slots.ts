@@ -13,6 +13,7 @@ import {
 } from '#protocol/formats';
 import { sleep } from '../abort.ts';
 import { ownerOf } from '../open-secret.ts';
+import { fleetForClosing, isRemoval } from '../tombstones.ts';
 import { type Account, type BackupKey, keeps } from './account.ts';
 import { forgetChange } from './interrupted.ts';
 
@@ -26,6 +27,8 @@ export interface Slot {
   readonly generation: number;
   /** The nodes count a registration whose record they have lost. */
   readonly isLost: boolean;
+  /** It has a tombstone that is neither from a move nor only closes votes. */
+  readonly isRemoved: boolean;
   /** Empty if the record is lost, or the nodes run a release without this slot. */
   readonly reports: readonly Status[];
 }
@@ -39,10 +42,11 @@ export async function readSlot(at: Account, way: WayIn, pausesMs = CATCH_UP_PAUS
   const generation = status?.registration?.generation ?? 0;
   if (status && (status.reports.length === 0 || isAtMost(at, status, 'generation', generation))) {
     const registration = status.registration?.core.tombstone ? undefined : status.registration;
-    return { at, way, registration, generation, isLost: false, reports: status.reports };
+    const isRemoved = isRemoval(status.registration);
+    return { at, way, registration, generation, isLost: false, isRemoved, reports: status.reports };
   }
   if (status === undefined || status.lost)
-    return { at, way, registration: undefined, generation, isLost: true, reports: [] };
+    return { at, way, registration: undefined, generation, isLost: true, isRemoved: false, reports: [] };
   const [pauseMs, ...later] = pausesMs;
   if (pauseMs === undefined) fail('no-quorum', `the nodes that answer disagree about the latest ${way.kind}`);
   await sleep(pauseMs, at.signal);
@@ -76,10 +80,10 @@ export const isOccupied = ({ registration, isLost }: Slot): boolean => registrat
 
 /**
  * Tells whether the owner has removed the recovery code or the contacts, which ends those in older fleets too.
- * Secrets are deleted only to close open votes, and a passkey has no fixed slot.
+ * Secrets are never given up unseen, and a passkey has no fixed slot.
  */
-export const wasRemoved = (slot: Slot): boolean =>
-  ['recovery-code', 'contacts'].includes(slot.way.kind) && slot.generation > 0 && !isOccupied(slot);
+export const endsOriginals = (slot: Slot): boolean =>
+  ['recovery-code', 'contacts'].includes(slot.way.kind) && slot.isRemoved;
 
 export const registrationsOf = (slots: readonly Slot[]): readonly Registration[] =>
   slots.flatMap(({ registration }) => registration ?? []);
@@ -193,7 +197,8 @@ export function overwriteVotes(
   keys: readonly BackupKey[],
   approver: BackupKey,
 ): Promise<Deposited> {
-  if (slot.registration === undefined) return deleteSlot(slot, approver);
+  if (slot.registration === undefined)
+    return deleteSlot(slot, approver, fleetForClosing(slot.at.fleet.id, slot.isRemoved));
   const { at, registration } = slot;
   const maker = keys.find((key) => isMadeWith(registration, key));
   if (maker !== undefined && at.isActive) return writeCopy(slot, registration, maker);

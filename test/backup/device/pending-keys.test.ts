@@ -12,17 +12,31 @@ import { DeviceHome } from '../../../src/backup/device/home.ts';
 import {
   forgetObsoleteKeys,
   openSavedKey,
+  type PendingKeyStore,
   rotateWithSavedKey,
   savedKeysInForce,
 } from '../../../src/backup/device/rotation/pending-keys.ts';
 import { generateBackupKey } from '../../../src/backup/format/key.ts';
 import { NEW_PIN, PIN } from '../../client/device.ts';
-import { attempt, connectThrough, cutAfter, fullAccount, secret } from '../../client/rotation/account.ts';
+import {
+  attempt,
+  connectThrough,
+  cutAfter,
+  fullAccount,
+  offline,
+  plainAccount,
+  secret,
+  silencing,
+} from '../../client/rotation/account.ts';
 
-test('a refusal saves nothing, and a cut saves the key until the account has two methods again', async () => {
+function newStore(): PendingKeyStore {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  const store = new DeviceHome(folder).pendingKeys;
+  return new DeviceHome(folder).pendingKeys;
+}
+
+test('a refusal saves nothing, and a cut saves the key until the account has two methods again', async () => {
+  const store = newStore();
   const { fleet, vault, key } = await fullAccount();
   const call = { old: secret(key), newKey: generateBackupKey(), passcode: NEW_PIN };
   const countKept = async (on = vault): Promise<number> => {
@@ -42,4 +56,44 @@ test('a refusal saves nothing, and a cut saves the key until the account has two
   await vault.addRecoveryCode(done.key);
   expect(await countKept(await fleet.connect('bob'))).toBe(1);
   expect(await countKept()).toBe(0);
+});
+
+test('a key that has only votes is kept, and not offered', async () => {
+  const store = newStore();
+  const { fleet, vault, key: first } = await plainAccount();
+  const { key } = await vault.rotate(first, NEW_PIN);
+  await vault.addRecoveryCode(key);
+  const call = { old: secret(key), newKey: generateBackupKey(), passcode: '60937152' };
+  await attempt(rotateWithSavedKey(store, await connectThrough(fleet, cutAfter(1)), call));
+  await forgetObsoleteKeys(store, vault);
+  expect(await store.load()).toHaveLength(1);
+  expect(await savedKeysInForce(store, vault)).toEqual([]);
+});
+
+test('the recovery code of an earlier key in a retiring fleet is no second method', async () => {
+  const store = newStore();
+  const { fleet, vault: old, key: first, device } = await plainAccount();
+  const { key: second } = await old.rotate(first, NEW_PIN);
+  await old.addRecoveryCode(second);
+  fleet.replace();
+  await (await device({ fleet: 'active' })).store(NEW_PIN, second);
+  const { key } = await (await connectThrough(fleet, silencing(old))).rotate(second, '60937152');
+  const call = { old: secret(key), newKey: generateBackupKey(), passcode: '74019283' };
+  await attempt(rotateWithSavedKey(store, await connectThrough(fleet, cutAfter(2)), call));
+  await forgetObsoleteKeys(store, await device({ fleet: old.client.fleet }));
+  expect(await savedKeysInForce(store, await device())).toHaveLength(1);
+});
+
+test('a second passcode is no second method, because a login can lock both', async () => {
+  const store = newStore();
+  const { fleet, vault: old, key: first, device } = await plainAccount();
+  const call = { old: secret(first), newKey: generateBackupKey(), passcode: NEW_PIN };
+  await attempt(rotateWithSavedKey(store, await connectThrough(fleet, cutAfter(2)), call));
+  const { key } = await old.rotate(first, NEW_PIN);
+  fleet.replace();
+  const vault = await device({ fleet: 'active' });
+  await expect(vault.move(key, { beforeDeletion: offline })).rejects.toThrow('offline');
+  await vault.store(NEW_PIN, key);
+  await forgetObsoleteKeys(store, vault);
+  expect(await store.load()).toHaveLength(1);
 });

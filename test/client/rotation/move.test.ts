@@ -74,6 +74,7 @@ test('what belongs to an earlier key stays, and is reported', async () => {
     left: [{ kind: 'recovery-code', fleet: vault.client.fleet }],
   });
   await (await device()).addRecoveryCode(key);
+  expect(await vault.announced()).toEqual([]);
   expect(await (await device()).recoverWithCode(code)).toMatchObject({ key: old });
 });
 

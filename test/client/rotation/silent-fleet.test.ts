@@ -5,7 +5,7 @@
  */
 import '../fast-signatures.ts';
 import { expect, test } from 'vitest';
-import { generateKey, ownerOf, SECRETS, type Vault } from '../../../src/client/index.ts';
+import { generateKey, ownerOf, type Vault } from '../../../src/client/index.ts';
 import { SoftwareAuthenticator } from '../authenticator.ts';
 import { NEW_PIN } from '../device.ts';
 import {
@@ -14,6 +14,7 @@ import {
   connectThrough,
   fullAccount,
   offline,
+  plainAccount,
   refused,
   secret,
   silencing,
@@ -90,8 +91,18 @@ test.each([false, true])(
   },
 );
 
-test('secrets that may be in the silent fleet are not taken for none', async () => {
-  const { vault, key, owner } = await halfMoved();
-  await vault.client.remove(SECRETS, { owner });
-  await expect(vault.secrets(key)).rejects.toMatchObject(refused('no-quorum'));
+test('if the fleet of the account is silent, no empty list says that all is well', async () => {
+  const { fleet } = await plainAccount();
+  const vault = await connectThrough(fleet, offline);
+  await expect(vault.announced()).rejects.toMatchObject(refused('no-quorum'));
+});
+
+test('the new key objects in a fleet that its rotation did not reach', async () => {
+  const { vault, old, key: first, contact, device } = await halfMoved();
+  const { key } = await vault.rotate(first, NEW_PIN);
+  await old.recoverWithContacts([contact]);
+  const later = await device();
+  await expect(later.account.cancel(ownerOf(secret(key)))).rejects.toThrow('has another key');
+  expect(await later.cancel(key)).toBe(1);
+  expect(await old.recoverWithContacts([contact])).toEqual({ kind: 'cancelled' });
 });

@@ -8,6 +8,7 @@ import {
   type Registration,
   SECRETS,
   type SeenEvent,
+  type WayIn,
 } from '#client';
 import { HoldfastError, RECORD_LOST, unlessLost } from '#protocol/base';
 import { opensKeyOf } from '../account/account.ts';
@@ -40,6 +41,8 @@ const NOTHING =
 const LOST = `${RECORD_LOST}, and no passcode would open this backup. To see what to do: holdfast status`;
 const LOCKED = 'your passcode is locked, because all guesses are used up';
 const LOCKED_OUT = `${LOCKED}, and there is no recovery code and no passkey, so nothing would open this backup. If another device keeps the key, run there: holdfast passcode change. If you wrote the key down: holdfast passcode set --with-key. Otherwise begin with a new key: holdfast passcode set --new-key`;
+const ONLY_AN_APP =
+  'your passcode is locked or deleted, and there is no other recovery method. Nothing opens this backup, unless an app that keeps secrets in this account still has the key: set a new passcode there. Otherwise begin with a new key: holdfast passcode set --new-key';
 
 export const RETIRING = 'your backup key is in a fleet that will be shut down. Move it: holdfast move';
 
@@ -76,25 +79,25 @@ export async function assessKey(session: DeviceSession, own?: OwnRequest): Promi
   }
   // Without a passcode here, the caller asks the other fleets one by one.
   const methods = (await vault.account.methods()).filter((one) => passcode || one.fleet === fleet.fleet.id);
-  const spare = methods.find(
-    (one) => one.way !== PASSCODE && one.way !== SECRETS && isOwn(one.registration),
-  )?.way;
-  if (passcode === undefined)
-    return spare
-      ? { keeps: 'own', risks }
-      : { keeps: 'nothing', refusal: new HoldfastError('not-found', NOTHING), risks };
-  if (spare === undefined && profile.key === undefined)
-    return { keeps: 'own', refusal: new HoldfastError('locked', LOCKED_OUT), risks };
+  const ways = methods.filter(({ registration }) => isOwn(registration)).map(({ way }) => way);
+  const spare = ways.find((way) => way !== PASSCODE && way !== SECRETS);
+  if (passcode === undefined && spare) return { keeps: 'own', risks };
+  if (passcode !== undefined && (spare || profile.key !== undefined))
+    return { keeps: 'own', risks: [`${LOCKED}: ${adviceFor(spare)}`, ...risks] };
+  if (ways.includes(SECRETS)) return { keeps: 'own', risks: [ONLY_AN_APP, ...risks] };
+  return passcode === undefined
+    ? { keeps: 'nothing', refusal: new HoldfastError('not-found', NOTHING), risks }
+    : { keeps: 'own', refusal: new HoldfastError('locked', LOCKED_OUT), risks };
+}
+
+/** @param spare undefined if only this device has the key */
+function adviceFor(spare: WayIn | undefined): string {
+  if (spare?.kind === 'contacts')
+    return 'your recovery contacts can still help you to set a new one: holdfast contact recover';
   const [only, option] = spare
     ? [`your ${wayName(spare)}`, ` --${spare.kind}`]
     : ['the key on this device', ''];
-  return {
-    keeps: 'own',
-    risks: [
-      `${LOCKED}: ${only} still opens your backups. Set a new one: holdfast passcode change${option}`,
-      ...risks,
-    ],
-  };
+  return `${only} still opens your backups. Set a new one: holdfast passcode change${option}`;
 }
 
 /** @param events of the account, the newest first */

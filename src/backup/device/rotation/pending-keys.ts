@@ -120,12 +120,14 @@ export async function forgetObsoleteKeys(store: PendingKeyStore, vault: Vault): 
   try {
     const saved = await loadOwn(store, vault);
     if (saved.length === 0) return;
-    const methods = (await vault.account.methods()).filter(({ way }) => way !== SECRETS);
-    if (methods.length < 2 || (await vault.account.lastRotation()) !== 'rotated') return;
-    const owners = methods.map(({ registration }) => toBase64url(registration.core.ownerKey));
+    const spare = (await vault.account.methods()).find(({ way }) => way !== PASSCODE && way !== SECRETS);
+    if (spare === undefined || (await vault.account.lastRotation()) !== 'rotated') return;
+    const { ownerKey } = spare.registration.core;
+    // A retiring fleet may show the account as an earlier rotation left it.
+    if ((await vault.account.checkOwner({ publicKey: ownerKey })) !== 'current') return;
     await forget(
       store,
-      saved.filter(({ oldOwner }) => !owners.includes(oldOwner)),
+      saved.filter(({ oldOwner }) => oldOwner !== toBase64url(ownerKey)),
     );
   } catch (error) {
     if (!isTolerable(error)) throw error;

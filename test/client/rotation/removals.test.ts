@@ -1,0 +1,124 @@
+/**
+ * What the owner removed in a newer fleet stays removed. No other tombstone ends or hides what an older fleet has.
+ *
+ * @suite full
+ */
+import '../fast-signatures.ts';
+import { expect, test } from 'vitest';
+import { generateKey, ownerOf, type Vault } from '../../../src/client/index.ts';
+import { NEW_PIN, PIN } from '../device.ts';
+import {
+  attempt,
+  connectThrough,
+  fullAccount,
+  kindsInForce,
+  offline,
+  plainAccount,
+  type Request,
+  refused,
+  SEED,
+  secret,
+  silencing,
+} from './account.ts';
+
+const neverActivating = (slot: string) => (request: Request) =>
+  request.op === 'activate' && request.kind === slot && offline();
+
+/** Both calls close open votes before they change the passcode. */
+const CLOSERS = {
+  rotate: (vault: Vault, key: string) => vault.rotate(key, NEW_PIN),
+  store: (vault: Vault, key: string) =>
+    vault.store(NEW_PIN, generateKey(), { replace: true, owner: ownerOf(secret(key)) }),
+};
+
+test.each([
+  ['recovery-code', 'rotate'],
+  ['recovery-code', 'store'],
+  ['passkey', 'rotate'],
+  ['contacts', 'rotate'],
+] as const)('a move that was cut at the %s loses nothing to a cut %s', async (slot, call) => {
+  const { fleet, key, device } = await fullAccount();
+  const before = await kindsInForce(fleet);
+  fleet.replace();
+  await attempt((await connectThrough(fleet, neverActivating(slot))).move(key));
+  let isClosed = false;
+  const closing = await connectThrough(fleet, ({ op, kind }) => {
+    isClosed ||= op === 'activate' && kind === slot;
+    if (isClosed && kind !== slot) offline();
+  });
+  await attempt<unknown>(CLOSERS[call](closing, key));
+  expect(isClosed).toBe(true);
+  const vault = await device();
+  expect(await vault.contacts(key)).toMatchObject({ names: ['Bob'] });
+  expect(await vault.move(key)).toMatchObject({ ended: [], left: [] });
+  expect(await kindsInForce(fleet)).toEqual(before);
+});
+
+test('removals outlast closed votes, and the retirement of their own fleet', async () => {
+  const { fleet, vault: oldest, key, device } = await fullAccount();
+  fleet.replace();
+  await expect((await device()).move(key, { beforeDeletion: offline })).rejects.toThrow('offline');
+  const { account } = await connectThrough(fleet, silencing(oldest));
+  for (const method of await account.methods())
+    if (!['passcode', 'secrets'].includes(method.way.kind))
+      await account.remove(method, ownerOf(secret(key)));
+  await attempt((await connectThrough(fleet, neverActivating('recovery-code'))).addRecoveryCode(key));
+  const closing = await connectThrough(
+    fleet,
+    ({ op, kind }) => op === 'register' && kind === 'passcode' && offline(),
+  );
+  await attempt(closing.rotate(key, NEW_PIN));
+  fleet.replace();
+  const vault = await device({ fleet: 'active' });
+  const left = [{ kind: 'passkey' }];
+  expect(await vault.contacts(key)).toMatchObject({ names: [] });
+  expect(await vault.move(key)).toMatchObject({
+    ended: [{ kind: 'recovery-code' }, { kind: 'contacts' }],
+    left,
+  });
+  expect(await vault.move(key)).toMatchObject({ moved: [], left });
+});
+
+test('the tombstones of a deleted account remove nothing from the next one', async () => {
+  const { fleet, vault: old, key, device } = await plainAccount();
+  fleet.replace();
+  const vault = await device({ fleet: 'active' });
+  await vault.store(PIN, key);
+  await vault.addRecoveryCode(key);
+  for (const { way } of (await vault.client.activeWays()).toReversed())
+    await vault.client.remove(way, { owner: ownerOf(secret(key)) });
+  const code = await old.addRecoveryCode(key);
+  expect(await vault.move(key)).toMatchObject({ ended: [] });
+  expect(await vault.recoverWithCode(code)).toMatchObject({ key });
+});
+
+test('after the deletion of an account, its new secrets need no retiring fleet', async () => {
+  const { fleet, vault: old, key, device } = await plainAccount();
+  await old.setSecret(key, 'seed', SEED);
+  fleet.replace();
+  const moved = await device();
+  await moved.move(key);
+  await moved.delete(key);
+  await moved.store(PIN, key);
+  const vault = await connectThrough(fleet, silencing(old));
+  expect(await vault.secrets(key)).toEqual(new Map());
+  await vault.setSecret(key, 'seed', SEED);
+});
+
+test.each(['open votes', 'an empty list'])(
+  'secrets in a silent fleet are not taken for none after a rotation has deleted %s',
+  async (what) => {
+    const { fleet, vault: old, key, device } = await plainAccount();
+    fleet.replace();
+    await (await device({ fleet: 'active' })).store(PIN, key);
+    const writer = await (what === 'open votes'
+      ? connectThrough(fleet, neverActivating('secrets'))
+      : device());
+    await attempt(writer.setSecret(key, 'other', null));
+    await old.setSecret(key, 'seed', SEED);
+    const vault = await connectThrough(fleet, silencing(old));
+    const done = await vault.rotate(key, NEW_PIN);
+    await expect(vault.secrets(done.key)).rejects.toMatchObject(refused('no-quorum'));
+    expect((await (await device()).secrets(done.key)).get('seed')).toEqual(SEED);
+  },
+);
