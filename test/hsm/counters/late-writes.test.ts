@@ -23,6 +23,13 @@ const connection = fc.record({
 });
 type ValueOf<A> = A extends fc.Arbitrary<infer T> ? T : never;
 
+/** The fence of a start with a much higher number arrives after the next opening. */
+const LATE_JUMP: ValueOf<typeof connection>[] = [
+  { steps: [[0], 'restart'], writes: 3, delay: 2 },
+  { steps: [], writes: 0, delay: 0 },
+  { steps: ['compact'], writes: 6, delay: 0 },
+];
+
 /** Plays a node that keeps losing its HSM, and the network between them. */
 class Run {
   readonly #site: Site;
@@ -114,7 +121,7 @@ describe.each(sites)('a counter store with $name', ({ make }) => {
         for (const one of connections) run.connect(one);
         run.finish();
       }),
-      { numRuns: process.env['HOLDFAST_LONG'] === '1' ? 5000 : 100 },
+      { numRuns: process.env['HOLDFAST_LONG'] === '1' ? 5000 : 100, examples: [[LATE_JUMP]] },
     );
   }, 600_000);
 });

@@ -38,6 +38,8 @@ const OTHER_OBJECTS = 12;
 const DESTROYED_PER_STEP = 16;
 /** A run becomes a digest only if it has at least 1/RUNS_MAX of the journal's maximum number of objects. */
 const RUNS_MAX = 8;
+/** One step of the count in a root's version (objects.ts). */
+const NEXT_ROOT = 1n << 32n;
 
 /** Number of commits that fit into one journal object. @param pageBytes maximum value of a data object */
 export const commitsIn = (pageBytes: number): number =>
@@ -134,13 +136,15 @@ export class PageBackend implements Backend {
 
   /**
    * The copy outranks every root that is still on its way, and uses up the start's number before any object
-   * has it. It has nothing random: if it arrives late itself, it equals the next fence or is older.
+   * has it. If it arrives late itself, it outranks at most another copy of the same root.
    * The old root stays until the next checkpoint, in case a power cut tears the copy.
    */
   fence(lowest: bigint): bigint {
     const { version } = this.#root.body;
-    const start = startOf(version) < lowest ? lowest : startOf(version) + 1n;
-    const body = { ...this.#root.body, version: (start << 32n) | BigInt.asUintN(32, version + 1n) };
+    const reserved = version < NEXT_ROOT ? 0n : version % NEXT_ROOT;
+    const start = reserved < lowest ? lowest : reserved + 1n;
+    // It skips the count that a checkpoint on its way would have.
+    const body = { ...this.#root.body, version: (version / NEXT_ROOT + 2n) * NEXT_ROOT + start };
     this.#fenced.push(this.#root.handle);
     this.#root = { handle: this.#storage.create(this.#storeId, 'root', body).handle, body };
     return start;
@@ -224,7 +228,7 @@ export class PageBackend implements Backend {
     let oldPage: Handle | undefined;
     if (index !== undefined) {
       // With its root's version, it differs from every page that an earlier start has left over.
-      const version = old.body.version + 1n;
+      const version = old.body.version + NEXT_ROOT;
       const page = this.#storage.create(this.#storeId, 'page', { ...this.#pages.next(index), version });
       this.#pages.written(index);
       named[index] = page.seal;
@@ -247,7 +251,7 @@ export class PageBackend implements Backend {
     const needed = pages.reduce((least, { through }) => (through < least ? through : least), sequence);
     const folded = this.#journal.findLast(({ last }) => last <= needed);
     const body: Root = {
-      version: version + 1n,
+      version: version + NEXT_ROOT,
       sequence,
       anchor: folded?.last ?? anchor,
       anchorSeal: folded?.end ?? anchorSeal,
