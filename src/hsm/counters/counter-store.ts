@@ -79,16 +79,13 @@ export interface Backend {
 }
 
 /** The state of the store, which the worker sends back after each batch of calls. */
-export interface CounterState extends Pick<Backend, 'macsSlotsWith'> {
-  readonly sequence: bigint;
+export interface CounterState extends NodeStatus, Pick<Backend, 'macsSlotsWith'> {
   readonly foundSequence: bigint;
   /**
    * What the token held at the first start since the other members last vouched for it. Equals
    * `foundSequence` if they have vouched since the last start.
    */
   readonly vouchedSequence: bigint;
-  readonly quarantined: boolean;
-  readonly readmitted: number;
   readonly hasRoom: boolean;
   /** Number of slots that have counters. */
   readonly slots: number;
@@ -148,9 +145,8 @@ export class CounterStore {
   }
 
   get state(): CounterState {
-    const { sequence, quarantined, readmitted } = this.#status;
     const { hasRoom, slots, macsSlotsWith } = this.#backend;
-    return { ...this.#found, sequence, quarantined, readmitted, hasRoom, slots, macsSlotsWith };
+    return { ...this.#found, ...this.#status, hasRoom, slots, macsSlotsWith };
   }
 
   /** @param mac the slot's MAC, if another session has made it already */

@@ -31,6 +31,7 @@ export interface PoolOptions extends QueueLimits, ThreadsOptions {
   readonly reloadAfter?: number;
   readonly heartbeatMs?: number;
   readonly onAway?: (cause: HoldfastError) => void;
+  readonly mayReconnect?: () => boolean;
 }
 
 interface Reopening {
@@ -227,6 +228,10 @@ export class Pool {
     const knownSequence = this.#counters?.sequence ?? 0n;
     const { counters } = await threads.connectWriter({ owner: this.#owner, knownSequence, resumes });
     threads.process.callLimitMs = this.#options.deadlineMs;
+    const isUnchanged =
+      counters?.foundSequence === knownSequence && counters.vouched === this.#counters?.vouched;
+    if (resumes && counters !== undefined && !isUnchanged && this.#options.mayReconnect?.() === false)
+      alarm('the counters are not those that this process left');
     if (counters !== undefined) this.#updateCounters(counters);
     return { ...connected, ...(counters && { counters }) };
   }
@@ -300,7 +305,8 @@ export class Pool {
     this.#isDiskFull = cause?.code === 'disk-full';
     this.#queue.pause(awayError(cause));
     if (cause !== undefined) this.#options.onAway?.(cause);
-    void this.#reconnect();
+    if (this.#options.mayReconnect?.() === false) this.#markDead(cause);
+    else void this.#reconnect();
   }
 
   /** Tries to open new sessions. If that fails, it finalizes the module and loads it again. */

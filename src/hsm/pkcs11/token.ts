@@ -42,6 +42,8 @@ export interface TokenConfig {
   readonly heartbeatMs?: number;
   /** Called when the state becomes `away`. */
   readonly onAway?: (cause: HoldfastError) => void;
+  /** While this says no, a token that goes away, or whose counters change under it, is dead at once. */
+  readonly mayReconnect?: () => boolean;
   /** Replaces `reloadAfter` of the profile. */
   readonly reloadAfter?: number;
 }

@@ -51,8 +51,12 @@ export async function anchorCounters(
   const isAtAnchor = counters.vouchedSequence >= anchor;
   // The token's own mark means that it lost counts in another way, so this quarantine is only kept in memory.
   const isRecent = anchor > 0n && isAtAnchor && !counters.quarantined;
+  // A start that failed before it came here has given no vote.
+  const isAtStop = [counters.foundSequence, counters.vouchedSequence].some(
+    (one) => `${one}` === started.stopped,
+  );
   // Attack on the sequence alone: start an old copy until it happens to have the one at which the host will stop.
-  let isUnverified = anchor > 0n && !(isAtAnchor && `${counters.foundSequence}` === started.stopped);
+  let isUnverified = anchor > 0n && !(isAtAnchor && isAtStop);
   let phase: 'starting' | 'voting' | 'stopped' = 'starting';
   /** By slot: the sequences of its last counts. */
   const counted = new Map<Id, readonly bigint[]>();
@@ -100,6 +104,12 @@ export async function anchorCounters(
       return counters.commit(slot, next).finally(() => {
         counted.set(slot, [...(counted.get(slot) ?? []), counters.sequence].slice(-GUESSES_LEFT));
       });
+    },
+    async restart(above) {
+      // Attack: keep that copy. It is vouched for, and above the anchors of the next starts.
+      if (phase !== 'starting')
+        fail('not-allowed', 'the others know a later start of this token: restart the node');
+      return counters.restart(above);
     },
     async vouch() {
       // First, so that a copy which was vouched for is below the anchor as soon as another copy is.

@@ -61,7 +61,12 @@ export async function takeToken({ config, entry, pin, clock, log, logEvent, part
     isDefault: countersDir === undefined,
     heal,
   };
+  const socket = process.env['HOLDFAST_ANCHOR'];
+  const agent = socket === undefined ? undefined : agentAt(socket);
+  // Only a new core compares the counters with the anchor. (Attack: swap them while the token is away.)
+  let mayReconnect = agent === undefined;
   const watch = {
+    mayReconnect: () => mayReconnect,
     heartbeatMs: HEARTBEAT_MS,
     onAway: ({ message, evidence }: HoldfastError) =>
       log.warn({ why: message, ...evidence }, 'the token is away'),
@@ -88,8 +93,7 @@ export async function takeToken({ config, entry, pin, clock, log, logEvent, part
   if (successor !== undefined) await enterEpoch(token.counters, successor);
   // Earlier releases wrote class `device` for HA groups into entries that are still in force.
   const tokenClass = isHaGroup(description) ? 'host' : description.class;
-  const socket = process.env['HOLDFAST_ANCHOR'];
-  const agent = socket === undefined ? undefined : agentAt(socket);
+  mayReconnect ||= tokenClass === 'device';
   const anchored =
     agent === undefined || tokenClass === 'device'
       ? undefined

@@ -194,3 +194,19 @@ test('a clean stop spares one start the quarantine, and nothing is counted after
   expect((await boot()).counters.quarantined).toBe(false);
   expect(it.sealed.stopped).toBeUndefined();
 });
+
+test('a start that fails before it asks for the anchor leaves the stop clean', async () => {
+  const { it, boot } = host();
+  const { counters } = await boot();
+  await counters.vouch();
+  await counters.stop();
+  const stopped = it.sequence;
+  it.sequence += 1n << 32n;
+  expect((await boot(stopped)).counters.quarantined).toBe(false);
+});
+
+test('counters that are vouched for never leave the start of their anchor', async () => {
+  const { counters } = await host().boot();
+  await counters.vouch();
+  await expect(counters.restart(9n << 32n)).rejects.toEqual(refused('not-allowed', 'restart the node'));
+});
