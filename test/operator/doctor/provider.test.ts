@@ -75,6 +75,31 @@ test('a core trusts the authority only for the account service that names it', a
     .toEqual(['fetched', 'fetched', refused, refused]);
 });
 
+test('stored keys count only under the authority that they came with', async () => {
+  const dataDir = mkdtempSync(join(folder, 'core-'));
+  const hasKeys = async (service: object) => {
+    const { health, stop } = await accountServices({
+      tenants: parse(tenants, [{ name: 'acme', accountServices: [{ issuer, audience: 'a', ...service }] }]),
+      dataDir,
+      tag: tagOf('token'),
+      namespace: 'example.org',
+      clock: Date.now,
+      logEvent: () => undefined,
+    });
+    await expect
+      .poll(() => health()[0]?.fetchedMs ?? health()[0]?.trouble, { timeout: 60_000 })
+      .toBeDefined();
+    await stop();
+    return health()[0]?.fetchedMs !== undefined;
+  };
+  expect(await hasKeys({ caFile })).toBe(true);
+  server.setSecureContext(privateAuthority(folder).issue('127.0.0.1'));
+  server.closeAllConnections();
+  expect(await hasKeys({ caFile })).toBe(true);
+  expect(await hasKeys({ caFile: other.file })).toBe(false);
+  expect(await hasKeys({})).toBe(false);
+});
+
 test.each<[RegExp, Provider, ProviderOptions?]>([
   [/^ok: .* publishes 1 key$/, { issuer, caFile }],
   [/^error: .*Name the authority of its certificate in caFile/, { issuer }, { mayBeOffline: true }],

@@ -91,9 +91,11 @@ function keysOf(
   logEvent: LogEvent,
 ): IssuerKeys {
   if (jwksFile === undefined) {
+    // Keys that came under a private authority must not outlive it.
+    const authority = caFile === undefined ? '' : `\n${readAuthorities(caFile, 'accountServices.caFile')}`;
     const kept = sealedFile(
       dataDir,
-      `account-service-${hash(utf8(jwksUrl ?? issuer)).slice(0, 16)}`,
+      `account-service-${hash(utf8((jwksUrl ?? issuer) + authority)).slice(0, 16)}`,
       sealer,
       (why) => logEvent('store-not-believed', { what: 'keys of an account service', why }),
     );
