@@ -33,18 +33,22 @@ export function lostRecordsTask(parts: MemberParts, driver: Driver, intervalMs: 
   };
 }
 
-/** Follows the change feed, in which a slot that changes meanwhile comes again. */
+/**
+ * Follows the change feed, in which a slot that changes meanwhile comes again.
+ * @param census a name that no other running count has
+ */
 export async function countLostRecords(
   { fleet, self, store, token: { counters } }: Pick<MemberParts, 'fleet' | 'self' | 'store' | 'token'>,
   stop: AbortSignal,
+  census: Id = self,
 ): Promise<number> {
   const behind = new Set<Id>();
-  await counters.beginCensus(self);
-  await counters.list(self, reservedSlots(fleet));
+  await counters.beginCensus(census);
+  await counters.list(census, reservedSlots(fleet));
   for (let cursor = 0; !stop.aborted; await setTimeout(PAGE_PAUSE_MS)) {
     const { changes, next, head } = await store.changesAfter(cursor, PAGE);
     const listed = await counters.list(
-      self,
+      census,
       changes.map(({ slot }) => slot),
     );
     for (const [i, { slot, proof }] of changes.entries()) {
@@ -52,7 +56,7 @@ export async function countLostRecords(
       if (listed[i] && isBehindToken(listed[i], proof, registration)) behind.add(slot);
       else behind.delete(slot);
     }
-    const unlisted = next > cursor && next < head ? undefined : await counters.unlisted(self);
+    const unlisted = next > cursor && next < head ? undefined : await counters.unlisted(census);
     if (unlisted !== undefined) return behind.size + unlisted.active;
     cursor = next;
   }

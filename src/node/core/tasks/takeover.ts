@@ -7,6 +7,7 @@ import { registrationOf } from '#protocol/formats';
 import type { Driver } from '../driver.ts';
 import type { MemberParts } from '../member-parts.ts';
 import { openShare, wasHeldBefore } from '../own-shares.ts';
+import { countLostRecords } from './lost-records.ts';
 import type { Turn } from './tasks.ts';
 
 export interface TakeoverPort {
@@ -28,7 +29,7 @@ export function takeoverTask(
 ): Turn {
   const lost = new Set<Id>();
   let cursor = 0;
-  return async () => {
+  return async (stop) => {
     if (driver.membership !== 'full' || driver.isHealing) return intervalMs;
     if (cursor === 0 && (await agent.lastTakeover()).lacking === 0) return undefined;
     // A slot that changes, as by a new copy, comes again in the feed.
@@ -42,7 +43,8 @@ export function takeoverTask(
     const hasMore = next > cursor && next < head;
     cursor = next;
     if (hasMore) return PAGE_PAUSE_MS;
-    const lacking = lost.size + driver.lostRecords;
+    const lacking = lost.size + (await countLostRecords(parts, stop, parts.fleet.id));
+    if (stop.aborted) return undefined;
     await agent.tookOver(`${lacking}`);
     return lacking === 0 ? undefined : RETRY_MS;
   };
