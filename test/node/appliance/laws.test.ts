@@ -11,10 +11,13 @@ import { Operator, type Partner } from './model/operator.ts';
 
 const SEQUENCES = process.env['HOLDFAST_LONG'] === '1' ? 150 : 6;
 const STEPS = 50;
+const EVENTS = ['image', 'policy', 'spare', 'destroyed'];
 
+/** Plays up to ten times as many sequences, until each of `EVENTS` has happened. */
 async function play(partner: Partner, sequences: number): Promise<Set<string>> {
   const seen = new Set<string>();
-  for (let seed = 1; seed <= sequences; seed += 1) {
+  const last = () => (EVENTS.every((event) => seen.has(event)) ? sequences : 10 * sequences);
+  for (let seed = 1; seed <= last(); seed += 1) {
     const operator = new Operator(await ModelFleet.make(), new Chance(1000 * partner.length + seed), partner);
     for (let step = 0; step < STEPS && !operator.observer.isLost; step += 1)
       await operator.step().catch((error) => {
@@ -30,9 +33,7 @@ afterEach(() => plant('none'));
 test.for<Partner>(['nobody', 'a cosigner', 'the witness'])(
   'the laws hold if %s helps the operator',
   async (partner) => {
-    expect([...(await play(partner, SEQUENCES))]).toEqual(
-      expect.arrayContaining(['image', 'spare', 'destroyed']),
-    );
+    expect([...(await play(partner, SEQUENCES))]).toEqual(expect.arrayContaining(EVENTS));
   },
 );
 
