@@ -5,9 +5,9 @@
 import { canonicalize } from '@tufjs/canonical-json';
 import { type Id, toBase64url, utf8 } from '../base/bytes.ts';
 import * as v from '../base/schema.ts';
-import type { EntryFleet, FleetEntry } from '../fleet/entry.ts';
+import { custodyOf, type EntryFleet, type FleetEntry } from '../fleet/entry.ts';
 import { type custodyPolicy, id, policyChange, spareChange } from '../fleet/entry-fields.ts';
-import { replacementsOf, tokensOf } from '../fleet/tokens.ts';
+import { namedTokensOf, replacementsOf, tokensOf } from '../fleet/tokens.ts';
 import { hash } from '../statements/signed.ts';
 import { type RuleResult, violation } from './entry-rules.ts';
 import type { Root } from './root.ts';
@@ -77,12 +77,31 @@ function whyNotListable(fleet: EntryFleet, change: Change): string | undefined {
     return fleet.policy && isNextPolicy(fleet.policy, change.policy)
       ? undefined
       : 'a waiting policy does not follow the one in force';
+  return whyNoSpare(fleet, change);
+}
+
+function whyNoSpare(fleet: EntryFleet, change: SpareChange): string | undefined {
   // Attack: a spare that is switched off, and so gives no quotes, gets a spare that no entry names.
-  const lacksSpare = fleet.nodes.some((node) => {
+  const site = fleet.nodes.find((node) => {
     const [inForce, spare] = tokensOf(fleet, node).slice(replacementsOf(fleet, node));
     return inForce && toBase64url(inForce.identityKey) === change.certifier && spare === undefined;
   });
-  return lacksSpare ? undefined : 'a spare waits for a token that is not in force, or has one';
+  if (site === undefined) return 'a spare waits for a token that is not in force, or has one';
+  // One host with the shares of two sites would be a quorum.
+  const isListed = namedTokensOf(fleet).some(
+    (token) =>
+      toBase64url(token.sealingKey) === change.sealingKey ||
+      (token.id !== site.id && custodyOf(fleet, token)?.host.endorsement === change.endorsement),
+  );
+  const isProposed = changesOf(fleet).some(
+    (other) =>
+      other.kind === 'spare' &&
+      other.certifier !== change.certifier &&
+      (other.sealingKey === change.sealingKey || other.endorsement === change.endorsement),
+  );
+  return isListed || isProposed
+    ? "a waiting spare has another token's keys, or another site's TPM"
+    : undefined;
 }
 
 /** A host's position belongs to one log, and an adoption is never forgotten. */

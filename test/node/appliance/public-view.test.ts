@@ -67,6 +67,13 @@ describe('the witness', () => {
     expect(verdict(edited(fleet.entry([NEXT]), '"active"', '"retired"'))).toContain('retired fleet');
     for (const host of fleet.sites[1].hosts)
       expect(verdict(fleet.entry([spareChange(host, spare)]))).toContain('not in force, or has one');
+    const { sealingKey, endorsement } = spareChange(fleet.host, fleet.sites[1].hosts[1]!);
+    for (const taken of [{ sealingKey }, { endorsement }])
+      expect(verdict(fleet.entry([{ ...spareChange(fleet.host, spare), ...taken }]))).toContain(
+        "another site's",
+      );
+    const twice = [fleet.host, fleet.sites[1].hosts[0]!].map((host) => spareChange(host, spare));
+    expect(verdict(fleet.entry(twice))).toContain("another site's");
     expect(verdict(fleet.entry([{ kind: 'policy', policy: OWN }]))).toContain('does not follow');
 
     const [without, later] = [undefined, LATER.policy].map((policy) => fleet.entry([], { policy })) as [

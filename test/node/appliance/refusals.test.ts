@@ -298,6 +298,12 @@ const CASES: Record<Refusal, Case[]> = {
   spareTerms: [withSpare({}, { waitSeconds: 0 })],
   sparePolicy: [withSpare({}, { policy: { ...POLICY, threshold: 2 } }), withSpare({}, { policy: undefined })],
   spareUsed: [
+    async () => {
+      const fleet = new ModelFleet([await newHost(), await newHost(), await newHost()], {});
+      for (const { hosts } of fleet.sites)
+        await hosts[0]!.call('bind', { ...fleet.binding, awaitsFirstSpare: true });
+      return offerSpare(fleet.host, fleet.sites[1].hosts[0]!);
+    },
     (fleet) => offer(fleet, fleet.sites[1].hosts[0]!),
     async (fleet) => {
       const spare = await fleet.newSpare();

@@ -73,7 +73,15 @@ function proposeParameters(context: Context, node: string): object {
     succession === undefined
       ? firstSuccessionIn(history.entry, node)
       : successionIn(history.entry, succession);
-  const spare = newSpare(context, siteNamed(context, node), replaced + 1);
+  const site = siteNamed(context, node);
+  const spare = newSpare(context, site, replaced + 1);
+  // Hosts cannot see this. With such a spare, a root that demands the custody would admit no further entry.
+  const mayBeCopied = !('softhsm' in (site.spare?.token ?? {})) && site.spareHost.uncloneable === undefined;
+  if (mayBeCopied && history.tpmCustodyOf(inForce)?.published.waysBack.includes('copies') === false)
+    fail(
+      'configuration',
+      `nobody can clone the token of ${node}: say under "uncloneable" why that holds for its spare too`,
+    );
   return {
     ...attendedByHolders(context, [inForce, spare.name]),
     entry: history.entry.line,

@@ -126,7 +126,7 @@ export class ModelFleet {
   readonly #planned: PlannedFleet;
   readonly #custody = new Map<ModelHost, NonNullable<PlannedFleet['custody']>[number]>();
 
-  private constructor(hosts: ModelHost[], changes: Partial<Binding>) {
+  constructor(hosts: ModelHost[], changes: Partial<Binding>) {
     const { state: _, since: __, ...example } = goodFleet();
     const keys = hosts.map((host) => ({
       identityKey: keyOf(host, 'identity'),
