@@ -3,15 +3,7 @@
  * rotation is cut after the old recovery methods have ended, and the thief's login locks the new passcode. Then
  * nothing in the fleet opens the account.) The web client runs this file too.
  */
-import {
-  canonicalPasscode,
-  ownerOf,
-  PASSCODE,
-  type Rotated,
-  type RotateOptions,
-  SECRETS,
-  type Vault,
-} from '#client';
+import { ownerOf, PASSCODE, type Rotated, type RotateOptions, SECRETS, type Vault } from '#client';
 import { fromBase64url, HoldfastError, Secret, toBase64url } from '#protocol/base';
 import type { BackupKey } from '../../format/key.ts';
 import { isTolerable } from '../fleet/candidate-fleets.ts';
@@ -42,11 +34,8 @@ export interface RotationCall {
   readonly options?: Omit<RotateOptions, 'newKey'>;
 }
 
-/** 64 MiB, which a phone's browser can spare. */
-const SCRYPT_LOG_N = 16;
-
 /** Most commands load this file only to find that nothing is saved. */
-const loadAge = () => import('age-encryption');
+const loadCipher = () => import('./passcode-cipher.ts');
 
 const encodeOwner = (key: BackupKey): string => toBase64url(ownerOf(key).publicKey);
 
@@ -67,14 +56,12 @@ export async function rotateWithSavedKey(
   vault: Vault,
   { old, newKey, passcode, options }: RotationCall,
 ): Promise<Rotated> {
-  const encrypter = new (await loadAge()).Encrypter();
-  encrypter.setPassphrase(canonicalPasscode(passcode));
-  encrypter.setScryptWorkFactor(SCRYPT_LOG_N);
+  const { encryptKey } = await loadCipher();
   const pending = {
     slot: vault.client.slot(PASSCODE),
     oldOwner: encodeOwner(old),
     newOwner: encodeOwner(newKey),
-    encrypted: toBase64url(await encrypter.encrypt(newKey.reveal())),
+    encrypted: toBase64url(await encryptKey(newKey.reveal(), passcode)),
   };
   const earlier = await loadOwn(store, vault);
   await store.update((all) => [...all, pending]);
@@ -103,10 +90,9 @@ export async function openSavedKey(
   saved: readonly PendingKey[],
   passcode: string,
 ): Promise<BackupKey | undefined> {
-  const decrypter = new (await loadAge()).Decrypter();
-  decrypter.addPassphrase(canonicalPasscode(passcode));
+  const { decryptKey } = await loadCipher();
   for (const { encrypted } of saved) {
-    const key = await decrypter.decrypt(fromBase64url(encrypted)).catch(() => undefined);
+    const key = await decryptKey(fromBase64url(encrypted), passcode);
     if (key !== undefined) return new Secret(key);
   }
   return undefined;
