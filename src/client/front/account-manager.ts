@@ -6,7 +6,7 @@ import { type Connection, changes } from './connection.ts';
 import type { DeleteOptions, Deletion } from './delete.ts';
 import type { Overview, RecoveryMethod } from './overview.ts';
 import type { CallOptions, KeyState, RotationState } from './results.ts';
-import type { Resumed } from './resume.ts';
+import { type Resumed, resume } from './resume.ts';
 
 /**
  * Shows and manages a whole account without its backup key: with a login, or with the owner key. Its calls take
@@ -125,8 +125,6 @@ export class AccountManager {
    * const isWaiting = (await vault.account.resume()).some(({ outcome }) => outcome.kind === 'waiting');
    */
   resume(options: CallOptions = {}): Promise<readonly Resumed[]> {
-    return this.#connection.inTurnHere(options, async (account) =>
-      (await import('./resume.ts')).resume(account),
-    );
+    return this.#connection.inTurnHere(options, resume);
   }
 }
