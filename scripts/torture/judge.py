@@ -19,6 +19,7 @@ FAULTS = [
     *("old store", "lost store", "damaged store", "old token", "damaged token", "empty token"),
     *("sudden replacement", "planned replacement"),
     *("unreadable store", "unreadable token", "token fault", "full disk", "database away"),
+    *("silent token", "module crash"),
     *("partition", "one-way link", "delay", "loss", "lost answers", "account service away", "event service away", "witness away"),
 ]
 

@@ -122,7 +122,8 @@ describe('the production guide', () => {
       const journal = await host.journal('holdfast-core');
       expect(journal).toMatch(/^release .*, signed by vault.example.org\/holdfast-code, /);
       const users = await host.type('ps -o user:20= -C node,MainThread');
-      expect(users.match(/\S+/g)?.sort()).toEqual(['holdfast', 'holdfast-server']);
+      // The core, the process of its PKCS#11 module, and the server.
+      expect(users.match(/\S+/g)?.sort()).toEqual(['holdfast', 'holdfast', 'holdfast-server']);
     }
     mkdirSync(join(operator.home, 'Documents'));
     writeFileSync(join(operator.home, 'Documents/letter.txt'), 'Dear Bob');
