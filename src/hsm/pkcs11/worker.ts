@@ -40,6 +40,8 @@ interface Open {
   readonly suite?: ShareSuite | undefined;
   readonly store?: CounterStore;
   readonly keys: Map<string, Handle>;
+  /** Whether the pool has been told to replace this session. */
+  isGone?: true;
 }
 
 let open: Open | undefined;
@@ -146,6 +148,7 @@ function run(calls: readonly Call[], next?: IdleSession): Ran {
     const refused = refusalOf(error);
     // After a failed write the counter store is unsure of the token's contents. It must be proven again,
     // which opening a new session does.
+    if (open !== undefined) open.isGone = true;
     return { outcomes: calls.map(() => ({ refused })), counters: undefined, gone: true };
   }
 }
@@ -270,6 +273,8 @@ function read(value: () => Value): CallOutcome {
 
 /** Does one step at a time, so that a commit never waits for more than one step. */
 function compact(): void {
+  // It would fail too, and that report can overtake the answer that names the cause.
+  if (open?.isGone) return;
   try {
     if (open?.store?.compact() === true) setImmediate(compact);
   } catch (error) {
