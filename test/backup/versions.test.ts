@@ -34,7 +34,7 @@ import { restoreWithKey64 } from './device/restore.ts';
 import { type ObjectStore, startStore, storeInstalled } from './s3/object-store.ts';
 
 /**
- * A disk that cannot read what lies beyond this place in a file. It must be in place before the product
+ * A disk that cannot read what lies beyond this place in the film. It must be in place before the product
  * loads.
  */
 const dying = vi.hoisted(() => {
@@ -42,7 +42,7 @@ const dying = vi.hoisted(() => {
   const disk = { beyond: Number.POSITIVE_INFINITY };
   const readAsync = promisify(fs.read) as (fd: number, options: { position: number }) => Promise<unknown>;
   const read = async (fd: number, options: { position: number }) => {
-    if (options.position >= disk.beyond)
+    if (options.position >= disk.beyond && fs.readlinkSync(`/proc/self/fd/${fd}`).endsWith('/film.mp4'))
       throw Object.assign(new Error('EIO: i/o error, read'), { code: 'EIO', syscall: 'read' });
     return readAsync(fd, options);
   };

@@ -122,7 +122,7 @@ export async function* readChunks(
 ): AsyncGenerator<Uint8Array> {
   const size = Math.min(READ_BYTES, to - from);
   const readAt = (position: number, buffer: Uint8Array) =>
-    awaitedLater(readAsync(fd, buffer, 0, Math.min(size, to - position), position));
+    awaitedLater(readAsync(fd, { buffer, offset: 0, length: Math.min(size, to - position), position }));
   let free = allocate(size);
   let reading = readAt(from, allocate(size));
   try {
