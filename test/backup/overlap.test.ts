@@ -1,14 +1,19 @@
 /** Reading ahead, writing behind and hashing on a thread change no byte, however a stream is cut. */
 import { createHash, randomBytes } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
 import { afterAll, expect, test } from 'vitest';
+import { writeVersion } from '../../src/backup/create/archive.ts';
 import { READ_BYTES, readChunks, writeChunks } from '../../src/backup/files/disk.ts';
 import { ThreadedSha256 } from '../../src/backup/format/hash-thread.ts';
+import { x25519RecipientOf } from '../../src/backup/format/key.ts';
+import { folderTarget } from '../../src/backup/storage/folder.ts';
+import type { Target } from '../../src/backup/storage/target.ts';
+import { Secret } from '../../src/protocol/base/secret.ts';
 
 const MIB = 1 << 20;
 const DATA = randomBytes(12 * MIB);
@@ -71,11 +76,59 @@ test('a chunk of any range stays valid while the next one is read', async () => 
   writeFileSync(path, DATA);
   const offset = nearMultipleOf(READ_BYTES, 4);
   const file = await open(path);
-  const property = fc.asyncProperty(offset, offset, async (from, length) => {
-    const chunks: Buffer[] = [];
-    for await (const chunk of readChunks(file, from, from + length))
-      chunks.push(Buffer.from(await setImmediate(chunk)));
-    expect(Buffer.concat(chunks).equals(DATA.subarray(from, from + length))).toBe(true);
-  });
+  const property = fc.asyncProperty(
+    offset,
+    offset,
+    fc.integer({ min: 1, max: 6 }),
+    async (from, length, ahead) => {
+      const chunks: Buffer[] = [];
+      for await (const chunk of readChunks(file, from, from + length, { ahead }))
+        chunks.push(Buffer.from(await setImmediate(chunk)));
+      expect(Buffer.concat(chunks).equals(DATA.subarray(from, from + length))).toBe(true);
+    },
+  );
   await fc.assert(property, { numRuns: 20 }).finally(() => file.close());
+});
+
+test('reading goes on where a short read has ended', async () => {
+  writeFileSync(path, DATA.subarray(0, 100));
+  const [file, chunks] = [await open(path), [] as Buffer[]];
+  let buffers = 0;
+  // The fourth buffer is for the first read after the short one.
+  const allocate = (bytes: number): Buffer => {
+    if (++buffers === 4) appendFileSync(path, DATA.subarray(100));
+    return Buffer.alloc(bytes);
+  };
+  for await (const chunk of readChunks(file, 0, undefined, { ahead: 3, allocate }))
+    chunks.push(Buffer.from(chunk));
+  await file.close();
+  expect(Buffer.concat(chunks).equals(DATA)).toBe(true);
+});
+
+test('the read-back of a long archive notices any change', async () => {
+  writeFileSync(path, DATA);
+  const store = folderTarget(join(root, 'store'));
+  const header = { recipient: await x25519RecipientOf(new Secret(randomBytes(32))) };
+  const backUp = (change: (stored: Buffer) => Buffer): Promise<unknown> => {
+    const subfolder = (version: string): Target => ({
+      ...store.subfolder(version),
+      read: (name) => inOneBuffer(change(readFileSync(join(root, 'store', version, name))), 100_001),
+    });
+    const author = { device: '00000000', recordKey: undefined };
+    return writeVersion(root, { ...store, subfolder }, header, author, () => undefined);
+  };
+  await backUp((stored) => stored);
+  const changes: ((stored: Buffer, at: number) => Buffer)[] = [
+    (stored, at) => stored.fill(stored[at]! ^ 1, at, at + 1),
+    (stored, at) => stored.subarray(0, at),
+    (stored, at) => Buffer.concat([stored.subarray(at + 1), stored.subarray(0, at + 1)]),
+    (stored) => Buffer.concat([stored, Buffer.alloc(1)]),
+  ];
+  const property = fc.asyncProperty(nearMultipleOf(MIB, 12), async (at) => {
+    for (const change of changes)
+      await expect(backUp((stored) => change(stored, at))).rejects.toMatchObject({
+        code: 'storage-unfaithful',
+      });
+  });
+  await fc.assert(property, { numRuns: 2 });
 });

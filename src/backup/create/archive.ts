@@ -10,7 +10,7 @@ import { hostname } from 'node:os';
 import { fail, systemClock, systemRandom } from '#protocol/base';
 import type { FileProblem } from '../files/walk.ts';
 import { encrypt } from '../format/age.ts';
-import { ArchiveDigest } from '../format/digest.ts';
+import { ArchiveDigest, type Checksum } from '../format/digest.ts';
 import { ThreadedSha256 } from '../format/hash-thread.ts';
 import { ARCHIVE_FILE, type BackupHeader } from '../format/header.ts';
 import { freedAfterUse } from '../format/payload.ts';
@@ -28,6 +28,7 @@ export interface ArchiveResult extends ContentTotals {
   /** Length of the age file in bytes. */
   readonly bytes: number;
   readonly digest: BackupRecord['archive'];
+  readonly checksum?: Checksum | undefined;
   readonly subfolders: Subfolders;
   /** Files of the folder that are missing from the backup, with the reason. */
   readonly leftOut: readonly FileProblem[];
@@ -66,7 +67,13 @@ export async function writeVersion(
 ): Promise<NewVersion> {
   const version = newVersionName(Math.max(systemClock(), lastMs + 1), device, systemRandom);
   onStart?.(version);
-  const result = await archive(folder, header.recipient, target.subfolder(version), progress, packing);
+  const { checksum, ...result } = await archive(
+    folder,
+    header.recipient,
+    target.subfolder(version),
+    progress,
+    packing,
+  );
   const record = {
     device: hostname(),
     folder,
@@ -78,7 +85,7 @@ export async function writeVersion(
     changed: summarizeProblems(result.changed),
     notKept: result.notKept,
   };
-  await commitVersion(target, { version, header, record, recordKey }, () =>
+  await commitVersion(target, { version, header, record, recordKey, checksum }, () =>
     progress(result.bytes, result.bytes),
   );
   return { ...result, version, record };
@@ -123,16 +130,16 @@ export async function archive(
     },
     packing,
   );
-  const digest = await storeArchive(storage, freedAfterUse(encrypt(recipient, tar)), progress);
-  return { bytes: digest.bytes, digest, ...totals, subfolders, leftOut, changed, notKept };
+  const { digest, checksum } = await storeArchive(storage, freedAfterUse(encrypt(recipient, tar)), progress);
+  return { bytes: digest.bytes, digest, checksum, ...totals, subfolders, leftOut, changed, notKept };
 }
 
 async function storeArchive(
   storage: Target,
   ciphertext: AsyncIterable<Uint8Array>,
   progress: (stored: number, produced: number) => void,
-): Promise<BackupRecord['archive']> {
-  const hash = new ThreadedSha256();
+): Promise<Pick<ArchiveResult, 'digest' | 'checksum'>> {
+  const hash = new ThreadedSha256({ withChecksum: true });
   const digest = new ArchiveDigest(hash);
   let stored = 0;
   const chunks = tap(digest.through(ciphertext), () => progress(stored, digest.bytes));
@@ -141,7 +148,7 @@ async function storeArchive(
       stored = total;
       progress(stored, digest.bytes);
     });
-    return await digest.finish();
+    return { digest: await digest.finish(), checksum: hash.checksum };
   } finally {
     await hash.close();
   }

@@ -16,6 +16,10 @@ export const SMALL_BYTES = 65_536;
 
 /** Large files are read in chunks of this size. */
 export const READ_BYTES = 1 << 21;
+/** The system does not read ahead of uncached reads, and a disk is fast only with several requests in its queue. */
+const UNCACHED_READS_AHEAD = 6;
+/** A disk that has nothing to do begins to flush after so many bytes. */
+const EARLY_FLUSH_BYTES = 1 << 23;
 /** Files are written in blocks of this size. */
 const WRITE_BYTES = 1 << 19;
 /** So many aligned zeros become a hole. */
@@ -26,7 +30,7 @@ export const fsPath = (path: string): string | Buffer =>
   isUtf8(path) ? path : Buffer.from(encodeName(path));
 
 export interface WriteOptions {
-  /** After this many bytes the data is flushed to disk, so that the final sync has less to do. */
+  /** The data is flushed to disk after at most this many bytes, so that the final sync has less to do. */
   readonly flushBytes?: number;
   /** Skips long runs of zeros. So a file with holes does not fill the disk on restore. */
   readonly holes?: true;
@@ -43,16 +47,25 @@ export interface WriteOptions {
 export async function writeChunks(
   file: FileHandle,
   chunks: AsyncIterable<Uint8Array>,
-  { flushBytes = Number.POSITIVE_INFINITY, holes, size = WRITE_BYTES }: WriteOptions = {},
+  { flushBytes, holes, size = WRITE_BYTES }: WriteOptions = {},
 ): Promise<void> {
   let [unflushed, position] = [0, 0];
   let [writing, flushing] = [Promise.resolve(), Promise.resolve()];
+  let isFlushed = true;
+  const flush = async (): Promise<void> => {
+    isFlushed = false;
+    await file.datasync();
+    isFlushed = true;
+  };
   try {
     for await (const block of alternatingBlocks(chunks, Math.min(size, WRITE_BYTES))) {
       await writing;
-      if (unflushed >= flushBytes) {
+      if (
+        flushBytes !== undefined &&
+        unflushed >= (isFlushed ? Math.min(EARLY_FLUSH_BYTES, flushBytes) : flushBytes)
+      ) {
         await flushing;
-        flushing = awaitedLater(file.datasync());
+        flushing = awaitedLater(flush());
         unflushed = 0;
       }
       writing = awaitedLater((holes ? writeWithHoles : writeAll)(file, block, position));
@@ -109,8 +122,14 @@ function awaitedLater<T>(promise: Promise<T>): Promise<T> {
 
 export const readAsync = promisify(read);
 
+interface ReadOptions {
+  /** How many reads run while the caller has a chunk. */
+  readonly ahead?: number;
+  readonly allocate?: (bytes: number) => Uint8Array;
+}
+
 /**
- * Reads a file, one chunk ahead of its caller. Each chunk is valid only until the next one is requested.
+ * Reads a file ahead of its caller. Each chunk is valid only until the next one is requested.
  * @param from the first byte to read
  * @param to the byte before which to stop, unless the file ends earlier
  */
@@ -118,25 +137,38 @@ export async function* readChunks(
   { fd }: Pick<FileHandle, 'fd'>,
   from = 0,
   to = Number.POSITIVE_INFINITY,
-  allocate: (bytes: number) => Uint8Array = Buffer.allocUnsafeSlow,
+  { ahead = 1, allocate = Buffer.allocUnsafeSlow }: ReadOptions = {},
 ): AsyncGenerator<Uint8Array> {
   const size = Math.min(READ_BYTES, to - from);
-  const readAt = (position: number, buffer: Uint8Array) =>
-    awaitedLater(readAsync(fd, { buffer, offset: 0, length: Math.min(size, to - position), position }));
-  let free = allocate(size);
-  let reading = readAt(from, allocate(size));
+  const free: Uint8Array[] = [];
+  const reading: Promise<{ bytesRead: number; buffer: Uint8Array }>[] = [];
+  let [position, requested] = [from, from];
+  const readAhead = (): void => {
+    while (reading.length < ahead) {
+      const buffer = free.pop() ?? allocate(size);
+      const length = Math.min(size, to - requested);
+      reading.push(awaitedLater(readAsync(fd, { buffer, offset: 0, length, position: requested })));
+      requested += length;
+    }
+  };
   try {
-    for (let position = from; ; ) {
-      const { bytesRead, buffer } = await reading;
+    readAhead();
+    for (let next = reading.shift(); next !== undefined; next = reading.shift()) {
+      const { bytesRead, buffer } = await next;
       if (bytesRead === 0) return;
       position += bytesRead;
-      reading = readAt(position, free);
+      if (bytesRead < size) {
+        // After a short read, those that run began at the wrong positions.
+        await Promise.allSettled(reading.splice(0));
+        requested = position;
+      }
+      readAhead();
       yield buffer.subarray(0, bytesRead);
-      free = buffer;
+      free.push(buffer);
     }
   } finally {
     // The caller closes the file next.
-    await Promise.allSettled([reading]);
+    await Promise.allSettled(reading);
   }
 }
 
@@ -158,7 +190,10 @@ export async function* readUncached(file: FileHandle, from = 0): AsyncGenerator<
     new Uint8Array(new ArrayBuffer(bytes, { maxByteLength: bytes }), 0, bytes);
   let position = from;
   try {
-    for await (const chunk of readChunks(direct, from, undefined, aligned)) {
+    for await (const chunk of readChunks(direct, from, undefined, {
+      ahead: UNCACHED_READS_AHEAD,
+      allocate: aligned,
+    })) {
       position += chunk.length;
       yield chunk;
     }

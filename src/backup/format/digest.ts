@@ -12,6 +12,12 @@ export interface Sha256 {
   close?(): Promise<void>;
 }
 
+/** Recognises the bytes of an archive. */
+export interface Checksum {
+  readonly create: () => Pick<Sha256, 'update' | 'digest'>;
+  readonly hex: string;
+}
+
 /** Node's own SHA-256 is about ten times as fast. WebCrypto cannot hash a stream. */
 export const createSha256 = (): Sha256 =>
   globalThis.process?.getBuiltinModule('node:crypto').createHash('sha256') ?? sha256.create();

@@ -1,6 +1,6 @@
 /** Completes the versions of a backup (version-name.ts), and lists them. Browsers run this file too. */
 import { concatBytes, fail, fromUtf8, HoldfastError, toHex, utf8 } from '#protocol/base';
-import { createSha256 } from '../format/digest.ts';
+import { type Checksum, createSha256 } from '../format/digest.ts';
 import {
   ARCHIVE_FILE,
   type BackupHeader,
@@ -34,6 +34,8 @@ export interface Commit {
   readonly record: BackupRecord;
   /** Without it, the version gets no record. */
   readonly recordKey: RecordKey | undefined;
+  /** For the read-back. By default the SHA-256 in the record. */
+  readonly checksum?: Checksum | undefined;
 }
 
 /**
@@ -44,13 +46,13 @@ export interface Commit {
  */
 export async function commitVersion(
   target: Target,
-  { version, header, record, recordKey }: Commit,
+  { version, header, record, recordKey, checksum }: Commit,
   onProgress: () => void,
 ): Promise<void> {
   const at = target.subfolder(version);
   try {
     await saveHeader(at, header);
-    await readBack(at, record.archive, onProgress);
+    await readBack(at, record.archive, onProgress, checksum);
     if (recordKey !== undefined) await at.write(RECORD_FILE, once(sealRecord(recordKey, version, record)));
   } catch (error) {
     await target.remove(version, HEADER_FILE).catch(() => undefined);
@@ -61,16 +63,22 @@ export async function commitVersion(
 /**
  * Compares the stored archive with what was written, because a disk or store may accept a write and still
  * corrupt the data. Where the target cannot avoid a cache, this proves only what the system would return now.
+ * It must not overlap the write: a drive that lies about its size overwrites the start of a file with its end.
  */
-async function readBack(at: Target, written: BackupRecord['archive'], onProgress: () => void): Promise<void> {
-  const hash = createSha256();
+async function readBack(
+  at: Target,
+  written: BackupRecord['archive'],
+  onProgress: () => void,
+  checksum: Checksum = { create: createSha256, hex: written.sha256 },
+): Promise<void> {
+  const hash = checksum.create();
   let got = 0;
   for await (const chunk of at.read(ARCHIVE_FILE, 0, 'uncached')) {
     hash.update(chunk);
     got += chunk.length;
     onProgress();
   }
-  if (toHex(await hash.digest()) !== written.sha256)
+  if (toHex(await hash.digest()) !== checksum.hex)
     fail(
       'storage-unfaithful',
       'the new backup was read back, and differs from what was written. The earlier backups are unchanged',
