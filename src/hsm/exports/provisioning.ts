@@ -3,7 +3,7 @@
 export { parseCertificateRequest, requestCertificate } from '../provisioning/certificate-request.ts';
 export { certifySpare, type SpareToken } from '../provisioning/certify-spare.ts';
 export type { HsmReport } from '../provisioning/check/index.ts';
-export { type Creation, openCreation, PAGES_DEFAULT } from '../provisioning/creation.ts';
+export { PAGES_DEFAULT } from '../provisioning/creation.ts';
 export type { Fact, Facts } from '../provisioning/facts.ts';
 export type { Contents, Finding } from '../provisioning/inspect.ts';
 export type { Targets } from '../provisioning/misuse.ts';

@@ -80,14 +80,14 @@ async function signRoot(log: LogConfig, root: Root, pinOptions: PinOptions): Pro
       'configuration',
       `the request has root ${root.version}, and this witness signs only root ${expected}`,
     );
-  const text = await withRootKey(log, pinOptions, ({ publicKey, sign }) => {
+  const text = await withRootKey(log, pinOptions, async ({ publicKey, sign }) => {
     const keyId = tufKeyId(publicKey);
     // Attack: the operator lists a key of its own on the witness's side, and signs later roots alone.
     if (root.sides.witness.join() !== keyId)
       fail('configuration', "the witness's side of this root is not exactly the key in log.rootToken");
     return serialiseRoot(root.signedBytes, [
       ...root.signatures,
-      { keyId, signature: sign(root.signedBytes) },
+      { keyId, signature: await sign(root.signedBytes) },
     ]);
   });
   const signed = openRoot(text);

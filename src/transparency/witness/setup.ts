@@ -1,7 +1,7 @@
 /**
  * Sets up a witness before its first start. It makes an empty record in the folder, then the keys, and then a
  * mark in the folder that names the keys. If it was interrupted, run it again. `holdfast witness setup` calls
- * it, in its own process.
+ * it.
  *
  * If a witness lost its folder and began with the empty tree, it would sign a second tree of every size. So a
  * start never creates a folder, and setup refuses a new one if the keys exist already. Restore the lost
@@ -16,13 +16,13 @@
  */
 
 import type { PinOptions } from '#hsm/config';
-import { openCreation } from '#hsm/provisioning';
 import { withPin } from '#hsm/token';
 import { Files } from '#platform/system';
 import { alarm, fail } from '#protocol/base';
 import * as v from '#protocol/schema';
 import type { Config } from './config.ts';
 import { EMPTY_TREE } from './cosigner/add-checkpoint.ts';
+import { withToken } from './keys/provision.ts';
 import { makeTlsKey } from './keys/tls.ts';
 import { logKey, makeKeys, mlDsaSecret, type WitnessKeys, witnessKey } from './keys/token.ts';
 import { readHead, writeHead } from './log/head.ts';
@@ -72,23 +72,20 @@ export interface SetupResult extends WitnessKeys {
 /** @throws `configuration`; `alarm` if the token has a witness's keys whose record is missing here */
 export async function setUpWitness(config: Config, pinOptions: PinOptions): Promise<SetupResult> {
   const files = new Files(config.dataDir);
-  const creation = openCreation(await withPin(config.token, pinOptions));
-  try {
+  const keys = await withToken(await withPin(config.token, pinOptions), async (token) => {
     if ((await files.read(BEGUN)) === undefined) {
-      if ([witnessKey(config), mlDsaSecret(config)].some((spec) => spec && creation.has(spec)))
-        failLostRecord('witness', files);
+      for (const spec of [witnessKey(config), mlDsaSecret(config)])
+        if (spec && (await token.readKey(spec))) failLostRecord('witness', files);
       await files.write(BEGUN, '');
     }
     if (config.log !== undefined && (await readHead(files)) === undefined) {
-      if (creation.has(logKey(config))) failLostRecord('log', files);
+      if (await token.readKey(logKey(config))) failLostRecord('log', files);
       await writeHead(files, EMPTY_TREE);
     }
-    const keys = makeKeys(creation, config);
-    await addToMark(files, keys);
-    return { ...keys, tls: await makeTlsKey(config, pinOptions) };
-  } finally {
-    creation.close();
-  }
+    return makeKeys(token, config);
+  });
+  await addToMark(files, keys);
+  return { ...keys, tls: await makeTlsKey(config, pinOptions) };
 }
 
 function failLostRecord(what: string, { folder }: Files): never {

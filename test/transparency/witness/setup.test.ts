@@ -8,6 +8,7 @@ import { Agent, request } from 'undici';
 import { afterAll, expect, it, vi } from 'vitest';
 import { parseVkey } from '../../../src/protocol/tlog/vkey.ts';
 import { MAIN } from '../../cli/holdfast.ts';
+import { Shim, SILENCE } from '../../hsm/pkcs11/faults/shim.ts';
 import { PIN, SOFTHSM } from '../../hsm/pkcs11/softhsm.ts';
 import { addWitness, certify, environmentOf, makeWitnessFolder, setUp, start } from './witness-folder.ts';
 
@@ -43,6 +44,24 @@ it('setup refuses to start over if the token has keys and the record is gone', (
   expect(() => setUp(site, 'lost')).toThrow(/the key of the log already/);
   rmSync(site.path('lost', 'data'), { recursive: true });
   expect(() => setUp(site, 'lost')).toThrow(/the key of the witness already/);
+});
+
+it('setup ends with the cause if the HSM is silent or its module crashes, and can be run again', () => {
+  const shim = new Shim(site.path());
+  const token = { module: shim.module, label: 'silent', pin: { fd: 0 } };
+  const config = addWitness(site, 'silent', { name: 'witness.example/w', token });
+  const run = (seconds: string) =>
+    execFileSync(process.execPath, [MAIN, 'witness', 'setup', '--config', config], {
+      env: { ...environmentOf(site, 'silent'), HOLDFAST_HSM_TIMEOUT_SECONDS: seconds },
+      input: PIN,
+      stdio: 'pipe',
+    });
+  shim.set({ function: 'C_Login', ...SILENCE });
+  expect(() => run('5')).toThrow(/the HSM did not answer C_Login within 5 s/);
+  shim.set({ function: 'C_Login', action: 'abort' });
+  expect(() => run('')).toThrow(/the PKCS#11 module crashed/);
+  shim.heal();
+  run('');
 });
 
 it('setup also takes the PIN from a descriptor, as a node does', () => {

@@ -6,12 +6,12 @@
 import { createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { type KeySpec, NODE_KEYS, obtainPin, type PinOptions } from '#hsm/config';
-import { openCreation } from '#hsm/provisioning';
 import { openSigners, type Signers, type TokenConfig } from '#hsm/token';
 import { readConfiguredFile, writeAtomically } from '#platform/system';
 import { type TlsKey, tokenKey } from '#platform/tls';
 import { fail } from '#protocol/base';
 import type { Config } from '../config.ts';
+import { obtainKey, withToken } from './provision.ts';
 
 const TLS_KEY: KeySpec = NODE_KEYS.tls;
 
@@ -32,16 +32,8 @@ async function tokenOf(
 export async function makeTlsKey(config: Config, pinOptions: PinOptions): Promise<Uint8Array> {
   const token = await tokenOf(config, pinOptions);
   if (token === undefined) return makeKeyFile(config.public.tlsKeyFile ?? '');
-  const creation = openCreation(token);
-  try {
-    if (!creation.has(TLS_KEY)) creation.createKey(TLS_KEY);
-    return (
-      creation.readBack(TLS_KEY).publicKey ??
-      fail('token-unsuitable', 'the TLS key has no public half', { label: TLS_KEY.label })
-    );
-  } finally {
-    creation.close();
-  }
+  const publicKey = await withToken(token, (opened) => obtainKey(opened, TLS_KEY));
+  return publicKey ?? fail('token-unsuitable', 'the TLS key has no public half', { label: TLS_KEY.label });
 }
 
 /**

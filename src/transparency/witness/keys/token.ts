@@ -6,12 +6,13 @@
  */
 
 import type { KeySpec, PinOptions } from '#hsm/config';
-import type { Creation } from '#hsm/provisioning';
+import type { RemoteToken } from '#hsm/provisioning';
 import { openSigners, type Signers, withPin } from '#hsm/token';
 import { fail } from '#protocol/base';
 import { COSIGNATURE_KEY, makeVkey, NOTE_KEY, type SignBytes, type Vkey } from '#protocol/trust';
 import type { Config } from '../config.ts';
 import { type MlDsaKey, mlDsaKey, SEED_LABEL } from './ml-dsa.ts';
+import { obtainKey } from './provision.ts';
 
 export const logKey = ({ keys }: Config): KeySpec => ({ label: keys.log, kind: 'ed25519' });
 export const witnessKey = ({ keys }: Config): KeySpec => ({ label: keys.witness, kind: 'ed25519' });
@@ -51,15 +52,12 @@ function toVkeys(
  * Makes the missing keys, and never replaces one. @throws `token-unsuitable` if a key was not made inside the
  * token
  */
-export function makeKeys(creation: Creation, config: Config): WitnessKeys {
-  const obtain = (spec: KeySpec) => {
-    if (!creation.has(spec)) creation.createKey(spec);
-    return creation.readBack(spec).publicKey;
-  };
-  const publicKeys = specsOf(config).map(obtain);
+export async function makeKeys(token: RemoteToken, config: Config): Promise<WitnessKeys> {
+  const publicKeys: (Uint8Array | undefined)[] = [];
+  for (const spec of specsOf(config)) publicKeys.push(await obtainKey(token, spec));
   const secret = mlDsaSecret(config);
-  if (secret !== undefined) obtain(secret);
-  return toVkeys(config, publicKeys, secret && mlDsaKey(config.name, creation.sign(secret, SEED_LABEL)));
+  if (secret !== undefined) await obtainKey(token, secret);
+  return toVkeys(config, publicKeys, secret && mlDsaKey(config.name, await token.sign(secret, SEED_LABEL)));
 }
 
 export interface WitnessToken extends Pick<Signers, 'state' | 'died' | 'keep' | 'kept' | 'close'> {
