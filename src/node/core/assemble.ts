@@ -18,6 +18,7 @@ import { enterEpoch, OwnSuccession, pinMembers } from './incarnation.ts';
 import { type Log, type LogEvent, messageOf } from './log.ts';
 import { accountServices } from './login/account-services.ts';
 import { activeEntry, ownCode } from './measurement.ts';
+import { memberToken } from './member-token.ts';
 import { signedNotices } from './notices.ts';
 import { Publication, type PublicationParts } from './publication.ts';
 import { readmissionIn } from './readmission.ts';
@@ -214,13 +215,6 @@ function makeCore(
   const { fleet, rejoinAnswers } = entryFleet;
   const { lockDelayMs, ...timing } = config.timing;
   const verify = fastVerify();
-  // This node's own votes come back in every quorum certificate, and need no verification.
-  const sign = async (bytes: Uint8Array) => {
-    const signature = await token.sign(bytes);
-    verify.know(token.identityKey, bytes, signature);
-    return signature;
-  };
-  const { open, tag, evaluate, copy } = token;
   return new Core({
     fleet,
     elsewhere: () =>
@@ -230,7 +224,7 @@ function makeCore(
     spare: succession.spare,
     countsLostRecords: true,
     tokenSessions: config.tokenSessions,
-    token: { counters, open, tag, evaluate, copy, sign },
+    token: memberToken(token, counters, verify),
     store,
     server: link.peers,
     clock,
