@@ -23,6 +23,7 @@ import { endAll, Node, until } from './process.ts';
 vi.setConfig({ testTimeout: 300_000, hookTimeout: 120_000 });
 
 const CKR_DEVICE_REMOVED = 0x32;
+const CKR_PIN_INCORRECT = 0xa0;
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-outage-'));
 let layout: FleetLayout;
@@ -119,4 +120,16 @@ test('a node waits for an HSM that is unavailable at start, and keeps a PIN that
   for (const name of ['environ', 'cmdline'])
     for (const pid of [node.pid, modulePidOf(node.pid)])
       expect(readFileSync(`/proc/${pid}/${name}`, 'latin1')).not.toContain(pin);
+});
+
+// The last test, because the node remembers the refusal.
+test('no restart tries a PIN that the token refused after an outage', async () => {
+  const node = start();
+  await until(healthy, node);
+  shim.set({ function: 'C_Login', action: 'answer', value: CKR_PIN_INCORRECT, times: 1 });
+  process.kill(modulePidOf(node.pid)!, 'SIGKILL');
+  expect(await node.end()).toBe(7);
+  const next = start();
+  expect(await next.end()).toBe(7);
+  expect(next.output).toContain('the token refused this PIN before');
 });

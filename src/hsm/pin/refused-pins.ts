@@ -10,7 +10,7 @@ import { fail, HoldfastError, type Secret } from '#protocol/base';
 const CKR_PIN_INCORRECT = '0xa0';
 
 /** Runs `logIn`, unless this token has refused this PIN before. @throws `pin-refused` */
-export async function unlessRefused<T>(
+export async function unlessRefused<T extends { readonly died: Promise<unknown> }>(
   file: string,
   { label, pin }: { readonly label: string; readonly pin: Secret<string> },
   logIn: () => Promise<T>,
@@ -23,15 +23,21 @@ export async function unlessRefused<T>(
       'pin-refused',
       `the token refused this PIN before, and nothing was tried: if it is right now, remove ${file}`,
     );
-  try {
-    return await logIn();
-  } catch (error) {
-    if (!(error instanceof HoldfastError && error.evidence['returned'] === CKR_PIN_INCORRECT)) throw error;
+  const remember = (error: unknown): void => {
+    if (!(error instanceof HoldfastError && error.evidence['returned'] === CKR_PIN_INCORRECT)) return;
     try {
       writeAtomically(file, `${[...lines, lineFor(randomBytes(16).toString('hex'))].join('\n')}\n`);
     } catch {
       // The exit code of a refused PIN must come through, since it too keeps systemd from a restart.
     }
+  };
+  try {
+    const token = await logIn();
+    // It logs in again after each outage.
+    void token.died.then(remember);
+    return token;
+  } catch (error) {
+    remember(error);
     throw error;
   }
 }

@@ -85,7 +85,7 @@ export class Pool {
   #first: Connected = {};
   #counters: CounterState | undefined;
   readonly #failures = new Failures();
-  readonly #death = Promise.withResolvers<void>();
+  readonly #death = Promise.withResolvers<HoldfastError>();
   /** Calls that made objects since the module was loaded. */
   #objectCalls = 0;
   #isDiskFull = false;
@@ -136,7 +136,7 @@ export class Pool {
     return this.#state;
   }
 
-  get died(): Promise<void> {
+  get died(): Promise<HoldfastError> {
     return this.#death.promise;
   }
 
@@ -359,11 +359,11 @@ export class Pool {
   #markDead(cause: unknown): void {
     if (this.#closed) return;
     this.#state = 'dead';
-    this.#death.resolve();
     const why =
       cause instanceof HoldfastError
         ? cause
         : new HoldfastError('alarm', 'a thread of the token failed', {}, cause);
+    this.#death.resolve(why);
     this.#queue.pause(
       new HoldfastError(
         'token-unavailable',

@@ -1,5 +1,6 @@
 /** Decides when a program must restart because of its tokens or its TLS thread. */
 import { HoldfastError } from '#protocol/base';
+import { isPinRefused } from './retry.ts';
 import type { Token } from './token.ts';
 
 export interface RestartReason {
@@ -20,12 +21,17 @@ export function whenRestartNeeded(
   program: string,
   tls: { readonly died: Promise<void> },
 ): Promise<RestartReason> {
-  const reason = (what: string, inPlace: boolean) => () => ({
+  const reason = (what: string, inPlace: boolean): RestartReason => ({
     why: new HoldfastError('token-unavailable', `${what}: restart this ${program}`),
     inPlace,
   });
+  // The exit code of a refused PIN keeps a service manager from starting the program, and so trying it, again.
+  const afterDeath = (why: HoldfastError): RestartReason =>
+    isPinRefused(why)
+      ? { why, inPlace: false }
+      : reason('this process must not use the token any more', false);
   return Promise.race([
-    ...tokens.map(({ died }) => died.then(reason('this process must not use the token any more', false))),
-    tls.died.then(reason('the TLS thread crashed', true)),
+    ...tokens.map(({ died }) => died.then(afterDeath)),
+    tls.died.then(() => reason('the TLS thread crashed', true)),
   ]);
 }

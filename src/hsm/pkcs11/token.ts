@@ -120,8 +120,8 @@ export interface Token {
    * must be replaced.
    */
   readonly state: 'up' | 'away' | 'dead';
-  /** Resolves when the state becomes `dead`. */
-  readonly died: Promise<void>;
+  /** Resolves with the cause when the state becomes `dead`. */
+  readonly died: Promise<HoldfastError>;
   /** The function of the HSM that answers every call with an error, if there is one. */
   readonly failing: FailingCall | undefined;
   /** Whether the token is away because the disk with its files, or with the counters, is full. */
