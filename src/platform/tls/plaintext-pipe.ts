@@ -53,12 +53,9 @@ export function pipePlaintext(
   inner.pipe(tlsSocket, { end: false });
   // The main thread closes both directions at once.
   inner.once('end', () => tlsSocket.destroySoon());
-  for (const [one, other] of [
-    [tlsSocket, inner],
-    [inner, tlsSocket],
-  ] as const) {
-    one.on('error', () => one.destroy());
-    one.once('close', () => other.destroy());
-  }
+  for (const one of [tlsSocket, inner]) one.on('error', () => one.destroy());
+  inner.once('close', () => tlsSocket.destroy());
+  // After a regular end, the main thread may still have to read the last bytes.
+  tlsSocket.once('close', () => (tlsSocket.readableEnded ? inner.resume().destroySoon() : inner.destroy()));
   done(theirs);
 }

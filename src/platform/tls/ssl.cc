@@ -23,7 +23,10 @@ constexpr unsigned char HTTP[] = "\x08http/1.1";
 void *new_stack(size_t *bytes) {
   void *guard = mmap(0, GUARD_BYTES + STACK_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_STACK, -1, 0);
   if (guard == MAP_FAILED) return nullptr;
-  mprotect(guard, GUARD_BYTES, PROT_NONE);
+  if (mprotect(guard, GUARD_BYTES, PROT_NONE) != 0) {
+    munmap(guard, GUARD_BYTES + STACK_BYTES);
+    return nullptr;
+  }
   *bytes = STACK_BYTES;
   return static_cast<char *>(guard) + GUARD_BYTES;
 }

@@ -31,7 +31,10 @@ const api = {
   listen,
   connect: connectTo,
   renew: (id: number, context: TlsContext): void => acceptors.get(id)?.renew(context),
-  close: (id: number): void => acceptors.get(id)?.close(),
+  close: (id: number): void => {
+    acceptors.get(id)?.close();
+    acceptors.delete(id);
+  },
   signed: (id: number, signature: Uint8Array): void => signatures.take(id)?.resolve(signature),
   unsigned: (id: number, why: string): void =>
     signatures.take(id)?.reject(connectionError('token-unavailable', why)),
