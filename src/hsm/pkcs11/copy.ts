@@ -30,8 +30,23 @@ export function copyShare(
   call: OpenCall,
   next: CopyBinding,
 ): Uint8Array | undefined {
-  // From here on, nothing that fails is the fault of the client who sealed the share.
-  if (!opens(session, sealing, suite, call)) return undefined;
+  try {
+    // A share that opens through its copy opens without it too, because the key is the same.
+    return wrapAndTry(session, sealing, suite, call, next);
+  } catch (error) {
+    // If the share opens, the failure is not the fault of the client who sealed it.
+    if (opens(session, sealing, suite, call)) throw error;
+    return undefined;
+  }
+}
+
+function wrapAndTry(
+  session: Session,
+  sealing: Handle,
+  suite: ShareSuite,
+  call: OpenCall,
+  next: CopyBinding,
+): Uint8Array {
   const wrapped = using(
     session,
     keyEncryptionKey(session, sealing, suite, call, P11.CKA_EXTRACTABLE),
@@ -61,8 +76,9 @@ export function probeCopies(session: Session, suite: ShareSuite): void {
   const passOn = (own: Handle, from: Uint8Array, call: OpenCall, hops: number): void =>
     withKeyPair(session, 'derive', (spare, point) => {
       const next = { node: NO_ID, digest: NO_ID, from, to: compress(point) };
-      const wrapped = copyShare(session, own, suite, call, next);
-      if (wrapped === undefined) fail('token-unsuitable', 'a share does not open through its copy');
+      if (!opens(session, own, suite, call))
+        fail('token-unsuitable', 'a share does not open through its copy');
+      const wrapped = wrapAndTry(session, own, suite, call, next);
       if (hops > 1) passOn(spare, next.to, { ...call, copy: { ...next, wrapped } }, hops - 1);
     });
   const refusals = suite.sealings.flatMap(
