@@ -7,7 +7,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { openRecords } from '../../src/node/core/store/records.ts';
 import type { Store } from '../../src/node/core/store/store.ts';
 import type { MemberAccess } from '../../src/node/server/conversation.ts';
@@ -77,7 +77,10 @@ function reading(
   let nowMs = 0;
   const logEvent = (_: string, fields: object) => traces.push(fields);
   const core = {
-    member: { learn },
+    member: {
+      learn,
+      lacking: async (all: Map<Id, unknown>) => [...all.keys()].filter((slot) => !taught.includes(slot)),
+    },
     requests: 0,
     cursor: store.cursor.bind(store),
     keepCursor: store.keepCursor.bind(store),
@@ -256,4 +259,25 @@ describe('a node that heals', () => {
     expect(together.filter((slots) => slots.includes(objection.slot))).toEqual([[objection.slot]]);
     expect(taught.indexOf(objection.slot)).toBe(49);
   });
+});
+
+test('a page that another feed has brought is not fetched again, however long the token takes for it', async () => {
+  const [backlog, token] = [{} as CatchUpOptions['backlog'], Promise.withResolvers<undefined>()];
+  const summary = { attempt: 0, confirmed: 0, acks: false, rest: new Uint8Array(16) };
+  const page = { changes: changesFrom(0, 100), next: 100, head: 1000 };
+  backlog.from = peer;
+  const leading = reading(
+    () => page,
+    () => token.promise,
+    { backlog },
+  ).turn();
+  await expect.poll(() => backlog.learning !== undefined).toBe(true);
+  const brief = vi.fn(() => ({ ...page, changes: page.changes.map((change) => ({ ...change, summary })) }));
+  const follower = reading(brief, () => undefined, { backlog: { ...backlog, from: self } });
+  await follower.turn();
+  const following = follower.turn();
+  await setImmediate();
+  expect(brief).toHaveBeenCalledOnce();
+  token.resolve(undefined);
+  await Promise.all([leading, following]);
 });

@@ -6,7 +6,7 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { foreground, tryAgain } from '#hsm/config';
-import { verifyEd25519WithOpenSsl } from '#platform/openssl';
+import { hashWithOpenSsl, verifyEd25519WithOpenSsl } from '#platform/openssl';
 import { exitCodeOf, printError } from '#platform/output';
 import { readConfig } from '../core/config.ts';
 import { ServerFailed } from '../core/socket/servers.ts';
@@ -30,6 +30,7 @@ export async function runCore(
     ...(heal && isFirst ? ['--heal'] : []),
     ...(standby ? ['--standby'] : []),
   ];
+  hashWithOpenSsl();
   verifyEd25519WithOpenSsl();
   try {
     // Inside the `try`, because the addon for PKCS#11 may be missing.

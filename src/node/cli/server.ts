@@ -3,7 +3,7 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { foreground } from '#hsm/config';
-import { verifyEd25519WithOpenSsl } from '#platform/openssl';
+import { hashWithOpenSsl, verifyEd25519WithOpenSsl } from '#platform/openssl';
 import { exitCodeOf, printError, watchOutput } from '#platform/output';
 import { readConfig } from '../core/config.ts';
 import { startServer } from '../server/main.ts';
@@ -12,6 +12,7 @@ import type { NodeOptions } from './core.ts';
 /** Runs the server until it is stopped. Prints its errors. */
 export async function runServer({ config: file, heal, standby }: NodeOptions): Promise<void> {
   watchOutput();
+  hashWithOpenSsl();
   verifyEd25519WithOpenSsl();
   try {
     const config = readConfig(file);

@@ -11,7 +11,6 @@ import {
   type Fleet,
   isExhausted,
   type Message,
-  parseRegistration,
   registrationOf,
   type SlotAddress,
   shareIndex,
@@ -259,7 +258,7 @@ function readHolding(
   fleet: Fleet,
   self: Id,
 ): Holding {
-  const { generation, digest, core, shares } = parseRegistration(standing.registration, fleet);
+  const { generation, digest, core, shares } = registrationOf(standing, fleet);
   if (core.tombstone) return { slot, generation, share: core.credential.length > 0 ? 'moved' : 'deleted' };
   if (record.erased) return { slot, generation, share: 'erased' };
   const own = shares[shareIndex(fleet, self) - 1];

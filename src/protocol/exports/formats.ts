@@ -209,6 +209,7 @@ export {
   matches,
   type Sign,
   type Signed,
+  setHash,
   signMessage,
   tryVerify,
   type Verify,

@@ -22,11 +22,18 @@ export interface Signed {
 
 /** The id of a signing key: SHA-256 of its 33 bytes. */
 export function keyId(publicKey: Uint8Array): Id {
-  return idFromBytes(sha256(publicKey));
+  return hash(publicKey);
 }
 
+let sha256Id = (bytes: Uint8Array): Id => idFromBytes(sha256(bytes));
+
 export function hash(bytes: Uint8Array): Id {
-  return idFromBytes(sha256(bytes));
+  return sha256Id(bytes);
+}
+
+/** Replaces the SHA-256 of `hash` by a faster one, for the whole process. */
+export function setHash(faster: (bytes: Uint8Array) => Id): void {
+  sha256Id = faster;
 }
 
 export function signMessage<T extends MessageType>(type: T, message: Message<T>, sign: Sign): Signed {

@@ -24,8 +24,8 @@ export interface CatchUpOptions {
   readonly behind: (peer: Id, changes: number) => void;
   /** Whether this member cannot vote before it has read the feed. */
   readonly isUrgent: () => boolean;
-  /** Shared by the tasks of all peers: whose feed brings whole pages of new proofs now. */
-  readonly backlog: { from?: Id | undefined };
+  /** Shared by the tasks of all peers: whose feed brings whole pages of new proofs now, and the work on its page. */
+  readonly backlog: { from?: Id | undefined; learning?: Promise<unknown> };
 }
 
 const PAGE = 100;
@@ -82,6 +82,7 @@ export function catchUpTask(
   let readTo: number | undefined;
   let backoffSteps = 0;
   let emptyTurns = 0;
+  let isPostponed = false;
   const quietMs = Math.max(
     options.intervalMs,
     Math.min(QUIET.intervals * options.intervalMs, QUIET.pauseMaxMs),
@@ -192,9 +193,12 @@ export function catchUpTask(
   };
 
   return async (stop) => {
+    // This waits only for this member's own work, so no peer can prolong it by stalling.
+    if (isPostponed) await Promise.allSettled([backlog.learning]);
     const pauseForPeopleMs = pacer.beginStep();
     const cursor = readTo ?? (await core.cursor(peer));
     const page = await nextPage(cursor, stop);
+    isPostponed = page === 'later';
     if (page === 'later')
       return options.vary(
         isUrgent() ? Math.min(options.intervalMs, URGENT_PAUSE_MS.later) : options.intervalMs,
@@ -212,7 +216,9 @@ export function catchUpTask(
       options.behind(peer, head);
       return pause(false);
     }
-    const outcomes = await learnAll(changes, stop);
+    const learning = learnAll(changes, stop);
+    if (backlog.from === peer) backlog.learning = learning;
+    const outcomes = await learning;
     if (outcomes === undefined) return 0;
     await saveCursor(next > cursor ? next : cursor);
     // Report this only after the changes are stored, because healing depends on it (server/service.ts).
