@@ -4,8 +4,8 @@
  * takes more memory.
  */
 import { execFileSync } from 'node:child_process';
-import { symlinkSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { buildPackage } from '../packages/build.ts';
 import { packages } from '../packages/packages.ts';
@@ -32,12 +32,21 @@ export function buildProgram(folder: string): void {
   symlinkSync(join(PROJECT, 'node_modules'), join(folder, 'node_modules'));
 }
 
-/** @param project a checkout of any release since 0.3 @returns the main file of its program, in a new folder */
+/** page.ts names a folder, so that its parts share their builds. */
+let builds = process.env['HOLDFAST_BENCH_BUILDS'];
+
+/** Builds each program once. @param project a checkout of any release since 0.3 @returns its main file */
 export async function builtProgram(project: string): Promise<string> {
-  const { folder } = temporaryFolder();
-  const its: { buildProgram: typeof buildProgram } = await import(join(project, 'scripts/bench/built.ts'));
-  its.buildProgram(folder);
-  execFileSync(join(project, 'scripts/build-provider'), [folder]);
+  builds ??= temporaryFolder().folder;
+  const folder = join(builds, basename(project));
+  if (!existsSync(`${folder}.done`)) {
+    rmSync(folder, { recursive: true, force: true });
+    mkdirSync(folder);
+    const its: { buildProgram: typeof buildProgram } = await import(join(project, 'scripts/bench/built.ts'));
+    its.buildProgram(folder);
+    execFileSync(join(project, 'scripts/build-provider'), [folder]);
+    writeFileSync(`${folder}.done`, '');
+  }
   return join(folder, 'src/cli/main.js');
 }
 

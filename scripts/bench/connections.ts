@@ -5,22 +5,21 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { request } from 'undici';
 import { commitOf } from '../../test/compat/releases.ts';
 import { checkOut } from '../../test/e2e/earlier-releases.ts';
 import { builtProgram } from './built.ts';
 import { Child } from './child.ts';
 import { DevelopmentFleet } from './development-fleet.ts';
-import { type Visit, visitsOver } from './dispatchers.ts';
 import { clientSetupOf, type FleetLoad } from './fleet-recoveries.ts';
 import { rateOf, sumOf } from './interleave.ts';
-import { type LoadResult, load, requireAllDone } from './load.ts';
+import { type LoadResult, requireAllDone } from './load.ts';
 import { logProgress, percentile, report, round } from './report.ts';
 import { moduleAt } from './slow-hsm.ts';
 
 const VERSION = '0.4';
 const SLOW = { deviceMs: 20, sessions: 16, atOnce: 40 };
 const ASK_EVERY_MS = 10;
+const CROWD_MS = 5_000;
 const TURNS = 4;
 /** Lets a fleet catch up before the other one has its turn. */
 const SETTLE_MS = 2_000;
@@ -42,7 +41,7 @@ interface Handshakes {
 }
 
 /** Without a warm-up, because a node's first crowd is the hardest. */
-async function handshakes({ nodes, durationMs }: FleetLoad, main: string): Promise<Handshakes> {
+async function handshakes({ nodes }: FleetLoad, main: string): Promise<Handshakes> {
   const at = await DevelopmentFleet.make(
     nodes,
     moduleAt(SLOW.deviceMs),
@@ -52,18 +51,17 @@ async function handshakes({ nodes, durationMs }: FleetLoad, main: string): Promi
   try {
     await at.up();
     const authority = readFileSync(at.profile.caFile, 'utf8');
-    const url = new URL('/health', at.fleet.nodes[0]?.url);
-    const ask = (visit: Visit) =>
-      visit(async (dispatcher) => (await request(url, { dispatcher })).body.dump());
-    const [fresh, open] = [
-      visitsOver({ authority, connections: 'new' }),
-      visitsOver({ authority, connections: 1 }),
-    ];
-    await ask(open);
+    const url = new URL('/health', at.fleet.nodes[0]?.url).href;
+    // In one process, the request on the open connection would also wait for the clients' half of all handshakes.
+    const program = new URL('./health-process.ts', import.meta.url);
+    const [fresh, open] = [Child.start(program), Child.start(program)];
+    await fresh.call('prepare', { url, authority, connections: 'new' });
+    await open.call('prepare', { url, authority, connections: 1 });
     const [crowd, watcher] = await Promise.all([
-      load(SLOW.atOnce, () => () => ask(fresh), durationMs / 3),
-      load(1, () => () => Promise.all([ask(open), sleep(ASK_EVERY_MS)]), durationMs / 3),
+      fresh.call<LoadResult>('ask', { inFlight: SLOW.atOnce, everyMs: 0, durationMs: CROWD_MS }),
+      open.call<LoadResult>('ask', { inFlight: 1, everyMs: ASK_EVERY_MS, durationMs: CROWD_MS }),
     ]);
+    await Promise.all([fresh.end(), open.end()]);
     return {
       perSecond: round(crowd.done / crowd.seconds),
       failed: sumOf(

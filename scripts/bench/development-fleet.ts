@@ -43,6 +43,11 @@ function devUp(main: string, folder: string, ...options: readonly string[]): voi
   execFileSync(process.execPath, [main, 'dev', 'up', '--dir', folder, ...options], { stdio: 'pipe' });
 }
 
+export const profiled = (member: Member, into: string): Member => ({
+  ...member,
+  environment: { ...member.environment, NODE_OPTIONS: `--cpu-prof --cpu-prof-dir=${into}` },
+});
+
 export class DevelopmentFleet {
   readonly folder: string;
   readonly module: string;
@@ -105,8 +110,7 @@ export class DevelopmentFleet {
     const [first] = nodes;
     if (profileInto === undefined || first === undefined) return;
     await stop(first);
-    const NODE_OPTIONS = `--cpu-prof --cpu-prof-dir=${profileInto}`;
-    await startMember(this.layout, { ...first, environment: { ...first.environment, NODE_OPTIONS } });
+    await startMember(this.layout, profiled(first, profileInto));
   }
 
   down: () => Promise<void> = async () => undefined;

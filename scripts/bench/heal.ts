@@ -7,68 +7,89 @@ import type { DevelopmentFleet } from './development-fleet.ts';
 import { fillFleet } from './fill-fleet.ts';
 import { clientSetupOf, type FleetLoad } from './fleet-recoveries.ts';
 import { type LoadResult, requireAllDone } from './load.ts';
-import { fleetWithSpare, type Program, programOf, REPAIRS, repair, whileRunning } from './repair-fleet.ts';
+import {
+  fleetWithSpare,
+  type Program,
+  programOf,
+  type Repaired,
+  type RepairKind,
+  repair,
+  whileRunning,
+} from './repair-fleet.ts';
 import { logProgress, report, round } from './report.ts';
 
 const PROJECT = join(import.meta.dirname, '../..');
 const RELEASE = '0.4';
 const SLICE_MS = 5_000;
 
+interface RepairLoad extends FleetLoad {
+  readonly kinds: readonly RepairKind[];
+}
+
+function figuresOf({ seconds, cpuSeconds, peakMiB }: Repaired, slots: number, floorMs: number): object {
+  const msEach = (1000 * seconds) / slots;
+  return {
+    slots,
+    seconds: round(seconds),
+    msEach: round(msEach),
+    cpuMsEach: round((1000 * cpuSeconds) / slots),
+    floorMsEach: round(floorMs),
+    timesFloor: round(msEach / floorMs),
+    peakMiB,
+  };
+}
+
 /** Time and memory at each size, beside the floor. @param sizes numbers of slots, rising */
-export async function heal({ deviceMs }: FleetLoad, sizes: readonly number[]): Promise<void> {
+export async function heal(
+  { deviceMs, kinds, profileInto }: RepairLoad,
+  sizes: readonly number[],
+): Promise<void> {
   const now = await programOf(PROJECT);
   const at = await fleetWithSpare(now, deviceMs);
   for (const [i, slots] of sizes.entries()) {
     const floor = await fillFleet(at, sizes[i - 1] ?? 0, slots);
-    for (const kind of REPAIRS) {
-      const { seconds, cpuSeconds, peakMiB } = await whileRunning(at, now, () => repair(at, kind, now));
-      const msEach = (1000 * seconds) / slots;
-      report('heal', {
-        kind,
-        slots,
-        deviceMs,
-        seconds: round(seconds),
-        msEach: round(msEach),
-        cpuMsEach: round((1000 * cpuSeconds) / slots),
-        floorMsEach: round(floor[kind]),
-        timesFloor: round(msEach / floor[kind]),
-        peakMiB,
-      });
+    for (const kind of kinds) {
+      const repaired = await whileRunning(at, now, () => repair(at, kind, now, profileInto));
+      report('heal', { kind, deviceMs, ...figuresOf(repaired, slots, floor[kind]) });
     }
   }
   await at.remove();
 }
 
-/** Repairs one fleet with the release, with today's program, and with today's among peers of the release. */
-export async function healBesideRelease({ deviceMs }: FleetLoad, slots: number): Promise<void> {
+/**
+ * Repairs one fleet with the release and with today's program.
+ * @param withMixed also with today's among peers of the release
+ */
+export async function healBesideRelease(
+  { deviceMs, kinds }: RepairLoad,
+  slots: number,
+  withMixed: boolean,
+): Promise<void> {
   const [now, release] = [await programOf(PROJECT), await programOf(checkOut(commitOf(RELEASE)))];
   const at = await fleetWithSpare(release, deviceMs);
-  await fillFleet(at, 0, slots);
-  for (const kind of REPAIRS) {
-    logProgress(`${kind}, three times`);
+  const floor = await fillFleet(at, 0, slots);
+  for (const kind of kinds) {
+    logProgress(`${kind}, with each program`);
     const run = (own: Program, peers: Program) => whileRunning(at, peers, () => repair(at, kind, own));
-    const [before, today, mixed] = [
-      await run(release, release),
-      await run(now, now),
-      await run(now, release),
-    ];
+    const [before, today] = [await run(release, release), await run(now, now)];
+    const mixed = withMixed && (await run(now, release));
     report('heal-release', {
       kind,
-      slots,
       deviceMs,
+      ...figuresOf(today, slots, floor[kind]),
       version: RELEASE,
-      seconds: { before: round(before.seconds), now: round(today.seconds), mixed: round(mixed.seconds) },
+      secondsBefore: round(before.seconds),
       speedUp: round(before.seconds / today.seconds),
-      mixedSpeedUp: round(before.seconds / mixed.seconds),
       cpuOfBefore: round(today.cpuSeconds / before.cpuSeconds),
+      ...(mixed && { mixedSpeedUp: round(before.seconds / mixed.seconds) }),
     });
   }
   await at.remove();
 }
 
 /** The rate of recoveries during each repair, compared with that of the whole fleet just before. */
-export async function healUnderLoad(options: FleetLoad, slots: number): Promise<void> {
-  const { deviceMs, inFlight, durationMs } = options;
+export async function healUnderLoad(options: RepairLoad, slots: number): Promise<void> {
+  const { deviceMs, inFlight, durationMs, warmUpMs, kinds } = options;
   const now = await programOf(PROJECT);
   const at = await fleetWithSpare(now, deviceMs);
   await fillFleet(at, 0, slots);
@@ -79,8 +100,8 @@ export async function healUnderLoad(options: FleetLoad, slots: number): Promise<
       requireAllDone(loaded);
       return loaded.done / loaded.seconds;
     };
-    await rateFor(durationMs);
-    for (const kind of REPAIRS) {
+    await rateFor(warmUpMs);
+    for (const kind of kinds) {
       const normal = await rateFor(durationMs);
       const rates: number[] = [];
       let isOver = false;

@@ -3,7 +3,7 @@
  * on stdout and progress on stderr. docs/understand/performance.md explains each result.
  *
  *   npm run bench -- [--quick] [--long] [--only NAME,NAME] [--goals] [--raw-clients] [--nodes N,N] [--slots N,N] [--seconds S]
- *     [--postgres] [--device-ms MS] [--cpu-prof FOLDER]
+ *     [--warm-up S] [--repair heal|replace] [--postgres] [--device-ms MS] [--cpu-prof FOLDER]
  *
  * --goals measures only what goals.ts lists, except what needs `--only` with overload, connections or node.
  */
@@ -28,6 +28,7 @@ import { lastRelease } from './last-release.ts';
 import { networkHsm } from './network-hsm.ts';
 import { overload } from './overload.ts';
 import { busyCores } from './proc.ts';
+import { REPAIRS } from './repair-fleet.ts';
 import { logProgress, results, round } from './report.ts';
 import { slots } from './slots.ts';
 import { moduleAt } from './slow-hsm.ts';
@@ -44,6 +45,8 @@ const { values } = parseArgs({
     'raw-clients': { type: 'boolean', default: false },
     nodes: { type: 'string' },
     seconds: { type: 'string' },
+    'warm-up': { type: 'string' },
+    repair: { type: 'string' },
     slots: { type: 'string' },
     'device-ms': { type: 'string' },
     'cpu-prof': { type: 'string' },
@@ -70,9 +73,12 @@ const usual = {
   deviceMs,
   ...scale,
   durationMs,
-  warmUpMs: quick ? 1000 : 30_000,
+  warmUpMs: 1000 * Number(values['warm-up'] ?? (quick ? 1 : 30)),
+  profileInto: values['cpu-prof'] && resolve(values['cpu-prof']),
   ceilingMs: Math.max(1000, durationMs / 5),
 };
+
+const repairs = { ...usual, kinds: REPAIRS.filter((kind) => kind === (values.repair ?? kind)) };
 
 async function ceilings(): Promise<void> {
   for (const size of sizes) {
@@ -82,10 +88,8 @@ async function ceilings(): Promise<void> {
 }
 
 async function fleets(): Promise<void> {
-  const profileInto = values['cpu-prof'] && resolve(values['cpu-prof']);
   const kinds = quick || values['raw-clients'] ? [true] : [true, false];
-  for (const nodes of sizes)
-    for (const raw of kinds) await fleetRecoveries({ ...usual, nodes, raw, profileInto });
+  for (const nodes of sizes) for (const raw of kinds) await fleetRecoveries({ ...usual, nodes, raw });
 }
 
 const benches: Readonly<Record<string, () => Promise<unknown>>> = {
@@ -95,15 +99,15 @@ const benches: Readonly<Record<string, () => Promise<unknown>>> = {
   'hsm-calls': () => hsmCalls({ ...usual, nodes: 5, accounts: quick ? 1 : 5 }, quick ? 4 : 60),
   'network-hsm': () => networkHsm(usual),
   devices: () => fleetRecoveries({ ...usual, deviceMs: 2 }),
-  node: () => built(usual, quick ? 1_000 : 60_000),
+  node: () => built(usual, 2 * usual.warmUpMs),
   distance: () => distance({ ...usual, accounts: 4, inFlight: 1, durationMs: durationMs / 3 }, [0, 80]),
   overload: () => overload({ ...usual, accounts: (deviceMs > 0 ? 2 : 6) * usual.accounts }),
   connections: () => connections(usual),
   'last-release': () => lastRelease({ ...usual, reusesConnections: true }, quick ? 1_000 : 60_000),
   slots: () => slots(counts, durationMs, values.postgres),
-  heal: () => heal(usual, repaired),
-  'heal-release': () => healBesideRelease(usual, Math.min(...repaired)),
-  'heal-load': () => healUnderLoad(usual, Math.min(...repaired)),
+  heal: () => heal(repairs, repaired),
+  'heal-release': () => healBesideRelease(repairs, Math.min(...repaired), long),
+  'heal-load': () => healUnderLoad(repairs, Math.min(...repaired)),
   counters: () => counters(outside, durationMs),
   backup: () => backup(quick ? 32 : 512),
   'backup-release': () => backupBesideRelease(quick ? 32 : 512),
@@ -137,6 +141,9 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
 const unknown = only?.find((name) => benches[name] === undefined);
 if (unknown !== undefined) {
   logProgress(`there is no ${unknown}: ${Object.keys(benches).join(', ')}`);
+  process.exitCode = 2;
+} else if (repairs.kinds.length === 0) {
+  logProgress(`--repair: expected ${REPAIRS.join(' or ')}`);
   process.exitCode = 2;
 } else {
   try {

@@ -8,7 +8,7 @@ import { logTail, pidOf, stop } from '../../src/operator/dev/fleet/processes.ts'
 import { stopFleet } from '../../src/operator/dev/fleet/start.ts';
 import { builtProgram } from './built.ts';
 import { closing, temporaryFolder } from './cleanup.ts';
-import { DevelopmentFleet } from './development-fleet.ts';
+import { DevelopmentFleet, profiled } from './development-fleet.ts';
 import { cpuSeconds, residentMiB } from './proc.ts';
 import { moduleAt } from './slow-hsm.ts';
 
@@ -73,8 +73,16 @@ export async function whileRunning<T>(
   }
 }
 
-/** Healing lasts until the node is ready, and a replacement until the next spare has all shares. */
-export async function repair(at: DevelopmentFleet, kind: RepairKind, program: Program): Promise<Repaired> {
+/**
+ * Healing lasts until the node is ready, and a replacement until the next spare has all shares.
+ * @param profileInto folder for CPU profiles of a node that heals
+ */
+export async function repair(
+  at: DevelopmentFleet,
+  kind: RepairKind,
+  program: Program,
+  profileInto?: string,
+): Promise<Repaired> {
   const member = memberOf(at.layout, NODE);
   const cpuBefore = at.spent().nodes - cpuSeconds(pidOf(member) ?? 0);
   await stop(member);
@@ -86,7 +94,7 @@ export async function repair(at: DevelopmentFleet, kind: RepairKind, program: Pr
   }, POLL_MS);
   const beganMs = performance.now();
   try {
-    if (kind === 'heal') program.start(member, '--heal');
+    if (kind === 'heal') program.start(profileInto ? profiled(member, profileInto) : member, '--heal');
     else await replace(at, program);
     await untilReady(member);
   } finally {
