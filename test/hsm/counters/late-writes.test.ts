@@ -124,4 +124,16 @@ describe.each(sites)('a counter store with $name', ({ make }) => {
       { numRuns: process.env['HOLDFAST_LONG'] === '1' ? 5000 : 100, examples: [[LATE_JUMP]] },
     );
   }, 600_000);
+
+  it('spares a new object that got the handle of one whose destruction came late', () => {
+    const commits = Array.from({ length: SLOTS }, (_, n) => [n]);
+    const steps = commits.flatMap((commit) => [commit, 'compact' as const]);
+    for (let writes = 0; writes < 25; writes += 1)
+      for (let count = 1; count <= 3; count += 1) {
+        const run = new Run(make());
+        run.connect({ steps, writes, delay: 3 });
+        run.connect({ steps: [...commits.slice(0, count), 'clean up'], writes: 1000, delay: 0 });
+        run.finish();
+      }
+  });
 });
