@@ -15,7 +15,9 @@ const PACKAGES = {
 
 /** The entry points of the client are those that apps get. */
 const entryPoints = (name) =>
-  name === 'client' ? '^src/client/((node|browser)/)?index[.]ts$' : `^src/${name}/exports/`;
+  name === 'client'
+    ? '^src/client/(node/|browser/|history/|history/node/|)index[.]ts$'
+    : `^src/${name}/exports/`;
 
 /** Within a package: which of its other folders a folder may import. */
 const PRIMITIVES = ['base', 'statements', 'oprf', 'fleet'];
@@ -39,7 +41,7 @@ const IMPORTERS = {
   pkcs11js: ['hsm/pkcs11'],
   'graphene-pk11': ['hsm/provisioning'],
   'shamir-secret-sharing': ['hsm/pin', 'operator/ceremony/cards'],
-  '@noble': ['backup/format', 'protocol'],
+  '@noble': ['backup/format', 'client/history/format', 'protocol'],
   '@aws-sdk': ['backup/storage/s3'],
   pg: ['node/server/store'],
   commander: ['cli', '\\w+/cli', '\\w+/exports', 'platform/terminal'],
@@ -52,7 +54,7 @@ const rule = (name, comment, from, to) => ({ name, comment, severity: 'error', f
 const src = { path: '^src/' };
 const browser = {
   path: folders(['protocol', 'client', 'platform/look', 'transparency/(audit|evidence)', '\\w+/web']),
-  pathNot: '^src/client/node/',
+  pathNot: folders(['client/node', 'client/history/node']),
 };
 const launcher =
   '^src/(node/release/(launch|check|permissions|node-flags|tree|note|manifest)|protocol/(base|exports)/errors)[.]ts$';
@@ -114,7 +116,7 @@ export default {
     ),
     rule('browser-no-node', 'this code runs in browsers', browser, { dependencyTypes: ['core'] }),
     rule('browser-no-node-code', 'this code runs in browsers', browser, {
-      path: folders(['client/node', 'platform', 'hsm']),
+      path: folders(['client/node', 'client/history/node', 'platform', 'hsm']),
       pathNot: '^src/platform/(look/|exports/look[.]ts$)',
     }),
     rule(

@@ -37,6 +37,7 @@ export const CONDITIONAL: Readonly<Record<string, Readonly<Record<string, string
     node: 'src/client/node/main.ts',
     browser: 'src/client/browser/main.ts',
   },
+  'src/client/history/index.ts': { node: 'src/client/history/node/main.ts' },
 };
 
 export const packages: readonly PackagePlan[] = [
@@ -48,6 +49,8 @@ export const packages: readonly PackagePlan[] = [
       '.': 'src/client/index.ts',
       './node': 'src/client/node/index.ts',
       './browser': 'src/client/browser/index.ts',
+      './history': 'src/client/history/index.ts',
+      './history/node': 'src/client/history/node/index.ts',
       './testing': 'src/client/testing/index.ts',
     },
     files: [],
@@ -60,6 +63,7 @@ export const packages: readonly PackagePlan[] = [
     import { connect } from '@holdfast/client';              browsers, Node and React Native
     import { memoFiles } from '@holdfast/client/node';       what Node adds: files, native Argon2id, certification authorities
     import { openBrowserStores } from '@holdfast/client/browser';   what browsers add: stores in IndexedDB
+    import { openHistory } from '@holdfast/client/history';         incremental backups of your app's data
     import { MemoryFleet } from '@holdfast/client/testing';         a fleet in memory, for your tests
 
 docs/integrate/sdk.md in the repository tells how to use it, task by task.`,

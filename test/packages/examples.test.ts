@@ -28,6 +28,7 @@ declare const root: string, policy: C.TrustPolicy, trusted: C.Trusted, learned: 
 declare const known: C.KnownStore, memos: C.MemoStore, oldMemos: C.MemoStore, slot: Id, generation: number, digest: Id;
 declare const events: C.SeenEvent[], recovered: Extract<C.Recovered, { kind: 'opened' }>, node: { identityKey: Uint8Array };
 declare const stores: Awaited<ReturnType<typeof openBrowserStores>>, web: ReturnType<typeof fetchWith>;
+declare const history: ReturnType<typeof openHistory>, snapshot: Awaited<ReturnType<typeof history.open>>;
 declare const fleet: InstanceType<typeof MemoryFleet>;
 declare const authenticators: C.Authenticators, library: C.JsonAuthenticators, vault: C.Vault, profile: C.Profile;
 declare const creationOptions: PublicKeyCredentialCreationOptions, requestOptions: PublicKeyCredentialRequestOptions;

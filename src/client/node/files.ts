@@ -23,20 +23,21 @@ export function stateFolder(): string {
   }
 }
 
-/** @returns undefined if there is no such file */
-function readIfThere(file: string): Promise<string | undefined> {
-  return readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return undefined;
-    throw error;
-  });
+/** For `catch`: turns "no such file" into undefined. */
+export function unlessAbsent(error: { readonly code?: string }): undefined {
+  if (error.code !== 'ENOENT') throw error;
 }
 
 /** Only the user can read the file, and the folders that it makes for it. */
-async function replaceFile(path: string, text: string): Promise<void> {
+export async function replaceFile(
+  path: string,
+  content: string | Uint8Array,
+  temporary = `${path}.new`,
+): Promise<void> {
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
-  const file = await open(`${path}.new`, 'w', 0o600);
+  const file = await open(temporary, 'w', 0o600);
   try {
-    await file.writeFile(text);
+    await file.writeFile(content);
     await file.sync();
   } catch (error) {
     // The system does not say which disk is full.
@@ -44,7 +45,7 @@ async function replaceFile(path: string, text: string): Promise<void> {
   } finally {
     await file.close();
   }
-  await rename(`${path}.new`, path);
+  await rename(temporary, path);
   // The new name is durable only with its folder. Windows and some file systems cannot sync one.
   const folder = await open(dirname(path)).catch(() => undefined);
   await folder?.sync().catch(() => undefined);
@@ -64,7 +65,7 @@ const writes = new Map<string, Promise<void>>();
  */
 export function fileStorage(directory: string): TextStorage {
   return {
-    getItem: (name) => readIfThere(join(directory, name)),
+    getItem: (name) => readFile(join(directory, name), 'utf8').catch(unlessAbsent),
     setItem: (name, text) => {
       const file = join(directory, name);
       const write = () => replaceFile(file, text);

@@ -14,6 +14,8 @@ const ENTRIES = {
   client: 'src/client/index.ts',
   'client/node': 'src/client/node/index.ts',
   'client/browser': 'src/client/browser/index.ts',
+  'client/history': 'src/client/history/index.ts',
+  'client/history/node': 'src/client/history/node/index.ts',
   'client/testing': 'src/client/testing/index.ts',
   verify: 'src/{transparency,verify}/index.ts',
 };

@@ -1,0 +1,31 @@
+/** Chooses mostly unused packs for a backup to move out of, so that a later prune can delete them. */
+import type { ChunkTable } from '../format/chunk-table.ts';
+import { PACK_PADDING_STEP } from '../format/pack.ts';
+import type { Listing } from '../session.ts';
+
+/** A backup moves about this much, or this part of the history if that is more. */
+const BUDGET = { bytes: 1 << 20, part: 0.001 };
+
+export function sparsePacks(chunks: ChunkTable, packs: Listing): ReadonlySet<string> {
+  const usedBytes = new Map<string, number>();
+  let total = 0;
+  for (let row = 0; row < chunks.length; row += 1) {
+    const { pack, length } = chunks.get(row);
+    usedBytes.set(pack, (usedBytes.get(pack) ?? 0) + length);
+    total += length;
+  }
+  const candidates = [...usedBytes]
+    // A new pack would have padding too.
+    .map(([pack, used]) => ({ pack, used, size: (packs.get(pack) ?? 0) - PACK_PADDING_STEP }))
+    .filter(({ used, size }) => 2 * used < size)
+    .sort((one, other) => one.used / one.size - other.used / other.size);
+
+  const chosen = new Set<string>();
+  let budget = Math.max(BUDGET.bytes, total * BUDGET.part);
+  for (const { pack, used } of candidates) {
+    budget -= used;
+    if (budget < 0 && chosen.size > 0) break;
+    chosen.add(pack);
+  }
+  return chosen;
+}

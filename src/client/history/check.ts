@@ -1,0 +1,103 @@
+/** Reads snapshots as a restore would, and notes damaged packs, so that the next backup replaces them. */
+import {
+  type Catalogue,
+  chooseEntry,
+  readCatalogue,
+  readCurrentCatalogue,
+  readManifest,
+} from './catalogue.ts';
+import { type Chunk, ChunkIndex } from './format/chunk-table.ts';
+import { chunksOf, type ItemChunk, type Manifest } from './format/manifest.ts';
+import { loosePacks, offersDamage } from './loose-packs.ts';
+import { free } from './memory.ts';
+import { readChunks } from './read-chunks.ts';
+import { isDamage, type Session } from './session.ts';
+import type { Checked, Damage, FailedItem } from './types.ts';
+
+const placeOf = ({ pack, offset, length }: Chunk): string => `${pack} ${offset} ${length}`;
+
+/** Downloads a chunk once, however many snapshots have it. */
+class Verifier {
+  readonly #session: Session;
+  readonly #catalogue: Catalogue;
+  readonly #intact = new ChunkIndex();
+  readonly #noted: Set<string>;
+
+  constructor(session: Session, catalogue: Catalogue) {
+    this.#session = session;
+    this.#catalogue = catalogue;
+    this.#noted = new Set(catalogue.inventory.damaged.keys());
+  }
+
+  /** @param isTrusted a thief's manifest must not get intact packs noted as damaged */
+  async failedItems(manifest: Manifest, isTrusted: boolean): Promise<FailedItem[]> {
+    const faults = new Map<string, string>();
+    for await (const read of readChunks(this.#session, this.#catalogue.keys, this.#unverified(manifest))) {
+      if (read.content === undefined) {
+        faults.set(placeOf(read.chunk), read.why);
+        if (isTrusted) await this.#note(read.chunk.pack);
+      } else {
+        this.#intact.add(read.chunk);
+        free(read.content);
+      }
+      this.#session.advance('bytes', read.chunk.plainBytes);
+    }
+    if (faults.size === 0) return [];
+    return [...manifest.items.values()].flatMap((item) => {
+      const why = Array.from(chunksOf(manifest, item), (chunk) => faults.get(placeOf(chunk))).find(Boolean);
+      return why === undefined ? [] : [{ name: item.name, why }];
+    });
+  }
+
+  /** In place of a damaged manifest, the next backup believes the indexes of its packs. */
+  async checkLoosePacks(): Promise<void> {
+    for (const pack of loosePacks(this.#catalogue, new Set(this.#intact.table.packs)))
+      if (await offersDamage(this.#session, this.#catalogue, pack)) await this.#note(pack);
+  }
+
+  *#unverified(manifest: Manifest): Generator<ItemChunk> {
+    for (const item of manifest.items.values())
+      for (const chunk of chunksOf(manifest, item)) {
+        const known = this.#intact.find(chunk.hash);
+        if (known === undefined || placeOf(known) !== placeOf(chunk)) yield chunk;
+      }
+  }
+
+  async #note(pack: string): Promise<void> {
+    if (this.#noted.has(pack) || !this.#catalogue.inventory.packs.has(pack)) return;
+    this.#noted.add(pack);
+    await this.#session.put('damaged', pack);
+  }
+}
+
+/** @param id by default all snapshots but the untrusted ones */
+export async function check(session: Session, id: string | undefined): Promise<Checked> {
+  const catalogue = await (id === undefined ? readCurrentCatalogue : readCatalogue)(session);
+  const entries =
+    id === undefined
+      ? catalogue.entries.filter(({ status }) => status !== 'untrusted')
+      : [chooseEntry(catalogue, id)];
+  const verifier = new Verifier(session, catalogue);
+  const intact: string[] = [];
+  const damage: Damage[] = [];
+  session.advance('total', entries.length);
+  for (const entry of entries) {
+    try {
+      const failed = await verifier.failedItems(
+        await readManifest(session, catalogue, entry),
+        entry.status === 'ok',
+      );
+      for (const { name, why } of failed) damage.push({ snapshot: entry.id, item: name, why });
+      if (failed.length === 0) intact.push(entry.id);
+    } catch (error) {
+      if (!isDamage(error)) throw error;
+      damage.push({ snapshot: entry.id, why: error.message });
+    }
+    session.advance('done', 1);
+  }
+  if (damage.length === 0) return { intact, damage };
+  if (damage.some(({ item }) => item === undefined)) await verifier.checkLoosePacks();
+  // What another device has pruned meanwhile is not damaged.
+  const remaining = new Set((await readCatalogue(session)).entries.map((entry) => entry.id));
+  return { intact, damage: damage.filter(({ snapshot }) => remaining.has(snapshot)) };
+}

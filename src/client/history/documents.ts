@@ -1,0 +1,74 @@
+/** Reads and writes the objects that are encrypted in one piece: records, manifests and checkpoints. */
+import { fail, HoldfastError, type Id, idFromBytes } from '#protocol/base';
+import type { Keyring } from './format/epoch.ts';
+import { decodeManifest, MANIFEST_BYTES_MAX } from './format/manifest.ts';
+import { decodeRecord, RECORD_BYTES_MAX } from './format/record.ts';
+import { free } from './memory.ts';
+import type { Folder, Listing, Session } from './session.ts';
+
+interface Kind<T> {
+  readonly folder: Folder;
+  readonly bytesMax: number;
+  readonly decode: (plain: Uint8Array) => T;
+}
+
+export const RECORD = { folder: 'snapshots', bytesMax: RECORD_BYTES_MAX, decode: decodeRecord } as const;
+export const MANIFEST = {
+  folder: 'manifests',
+  bytesMax: MANIFEST_BYTES_MAX,
+  decode: decodeManifest,
+} as const;
+export const CHECKPOINT = { ...MANIFEST, folder: 'checkpoints' } as const;
+
+export interface Opened<T> {
+  readonly content: T;
+  /** The keyed hash of the stored bytes. Unlike their tag, it also binds somebody who has the key. */
+  readonly digest: Id;
+}
+
+/** Frees `plain`. @returns the digest */
+export async function writeDocument(
+  session: Session,
+  folder: Folder,
+  id: string,
+  plain: Uint8Array,
+): Promise<Id> {
+  const epoch = session.setup.keys.current;
+  const sealed = await session.cipher(epoch, folder, id).seal(0, plain);
+  free(plain);
+  const digest = idFromBytes(await session.hash(epoch, sealed));
+  await session.put(folder, id, sealed);
+  free(sealed);
+  return digest;
+}
+
+/**
+ * @returns undefined if it is not there
+ * @throws `storage-unfaithful`; `unrecognised` if a later release wrote it under the current key
+ */
+export async function readDocument<T>(
+  session: Session,
+  keys: Keyring,
+  { folder, bytesMax, decode }: Kind<T>,
+  listing: Listing,
+  id: string,
+): Promise<Opened<T> | undefined> {
+  const refuse = (why: string): never => fail('storage-unfaithful', `${folder}/${id} ${why}`);
+  const length = listing.get(id);
+  if (length === undefined) return undefined;
+  if (length < 1 || length > bytesMax) refuse(`has ${length} bytes, and must have 1 to ${bytesMax}`);
+  const epoch = keys.epochOf(id) ?? refuse('has an unknown key');
+  const sealed = await session.get(folder, id, { offset: 0, length });
+  if (sealed === undefined) return undefined;
+  const plain = (await session.cipher(epoch, folder, id).open(0, sealed)) ?? refuse('is damaged');
+  const digest = idFromBytes(await session.hash(epoch, sealed));
+  session.release(sealed);
+  try {
+    return { content: decode(plain), digest };
+  } catch (error) {
+    // Under an earlier key, a thief could claim a later release, and so stop every call.
+    if (!(error instanceof HoldfastError) || (error.code === 'unrecognised' && keys.isCurrent(id)))
+      throw error;
+    return refuse(`is invalid: ${error.message}`);
+  }
+}

@@ -1,0 +1,124 @@
+/** Lists and finds chunks. They stay in their stored form: as objects they would take five times the memory. */
+import { equalBytes, systemRandom } from '#protocol/base';
+
+export const HASH_BYTES = 32;
+export const ROW_BYTES = HASH_BYTES + 12;
+const PAGE_ROWS = 1024;
+const PAGE_BYTES = PAGE_ROWS * ROW_BYTES;
+
+export interface Chunk {
+  /** The keyed hash of its content, under the epoch of its pack. */
+  readonly hash: Uint8Array;
+  readonly pack: string;
+  readonly offset: number;
+  /** As stored, with the tag. */
+  readonly length: number;
+}
+
+export const viewOf = (bytes: Uint8Array): DataView =>
+  new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+
+export class ChunkTable {
+  readonly packs: string[] = [];
+  readonly #packNumbers = new Map<string, number>();
+  readonly #pages: DataView[] = [];
+  length = 0;
+
+  /** Reads stored rows without a copy. Nothing can be added to the result. */
+  static over(rows: Uint8Array, packs: readonly string[]): ChunkTable {
+    const table = new ChunkTable();
+    for (const pack of packs) table.packs.push(pack);
+    for (let at = 0; at < rows.length; at += PAGE_BYTES)
+      table.#pages.push(viewOf(rows.subarray(at, at + PAGE_BYTES)));
+    table.length = rows.length / ROW_BYTES;
+    return table;
+  }
+
+  /** `pack` is empty if the row names none of the table's. */
+  get(row: number): Chunk {
+    const page = this.#pages[Math.floor(row / PAGE_ROWS)] as DataView;
+    const at = (row % PAGE_ROWS) * ROW_BYTES;
+    return {
+      hash: new Uint8Array(page.buffer, page.byteOffset + at, HASH_BYTES),
+      pack: this.packs[page.getUint32(at + HASH_BYTES)] ?? '',
+      offset: page.getUint32(at + HASH_BYTES + 4),
+      length: page.getUint32(at + HASH_BYTES + 8),
+    };
+  }
+
+  /** @returns its row */
+  add({ hash, pack, offset, length }: Chunk): number {
+    const at = (this.length % PAGE_ROWS) * ROW_BYTES;
+    if (at === 0) this.#pages.push(new DataView(new ArrayBuffer(PAGE_BYTES)));
+    const page = this.#pages[this.#pages.length - 1] as DataView;
+    const packNumber = this.#packNumbers.get(pack) ?? this.packs.push(pack) - 1;
+    this.#packNumbers.set(pack, packNumber);
+    new Uint8Array(page.buffer).set(hash, at);
+    page.setUint32(at + HASH_BYTES, packNumber);
+    page.setUint32(at + HASH_BYTES + 4, offset);
+    page.setUint32(at + HASH_BYTES + 8, length);
+    return this.length++;
+  }
+
+  every(holds: (chunk: Chunk) => boolean): boolean {
+    for (let row = 0; row < this.length; row += 1) if (!holds(this.get(row))) return false;
+    return true;
+  }
+
+  /** The rows as they are stored. */
+  encode(): Uint8Array[] {
+    return this.#pages.map(({ buffer, byteOffset }, page) => {
+      const rows = Math.min(PAGE_ROWS, this.length - page * PAGE_ROWS);
+      return new Uint8Array(buffer, byteOffset, rows * ROW_BYTES);
+    });
+  }
+}
+
+/** Finds chosen rows of a table by their hash: a hash table with linear probing. */
+export class ChunkIndex {
+  readonly table: ChunkTable;
+  /** Random, so that whoever wrote a manifest cannot make its rows collide. */
+  readonly #factors = new Uint32Array(systemRandom(4 * HASH_BYTES).buffer);
+  /** A row plus one, or zero if the slot is free. */
+  #slots = new Uint32Array(16);
+  #count = 0;
+
+  constructor(table = new ChunkTable()) {
+    this.table = table;
+  }
+
+  find(hash: Uint8Array): Chunk | undefined {
+    const entry = this.#slots[this.#slotOf(hash)];
+    return entry ? this.table.get(entry - 1) : undefined;
+  }
+
+  /** Adds a chunk to the table, and makes it findable. */
+  add(chunk: Chunk): void {
+    this.include(this.table.add(chunk));
+  }
+
+  include(row: number): void {
+    this.#count += 1;
+    if (2 * this.#count > this.#slots.length) {
+      const entries = this.#slots;
+      this.#slots = new Uint32Array(2 * entries.length);
+      for (const entry of entries) if (entry > 0) this.#place(entry - 1);
+    }
+    this.#place(row);
+  }
+
+  #place(row: number): void {
+    this.#slots[this.#slotOf(this.table.get(row).hash)] = row + 1;
+  }
+
+  #slotOf(hash: Uint8Array): number {
+    let sum = 0;
+    for (let at = 0; at < HASH_BYTES; at += 1)
+      sum = (sum + Math.imul(hash[at] as number, this.#factors[at] as number)) | 0;
+    const mask = this.#slots.length - 1;
+    for (let slot = sum >>> Math.clz32(mask); ; slot = (slot + 1) & mask) {
+      const entry = this.#slots[slot];
+      if (!entry || equalBytes(this.table.get(entry - 1).hash, hash)) return slot;
+    }
+  }
+}

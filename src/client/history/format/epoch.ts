@@ -1,0 +1,91 @@
+/** The keys that a history derives from one backup key, and the ids of objects (docs/spec/history.md). */
+import { expand, extract } from '@noble/hashes/hkdf.js';
+import { sha256 } from '@noble/hashes/sha2.js';
+import { Secret, systemRandom, toHex, utf8 } from '#protocol/base';
+import { u32 } from '#protocol/fields';
+
+const ID = /^[0-9a-f]{16}-[0-9a-f]{8}-[0-9a-f]{24}-[0-9a-f]{16}$/;
+export const ID_LENGTH = 67;
+
+export const isObjectId = (text: string): boolean => ID.test(text);
+export const keyIdOf = (id: string): string => id.slice(0, 16);
+export const sequenceOf = (id: string): number => Number.parseInt(id.slice(17, 25), 16);
+
+export class Epoch {
+  readonly secret: Secret<Uint8Array>;
+  readonly keyId: string;
+  readonly hashKey: Secret<Uint8Array>;
+
+  constructor(secret: Secret<Uint8Array>) {
+    this.secret = secret;
+    this.keyId = toHex(this.#derive('key id', 8));
+    this.hashKey = new Secret(this.#derive('hash', 32));
+  }
+
+  static of(backupKey: Secret<Uint8Array>): Epoch {
+    return new Epoch(new Secret(extract(sha256, backupKey.reveal(), utf8('holdfast history 1'))));
+  }
+
+  /** The key depends on the name, so an object does not open in the place of another. */
+  objectKey(name: string): Secret<Uint8Array> {
+    return new Secret(this.#derive(`object ${name}`, 32));
+  }
+
+  newId(sequence: number): string {
+    return this.#signed(`${this.keyId}-${toHex(u32.write(sequence))}-${toHex(systemRandom(12))}`);
+  }
+
+  /** Attack without this: the storage invents a snapshot with the highest sequence number. */
+  hasMade(id: string): boolean {
+    return id === this.#signed(id.slice(0, id.lastIndexOf('-')));
+  }
+
+  /** The name which says that a prune has removed the snapshots before this one. */
+  floorAt(id: string): string {
+    return `${id}.${toHex(this.#derive(`floor ${id}`, 16))}`;
+  }
+
+  #signed(stem: string): string {
+    return `${stem}-${toHex(this.#derive(`id ${stem}`, 8))}`;
+  }
+
+  #derive(info: string, length: number): Uint8Array {
+    return expand(sha256, this.secret.reveal(), utf8(info), length);
+  }
+}
+
+/** The epochs that a device can open, from the current one to the oldest. */
+export class Keyring {
+  readonly current: Epoch;
+  readonly epochs: readonly Epoch[];
+
+  constructor(current: Epoch, earlier: readonly Epoch[]) {
+    this.current = current;
+    this.epochs = [...new Map([current, ...earlier].map((epoch) => [epoch.keyId, epoch])).values()];
+  }
+
+  epochOf(id: string): Epoch | undefined {
+    return this.epochs[this.#age(id)];
+  }
+
+  isCurrent(id: string): boolean {
+    return id.startsWith(this.current.keyId);
+  }
+
+  isAuthentic(id: string): boolean {
+    return this.epochOf(id)?.hasMade(id) === true;
+  }
+
+  /** The total order of snapshots: by epoch, sequence number and random part. */
+  isBefore(id: string, other: string): boolean {
+    return keyIdOf(id) === keyIdOf(other) ? id < other : this.#age(id) > this.#age(other);
+  }
+
+  newestFirst(ids: Iterable<string>): string[] {
+    return [...new Set(ids)].sort((one, other) => (this.isBefore(one, other) ? 1 : -1));
+  }
+
+  #age(id: string): number {
+    return this.epochs.findIndex(({ keyId }) => id.startsWith(keyId));
+  }
+}

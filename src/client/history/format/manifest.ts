@@ -1,0 +1,138 @@
+/** A manifest: the items of a snapshot, and where their chunks are (docs/spec/history.md). */
+import { fail, fromUtf8, utf8 } from '#protocol/base';
+import { Reader, u8, u16, u32, u64 } from '#protocol/fields';
+import { TAG_BYTES } from '../primitives.ts';
+import type { ItemInfo } from '../types.ts';
+import { type Chunk, ChunkTable, ROW_BYTES } from './chunk-table.ts';
+import { paddedSize } from './cipher.ts';
+import { ID_LENGTH, isObjectId } from './epoch.ts';
+import { PACK_BYTES } from './pack.ts';
+
+export const MANIFEST_BYTES_MAX = 128 << 20;
+const LIMITS = { packs: 250_000, chunks: 2_000_000, items: 500_000 };
+const NAME_BYTES_MAX = 1024;
+/** Of a version, and of each part of a name. */
+const PART_BYTES_MAX = 255;
+const PADDING_STEP = 4096;
+const HEADER_BYTES = 12;
+const ITEM_FIXED_BYTES = 12;
+
+/** Two pages of SQLite. With one, the manifest would grow by about as much as the packs shrink. */
+const SMALL_CHUNK_BYTES = 8192;
+export const LARGE_CHUNK_BYTES = 1 << 20;
+
+export interface StoredItem extends ItemInfo {
+  readonly inPlace: boolean;
+  /** The row of its first chunk. The others follow it. */
+  readonly firstRow: number;
+}
+
+export interface Manifest {
+  readonly items: ReadonlyMap<string, StoredItem>;
+  readonly chunks: ChunkTable;
+}
+
+export interface ItemChunk extends Chunk {
+  readonly plainBytes: number;
+}
+
+export const chunkBytesOf = (inPlace: boolean): number => (inPlace ? SMALL_CHUNK_BYTES : LARGE_CHUNK_BYTES);
+
+/** @param from begins with the chunk that has this byte */
+export function* chunksOf({ chunks }: Manifest, item: StoredItem, from = 0): Generator<ItemChunk> {
+  const size = chunkBytesOf(item.inPlace);
+  for (let at = Math.floor(from / size); at * size < item.bytes; at += 1) {
+    const { hash, pack, offset, length } = chunks.get(item.firstRow + at);
+    yield { hash, pack, offset, length, plainBytes: Math.min(size, item.bytes - at * size) };
+  }
+}
+
+/** @throws `too-large` */
+export function withinLimit(what: keyof typeof LIMITS, count: number): number {
+  if (count > LIMITS[what])
+    fail('too-large', `a snapshot has at most ${LIMITS[what]} ${what}`, { got: count });
+  return count;
+}
+
+const fits = (text: string, bytesMax: number): boolean => utf8(text).length <= bytesMax;
+
+/** Writers and readers both check names, so that none leads out of a folder. @throws `malformed` */
+export function checkLabels(name: string, version: string | undefined): void {
+  const isPart = (part: string): boolean => !/^[. ]*$|[\\\0]/.test(part) && fits(part, PART_BYTES_MAX);
+  if (typeof name !== 'string' || !fits(name, NAME_BYTES_MAX) || !name.split('/').every(isPart))
+    fail(
+      'malformed',
+      `an item's name is a relative path without ".", ".." or backslashes, of at most ${NAME_BYTES_MAX} bytes and ${PART_BYTES_MAX} in each part: ${JSON.stringify(name)}`,
+    );
+  if (
+    version !== undefined &&
+    (typeof version !== 'string' || version === '' || !fits(version, PART_BYTES_MAX))
+  )
+    fail(
+      'malformed',
+      `the version of ${JSON.stringify(name)} must be a text of 1 to ${PART_BYTES_MAX} bytes`,
+    );
+}
+
+/** @returns the padded plaintext @throws `too-large` */
+export function encodeManifest({ items, chunks }: Manifest): Uint8Array {
+  let size = HEADER_BYTES + chunks.length * ROW_BYTES + chunks.packs.length * ID_LENGTH + TAG_BYTES;
+  for (const { name, version = '' } of items.values()) size += ITEM_FIXED_BYTES + utf8(name + version).length;
+  if (size > MANIFEST_BYTES_MAX)
+    fail('too-large', `a manifest has at most ${MANIFEST_BYTES_MAX} bytes`, { size });
+  const encoded = new Uint8Array(paddedSize(size, PADDING_STEP) - TAG_BYTES);
+  let at = 0;
+  const write = (...parts: Uint8Array[]): void => {
+    for (const part of parts) {
+      encoded.set(part, at);
+      at += part.length;
+    }
+  };
+  write(u32.write(withinLimit('chunks', chunks.length)));
+  write(u32.write(withinLimit('packs', chunks.packs.length)));
+  write(u32.write(withinLimit('items', items.size)));
+  write(...chunks.encode(), utf8(chunks.packs.join('')));
+  for (const item of items.values()) {
+    const [name, version] = [utf8(item.name), utf8(item.version ?? '')];
+    write(u16.write(name.length), name, u8.write(version.length), version);
+    write(u8.write(Number(item.inPlace)), u64.write(BigInt(item.bytes)));
+  }
+  return encoded;
+}
+
+/** The result refers to `encoded`. @throws `malformed`, `too-large` */
+export function decodeManifest(encoded: Uint8Array): Manifest {
+  const header = new Reader(encoded);
+  const chunkCount = withinLimit('chunks', u32.read(header));
+  const packCount = withinLimit('packs', u32.read(header));
+  const itemCount = withinLimit('items', u32.read(header));
+  const rowsEnd = HEADER_BYTES + chunkCount * ROW_BYTES;
+  const reader = new Reader(encoded.subarray(rowsEnd));
+  const packs = Array.from({ length: packCount }, () => fromUtf8(reader.take(ID_LENGTH)));
+  if (!packs.every(isObjectId)) fail('malformed', 'the id of a pack is invalid');
+
+  const items = new Map<string, StoredItem>();
+  let rows = 0;
+  while (items.size < itemCount) {
+    const item = readItem(reader, rows);
+    if (items.has(item.name)) fail('malformed', 'two items have the same name');
+    items.set(item.name, item);
+    rows += Math.ceil(item.bytes / chunkBytesOf(item.inPlace));
+  }
+  if (rows !== chunkCount) fail('malformed', 'the sizes of the items do not fit the number of chunks');
+  const chunks = ChunkTable.over(encoded.subarray(HEADER_BYTES, rowsEnd), packs);
+  if (!chunks.every(isInPack)) fail('malformed', 'a chunk lies outside of every pack');
+  return { items, chunks };
+}
+
+const isInPack = ({ pack, offset, length }: Chunk): boolean =>
+  pack !== '' && length > TAG_BYTES && offset + length <= PACK_BYTES;
+
+function readItem(reader: Reader, firstRow: number): StoredItem {
+  const name = fromUtf8(reader.take(u16.read(reader)));
+  const version = fromUtf8(reader.take(u8.read(reader))) || undefined;
+  checkLabels(name, version);
+  const kind = u8.read(reader);
+  if (kind > 1) fail('malformed', 'an item has an unknown size of chunks');
+  return { name, version, inPlace: kind === 1, bytes: Number(u64.read(reader)), firstRow };
+}

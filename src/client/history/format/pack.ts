@@ -1,0 +1,79 @@
+/** A pack: encrypted chunks, their index with the padding, and where that index begins (docs/spec/history.md). */
+import { concatBytes } from '#protocol/base';
+import { u32 } from '#protocol/fields';
+import { free } from '../memory.ts';
+import { TAG_BYTES } from '../primitives.ts';
+import { type Chunk, ChunkTable, ROW_BYTES, viewOf } from './chunk-table.ts';
+import { type ObjectCipher, paddedSize } from './cipher.ts';
+
+/** Four large chunks and their index fit. It is a padded size. */
+export const PACK_BYTES = (4 << 20) + (128 << 10);
+export const PACK_PADDING_STEP = 64 << 10;
+const COUNT_BYTES = 4;
+const TRAILER_BYTES = 4 + TAG_BYTES;
+
+const overheadOf = (chunks: number): number => COUNT_BYTES + chunks * ROW_BYTES + TAG_BYTES + TRAILER_BYTES;
+
+export class PackBuilder {
+  readonly id: string;
+  readonly #cipher: ObjectCipher;
+  readonly #buffer: Uint8Array;
+  readonly #chunks = new ChunkTable();
+  #length = 0;
+
+  /** @param buffer has `PACK_BYTES` */
+  constructor(id: string, cipher: ObjectCipher, buffer: Uint8Array) {
+    this.id = id;
+    this.#cipher = cipher;
+    this.#buffer = buffer;
+  }
+
+  hasRoomFor(content: Uint8Array): boolean {
+    return this.#length + content.length + TAG_BYTES + overheadOf(this.#chunks.length + 1) <= PACK_BYTES;
+  }
+
+  async add(hash: Uint8Array, content: Uint8Array): Promise<Chunk> {
+    const chunk = { hash, pack: this.id, offset: this.#length, length: content.length + TAG_BYTES };
+    await this.#append(content);
+    this.#chunks.add(chunk);
+    return chunk;
+  }
+
+  /** @returns the part of the buffer to store */
+  async finish(): Promise<Uint8Array> {
+    const indexAt = this.#length;
+    const size = paddedSize(indexAt + overheadOf(this.#chunks.length), PACK_PADDING_STEP);
+    const index = this.#buffer.subarray(indexAt, size - TRAILER_BYTES - TAG_BYTES).fill(0);
+    index.set(concatBytes(u32.write(this.#chunks.length), ...this.#chunks.encode()));
+    await this.#append(index);
+    await this.#append(u32.write(indexAt));
+    return this.#buffer.subarray(0, size);
+  }
+
+  async #append(plain: Uint8Array): Promise<void> {
+    const sealed = await this.#cipher.seal(this.#length, plain);
+    this.#buffer.set(sealed, this.#length);
+    this.#length += sealed.length;
+    free(sealed);
+  }
+}
+
+/**
+ * @param readFrom gives the pack from an offset to its end
+ * @returns undefined if the index is damaged
+ */
+export async function readPackIndex(
+  { id, bytes }: { readonly id: string; readonly bytes: number },
+  cipher: ObjectCipher,
+  readFrom: (offset: number) => Promise<Uint8Array>,
+): Promise<ChunkTable | undefined> {
+  const trailerAt = bytes - TRAILER_BYTES;
+  if (trailerAt < 0 || bytes > PACK_BYTES) return undefined;
+  const trailer = await cipher.open(trailerAt, await readFrom(trailerAt));
+  const indexAt = trailer?.length === 4 ? viewOf(trailer).getUint32(0) : trailerAt;
+  if (indexAt >= trailerAt) return undefined;
+  const index = await cipher.open(indexAt, (await readFrom(indexAt)).subarray(0, trailerAt - indexAt));
+  if (index === undefined || index.length < COUNT_BYTES) return undefined;
+  const end = COUNT_BYTES + viewOf(index).getUint32(0) * ROW_BYTES;
+  return end > index.length ? undefined : ChunkTable.over(index.subarray(COUNT_BYTES, end), [id]);
+}

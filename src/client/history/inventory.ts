@@ -1,0 +1,37 @@
+/** Which packs a storage has, and which of them a backup may rely on. */
+import type { Chunk } from './format/chunk-table.ts';
+import { type Listing, type Session, subjectOf } from './session.ts';
+
+export class Inventory {
+  readonly packs: Listing;
+  readonly intents: Listing;
+  readonly damaged: Listing;
+  readonly #condemned: ReadonlySet<string>;
+
+  private constructor(packs: Listing, intents: Listing, damaged: Listing) {
+    this.packs = packs;
+    this.intents = intents;
+    this.damaged = damaged;
+    this.#condemned = new Set([...intents.keys()].map(subjectOf));
+  }
+
+  /** Lists the packs last. A prune deletes a pack before its intent, so one of the two listings shows it. */
+  static async read(session: Session): Promise<Inventory> {
+    const [intents, damaged] = await Promise.all([session.list('intents'), session.list('damaged')]);
+    return new Inventory(await session.list('packs'), intents, damaged);
+  }
+
+  /** Whether the chunk is there, as far as listings tell. */
+  holds({ pack, offset, length }: Chunk): boolean {
+    return offset + length <= (this.packs.get(pack) ?? 0) && !this.damaged.has(pack);
+  }
+
+  /** Whether a delete of this pack may be under way. */
+  isCondemned(pack: string): boolean {
+    return this.#condemned.has(pack);
+  }
+
+  isUsable(chunk: Chunk): boolean {
+    return this.holds(chunk) && !this.isCondemned(chunk.pack);
+  }
+}

@@ -1,0 +1,78 @@
+/** Asks the vault about keys, and keeps a device from writing under one that was replaced. */
+import { fail, HoldfastError } from '#protocol/base';
+import { abortable } from '../abort.ts';
+import { secretOf } from '../front/account.ts';
+import { union } from './device-state.ts';
+import { Epoch } from './format/epoch.ts';
+import type { Session, Setup } from './session.ts';
+
+type Question<T> = (vault: NonNullable<Setup['vault']>, key: Uint8Array) => Promise<T>;
+
+/** @returns undefined without an answer, for whatever reason: an outage must not stop backups */
+async function ask<T>({ setup, signal }: Session, question: Question<T>): Promise<T | undefined> {
+  const { vault, backupKey } = setup;
+  try {
+    return vault && (await abortable(() => question(vault, backupKey.reveal()), signal));
+  } catch (error) {
+    if (error instanceof HoldfastError && error.code === 'aborted') throw error;
+    return undefined;
+  }
+}
+
+const askState = (session: Session) =>
+  ask(session, (vault, key) => vault.checkKey(key, { signal: session.signal }));
+
+function rememberReplaced({ setup }: Session, isReplaced: boolean): Promise<void> {
+  const { keyId } = setup.keys.current;
+  return setup.state.update(({ replaced }) => ({
+    replaced: isReplaced ? union(replaced, [keyId]) : replaced.filter((one) => one !== keyId),
+  }));
+}
+
+/** @returns whether a fleet answered @throws `superseded`, `not-found` */
+export async function requireCurrentKey(session: Session): Promise<boolean> {
+  const { state, keys } = session.setup;
+  const answer = await askState(session);
+  if (answer === 'nothing')
+    fail('not-found', 'the vault has no key, so no passcode would open this history: store the key first');
+  if (answer !== undefined) await rememberReplaced(session, answer === 'replaced');
+  if ((await state.read()).replaced.includes(keys.current.keyId))
+    fail('superseded', 'this backup key was replaced: recover the current one with the passcode');
+  return answer !== undefined;
+}
+
+/**
+ * Finds out what other keys in the storage are. Call it after the listing: only a key that was there before the
+ * vault said "current" cannot be a later one.
+ * @param keyIds of keys that this device lacks
+ * @param hasWritten whether there are snapshots under its own key. They would have brought all earlier keys.
+ * @returns the earlier epochs, and whether one of the others may be a later one
+ */
+export async function identifyKeys(
+  session: Session,
+  keyIds: readonly string[],
+  hasWritten: boolean,
+): Promise<{ readonly earlier: readonly Epoch[]; readonly mayBeReplaced: boolean }> {
+  const { state, keys } = session.setup;
+  const pairOf = (keyId: string): string => `${keys.current.keyId}/${keyId}`;
+  const { foreign } = await state.read();
+  if (keyIds.every((keyId) => foreign.includes(pairOf(keyId)))) return { earlier: [], mayBeReplaced: false };
+
+  const answer = await askState(session);
+  if (answer !== 'current') {
+    if (hasWritten || answer === 'replaced') await rememberReplaced(session, true);
+    return { earlier: [], mayBeReplaced: true };
+  }
+  const found = await ask(session, (vault, key) => vault.earlierKeys(key, { signal: session.signal }));
+  if (found === undefined) return { earlier: [], mayBeReplaced: true };
+  const earlier = found.map((key) => Epoch.of(secretOf(key)));
+  const others = keyIds.filter((keyId) => !earlier.some((epoch) => epoch.keyId === keyId));
+  await state.update((before) => ({ foreign: union(before.foreign, others.map(pairOf)) }));
+  return { earlier, mayBeReplaced: false };
+}
+
+export const refuseUnknownKey = (): never =>
+  fail(
+    'superseded',
+    'the storage has data under another key, and no fleet confirms that this key is current: recover the current key, or try again when the fleet answers',
+  );

@@ -1,0 +1,14 @@
+/** Keeps the memory of a transfer small. */
+
+/** Below this, freeing costs more than it saves. */
+const WORTH_FREEING_BYTES = 2048;
+
+/** Frees a buffer that nobody else has. A garbage collector would first let a hundred megabytes pile up. */
+export function free(bytes: Uint8Array): void {
+  if (bytes.length < WORTH_FREEING_BYTES || bytes.length !== bytes.buffer.byteLength) return;
+  try {
+    (bytes.buffer as ArrayBuffer).transfer(0);
+  } catch {
+    // Older engines and native buffers leave it to the collector.
+  }
+}

@@ -1,0 +1,85 @@
+/** A storage in a folder. */
+import { randomUUID } from 'node:crypto';
+import { open, readdir, rm, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { type Code, fail } from '#protocol/base';
+import { replaceFile, unlessAbsent } from '../../node/files.ts';
+import { mapConcurrently } from '../concurrency.ts';
+import { type ByteRange, type HistoryStorage, isObjectName, type StoredObject } from '../storage/storage.ts';
+
+const TEMPORARY = '.holdfast-upload-';
+/** If a wrong clock removes the file of a running put, that put fails. Nothing is lost. */
+const ABANDONED_MS = 3_600_000;
+const CODES: Readonly<Record<string, Code>> = {
+  ENOSPC: 'disk-full',
+  EDQUOT: 'disk-full',
+  EIO: 'storage-unfaithful',
+};
+
+/**
+ * Keeps a history in a folder. Devices may share it only if each sees the others' files at once, which is not so
+ * where a cloud drive synchronises it.
+ * @param folder created if it is missing
+ * @returns a storage for `openHistory`
+ * @throws nothing; its calls throw `path` or `disk-full`
+ * @example
+ * const history = openHistory({ vault, key, storage: folderStorage('/mnt/usb/history') });
+ */
+export function folderStorage(folder: string): HistoryStorage {
+  const pathOf = (name: string): string =>
+    isObjectName(name)
+      ? join(folder, name)
+      : fail('malformed', `no object has the name ${JSON.stringify(name)}`);
+  const explain = (error: NodeJS.ErrnoException): never =>
+    fail(CODES[error.code ?? ''] ?? 'path', `${folder}: ${error.message}`, {}, error);
+  let swept: Promise<void> | undefined;
+  return {
+    copies: true,
+    async put(name, bytes) {
+      swept ??= removeAbandoned(folder).catch(() => undefined);
+      await swept;
+      const temporary = join(folder, `${TEMPORARY}${randomUUID()}`);
+      await replaceFile(pathOf(name), bytes, temporary).catch(async (error) => {
+        await rm(temporary).catch(() => undefined);
+        explain(error);
+      });
+    },
+    get: async (name, range) => readRange(pathOf(name), range).catch(unlessAbsent).catch(explain),
+    list: (prefix) => list(folder, prefix).catch(explain),
+    delete: async (name) => rm(pathOf(name), { force: true }).catch(explain),
+  };
+}
+
+async function readRange(path: string, { offset, length }: ByteRange): Promise<Uint8Array> {
+  const file = await open(path);
+  try {
+    const buffer = Buffer.allocUnsafeSlow(length);
+    let filled = 0;
+    while (filled < length) {
+      const { bytesRead } = await file.read(buffer, filled, length - filled, offset + filled);
+      if (bytesRead === 0) break;
+      filled += bytesRead;
+    }
+    return buffer.subarray(0, filled);
+  } finally {
+    await file.close();
+  }
+}
+
+async function list(folder: string, prefix: string): Promise<StoredObject[]> {
+  const files = (await readdir(join(folder, prefix)).catch(unlessAbsent)) ?? [];
+  const found = await mapConcurrently(files, async (file) => {
+    const name = `${prefix}${file}`;
+    const stats = await stat(join(folder, name)).catch(unlessAbsent);
+    return stats?.isFile() ? [{ name, bytes: stats.size }] : [];
+  });
+  return found.flat();
+}
+
+/** Removes what killed processes left. */
+async function removeAbandoned(folder: string): Promise<void> {
+  for (const name of await readdir(folder)) {
+    const path = join(folder, name);
+    if (name.startsWith(TEMPORARY) && Date.now() - (await stat(path)).mtimeMs > ABANDONED_MS) await rm(path);
+  }
+}

@@ -1,0 +1,109 @@
+/** The cryptography and compression that all data of a history passes through, and their web versions. */
+import { equalBytes, fail, readAtMost, toHex } from '#protocol/base';
+
+/** Bytes, at once or later. */
+type Result = Uint8Array | Promise<Uint8Array>;
+
+/** What an engine without WebCrypto passes in. Each function returns new bytes, and keeps none. */
+export interface Primitives {
+  /** HMAC-SHA-256. */
+  readonly hmac: (key: Uint8Array, data: Uint8Array) => Result;
+  /** AES-256-GCM with a nonce of 12 bytes. Returns the ciphertext, followed by the tag of 16 bytes. */
+  readonly encrypt: (key: Uint8Array, nonce: Uint8Array, data: Uint8Array) => Result;
+  /** Reverses `encrypt`. Throws if the tag is wrong. */
+  readonly decrypt: (key: Uint8Array, nonce: Uint8Array, data: Uint8Array) => Result;
+  /** Raw DEFLATE (RFC 1951). */
+  readonly deflate: (data: Uint8Array) => Result;
+  /** Reverses `deflate`. Must not produce more than `bytesMax` bytes. */
+  readonly inflate: (data: Uint8Array, bytesMax: number) => Result;
+}
+
+export const TAG_BYTES = 16;
+export const NONCE_BYTES = 12;
+
+const source = (bytes: Uint8Array): BufferSource => bytes as Uint8Array<ArrayBuffer>;
+
+/** Imports each key once, because that takes longer than to process a small chunk. */
+function importer(algorithm: string | HmacImportParams, usages: KeyUsage[]) {
+  const imported = new WeakMap<Uint8Array, Promise<CryptoKey>>();
+  return (key: Uint8Array): Promise<CryptoKey> => {
+    const found = imported.get(key) ?? crypto.subtle.importKey('raw', source(key), algorithm, false, usages);
+    imported.set(key, found);
+    return found;
+  };
+}
+
+function transform(stream: CompressionStream, data: Uint8Array, bytesMax: number): Promise<Uint8Array> {
+  const writer = stream.writable.getWriter();
+  // The reader gets the same error.
+  Promise.all([writer.write(source(data)), writer.close()]).catch(() => undefined);
+  return readAtMost({ body: stream.readable }, bytesMax);
+}
+
+export function webPrimitives(): Primitives {
+  const hmacKey = importer({ name: 'HMAC', hash: 'SHA-256' }, ['sign']);
+  const aesKey = importer('AES-GCM', ['encrypt', 'decrypt']);
+  const gcm =
+    (direction: 'encrypt' | 'decrypt'): Primitives['encrypt'] =>
+    async (key, nonce, data) => {
+      const algorithm = { name: 'AES-GCM', iv: source(nonce) };
+      return new Uint8Array(await crypto.subtle[direction](algorithm, await aesKey(key), source(data)));
+    };
+  return {
+    hmac: async (key, data) =>
+      new Uint8Array(await crypto.subtle.sign('HMAC', await hmacKey(key), source(data))),
+    encrypt: gcm('encrypt'),
+    decrypt: gcm('decrypt'),
+    deflate: (data) => transform(new CompressionStream('deflate-raw'), data, Number.POSITIVE_INFINITY),
+    inflate: (data, bytesMax) => transform(new DecompressionStream('deflate-raw'), data, bytesMax),
+  };
+}
+
+/** @returns undefined if the primitive refuses its input */
+export async function unlessRefused(work: () => Result): Promise<Uint8Array | undefined> {
+  try {
+    return await work();
+  } catch {
+    return undefined;
+  }
+}
+
+/** For 16 zero bytes, with a key and a nonce of zeros. */
+const KNOWN = {
+  hmac: '853c7403937d8b6239569b184eb7993fc5f751aefcea28f2c863858e2d29c50b',
+  encrypted: 'cea7403d4d606b6e074ec5d3baf39d18d0d1c8a799996bf0265b98b5d48ab919',
+  deflated: [0x63, 0x60, 0x40, 0x05, 0x00],
+};
+
+/** A wrong primitive would write backups that no other device opens. @throws `configuration` */
+export async function checkPrimitives({
+  hmac,
+  encrypt,
+  decrypt,
+  deflate,
+  inflate,
+}: Primitives): Promise<void> {
+  const key = new Uint8Array(32);
+  const nonce = new Uint8Array(NONCE_BYTES);
+  // A part of a buffer, as chunks are. Some native bridges take the whole buffer.
+  const data = new Uint8Array(18).fill(1).fill(0, 1, 17).subarray(1, 17);
+  const tests: Record<keyof Primitives, () => Promise<boolean>> = {
+    hmac: async () => toHex(await hmac(key, data)) === KNOWN.hmac,
+    encrypt: async () => toHex(await encrypt(key, nonce, data)) === KNOWN.encrypted,
+    decrypt: async () =>
+      equalBytes(await decrypt(key, nonce, await encrypt(key, nonce, data)), data) &&
+      (await unlessRefused(() => decrypt(key, nonce, new Uint8Array(32)))) === undefined,
+    inflate: async () => equalBytes(await inflate(Uint8Array.from(KNOWN.deflated), data.length), data),
+    deflate: async () => equalBytes(await inflate(await deflate(data), data.length), data),
+  };
+  for (const [name, test] of Object.entries(tests)) {
+    const refuse = (cause?: unknown): never =>
+      fail(
+        'configuration',
+        `"${name}" is missing or gives wrong results: pass one in "primitives"`,
+        {},
+        cause,
+      );
+    if (!(await test().catch(refuse))) refuse();
+  }
+}

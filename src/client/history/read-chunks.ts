@@ -1,0 +1,123 @@
+/** Downloads chunks with few requests and little memory, and verifies each. */
+import { equalBytes } from '#protocol/base';
+import { inBackground, mapConcurrently } from './concurrency.ts';
+import { type ObjectCipher, roundUp } from './format/cipher.ts';
+import type { Epoch, Keyring } from './format/epoch.ts';
+import type { ItemChunk } from './format/manifest.ts';
+import { free } from './memory.ts';
+import { unlessRefused } from './primitives.ts';
+import type { Session } from './session.ts';
+
+/** Ranges begin and end at multiples of this. (Attack: the range of one photo tells its exact size.) */
+const ALIGNMENT = 16 << 10;
+/** So much is downloaded together, while the window before is used. */
+export const WINDOW_BYTES = 2 << 20;
+const WINDOW_CHUNKS = 1024;
+
+export const alignDown = (offset: number): number => offset - (offset % ALIGNMENT);
+
+export type ReadChunk =
+  | { readonly chunk: ItemChunk; readonly content: Uint8Array }
+  | { readonly chunk: ItemChunk; readonly content?: undefined; readonly why: string };
+
+/** What one request fetches. */
+interface Span {
+  readonly pack: string;
+  readonly start: number;
+  end: number;
+  /** How many of its chunks are yet to be opened. */
+  unread: number;
+  bytes?: Uint8Array | undefined;
+  cipher?: ObjectCipher;
+}
+
+interface Window {
+  readonly chunks: readonly ItemChunk[];
+  readonly spans: ReadonlyMap<ItemChunk, Span>;
+}
+
+/** Gives one result for each chunk, in their order. The content belongs to the caller. */
+export async function* readChunks(
+  session: Session,
+  keys: Keyring,
+  wanted: Iterator<ItemChunk>,
+): AsyncGenerator<ReadChunk> {
+  let window = await download(session, takeWindow(wanted));
+  while (window.chunks.length > 0) {
+    const next = inBackground(download(session, takeWindow(wanted)));
+    for (const chunk of window.chunks) {
+      const span = window.spans.get(chunk) as Span;
+      const read = await open(session, keys, chunk, span);
+      span.unread -= 1;
+      if (span.unread === 0) session.release(span.bytes);
+      yield read;
+    }
+    window = await next;
+  }
+}
+
+function takeWindow(wanted: Iterator<ItemChunk>): ItemChunk[] {
+  const chunks: ItemChunk[] = [];
+  for (let bytes = 0; bytes < WINDOW_BYTES && chunks.length < WINDOW_CHUNKS; ) {
+    const step = wanted.next();
+    if (step.done) break;
+    chunks.push(step.value);
+    bytes += step.value.length;
+  }
+  return chunks;
+}
+
+async function download(session: Session, chunks: readonly ItemChunk[]): Promise<Window> {
+  const spans = new Map<ItemChunk, Span>();
+  const lastInPack = new Map<string, Span>();
+  for (const chunk of [...chunks].sort((one, other) => one.offset - other.offset)) {
+    const { pack, offset, length } = chunk;
+    const start = alignDown(offset);
+    const last = lastInPack.get(pack);
+    // A small gap costs less than another request.
+    const span =
+      last !== undefined && start <= last.end + ALIGNMENT ? last : { pack, start, end: start, unread: 0 };
+    span.end = Math.max(span.end, roundUp(offset + length, ALIGNMENT));
+    span.unread += 1;
+    lastInPack.set(pack, span);
+    spans.set(chunk, span);
+  }
+  await mapConcurrently([...new Set(spans.values())], async (span) => {
+    span.bytes = await session.get('packs', span.pack, { offset: span.start, length: span.end - span.start });
+  });
+  return { chunks, spans };
+}
+
+async function open(session: Session, keys: Keyring, chunk: ItemChunk, span: Span): Promise<ReadChunk> {
+  const { pack, offset, length } = chunk;
+  const epoch = keys.epochOf(pack);
+  if (span.bytes === undefined) return { chunk, why: `packs/${pack} is missing` };
+  if (epoch === undefined) return { chunk, why: `packs/${pack} has an unknown key` };
+  span.cipher ??= session.cipher(epoch, 'packs', pack);
+  const at = offset - span.start;
+  const stored = await span.cipher.open(offset, span.bytes.subarray(at, at + length));
+  const content = stored && (await decompress(session, stored, chunk.plainBytes));
+  if (content !== undefined && (await isContentOf(session, epoch, chunk, content))) return { chunk, content };
+  return { chunk, why: `packs/${pack} is damaged` };
+}
+
+async function decompress(
+  session: Session,
+  stored: Uint8Array,
+  plainBytes: number,
+): Promise<Uint8Array | undefined> {
+  if (stored.length >= plainBytes) return stored;
+  const content = await unlessRefused(() => session.setup.primitives.inflate(stored, plainBytes));
+  free(stored);
+  return content;
+}
+
+/** The tag is not enough: a thief with an earlier key can make valid tags for the packs of that key. */
+export async function isContentOf(
+  session: Session,
+  epoch: Epoch,
+  { hash, plainBytes }: ItemChunk,
+  content: Uint8Array,
+): Promise<boolean> {
+  return content.length === plainBytes && equalBytes(await session.hash(epoch, content), hash);
+}

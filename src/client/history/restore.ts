@@ -1,0 +1,104 @@
+/** Hands the items of a snapshot to the app. Neighbours share their requests, and damage stops only its item. */
+import { assert, fail } from '#protocol/base';
+import { mapConcurrently } from './concurrency.ts';
+import type { Keyring } from './format/epoch.ts';
+import { chunkBytesOf, chunksOf, type ItemChunk, type Manifest, type StoredItem } from './format/manifest.ts';
+import { type ReadChunk, readChunks, WINDOW_BYTES } from './read-chunks.ts';
+import type { Session } from './session.ts';
+import type { FailedItem, ItemInfo } from './types.ts';
+
+const BATCHES_AT_ONCE = 4;
+
+/** Takes the content of an item. The pieces throw where it is damaged, so keep it only once they have ended. */
+export type ItemWriter = (item: ItemInfo, pieces: AsyncIterable<Uint8Array>) => Promise<unknown>;
+
+/** An item from an offset on. */
+export interface Wanted {
+  readonly item: StoredItem;
+  readonly offset: number;
+}
+
+export const describeItem = ({ name, version, bytes }: StoredItem): ItemInfo => ({ name, version, bytes });
+
+/** Takes the chunks of one item from a stream that may go on with others. */
+export class ItemReader {
+  /** Whether the stream now stands at the next item. */
+  isComplete = false;
+  damage: string | undefined;
+  /** Why the stream broke, if it did. */
+  error: unknown;
+
+  async *pieces(
+    session: Session,
+    stream: AsyncIterator<ReadChunk>,
+    { item, offset }: Wanted,
+  ): AsyncGenerator<Uint8Array> {
+    const size = chunkBytesOf(item.inPlace);
+    try {
+      for (let at = offset - (offset % size); at < item.bytes; at += size) {
+        const { done, value } = await stream.next();
+        assert(!done, 'the stream has all chunks of the item');
+        if (value.content === undefined) {
+          this.damage = value.why;
+          fail('storage-unfaithful', `${JSON.stringify(item.name)} cannot be restored: ${value.why}`);
+        }
+        const piece = value.content.subarray(Math.max(0, offset - at));
+        session.advance('bytes', piece.length);
+        yield piece;
+      }
+    } catch (error) {
+      this.error = error;
+      throw error;
+    }
+    this.isComplete = true;
+  }
+}
+
+function batchesOf(all: readonly Wanted[]): Wanted[][] {
+  const batches: Wanted[][] = [];
+  let bytes = 0;
+  for (const wanted of all) {
+    if (batches.length === 0 || bytes >= WINDOW_BYTES) {
+      batches.push([]);
+      bytes = 0;
+    }
+    batches[batches.length - 1]?.push(wanted);
+    bytes += wanted.item.bytes - wanted.offset;
+  }
+  return batches;
+}
+
+function* chunksOfAll(manifest: Manifest, all: readonly Wanted[]): Generator<ItemChunk> {
+  for (const { item, offset } of all) yield* chunksOf(manifest, item, offset);
+}
+
+export async function restoreItems(
+  session: Session,
+  keys: Keyring,
+  manifest: Manifest,
+  all: readonly Wanted[],
+  write: ItemWriter,
+): Promise<FailedItem[]> {
+  const restoreBatch = async (batch: readonly Wanted[]): Promise<FailedItem[]> => {
+    const failed: FailedItem[] = [];
+    let stream: AsyncIterator<ReadChunk> | undefined;
+    for (const [at, wanted] of batch.entries()) {
+      stream ??= readChunks(session, keys, chunksOfAll(manifest, batch.slice(at)));
+      const reader = new ItemReader();
+      try {
+        await write(describeItem(wanted.item), reader.pieces(session, stream, wanted));
+      } catch (error) {
+        if (reader.error === undefined) throw error;
+      }
+      // The reader is asked, because the app may have wrapped or swallowed its error.
+      if (reader.damage !== undefined) failed.push({ name: wanted.item.name, why: reader.damage });
+      else if (reader.error !== undefined) throw reader.error;
+      // The app may still hold the pieces, so the next item must not share their stream.
+      if (!reader.isComplete) stream = undefined;
+      session.advance('done', 1);
+    }
+    return failed;
+  };
+  session.advance('total', all.length);
+  return (await mapConcurrently(batchesOf(all), restoreBatch, BATCHES_AT_ONCE)).flat();
+}

@@ -1,0 +1,128 @@
+/** One call of a history: its requests to the storage, under its signal and with its progress. */
+import { fail, HoldfastError, type Secret } from '#protocol/base';
+import { abortable } from '../abort.ts';
+import type { CallOptions } from '../front/results.ts';
+import type { DeviceState } from './device-state.ts';
+import { ObjectCipher } from './format/cipher.ts';
+import { type Epoch, ID_LENGTH, isObjectId, type Keyring } from './format/epoch.ts';
+import { free } from './memory.ts';
+import type { Primitives } from './primitives.ts';
+import { type ByteRange, type HistoryStorage, isObjectName } from './storage/storage.ts';
+import type { HistoryCallOptions, HistoryOptions, HistoryProgress } from './types.ts';
+
+export type Folder = 'packs' | 'manifests' | 'snapshots' | 'checkpoints' | 'intents' | 'damaged' | 'floors';
+
+/** The sizes of a folder's objects, by their names in it. */
+export type Listing = ReadonlyMap<string, number>;
+
+/** What all calls of a history share. */
+export interface Setup {
+  readonly storage: HistoryStorage;
+  readonly vault: HistoryOptions['vault'];
+  readonly backupKey: Secret<Uint8Array>;
+  /** The keys that the app gave. */
+  readonly keys: Keyring;
+  readonly primitives: Primitives;
+  readonly state: DeviceState;
+  readonly clock: () => number;
+}
+
+/** The id with which the name of a marker begins. */
+export const subjectOf = (name: string): string => name.slice(0, ID_LENGTH);
+
+export const isDamage = (error: unknown): error is HoldfastError =>
+  error instanceof HoldfastError && error.code === 'storage-unfaithful';
+
+/** For `catch`: turns damage into undefined. */
+export function unlessDamaged(error: unknown): undefined {
+  if (!isDamage(error)) throw error;
+}
+
+export class Session {
+  readonly setup: Setup;
+  readonly signal: AbortSignal | undefined;
+  readonly progress = { done: 0, total: 0, bytes: 0, uploadedBytes: 0, downloadedBytes: 0 };
+  readonly #onProgress: HistoryCallOptions['onProgress'];
+
+  constructor(setup: Setup, { signal, onProgress }: HistoryCallOptions) {
+    this.setup = setup;
+    this.signal = signal;
+    this.#onProgress = onProgress;
+  }
+
+  /** @throws `aborted` */
+  advance(what: keyof HistoryProgress, by: number): void {
+    if (this.signal?.aborted) fail('aborted', 'the call was aborted', {}, this.signal.reason);
+    this.progress[what] += by;
+    this.#onProgress?.({ ...this.progress });
+  }
+
+  cipher(epoch: Epoch, folder: Folder, id: string): ObjectCipher {
+    return new ObjectCipher(this.setup.primitives, epoch, `${folder}/${id}`);
+  }
+
+  async hash(epoch: Epoch, content: Uint8Array): Promise<Uint8Array> {
+    return this.setup.primitives.hmac(epoch.hashKey.reveal(), content);
+  }
+
+  /** The caller may reuse the bytes afterwards. */
+  async put(folder: Folder, name: string, bytes: Uint8Array = new Uint8Array()): Promise<void> {
+    const given = this.setup.storage.copies ? bytes : new Uint8Array(bytes);
+    await this.#request('put', `${folder}/${name}`, (path, call) =>
+      this.setup.storage.put(path, given, call),
+    );
+    this.advance('uploadedBytes', bytes.length);
+  }
+
+  /** @returns nothing, rather than undefined, of an object that the adapter reports as damaged */
+  async get(folder: Folder, name: string, range: ByteRange): Promise<Uint8Array | undefined> {
+    const bytes = await this.#request('get', `${folder}/${name}`, (path, call) =>
+      this.setup.storage.get(path, range, call),
+    ).catch((error) => unlessDamaged(error) ?? new Uint8Array());
+    this.advance('downloadedBytes', bytes?.length ?? 0);
+    return bytes;
+  }
+
+  /** Frees what `get` returned. */
+  release(bytes: Uint8Array | undefined): void {
+    if (bytes !== undefined && this.setup.storage.copies) free(bytes);
+  }
+
+  /** Leaves out what no history wrote, such as the files of a file manager. */
+  async list(folder: Folder): Promise<Listing> {
+    const prefix = `${folder}/`;
+    const hasSuffix = folder === 'intents' || folder === 'floors';
+    const objects = await this.#request('list', prefix, (path, call) => this.setup.storage.list(path, call));
+    const listing = new Map<string, number>();
+    for (const { name, bytes } of objects) {
+      const rest = name.slice(prefix.length);
+      if (isObjectName(name) && name.startsWith(prefix) && isObjectId(hasSuffix ? subjectOf(rest) : rest))
+        listing.set(rest, Number.isSafeInteger(bytes) ? bytes : 0);
+    }
+    return listing;
+  }
+
+  delete(folder: Folder, name: string): Promise<void> {
+    return this.#request('delete', `${folder}/${name}`, (path, call) =>
+      this.setup.storage.delete(path, call),
+    );
+  }
+
+  /** Deletes what a later prune would delete too. So a backup needs no right to delete. */
+  discard(folder: Folder, name: string): Promise<void> {
+    return this.delete(folder, name).catch(() => undefined);
+  }
+
+  async #request<T>(
+    verb: string,
+    path: string,
+    send: (path: string, call: CallOptions) => Promise<T>,
+  ): Promise<T> {
+    try {
+      return await abortable(() => send(path, { signal: this.signal }), this.signal);
+    } catch (error) {
+      if (error instanceof HoldfastError) throw error;
+      return fail('unreachable', `the storage did not ${verb} ${path}: ${String(error)}`, {}, error);
+    }
+  }
+}

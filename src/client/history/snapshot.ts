@@ -1,0 +1,131 @@
+/** A snapshot that an app has opened. */
+import { fail } from '#protocol/base';
+import type { Keyring } from './format/epoch.ts';
+import { chunkBytesOf, chunksOf, type Manifest } from './format/manifest.ts';
+import { free } from './memory.ts';
+import { isContentOf, readChunks } from './read-chunks.ts';
+import { describeItem, ItemReader, type ItemWriter, restoreItems, type Wanted } from './restore.ts';
+import { Session, type Setup } from './session.ts';
+import { splitInto } from './source.ts';
+import type { ByteSource, HistoryCallOptions, ItemInfo, Restored, SnapshotInfo } from './types.ts';
+
+/** Options of `Snapshot.restore`. */
+export interface RestoreOptions extends HistoryCallOptions {
+  /** Chooses the items. By default all are restored. */
+  readonly only?: (item: ItemInfo) => boolean;
+  /** Says how many bytes of an item the app has already. Its pieces begin there. */
+  readonly offset?: (item: ItemInfo) => number;
+}
+
+/** The items of one backup. Every byte is verified before the app gets it. */
+export interface Snapshot {
+  readonly info: SnapshotInfo;
+  /** In the order in which they were backed up. */
+  readonly items: readonly ItemInfo[];
+
+  /**
+   * Downloads one item into memory.
+   * @param name the item's name
+   * @param options a signal, and progress
+   * @returns its content
+   * @throws `missing` if there is no such item; `storage-unfaithful` if it is damaged
+   * @example
+   * const photo = await snapshot.read('media/17.jpg');
+   */
+  read(name: string, options?: HistoryCallOptions): Promise<Uint8Array>;
+
+  /**
+   * Downloads one item piece by piece.
+   * @param name the item's name
+   * @param options the first byte to give, a signal, and progress
+   * @returns pieces that the app may keep
+   * @throws as `read`
+   * @example
+   * await writeFile('messages.db', snapshot.stream('messages.db'));
+   */
+  stream(
+    name: string,
+    options?: HistoryCallOptions & { readonly offset?: number },
+  ): AsyncIterable<Uint8Array>;
+
+  /**
+   * Downloads many items with few requests.
+   * @param write called for each item, and for up to four at once
+   * @param options which items, from where on, a signal, and progress
+   * @returns the items that are damaged
+   * @throws errors of `write`; `unreachable`
+   * @example
+   * const { failed } = await snapshot.restore(({ name }, pieces) => writeFile(name, pieces));
+   */
+  restore(write: ItemWriter, options?: RestoreOptions): Promise<Restored>;
+
+  /**
+   * Compares what an interrupted restore left with an item. It downloads nothing.
+   * @param name the item's name
+   * @param local what the device has of it
+   * @param options a signal, and progress
+   * @returns how many bytes at its start are known to be right: the offset from which to go on
+   * @throws `missing` if there is no such item
+   * @example
+   * const offset = await snapshot.compare('messages.db', await readFile('messages.db.part'));
+   */
+  compare(name: string, local: ByteSource, options?: HistoryCallOptions): Promise<number>;
+}
+
+export function snapshotOf(setup: Setup, keys: Keyring, manifest: Manifest, info: SnapshotInfo): Snapshot {
+  const items = [...manifest.items.values()].map(describeItem);
+
+  function find(name: string, offset = 0): Wanted {
+    const item =
+      manifest.items.get(name) ?? fail('missing', `the snapshot has no item ${JSON.stringify(name)}`);
+    if (!Number.isInteger(offset) || offset < 0 || offset > item.bytes)
+      fail('malformed', `the offset in ${JSON.stringify(name)} must be from 0 to ${item.bytes}`);
+    return { item, offset };
+  }
+
+  const stream: Snapshot['stream'] = async function* (name, options = {}) {
+    const session = new Session(setup, options);
+    const wanted = find(name, options.offset);
+    session.advance('total', 1);
+    const chunks = readChunks(session, keys, chunksOf(manifest, wanted.item, wanted.offset));
+    yield* new ItemReader().pieces(session, chunks, wanted);
+    session.advance('done', 1);
+  };
+
+  return {
+    info,
+    items,
+    stream,
+
+    async read(name, options) {
+      const whole = new Uint8Array(find(name).item.bytes);
+      let at = 0;
+      for await (const piece of stream(name, { ...options, offset: 0 })) {
+        whole.set(piece, at);
+        at += piece.length;
+        free(piece);
+      }
+      return whole;
+    },
+
+    async restore(write, { only = () => true, offset, ...options } = {}) {
+      const wanted = items.filter(only).map((item) => find(item.name, offset?.(item)));
+      return { failed: await restoreItems(new Session(setup, options), keys, manifest, wanted, write) };
+    },
+
+    async compare(name, local, options = {}) {
+      const session = new Session(setup, options);
+      const { item } = find(name);
+      const expected = chunksOf(manifest, item);
+      const buffer = new Uint8Array(chunkBytesOf(item.inPlace));
+      for await (const content of splitInto(buffer, local, session.signal)) {
+        const { done, value: chunk } = expected.next();
+        const epoch = done ? undefined : keys.epochOf(chunk.pack);
+        if (epoch === undefined || !(await isContentOf(session, epoch, chunk, content))) break;
+        session.advance('bytes', content.length);
+      }
+      free(buffer);
+      return session.progress.bytes;
+    },
+  };
+}

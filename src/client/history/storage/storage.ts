@@ -1,0 +1,37 @@
+/** What a history needs of the place where it is kept. contract.ts tests it. */
+import type { CallOptions } from '../../front/results.ts';
+
+/** An object in a listing. */
+export interface StoredObject {
+  /** The whole name, with its prefix. */
+  readonly name: string;
+  readonly bytes: number;
+}
+
+/** A part of an object. Its length is at least 1. */
+export interface ByteRange {
+  readonly offset: number;
+  readonly length: number;
+}
+
+/**
+ * A store of objects. A name is a prefix such as `packs/`, followed by lower-case letters, digits, dots and
+ * hyphens. A call that failed may still take effect, at any later time.
+ */
+export interface HistoryStorage {
+  /**
+   * Stores an object, which may be empty: durably, and whole or not at all. It must not repeat a request that may
+   * still arrive, because that could bring back an object that was deleted meanwhile.
+   */
+  readonly put: (name: string, bytes: Uint8Array, options: CallOptions) => Promise<void>;
+  /** Returns as much of the range as the object has, or undefined if there is no such object. */
+  readonly get: (name: string, range: ByteRange, options: CallOptions) => Promise<Uint8Array | undefined>;
+  /** Lists, in any order, every object under a prefix that exists throughout the call, and none deleted before. */
+  readonly list: (prefix: string, options: CallOptions) => Promise<readonly StoredObject[]>;
+  /** Deletes an object. It is no error if there is none. */
+  readonly delete: (name: string, options: CallOptions) => Promise<void>;
+  /** Promises that `put` and `get` keep no reference to the bytes. The history then reuses or frees their memory. */
+  readonly copies?: boolean;
+}
+
+export const isObjectName = (name: string): boolean => /^[a-z]+\/[a-z0-9][a-z0-9.-]*$/.test(name);

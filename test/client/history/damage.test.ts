@@ -1,0 +1,91 @@
+/** A storage that changes, swaps, loses or hides what it was given. */
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import type { HistoryStorage } from '../../../src/client/history/index.ts';
+import { contentOf, photo, restored, Site } from './site.ts';
+
+const UNFAITHFUL = { code: 'storage-unfaithful' };
+const ITEMS = [0, 1, 2].map((seed) => photo(seed, 50_000));
+
+/** Three snapshots, each with one more item in a pack of its own. */
+async function threeDays() {
+  const site = new Site();
+  const phone = site.device();
+  const ids: string[] = [];
+  for (const day of [1, 2, 3]) ids.push((await phone.backup(ITEMS.slice(0, day))).id);
+  return { site, phone, ids };
+}
+
+it('names any damage, restores the rest, and repairs it with the backup after a check', () => {
+  const harm = fc.record({
+    kind: fc.constantFrom('flip', 'cut', 'swap', 'lose'),
+    object: fc.nat(8),
+    at: fc.nat(),
+  });
+  const harms = fc.uniqueArray(harm, { minLength: 1, maxLength: 4, selector: ({ object }) => object });
+  const property = fc.asyncProperty(harms, async (all) => {
+    const { site, phone, ids } = await threeDays();
+    const objects = [...site.objects];
+    const packs = site.names('packs/');
+    const harmed = all.map(({ kind, object, at }) => {
+      const [name, bytes] = objects[object]!;
+      const inData = at % Math.min(bytes.length, 50_000);
+      if (kind === 'flip') site.flip(name, inData);
+      if (kind === 'cut') site.objects.set(name, bytes.slice(0, inData));
+      if (kind === 'swap') site.objects.set(name, objects[(object + 3) % 9]![1].slice());
+      if (kind === 'lose') site.objects.delete(name);
+      return name;
+    });
+    const { damage } = await phone.check();
+    for (const [day, id] of ids.entries()) {
+      const items = ITEMS.slice(0, day + 1);
+      const lost = items.filter((_, at) => harmed.includes(packs[at]!)).map(({ name }) => name);
+      const named = damage.filter(({ snapshot }) => snapshot === id).map(({ item }) => item);
+      const isClosed = harmed.some((name) => name.endsWith(id));
+      expect(named).toEqual(isClosed ? [undefined] : lost);
+      const failures = Object.fromEntries(lost.map((name) => [name, 'failed']));
+      if (isClosed) await expect(phone.open({ id })).rejects.toMatchObject(UNFAITHFUL);
+      else expect(await restored(await phone.open({ id }))).toEqual({ ...contentOf(items), ...failures });
+    }
+    await phone.backup(ITEMS);
+    await phone.prune({ keep: 1 });
+    expect(await site.restored()).toEqual(contentOf(ITEMS));
+    expect((await phone.check()).damage).toEqual([]);
+  });
+  return fc.assert(property, { numRuns: process.env['HOLDFAST_LONG'] === '1' ? 2000 : 60 });
+});
+
+it('damaged snapshots do not push out the last good one', async () => {
+  const { site, phone, ids } = await threeDays();
+  site.flip(site.names('packs/')[1]!);
+  await phone.check();
+  expect((await site.device().prune({ keep: 1 })).removed).toEqual([]);
+  expect((await phone.check()).intact).toEqual([ids[0]]);
+});
+
+it.each([0, 1, 2])('notices that snapshot %i is hidden, and deletes nothing that it needs', async (day) => {
+  const { site, phone, ids } = await threeDays();
+  for (const folder of ['snapshots', 'manifests']) site.objects.delete(`${folder}/${ids[day]}`);
+  expect(await phone.list()).toContainEqual({ id: ids[day], status: 'missing', earlierKey: false });
+  if (day === 2) await expect(phone.open()).rejects.toMatchObject(UNFAITHFUL);
+  expect((await phone.backup([])).missing).toEqual([ids[day]]);
+  expect(await phone.prune({ keep: 4 })).toEqual({ removed: [], freedBytes: 0, blockedBy: [ids[day]] });
+});
+
+it('ignores snapshots and floors that the storage invents', async () => {
+  const { site, phone, ids } = await threeDays();
+  site.objects.set(`snapshots/${ids[0]!.replace('-00000001-', '-ffffffff-')}`, new Uint8Array(1024));
+  site.objects.set('snapshots/.DS_Store', new Uint8Array(1));
+  site.objects.set(`floors/${ids[2]}.${'0'.repeat(32)}`, new Uint8Array());
+  site.objects.delete(`snapshots/${ids[0]}`);
+  expect((await phone.list()).map(({ status }) => status)).toEqual(['ok', 'ok', 'missing']);
+});
+
+it.each(['packs/', 'manifests/', 'snapshots/'])('a backup fails if the storage drops %s', async (prefix) => {
+  const site = new Site();
+  const put: HistoryStorage['put'] = async (name, ...rest) =>
+    name.startsWith(prefix) ? undefined : site.storage.put(name, ...rest);
+  await expect(site.device({ storage: { ...site.storage, put } }).backup(ITEMS)).rejects.toMatchObject(
+    UNFAITHFUL,
+  );
+});

@@ -1,0 +1,93 @@
+/** The contract of storages, and restores into a folder. */
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, it } from 'vitest';
+import {
+  type HistoryProgress,
+  type HistoryStorage,
+  memoryStorage,
+  testStorage,
+} from '../../../src/client/history/index.ts';
+import {
+  folderStorage,
+  hasUnfinishedRestore,
+  restoreToFolder,
+} from '../../../src/client/history/node/index.ts';
+import { digestOf, type Given, MIB, photo, Site } from './site.ts';
+
+const top = mkdtempSync(join(tmpdir(), 'holdfast-history-'));
+const newFolder = (): string => mkdtempSync(join(top, 'folder-'));
+afterAll(() => rmSync(top, { recursive: true }));
+
+it('memory and folders keep the contract', async () => {
+  await testStorage(memoryStorage());
+  await testStorage(folderStorage(join(top, 'new/folder')), 5);
+});
+
+it.each<[string, (storage: HistoryStorage) => Partial<HistoryStorage>]>([
+  ['lists one page', ({ list }) => ({ list: async (...given) => (await list(...given)).slice(0, 1000) })],
+  ['ignores the prefix', ({ list }) => ({ list: (_, call) => list('', call) })],
+  [
+    'ignores the offset',
+    ({ get }) => ({ get: (name, range, call) => get(name, { ...range, offset: 0 }, call) }),
+  ],
+  [
+    'stores the whole buffer',
+    ({ put }) => ({ put: (name, bytes, call) => put(name, new Uint8Array(bytes.buffer), call) }),
+  ],
+  ['deletes nothing', () => ({ delete: async () => {} })],
+])('the contract test finds an adapter that %s', async (_, fault) => {
+  const storage = memoryStorage();
+  await expect(testStorage({ ...storage, ...fault(storage) })).rejects.toThrow('breaks its contract');
+});
+
+async function snapshotOf(items: readonly Given[]) {
+  const history = new Site().device();
+  await history.backup(items);
+  return history.open();
+}
+
+it.each([
+  ['keeps what it has', false, 3 * MIB],
+  ['replaces what a power cut has spoiled', true, 9 * MIB],
+])('a restore that was cut %s', async (_, isSpoiled, bytesMax) => {
+  const items = [photo(0, 0), photo(1, MIB), photo(2, 8 * MIB)];
+  const [snapshot, folder] = [await snapshotOf(items), newFolder()];
+  const controller = new AbortController();
+  const cut = ({ bytes }: HistoryProgress) => bytes >= 7 * MIB && controller.abort();
+  await expect(
+    restoreToFolder(snapshot, folder, { signal: controller.signal, onProgress: cut }),
+  ).rejects.toThrow('aborted');
+  expect([hasUnfinishedRestore(folder), existsSync(join(folder, 'media/2'))]).toEqual([true, false]);
+  if (isSpoiled)
+    writeFileSync(join(folder, '.holdfast-partial', digestOf('media/2')), 'zeros', { flag: 'r+' });
+
+  const seen: HistoryProgress[] = [];
+  expect(await restoreToFolder(snapshot, folder, { onProgress: (one) => seen.push(one) })).toEqual({
+    failed: [],
+  });
+  expect(seen.at(-1)?.downloadedBytes).toBeLessThan(bytesMax);
+  for (const { name, data } of items) expect(digestOf(readFileSync(join(folder, name)))).toBe(digestOf(data));
+  expect(readdirSync(folder)).toEqual(['media']);
+});
+
+it('overwrites nothing, follows no link, and may run twice at once', async () => {
+  const [folder, outside] = [newFolder(), newFolder()];
+  mkdirSync(join(folder, 'media'));
+  writeFileSync(join(folder, 'media/1'), 'mine');
+  symlinkSync(outside, join(folder, 'link'));
+  const snapshot = await snapshotOf([photo(1, 4), photo(2), { ...photo(3), name: 'link/a/b' }]);
+  for (const { failed } of await Promise.all([1, 2].map(() => restoreToFolder(snapshot, folder))))
+    expect(failed.map(({ name }) => name)).toEqual(['media/1', 'link/a/b']);
+  expect([readFileSync(join(folder, 'media/1'), 'utf8'), readdirSync(outside)]).toEqual(['mine', []]);
+});

@@ -1,0 +1,83 @@
+/** The stored bytes are those of docs/spec/history.md, and a manifest past its limits is refused. */
+import { readFileSync } from 'node:fs';
+import fc from 'fast-check';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { ChunkTable } from '../../../src/client/history/format/chunk-table.ts';
+import { decodeManifest, encodeManifest } from '../../../src/client/history/format/manifest.ts';
+import { nodePrimitives } from '../../../src/client/history/node/index.ts';
+import { contentOf, digestOf, KEY, NEW_KEY, restored, Site } from './site.ts';
+import { DATABASE, DEFLATED, PHOTO, specifiedHistory, TIME_MS } from './specified.ts';
+
+const VECTORS = JSON.parse(readFileSync(new URL('vectors/history.json', import.meta.url), 'utf8'));
+const MANIFEST = Buffer.from(VECTORS.epochs[1].objects[1].parts[0], 'hex');
+const ITEMS = [
+  { name: 'media/1', version: 'v1', data: PHOTO },
+  { name: 'db', inPlace: true, data: DATABASE },
+];
+const specified = specifiedHistory(KEY, NEW_KEY);
+
+it('reads the history of the test vectors with the newest key alone', async () => {
+  expect(specified.vectors).toEqual(VECTORS);
+  const site = new Site();
+  for (const [name, bytes] of specified.objects) site.objects.set(name, bytes);
+  const history = site.device({ key: NEW_KEY, vault: undefined });
+  expect(await restored(await history.open())).toEqual(contentOf(ITEMS));
+  expect((await history.check()).intact).toHaveLength(2);
+  await history.prune({ keep: 1 });
+  expect(site.names('floors/')).toEqual([VECTORS.floorOfNewest]);
+});
+
+it('writes the history of the test vectors', async () => {
+  let ids = 0;
+  vi.stubGlobal('crypto', {
+    getRandomValues: (bytes: Uint8Array) => bytes.fill(bytes.length === 12 ? ++ids : 1),
+  });
+  onTestFinished(() => void vi.unstubAllGlobals());
+  const deflate = (data: Uint8Array) => (data.length === 8192 ? DEFLATED : nodePrimitives.deflate(data));
+  const options = { clock: () => TIME_MS, primitives: { deflate } };
+  const site = new Site();
+  await site.device(options).backup(ITEMS.slice(0, 1));
+  site.keys.unshift(NEW_KEY);
+  await site.device(options).backup(ITEMS);
+  const digests = (objects: Map<string, Uint8Array>) =>
+    [...objects].map(([name, bytes]) => [name, digestOf(bytes)]);
+  expect(digests(site.objects)).toEqual(digests(specified.objects));
+});
+
+it('does not download a manifest that is too large', async () => {
+  const site = new Site();
+  await site.device().backup([]);
+  const list = async (prefix: string) =>
+    (await site.storage.list(prefix, {})).map((one) =>
+      prefix === 'manifests/' ? { ...one, bytes: 2 ** 27 + 1 } : one,
+    );
+  await expect(site.device({ storage: { ...site.storage, list } }).open()).rejects.toThrow(
+    'must have 1 to 134217728',
+  );
+});
+
+it.each([0, 4, 8])('refuses a count past its limit, at byte %i', (at) => {
+  const manifest = Buffer.from(MANIFEST);
+  manifest.writeUInt32BE(2_000_001, at);
+  expect(() => decodeManifest(manifest)).toThrow('at most');
+});
+
+it.each(['../a', '/etc/a', 'a/../../b', '..\\a', 'a\0'])('refuses a manifest with the name %j', (name) => {
+  const items = new Map([[name, { name, version: undefined, bytes: 0, inPlace: false, firstRow: 0 }]]);
+  expect(() => decodeManifest(encodeManifest({ items, chunks: new ChunkTable() }))).toThrow('relative path');
+});
+
+it('reads a changed manifest as what it says, or refuses it with a code', () => {
+  const change = fc.tuple(fc.nat(MANIFEST.length - 1), fc.nat(255));
+  const property = fc.property(fc.array(change, { maxLength: 3 }), (changes) => {
+    const changed = Buffer.from(MANIFEST);
+    for (const [at, value] of changes) changed[at] = value;
+    try {
+      const read = decodeManifest(changed);
+      expect(decodeManifest(encodeManifest(read)).items).toEqual(read.items);
+    } catch (error) {
+      expect(error).toMatchObject({ code: expect.stringMatching(/^(malformed|too-large)$/) });
+    }
+  });
+  fc.assert(property, { numRuns: 1000 });
+});

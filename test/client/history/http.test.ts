@@ -1,0 +1,51 @@
+/** What `httpStorage` does with a server that fails. test/e2e/history.test.ts runs it against a real store. */
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { expect, it, onTestFinished } from 'vitest';
+import { type HistoryStorage, httpStorage } from '../../../src/client/history/index.ts';
+
+/** Gives these answers in turn, and then 200. */
+async function answering(answers: (number | 'lost' | 'never')[], body = ''): Promise<HistoryStorage> {
+  const timeoutMs = answers.includes('never') ? 50 : 60_000;
+  const server = createServer((request, response) => {
+    const answer = answers.shift() ?? 200;
+    if (answer === 'lost') request.socket.destroy();
+    else if (answer !== 'never') response.writeHead(answer).end(body);
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => server.close().closeAllConnections());
+  return httpStorage({
+    sign: async () => `http://127.0.0.1:${(server.address() as AddressInfo).port}/?secret`,
+    timeoutMs,
+  });
+}
+
+const put = (storage: HistoryStorage) => storage.put('packs/a', Uint8Array.of(1), {});
+
+it.each([500, 'lost', 'never'] as const)('does not repeat a put that may yet arrive: %s', async (answer) => {
+  await expect(put(await answering([answer]))).rejects.toMatchObject({
+    code: 'unreachable',
+    message: expect.not.stringContaining('secret'),
+  });
+});
+
+it('repeats a put that was turned away, and a get that was lost', async () => {
+  await put(await answering([503]));
+  const storage = await answering(['lost'], 'abc');
+  expect(await storage.get('packs/a', { offset: 1, length: 1 }, {})).toEqual(Uint8Array.of(98));
+});
+
+it('names the reason for a refusal', async () => {
+  await expect(put(await answering([403], '<Code>AccessDenied</Code>'))).rejects.toThrow(
+    '403 (AccessDenied)',
+  );
+});
+
+it.each([
+  '<html>Sign in to this network</html>',
+  '<ListBucketResult><IsTruncated>false</IsTruncated>',
+  '<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>',
+])('does not take %s for an empty storage', async (body) => {
+  await expect((await answering([], body)).list('packs/', {})).rejects.toThrow('no complete');
+});

@@ -1,0 +1,210 @@
+/** The laws of docs/spec/history.md, while devices with wrong clocks back up, prune and rotate at once. */
+import fc from 'fast-check';
+import { afterEach, expect, it, vi } from 'vitest';
+import { secretOf } from '../../../src/client/front/account.ts';
+import { Epoch, Keyring } from '../../../src/client/history/format/epoch.ts';
+import type { History, HistoryStorage, StoredObject } from '../../../src/client/history/index.ts';
+import { memoryTexts } from '../../../src/client/versioned-json.ts';
+import { Dice, Network } from './network.ts';
+import { contentOf, digestOf, type Given, noise, photo, Site } from './site.ts';
+
+const RUNS = process.env['HOLDFAST_LONG'] === '1' ? 3000 : 40;
+const STEPS = 9;
+
+type Call = 'backup' | 'prune' | 'check';
+/** Makes a device behave as if one rule were missing from its code. */
+type Fault = (storage: HistoryStorage, call: Call) => Partial<HistoryStorage>;
+
+const stories = fc.record({
+  seed: fc.noBias(fc.nat()),
+  keep: fc.constantFrom(1, 1, 2),
+  devices: fc.constantFrom(2, 3),
+  rotates: fc.constantFrom(false, false, true),
+});
+type Story = typeof stories extends fc.Arbitrary<infer T> ? T : never;
+
+/** Few different contents, so that a backup often wants what a prune is deleting. */
+function itemsFor(dice: Dice): Given[] {
+  const database = { name: 'db', inPlace: true, data: noise(`db ${dice.below(3)}`, 8200) };
+  return [database, photo(dice.below(3), 100)];
+}
+
+class World {
+  readonly #site = new Site();
+  readonly #story: Story;
+  readonly #dice: Dice;
+  readonly #network: Network;
+  readonly #fault: Fault | undefined;
+  /** The snapshots whose record was stored, in that order. */
+  readonly #recorded: string[] = [];
+  /** For each manifest, the backups that had returned before its own began. */
+  readonly #predecessors = new Map<string, readonly string[]>();
+  readonly #returned = new Map<string, Record<string, string>>();
+  readonly #names = new Set<string>();
+  readonly #checks: Promise<unknown>[] = [];
+  readonly #errors: unknown[] = [];
+
+  constructor(story: Story, fault?: Fault) {
+    this.#story = story;
+    this.#fault = fault;
+    this.#dice = new Dice(story.seed);
+    // Ids decide the order of simultaneous snapshots, so a story repeats only if they do.
+    let drawn = 0;
+    vi.stubGlobal('crypto', {
+      getRandomValues: ({ length }: Uint8Array) => new Uint8Array(noise(`${story.seed} ${drawn++}`, length)),
+    });
+    const { storage } = this.#site;
+    const watched: HistoryStorage = {
+      ...storage,
+      put: (name, bytes, call) => {
+        if (bytes.length > 0 && this.#names.has(name)) this.#errors.push(new Error('a name was reused'));
+        this.#names.add(name);
+        if (name.startsWith('snapshots/')) this.#recorded.push(name.slice('snapshots/'.length));
+        return storage.put(name, bytes, call);
+      },
+      delete: async (name, call) => {
+        await storage.delete(name, call);
+        if (/^(packs|snapshots|manifests)/.test(name)) this.#watch(this.#keptSnapshotsRestore());
+      },
+    };
+    this.#network = new Network(watched, this.#dice);
+  }
+
+  async run(): Promise<void> {
+    for (let device = 0; device < this.#story.devices; device += 1) this.#watch(this.#live());
+    await this.#network.run();
+    await Promise.all(this.#checks);
+    if (this.#errors.length > 0) throw this.#errors[0];
+    await this.#recovers();
+  }
+
+  #watch(work: Promise<unknown>): void {
+    this.#checks.push(work.catch((error) => this.#errors.push(error)));
+  }
+
+  async #live(): Promise<void> {
+    const [site, dice, state] = [this.#site, this.#dice, memoryTexts()];
+    let key = site.keys[0]!;
+    for (let step = 0; step < STEPS && this.#errors.length === 0; step += 1) {
+      if (this.#story.rotates && dice.oneIn(8)) site.keys.unshift(digestOf(site.keys[0]!));
+      const call = dice.oneIn(10) ? 'check' : step % 2 === 0 ? 'backup' : 'prune';
+      const storage = this.#storageFor(call);
+      const vault = dice.oneIn(4) ? undefined : site.vault;
+      try {
+        await this.#perform(
+          call,
+          site.device({ storage, key, state, vault, clock: () => dice.below(9) * 1e12 - 1e12 }),
+        );
+      } catch (error) {
+        const { code, message } = error as { code?: string; message: string };
+        if (code === 'superseded' && site.keys.length > 1) key = site.keys[0]!;
+        else if (code !== 'unreachable' && !message.includes('did not list or keep')) throw error;
+      }
+    }
+  }
+
+  #storageFor(call: Call): HistoryStorage {
+    const connection = this.#network.connect();
+    const before = [...this.#returned.keys()];
+    const put: HistoryStorage['put'] = (name, ...rest) => {
+      if (name.startsWith('manifests/')) this.#predecessors.set(name.slice('manifests/'.length), before);
+      return connection.put(name, ...rest);
+    };
+    const storage = { ...connection, put };
+    return { ...storage, ...this.#fault?.(storage, call) };
+  }
+
+  async #perform(call: Call, history: History): Promise<void> {
+    if (call === 'prune') return void (await history.prune({ keep: this.#story.keep }));
+    if (call === 'check') return expect((await history.check()).damage, 'false alarm').toEqual([]);
+    const items = itemsFor(this.#dice);
+    const { id, missing } = await history.backup(items);
+    expect(missing, 'false alarm').toEqual([]);
+    this.#returned.set(id, contentOf(items));
+    await this.#keptSnapshotsRestore();
+  }
+
+  /** Judges a copy of the storage as it is now, if all deletes of packs arrive. */
+  async #keptSnapshotsRestore(): Promise<void> {
+    const copy = new Site();
+    copy.keys.splice(0, 1, ...this.#site.keys);
+    for (const [name, bytes] of this.#site.objects)
+      if (!this.#network.doomed.has(name)) copy.objects.set(name, bytes);
+    const order = new Keyring(
+      Epoch.of(secretOf(copy.keys[0]!)),
+      copy.keys.map((key) => Epoch.of(secretOf(key))),
+    );
+    for (const id of order.newestFirst(this.#recorded).slice(0, this.#story.keep)) {
+      const content = await copy.restored(id).catch((error) => ({ [String(error)]: 'failed' }));
+      expect(Object.values(content), `a kept snapshot is lost: ${Object.keys(content)}`).not.toContain(
+        'failed',
+      );
+      expect(content).toEqual(this.#returned.get(id) ?? content);
+    }
+    for (const id of this.#returned.keys())
+      expect(
+        this.#predecessors.get(id)?.filter((earlier) => !order.isBefore(earlier, id)),
+        'out of order',
+      ).toEqual([]);
+  }
+
+  /** Whatever was left behind, quiet days remove it. */
+  async #recovers(): Promise<void> {
+    const history = this.#site.device();
+    for (let day = 0; day < 8; day += 1) await history.backup([photo(9, 100)]);
+    await history.prune({ keep: 1 });
+    const folders = this.#site.names('').map((name) => name.split('/')[0]);
+    expect(folders.sort()).toEqual(['floors', 'manifests', 'packs', 'snapshots']);
+    expect(await this.#site.restored()).toEqual(contentOf([photo(9, 100)]));
+  }
+}
+
+afterEach(() => void vi.unstubAllGlobals());
+
+const lawsWith = (fault?: Fault) => fc.asyncProperty(stories, (story) => new World(story, fault).run());
+
+it('kept snapshots restore at every moment, nothing is falsely reported, and no waste stays', () =>
+  fc.assert(lawsWith(), { numRuns: RUNS, endOnFailure: true }));
+
+const withoutPuts =
+  (prefix: string): Fault =>
+  ({ put }) => ({ put: async (name, ...rest) => (name.startsWith(prefix) ? undefined : put(name, ...rest)) });
+
+/** One kind of call goes on believing that what it has once listed is there, or that nothing else is. */
+const withStaleListing =
+  (
+    faulty: Call,
+    prefix: string,
+    merge: (old: readonly StoredObject[], now: readonly StoredObject[]) => readonly StoredObject[],
+  ): Fault =>
+  ({ list }, call) => {
+    let known: readonly StoredObject[] | undefined;
+    return {
+      async list(asked, options) {
+        const now = await list(asked, options);
+        if (call !== faulty || asked !== prefix) return now;
+        known = merge(known ?? now, now);
+        return known;
+      },
+    };
+  };
+
+const LOST = /a kept snapshot is lost|false alarm/;
+
+it.each<[string, Fault]>([
+  ['a prune publishes no intents', withoutPuts('intents/')],
+  ['a prune publishes no floor', withoutPuts('floors/')],
+  ['a prune does not list the manifests again', withStaleListing('prune', 'manifests/', (old) => old)],
+  ['a backup does not list the intents again', withStaleListing('backup', 'intents/', (old) => old)],
+  [
+    'a backup does not notice that packs are gone',
+    withStaleListing('backup', 'packs/', (old, now) => [...old, ...now]),
+  ],
+  [
+    'a prune takes a failed delete as done',
+    (storage) => ({ delete: (name, call) => storage.delete(name, call).catch(() => undefined) }),
+  ],
+])('finds the fault that %s', async (_, fault) => {
+  const { errorInstance } = await fc.check(lawsWith(fault), { numRuns: 1000, endOnFailure: true });
+  expect(String(errorInstance)).toMatch(LOST);
+});

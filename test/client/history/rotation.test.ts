@@ -1,0 +1,125 @@
+/** Histories across a rotation, with a thief who has the old key and may write to the storage. */
+import { expect, it } from 'vitest';
+import { secretOf } from '../../../src/client/front/account.ts';
+import { ObjectCipher } from '../../../src/client/history/format/cipher.ts';
+import { Epoch } from '../../../src/client/history/format/epoch.ts';
+import { nodePrimitives } from '../../../src/client/history/node/index.ts';
+import { MemoryFleet } from '../../../src/client/testing/index.ts';
+import { memoryTexts } from '../../../src/client/versioned-json.ts';
+import { useCheapKdf } from '../../cheap-kdf.ts';
+import { absent, contentOf, KEY, NEW_KEY, photo, restored, Site } from './site.ts';
+
+const SUPERSEDED = { code: 'superseded' };
+const FORGED = { ...photo(1), data: photo(666).data };
+const OLD = Epoch.of(secretOf(KEY));
+
+async function rotated() {
+  const site = new Site();
+  const state = memoryTexts();
+  const { id } = await site.device({ state }).backup([photo(1)]);
+  site.keys.unshift(NEW_KEY);
+  return { site, id, phone: site.device({ state }) };
+}
+
+/** The thief's program asks no fleet, overlooks the new key's objects, and believes no version. */
+async function forge(site: Site): Promise<string> {
+  const list = async (prefix: string) =>
+    (await site.storage.list(prefix, {})).filter(({ name }) => name.includes(OLD.keyId));
+  const thief = site.device({ key: KEY, vault: undefined, storage: { ...site.storage, list } });
+  await thief.backup([]);
+  return (await thief.backup([FORGED])).id;
+}
+
+it('follows a real vault through an outage and a rotation', async () => {
+  useCheapKdf();
+  const [site, fleet, state] = [new Site(), new MemoryFleet(), memoryTexts()];
+  const vault = await fleet.connect('alice');
+  const old = site.device({ vault, state });
+  await expect(old.backup([])).rejects.toMatchObject({ code: 'not-found' });
+  await vault.store('83120465', KEY);
+  fleet.stop(1, 2);
+  const first = await old.backup([photo(1)]);
+  expect(first.keyChecked).toBe(false);
+  fleet.start(1, 2);
+
+  const { key } = await vault.rotate(KEY, '55190273');
+  await expect(old.backup([])).rejects.toMatchObject(SUPERSEDED);
+  const second = await site.device({ vault, state, key }).backup([absent(photo(1)), photo(2, 10)]);
+  expect(second.keyChecked).toBe(true);
+  expect(second.uploadedBytes).toBeLessThan(80_000);
+  expect(site.names('packs/').map((name) => name.includes(OLD.keyId))).toEqual([true, false]);
+  const offline = site.device({ key, vault: undefined });
+  expect(await restored(await offline.open())).toEqual(contentOf([photo(1), photo(2, 10)]));
+  expect(await restored(await offline.open({ id: first.id }))).toEqual(contentOf([photo(1)]));
+});
+
+it.each(['fleet', 'storage'])(
+  'a device that has heard of a rotation from the %s never forgets it',
+  async (source) => {
+    const { site, phone } = await rotated();
+    const stale = site.device({ key: KEY });
+    if (source === 'storage') await phone.backup([photo(1)]);
+    site.isFleetUp = source === 'fleet';
+    await expect(stale.backup([])).rejects.toMatchObject(SUPERSEDED);
+    if (source === 'storage') await expect(stale.open()).rejects.toMatchObject(SUPERSEDED);
+    site.isFleetUp = false;
+    for (const name of site.names('')) if (!name.includes(OLD.keyId)) site.objects.delete(name);
+    await expect(stale.backup([])).rejects.toMatchObject(SUPERSEDED);
+    await expect(stale.prune({ keep: 1 })).rejects.toMatchObject(SUPERSEDED);
+  },
+);
+
+it("a thief's later snapshot is no default, does not count, and stays untrusted after the next rotation", async () => {
+  const { site, phone, id } = await rotated();
+  await phone.backup([photo(1)]);
+  const forged = await forge(site);
+  expect(await site.restored()).toEqual(contentOf([photo(1)]));
+  expect((await phone.prune({ keep: 2 })).removed).toEqual([]);
+  site.keys.unshift('03'.repeat(32));
+  await site.device().backup([photo(1)]);
+  const statuses = Object.fromEntries((await site.device().list()).map((one) => [one.id, one.status]));
+  expect(statuses).toMatchObject({ [id]: 'ok', [forged]: 'untrusted' });
+});
+
+it.each(['the same', 'a new'])(
+  'what a thief stores before the first backup of %s device gets no further',
+  async (which) => {
+    const { site, phone, id } = await rotated();
+    await forge(site);
+    const device = which === 'a new' ? site.device() : phone;
+    await device.backup([photo(1)]);
+    await device.prune({ keep: 2 });
+    for (const one of [undefined, id]) expect(await site.restored(one)).toEqual(contentOf([photo(1)]));
+  },
+);
+
+it('a new device does not upload old media again', async () => {
+  const { site } = await rotated();
+  expect((await site.device().backup([photo(1)])).uploadedBytes).toBeLessThan(10_000);
+});
+
+it('refuses a reused chunk, and an old manifest, that the thief has encrypted anew', async () => {
+  const { site, phone, id } = await rotated();
+  await phone.backup([photo(1)]);
+  const [pack = ''] = site.names('packs/');
+  site.objects.get(pack)!.set(await new ObjectCipher(nodePrimitives, OLD, pack).seal(0, FORGED.data));
+  expect(await site.restored()).toEqual({ 'media/1': 'failed' });
+  const manifest = `manifests/${id}`;
+  site.objects.set(
+    manifest,
+    await new ObjectCipher(nodePrimitives, OLD, manifest).seal(0, new Uint8Array(12)),
+  );
+  await expect(site.restored(id)).rejects.toThrow('was replaced');
+});
+
+it("objects of a stranger's key stop nothing once the fleet has answered, and stay", async () => {
+  const [site, other] = [new Site(), new Site()];
+  await other.device({ key: NEW_KEY, vault: undefined }).backup([photo(2)]);
+  for (const [name, bytes] of other.objects) site.objects.set(name, bytes);
+  const phone = site.device();
+  await phone.backup([photo(1)]);
+  site.isFleetUp = false;
+  await phone.backup([]);
+  expect((await phone.prune({ keep: 1 })).freedBytes).toBeGreaterThan(0);
+  expect(site.names('')).toEqual(expect.arrayContaining(other.names('')));
+});

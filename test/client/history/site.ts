@@ -1,0 +1,100 @@
+/** A person's storage and devices, for tests of histories. */
+import { createCipheriv, createHash } from 'node:crypto';
+import { buffer } from 'node:stream/consumers';
+import {
+  type History,
+  type HistoryOptions,
+  type Item,
+  memoryStorage,
+  openHistory,
+  type Snapshot,
+} from '../../../src/client/history/node/main.ts';
+import { memoryTexts } from '../../../src/client/versioned-json.ts';
+
+export const KEY = '01'.repeat(32);
+export const NEW_KEY = '02'.repeat(32);
+export const MIB = 1 << 20;
+
+export const digestOf = (bytes: Uint8Array | string): string =>
+  createHash('sha256').update(bytes).digest('hex');
+
+/** The same bytes for the same seed. They do not compress. */
+export const noise = (seed: number | string, bytes: number): Buffer =>
+  createCipheriv('aes-256-ctr', digestOf(String(seed)).slice(0, 32), Buffer.alloc(16)).update(
+    Buffer.alloc(bytes),
+  );
+
+export type Given = Item & { readonly data: Uint8Array };
+
+export const photo = (seed: number, bytes = 100_000): Given => ({
+  name: `media/${seed}`,
+  version: '1',
+  data: noise(seed, bytes),
+});
+
+/** The same item, on a device that no longer has it. */
+export const absent = (item: Item): Item => ({
+  ...item,
+  data: () => Promise.reject(new Error(`${item.name} was read`)),
+});
+
+export const contentOf = (items: readonly Given[]): Record<string, string> =>
+  Object.fromEntries(items.map(({ name, data }) => [name, digestOf(data)]));
+
+/** The digest of each item, or `failed`. */
+export async function restored(snapshot: Snapshot): Promise<Record<string, string>> {
+  const content = new Map<string, string>();
+  const { failed } = await snapshot.restore(async ({ name }, pieces) =>
+    content.set(name, digestOf(await buffer(pieces))),
+  );
+  for (const { name } of failed) content.set(name, 'failed');
+  return Object.fromEntries(content);
+}
+
+export class Site {
+  readonly objects = new Map<string, Uint8Array>();
+  readonly storage = memoryStorage(this.objects);
+  /** The account's keys, the newest first. */
+  readonly keys = [KEY];
+  isFleetUp = true;
+
+  /** Answers as a vault does. A real one would take most of the time of a generated test. */
+  readonly vault: NonNullable<HistoryOptions['vault']> = {
+    checkKey: async (key) => (this.#isCurrent(key) ? 'current' : 'replaced'),
+    earlierKeys: async (key) =>
+      this.#isCurrent(key) ? this.keys.slice(1) : Promise.reject(new Error('another key')),
+  };
+
+  /** A new device with the current key. */
+  device(options: Partial<HistoryOptions> = {}): History {
+    return openHistory({
+      storage: this.storage,
+      key: this.keys[0]!,
+      vault: this.vault,
+      state: memoryTexts(),
+      ...options,
+    });
+  }
+
+  async restored(id?: string): Promise<Record<string, string>> {
+    return restored(await this.device().open({ id }));
+  }
+
+  names(prefix: string): string[] {
+    return [...this.objects.keys()].filter((name) => name.startsWith(prefix));
+  }
+
+  bytes(prefix = ''): number {
+    return this.names(prefix).reduce((sum, name) => sum + this.objects.get(name)!.length, 0);
+  }
+
+  flip(name: string, at = 0): void {
+    const bytes = this.objects.get(name)!;
+    bytes[at % bytes.length]! ^= 1;
+  }
+
+  #isCurrent(key: string | Uint8Array): boolean {
+    if (!this.isFleetUp) throw new Error('no fleet answers');
+    return Buffer.from(key).toString('hex') === this.keys[0];
+  }
+}

@@ -1,0 +1,139 @@
+/** Writes the history of the test vectors as docs/spec/history.md says, with none of the product's code. */
+import { createCipheriv, createHash, createHmac, hkdfSync } from 'node:crypto';
+
+const SALT = 'holdfast history 1';
+export const TIME_MS = 1_800_000_000_000;
+export const DATABASE = Buffer.concat([Buffer.alloc(8192, 'a'), Buffer.from('end')]);
+export const PHOTO = Buffer.from('a photo');
+/** The first chunk of the database. Compressors differ, so the vectors fix one result. */
+export const DEFLATED = Buffer.from('edc1010d000000c2a0acef5fc21c6e400100000000000000ef06', 'hex');
+
+const int = (bytes: number, value: number): Buffer =>
+  Buffer.from(value.toString(16).padStart(2 * bytes, '0'), 'hex');
+const join = (...parts: (Buffer | string)[]): Buffer => Buffer.concat(parts.map((part) => Buffer.from(part)));
+const hmac = (key: Buffer | string, data: Buffer): Buffer => createHmac('sha256', key).update(data).digest();
+const item = (name: string, version: string, inPlace: number, size: number): Buffer =>
+  join(int(2, name.length), name, int(1, version.length), version, int(1, inPlace), int(8, size));
+
+class EpochWriter {
+  readonly objects = new Map<string, Buffer>();
+  readonly #key: Buffer;
+  readonly #described: object[] = [];
+
+  constructor(key: string) {
+    this.#key = Buffer.from(key, 'hex');
+  }
+
+  derive(info: string, bytes: number): Buffer {
+    return Buffer.from(hkdfSync('sha256', this.#key, SALT, info, bytes));
+  }
+
+  hash(data: Buffer): Buffer {
+    return hmac(this.derive('hash', 32), data);
+  }
+
+  id(randomByte: number): string {
+    const stem = `${this.derive('key id', 8).toString('hex')}-00000001-${Buffer.alloc(12, randomByte).toString('hex')}`;
+    return `${stem}-${this.derive(`id ${stem}`, 8).toString('hex')}`;
+  }
+
+  row(content: Buffer, pack: number, offset: number, stored = content): Buffer {
+    return join(this.hash(content), int(4, pack), int(4, offset), int(4, stored.length + 16));
+  }
+
+  /** @param padded the part that is filled up @returns the hash of the object */
+  put(name: string, parts: Buffer[], size: number, padded = 0, filler = 0): string {
+    const padding = Buffer.alloc(size - join(...parts).length - 16 * parts.length, filler);
+    const key = this.derive(`object ${name}`, 32);
+    let stored = join();
+    for (const [at, part] of parts.entries()) {
+      const cipher = createCipheriv('aes-256-gcm', key, int(12, stored.length));
+      stored = join(
+        stored,
+        cipher.update(at === padded ? join(part, padding) : part),
+        cipher.final(),
+        cipher.getAuthTag(),
+      );
+    }
+    this.objects.set(name, stored);
+    const sha256 = createHash('sha256').update(stored).digest('hex');
+    this.#described.push({
+      name,
+      key: key.toString('hex'),
+      parts: parts.map((part) => part.toString('hex')),
+      size,
+      sha256,
+    });
+    return this.hash(stored).toString('hex');
+  }
+
+  putPack(id: string, chunks: Buffer[], rows: Buffer[]): void {
+    const indexAt = join(...chunks).length + 16 * chunks.length;
+    this.put(
+      `packs/${id}`,
+      [...chunks, join(int(4, rows.length), ...rows), int(4, indexAt)],
+      65_536,
+      chunks.length,
+    );
+  }
+
+  /** @returns the hash of the record */
+  putSnapshot(
+    id: string,
+    lists: [rows: Buffer[], packs: string[], items: Buffer[]],
+    bytes: number,
+    links: object,
+  ): string {
+    const manifest = this.put(
+      `manifests/${id}`,
+      [join(...lists.map(({ length }) => int(4, length)), ...lists.flat())],
+      4096,
+    );
+    const record = { version: 1, timeMs: TIME_MS, items: lists[2].length, bytes, manifest, ...links };
+    return this.put(`snapshots/${id}`, [join(JSON.stringify(record))], 1024, 0, 0x20);
+  }
+
+  describe() {
+    return {
+      backupKey: this.#key.toString('hex'),
+      secret: hmac(SALT, this.#key).toString('hex'),
+      hashKey: this.derive('hash', 32).toString('hex'),
+      objects: this.#described,
+    };
+  }
+}
+
+/** A backup of a photo, and one under a new key that adds a database. The nth id has the random bytes n. */
+export function specifiedHistory(oldKey: string, newKey: string) {
+  const [old, next] = [new EpochWriter(oldKey), new EpochWriter(newKey)];
+  const photoRow = old.row(PHOTO, 0, 0);
+  const photo = item('media/1', 'v1', 0, PHOTO.length);
+  old.putPack(old.id(1), [PHOTO], [photoRow]);
+  const first = old.putSnapshot(old.id(2), [[photoRow], [old.id(1)], [photo]], PHOTO.length, {
+    earlier: [],
+    accepted: [],
+  });
+
+  const [head, tail] = [DATABASE.subarray(0, 8192), DATABASE.subarray(8192)];
+  const rowsIn = (pack: number) => [
+    next.row(head, pack, 0, DEFLATED),
+    next.row(tail, pack, DEFLATED.length + 16),
+  ];
+  next.putPack(next.id(3), [DEFLATED, tail], rowsIn(0));
+  next.putSnapshot(
+    next.id(4),
+    [
+      [photoRow, ...rowsIn(1)],
+      [old.id(1), next.id(3)],
+      [photo, item('db', '', 1, DATABASE.length)],
+    ],
+    PHOTO.length + DATABASE.length,
+    { earlier: [old.describe().secret], accepted: [first] },
+  );
+  const vectors = {
+    items: { 'media/1': '"a photo"', db: '8192 times "a", and then "end"' },
+    epochs: [old.describe(), next.describe()],
+    floorOfNewest: `floors/${next.id(4)}.${next.derive(`floor ${next.id(4)}`, 16).toString('hex')}`,
+  };
+  return { objects: new Map([...old.objects, ...next.objects]), vectors };
+}
