@@ -140,3 +140,10 @@ export function warnOfProblems(
   if (problems.length > PROBLEMS_SHOWN)
     say(`warning: ${what}: ${problems.length - PROBLEMS_SHOWN} more (--json names all)`);
 }
+
+/** Of the commands that open a backup. */
+export interface OpenOptions extends CommonOptions, UnlockOptions {
+  readonly version?: string;
+  readonly key64?: true;
+  readonly key64Fd?: number;
+}

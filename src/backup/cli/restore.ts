@@ -18,24 +18,18 @@ import type { OpenedBackup } from '../device/backups/select-version.ts';
 import { listSkippedVersions } from '../device/backups/skipped-versions.ts';
 import type { DeviceHome } from '../device/home.ts';
 import type { NotRestored } from '../restore/placement.ts';
+import { holdsHistory } from '../storage/app-history.ts';
 import {
-  type CommonOptions,
   command,
   homeOf,
+  type OpenOptions,
   progress,
   secretOption,
-  type UnlockOptions,
   warnOfProblems,
   withUnlockOptions,
 } from './options.ts';
 import { unlockOf } from './unlock.ts';
 import { describeVersion } from './versions.ts';
-
-interface OpenOptions extends CommonOptions, UnlockOptions {
-  readonly version?: string;
-  readonly key64?: true;
-  readonly key64Fd?: number;
-}
 
 function withBackup(cmd: Command): Command {
   return withUnlockOptions(cmd)
@@ -53,11 +47,14 @@ interface RestoreOptions extends OpenOptions {
   readonly list?: true;
 }
 
+/** Only those who have an app's history wait for its code. */
+const histories = () => import('./restore-history.ts');
+
 export function restore(): Command {
   return withBackup(
     command(
       'restore',
-      'get a folder back, with the passcode, the recovery code or the 64-digit key',
+      "get a folder or an app's history back, with the passcode, the recovery code or the 64-digit key",
       'holdfast restore /mnt/usb --to ~/Restored',
       'holdfast restore /mnt/usb --to ~/Restored --recovery-code',
       'holdfast restore /mnt/usb --list',
@@ -70,12 +67,16 @@ export function restore(): Command {
     .option('--salvage', 'if the backup is damaged: restore every file that is intact, and list the others')
     .option('--list', 'list what the backup holds instead')
     .action(async (from: string, { to, only = [], owners, salvage, list, ...options }: RestoreOptions) => {
-      if (list) return listFiles(from, options);
+      if (list)
+        return (await holdsHistory(from))
+          ? (await histories()).listHistory(from, options)
+          : listFiles(from, options);
       if (to === undefined)
         return fail(
           'configuration',
           'say where to restore: give --to FOLDER, or --list to see what the backup holds',
         );
+      if (await holdsHistory(from)) return (await histories()).restoreHistory(from, to, only, options);
       await restoreWith(unlockOf(options), from, to, options, {
         only,
         owners: owners === true,

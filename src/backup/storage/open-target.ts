@@ -18,6 +18,12 @@ const S3 = /^s3:\/\/([a-z0-9][a-z0-9.-]{1,61}[a-z0-9])(?:\/(.*?))?(\?deleted)?$/
  */
 export function openTarget(text: string): Target {
   if (!ADDRESS.test(text)) return openPath(resolve(text));
+  const { bucket, prefix, isDeleted } = parseAddress(text);
+  return lazyTarget(async () => (await import('./s3/open-bucket.ts')).openS3(bucket, prefix, isDeleted));
+}
+
+/** @returns a prefix that is empty or ends with a slash @throws `path` */
+export function parseAddress(text: string): { bucket: string; prefix: string; isDeleted: boolean } {
   if (!text.startsWith('s3:'))
     return fail(
       'path',
@@ -30,10 +36,11 @@ export function openTarget(text: string): Target {
       `${text} is not of the form s3://BUCKET/PREFIX, where BUCKET has 3 to 63 lower-case letters, digits, dots and hyphens`,
     );
   const prefix = (match[2] ?? '').replace(/\/+$/, '');
-  const [bucket, isDeleted] = [match[1] as string, match[3] !== undefined];
-  return lazyTarget(async () =>
-    (await import('./s3/open-bucket.ts')).openS3(bucket, prefix === '' ? '' : `${prefix}/`, isDeleted),
-  );
+  return {
+    bucket: match[1] as string,
+    prefix: prefix === '' ? '' : `${prefix}/`,
+    isDeleted: match[3] !== undefined,
+  };
 }
 
 function openPath(path: string): Target {

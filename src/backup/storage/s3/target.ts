@@ -61,7 +61,7 @@ export function s3Target(location: S3Location, clock: Clock = systemClock): Requ
 }
 
 /** Returns all pages of a listing. */
-async function list(
+export async function list(
   { bucket, pageKeys }: S3Location,
   Prefix: string,
   Delimiter?: string,
