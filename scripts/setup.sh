@@ -18,6 +18,7 @@
 #   scripts/setup.sh --containers also docker-compose and Kubernetes where micromamba is installed; no server is started or left
 #   scripts/setup.sh --hosts      also systemd-nspawn, podman and, as root, a Debian for them to run; no server is started or left
 #   scripts/setup.sh --scanner    also osv-scanner where micromamba can install it, for scripts/vulnerabilities
+#   scripts/setup.sh --restic     also conda-forge's restic where micromamba can install it, for the benchmark of histories
 #   scripts/setup.sh --packages   also what documents and tests the npm packages: TypeDoc, Node 22, Deno, Hermes
 #   scripts/setup.sh --engines    also JavaScriptCore, and QuickJS where micromamba can install it, for the SDK in native apps
 #   scripts/setup.sh --mutants    also StrykerJS, for `npm run mutants`
@@ -37,6 +38,7 @@ package_tools=no
 mutants=no
 prometheus=no
 scanner=no
+restic=no
 quickjs=no
 releases=no
 hosts=no
@@ -62,11 +64,12 @@ for flag in "$@"; do
     --hosts) tools+=(systemd-container mmdebstrap podman buildah crun netavark slirp4netns iptables iproute2); hosts=yes ;;
     --prometheus) prometheus=yes ;;
     --scanner) scanner=yes ;;
+    --restic) restic=yes ;;
     --packages) package_tools=yes ;;
     --engines) tools+=(libjavascriptcoregtk-4.0-bin); quickjs=yes ;;
     --mutants) mutants=yes ;;
     --releases) releases=yes ;;
-    *) echo "setup: unknown flag $flag (known: --chromium, --browsers, --go, --python, --postgres, --modules, --store, --model, --tools, --shells, --clock, --appliance, --prometheus, --containers, --hosts, --scanner, --packages, --engines, --releases)" >&2; exit 2 ;;
+    *) echo "setup: unknown flag $flag (known: --chromium, --browsers, --go, --python, --postgres, --modules, --store, --model, --tools, --shells, --clock, --appliance, --prometheus, --containers, --hosts, --scanner, --restic, --packages, --engines, --releases)" >&2; exit 2 ;;
   esac
 done
 
@@ -356,6 +359,7 @@ from_registries() {
   [ $package_tools = no ] || install_apart 'TypeDoc, Node 22, Deno and Hermes' scripts/packages/tools .package-tools
   [ $mutants = no ] || install_apart StrykerJS scripts/mutants .mutants
   [ $scanner = no ] || try_conda_forge .scanner osv-scanner osv-scanner=2.2.2
+  [ $restic = no ] || try_conda_forge .restic restic restic=0.18.1
   [ $quickjs = no ] || try_conda_forge .quickjs qjs quickjs=2025.09.13
   [ $ml_dsa = no ] || try_conda_forge .cryptography python3 cryptography=50
   [ ${#conda[@]} = 0 ] || install_from_conda_forge "${conda[@]}"

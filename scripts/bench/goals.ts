@@ -107,6 +107,22 @@ const GOALS: readonly Goal[] = [
     figure: 'refusalP99Ms',
     goal: '<= 1000',
   },
+  {
+    measure: 'history, first backup: time / restic',
+    bench: 'history',
+    figure: 'firstOfRestic',
+    goal: '<= 1',
+  },
+  { measure: 'history, restore: time / restic', bench: 'history', figure: 'restoreOfRestic', goal: '<= 1' },
+  { measure: 'history, a day: bytes / restic', bench: 'history', figure: 'dayBytesOfRestic', goal: '<= 0.1' },
+  { measure: 'history, a day: time / restic', bench: 'history', figure: 'dayOfRestic', goal: '<= 1' },
+  { measure: 'history: MiB above the idle process', bench: 'history', figure: 'memoryMiB', goal: '<= 100' },
+  {
+    measure: 'history of ten times the bytes: the same',
+    bench: 'history-tenfold',
+    figure: 'memoryMiB',
+    goal: '<= 100',
+  },
 ];
 
 /**

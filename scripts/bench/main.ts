@@ -23,6 +23,7 @@ import { distance } from './distance.ts';
 import { fleetRecoveries } from './fleet-recoveries.ts';
 import { compare } from './goals.ts';
 import { heal, healBesideRelease, healUnderLoad } from './heal.ts';
+import { history, historyTenfold } from './history/main.ts';
 import { hsmCalls } from './hsm-calls.ts';
 import { lastRelease } from './last-release.ts';
 import { networkHsm } from './network-hsm.ts';
@@ -110,6 +111,8 @@ const benches: Readonly<Record<string, () => Promise<unknown>>> = {
   'heal-load': () => healUnderLoad(repairs, Math.min(...repaired)),
   counters: () => counters(outside, durationMs),
   backup: () => backup(quick ? 32 : 512),
+  history: () => history(quick),
+  'history-tenfold': () => historyTenfold(quick),
   'backup-release': () => backupBesideRelease(quick ? 32 : 512),
 };
 
@@ -123,6 +126,8 @@ const ON_REQUEST = [
   'heal-release',
   'heal-load',
   'backup-release',
+  'history',
+  'history-tenfold',
 ];
 
 /** How many cores other programs may keep busy before a measurement. */

@@ -24,6 +24,7 @@ const SMALL = [
   '--only heal-release',
   '--only heal --device-ms 5 --slots 1000',
   '--only heal-load --slots 1000 --warm-up 15 --seconds 5',
+  '--only history,history-tenfold',
 ];
 const OTHERS = [
   '--only heal --slots 40000',

@@ -1,0 +1,218 @@
+/** Measures the history of a messenger beside restic, over 60 days, in Chromium, and at ten times the size. */
+import { execFile } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { buildSync } from 'esbuild';
+import express from 'express';
+import { launchBrowsers } from '../../pages/browser.ts';
+import { closing, temporaryFolder } from '../cleanup.ts';
+import { logProgress, percentile, report, round } from '../report.ts';
+import type { Usage } from './app.ts';
+import { addDay, generate, type Size } from './messenger-data.ts';
+
+const run = promisify(execFile);
+const RESTIC = join(import.meta.dirname, '../../../node_modules/.restic/bin/restic');
+const TURNS = 3;
+const FILES_IN_CHROMIUM = 500;
+
+const sizeOf = (quick: boolean): Size => ({
+  messages: quick ? 10_000 : 500_000,
+  files: quick ? 100 : 5000,
+  meanFileBytes: 200_000,
+});
+
+type Timed = Readonly<Record<'seconds' | 'cpuSeconds', number>>;
+const megabytes = (bytes: number): number => round(bytes / 1e6);
+const median = (runs: readonly Timed[], what: keyof Timed = 'seconds'): number =>
+  percentile(
+    runs.map((one) => one[what]),
+    0.5,
+  );
+const peak = (runs: readonly Usage[]): number => Math.max(...runs.map(({ memoryMiB }) => memoryMiB));
+
+/** Of the child processes that have ended: the fields cutime and cstime, in hundredths of a second. */
+function childCpuSeconds(): number {
+  const fields = readFileSync('/proc/self/stat', 'utf8').split(') ')[1]?.split(' ') ?? [];
+  return (Number(fields[13]) + Number(fields[14])) / 100;
+}
+
+function bytesIn(folder: string): number {
+  const files = readdirSync(folder, { recursive: true, withFileTypes: true }).filter((one) => one.isFile());
+  return files.reduce((sum, { parentPath, name }) => sum + statSync(join(parentPath, name)).size, 0);
+}
+
+function bundle(file: string, platform: 'node' | 'browser'): string {
+  const entryPoints = [join(import.meta.dirname, file)];
+  return (
+    buildSync({ entryPoints, bundle: true, format: 'esm', platform, write: false }).outputFiles[0]?.text ?? ''
+  );
+}
+
+/** A folder with the data, and a storage for each of the two programs. */
+class Site {
+  readonly #temporary = temporaryFolder();
+  readonly remove = this.#temporary.remove;
+
+  constructor(size: Size) {
+    logProgress(`generating ${size.messages} messages and ${size.files} files`);
+    generate(this.path('data'), size);
+    writeFileSync(this.path('app.mjs'), bundle('app.ts', 'node'));
+  }
+
+  path(name: string): string {
+    return join(this.#temporary.folder, name);
+  }
+
+  clear(...names: string[]): void {
+    for (const name of names) rmSync(this.path(name), { recursive: true, force: true });
+  }
+
+  async holdfast(command: string, folder = 'data'): Promise<Usage & Timed> {
+    const { stdout, ...times } = await this.#time(process.execPath, ['app.mjs', command, 'holdfast', folder]);
+    return { ...JSON.parse(stdout), ...times };
+  }
+
+  restic(...words: string[]): Promise<Timed & { stdout: string }> {
+    return this.#time(RESTIC, ['--quiet', '--repo', 'restic', '--cache-dir', 'cache', ...words]);
+  }
+
+  /** @throws unless the result equals the data */
+  async restore(): Promise<Usage & Timed> {
+    const used = await this.holdfast('restore', 'restored');
+    await run('diff', ['-rq', this.path('data'), this.path('restored')]);
+    this.clear('restored');
+    return used;
+  }
+
+  async #time(program: string, words: string[]): Promise<Timed & { stdout: string }> {
+    // Neither program should wait for what the other has left to write.
+    await run('sync', ['-f', this.path('.')]);
+    const cpuBefore = childCpuSeconds();
+    const beganMs = performance.now();
+    const { stdout } = await run(program, words, { cwd: this.path('.'), env: { RESTIC_PASSWORD: 'bench' } });
+    return {
+      stdout,
+      seconds: (performance.now() - beganMs) / 1000,
+      cpuSeconds: childCpuSeconds() - cpuBefore,
+    };
+  }
+}
+
+/** @param turn runs Holdfast, and then restic */
+async function inTurns(name: string, turn: () => Promise<[Usage & Timed, Timed]>) {
+  const turns: [Usage & Timed, Timed][] = [];
+  while (turns.length < TURNS) turns.push(await turn());
+  const ours = turns.map(([one]) => one);
+  const theirs = turns.map(([, other]) => other);
+  const resticSeconds = median(theirs);
+  const figures = {
+    [name]: { seconds: median(ours), resticSeconds, requests: ours[0]?.requests, memoryMiB: peak(ours) },
+    [`${name}OfRestic`]: round(median(ours) / resticSeconds),
+    [`${name}CpuOfRestic`]: round(median(ours, 'cpuSeconds') / median(theirs, 'cpuSeconds')),
+  };
+  logProgress(JSON.stringify(figures));
+  return { ours, figures };
+}
+
+async function besideRestic(site: Site): Promise<void> {
+  const first = await inTurns('first', async () => {
+    site.clear('holdfast', 'restic', 'cache');
+    await site.restic('init');
+    return [await site.holdfast('backup'), await site.restic('backup', 'data')];
+  });
+  const [stored, resticStored] = [bytesIn(site.path('holdfast')), bytesIn(site.path('restic'))];
+  const day = await inTurns('day', async () => {
+    addDay(site.path('data'));
+    return [await site.holdfast('backup'), await site.restic('backup', 'data')];
+  });
+  const restore = await inTurns('restore', async () => {
+    const ours = await site.restore();
+    const theirs = await site.restic('restore', 'latest', '--target', 'restored');
+    site.clear('restored');
+    return [ours, theirs];
+  });
+  const dayBytes = day.ours.reduce((sum, { uploadedBytes }) => sum + uploadedBytes, 0) / TURNS;
+  const resticDayBytes = (bytesIn(site.path('restic')) - resticStored) / TURNS;
+  report('history', {
+    restic: (await site.restic('version')).stdout.split(' ')[1],
+    databaseMB: megabytes(statSync(site.path('data/messages.db')).size),
+    mediaMB: megabytes(bytesIn(site.path('data/media'))),
+    storedMB: Math.round(stored / 1e6),
+    resticStoredMB: Math.round(resticStored / 1e6),
+    ...first.figures,
+    ...day.figures,
+    ...restore.figures,
+    dayMB: megabytes(dayBytes),
+    resticDayMB: megabytes(resticDayBytes),
+    dayBytesOfRestic: round(dayBytes / resticDayBytes),
+    memoryMiB: peak([...first.ours, ...day.ours, ...restore.ours]),
+  });
+}
+
+async function overDays(site: Site, days: number): Promise<void> {
+  const backups: Usage[] = [];
+  const prunes: Usage[] = [];
+  for (let day = TURNS; day < days; day += 1) {
+    addDay(site.path('data'));
+    backups.push(await site.holdfast('backup'));
+    prunes.push(await site.holdfast('prune'));
+  }
+  const uploads = backups.map(({ uploadedBytes }) => uploadedBytes);
+  const restore = await site.restore();
+  report('history-days', {
+    days,
+    storedMB: Math.round(bytesIn(site.path('holdfast')) / 1e6),
+    medianDayMB: megabytes(percentile(uploads, 0.5)),
+    largestDayMB: megabytes(Math.max(...uploads)),
+    requests: { backup: backups.at(-1)?.requests, prune: prunes.at(-1)?.requests, restore: restore.requests },
+    restoreSeconds: round(restore.seconds),
+    memoryMiB: peak([...backups, ...prunes, restore]),
+  });
+}
+
+async function inChromium(site: Site): Promise<void> {
+  const app = express()
+    .get('/', (_, response) => response.send('<title>bench</title>'))
+    .use(express.static(site.path('data')));
+  const server = app.listen(0, '127.0.0.1');
+  closing(() => server.close());
+  await once(server, 'listening');
+  const browser = await launchBrowsers();
+  const close = closing(() => browser.close());
+  const page = await browser.newPage();
+  await page.goto(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+  await page.evaluate(`{${bundle('page.ts', 'browser')}; undefined}`);
+  const media = readdirSync(site.path('data/media')).map((name) => `media/${name}`);
+  report('history-chromium', {
+    databaseMBPerSecond: await page.evaluate("measure(['messages.db'], true)"),
+    mediaMBPerSecond: await page.evaluate(
+      `measure(${JSON.stringify(media.slice(0, FILES_IN_CHROMIUM))}, false)`,
+    ),
+  });
+  await close();
+}
+
+/** It needs 35 GB of disk. */
+export async function historyTenfold(quick: boolean): Promise<void> {
+  const { messages, files, meanFileBytes } = sizeOf(quick);
+  const site = new Site({ messages: 10 * messages, files, meanFileBytes: 10 * meanFileBytes });
+  const first = await site.holdfast('backup');
+  addDay(site.path('data'));
+  const day = await site.holdfast('backup');
+  const prune = await site.holdfast('prune');
+  const restore = await site.restore();
+  report('history-tenfold', { first, day, prune, restore, memoryMiB: peak([first, day, prune, restore]) });
+  await site.remove();
+}
+
+export async function history(quick: boolean): Promise<void> {
+  if (!existsSync(RESTIC)) throw new Error('restic is missing: run scripts/setup.sh --restic --chromium');
+  const site = new Site(sizeOf(quick));
+  await besideRestic(site);
+  await inChromium(site);
+  await overDays(site, quick ? 10 : 60);
+  await site.remove();
+}
