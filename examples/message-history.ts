@@ -6,16 +6,17 @@
  * DEVICE is the folder of this device, and CLOUD stands for your storage. The passcode comes from standard
  * input. It logs in at a development fleet, which lets everybody in.
  */
-import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline/promises';
-import { DatabaseSync } from 'node:sqlite';
+import { backup, DatabaseSync } from 'node:sqlite';
 import { connect, generateKey, type LoginRequest, type Vault } from '@holdfast/client';
+import { type History, openHistory } from '@holdfast/client/history';
+import { fileItem, folderStorage, restoreToFolder } from '@holdfast/client/history/node';
+import { fileStorage } from '@holdfast/client/node';
 
 const [profile = '', user = '', device = '', cloud = '', command = '', text = ''] = process.argv.slice(2);
-const [history, keyFile] = [join(device, 'history.db'), join(device, 'backup.key')];
-const [NONCE_BYTES, TAG_BYTES] = [12, 16];
+const [databaseFile, keyFile] = [join(device, 'history.db'), join(device, 'backup.key')];
 
 async function login({ clientKey }: LoginRequest): Promise<string> {
   const { accounts } = JSON.parse(readFileSync(profile, 'utf8'));
@@ -43,52 +44,41 @@ async function storeNewKey(vault: Vault): Promise<string> {
 }
 
 /** Asks for the passcode once on each device. A phone would keep the key in its keychain. */
-async function historyKey(): Promise<Buffer> {
+async function connectHistory(): Promise<History> {
+  const vault = await connect({ profile, login });
   if (!existsSync(keyFile)) {
-    const vault = await connect({ profile, login });
     const isFirst = command === 'backup' && (await vault.status()).kind === 'nothing';
     writeFileSync(keyFile, await (isFirst ? storeNewKey : recoverKey)(vault), { mode: 0o600, flush: true });
   }
-  const key = Buffer.from(readFileSync(keyFile, 'utf8'), 'hex');
-  return Buffer.from(hkdfSync('sha256', key, '', 'example.org/messenger/history', 32));
+  const key = readFileSync(keyFile, 'utf8');
+  return openHistory({ vault, key, storage: folderStorage(cloud), state: fileStorage(device) });
 }
 
 function open(): DatabaseSync {
-  const database = new DatabaseSync(history);
+  const database = new DatabaseSync(databaseFile);
   database.exec('CREATE TABLE IF NOT EXISTS messages (id INTEGER PRIMARY KEY, text TEXT NOT NULL)');
   return database;
 }
 
-/** Encrypts a consistent copy, never the file that the app writes to. Each backup gets a new name. */
+/** Backs up a consistent copy, never the file that the app writes to. */
 async function backUp(): Promise<void> {
-  const [nonce, copy] = [randomBytes(NONCE_BYTES), join(device, 'copy.db')];
-  const cipher = createCipheriv('aes-256-gcm', await historyKey(), nonce);
-  rmSync(copy, { force: true });
-  open().prepare('VACUUM INTO ?').run(copy);
-  const sealed = Buffer.concat([
-    nonce,
-    cipher.update(readFileSync(copy)),
-    cipher.final(),
-    cipher.getAuthTag(),
-  ]);
+  const history = await connectHistory();
+  const copy = join(device, 'copy.db');
+  const database = open();
+  await backup(database, copy);
+  database.close();
+  const { keyChecked, missing } = await history.backup([fileItem('history.db', copy, { inPlace: true })]);
   rmSync(copy);
-  mkdirSync(cloud, { recursive: true });
-  writeFileSync(join(cloud, 'upload'), sealed, { flush: true });
-  renameSync(join(cloud, 'upload'), join(cloud, `${Date.now()}.history`));
+  if (!keyChecked) process.stderr.write('No fleet answered, so the key may have been replaced\n');
+  if (missing.length > 0) process.stderr.write('The storage has lost earlier backups\n');
+  await history.prune({ keep: 7 });
 }
 
 async function restore(): Promise<void> {
-  if (existsSync(history)) throw new Error('This device has a history already');
-  const names = readdirSync(cloud).filter((name) => name.endsWith('.history'));
-  const newest = names.sort().at(-1);
-  if (newest === undefined) throw new Error('There is no backup');
-  const sealed = readFileSync(join(cloud, newest));
-  const cipher = createDecipheriv('aes-256-gcm', await historyKey(), sealed.subarray(0, NONCE_BYTES));
-  cipher.setAuthTag(sealed.subarray(-TAG_BYTES));
-  writeFileSync(
-    history,
-    Buffer.concat([cipher.update(sealed.subarray(NONCE_BYTES, -TAG_BYTES)), cipher.final()]),
-  );
+  if (existsSync(databaseFile)) throw new Error('This device has a history already');
+  const history = await connectHistory();
+  const { failed } = await restoreToFolder(await history.open(), device);
+  if (failed.length > 0) throw new Error(failed.map(({ name, why }) => `${name}: ${why}`).join('\n'));
 }
 
 function show(): void {

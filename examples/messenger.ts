@@ -1,5 +1,6 @@
-/** A messenger that reminds people of their PIN, and lets a friend help if they forget it all the same. */
+/** A messenger that backs up its chats, reminds people of their PIN, and lets a friend help if they forget it. */
 import { generateKey, nextReminder, type Reminder, type Vault } from '@holdfast/client';
+import type { History, Item } from '@holdfast/client/history';
 
 /** What the app keeps in the device's keychain. */
 export interface Keychain {
@@ -11,6 +12,25 @@ export async function signUp(vault: Vault, pin: string, nowMs: number): Promise<
   const key = generateKey();
   await vault.store(pin, key);
   return { key, reminder: nextReminder(nowMs) };
+}
+
+/** Call it each night, with `openHistory({ vault, key, storage, state })`. Only new photos are read. */
+export async function backUp(history: History, database: Uint8Array, photos: ReadonlyMap<string, Blob>) {
+  const items: Item[] = [{ name: 'messages.db', data: database, inPlace: true }];
+  for (const [id, photo] of photos)
+    items.push({ name: `media/${id}`, version: id, data: () => photo.stream() });
+  const result = await history.backup(items);
+  await history.prune({ keep: 7 });
+  return result;
+}
+
+/** On a new phone, the chats come first. A photo is fetched when the person scrolls to it. */
+export async function restore(history: History) {
+  const snapshot = await history.open();
+  return {
+    database: await snapshot.read('messages.db'),
+    photo: (id: string) => snapshot.read(`media/${id}`),
+  };
 }
 
 /** Call it when the app comes to the front. It uses neither the network nor a guess. */

@@ -20,7 +20,14 @@ import { freePorts } from '../../src/operator/ceremony/development/ports.ts';
 import { codeBlocks } from '../docs/pages.ts';
 import { TestFleet } from '../e2e/fleet.ts';
 import { BIN, DENO, INSTALL_MS, install, NODE_22, PROJECT, tarball } from './installed.ts';
-import { clientDocument, extrasDocument, firstSample, lostDeviceDocument, vaultDocument } from './readme.ts';
+import {
+  clientDocument,
+  extrasDocument,
+  firstSample,
+  historyDocument,
+  lostDeviceDocument,
+  vaultDocument,
+} from './readme.ts';
 
 const run = promisify(execFile);
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-packages-'));
@@ -42,6 +49,7 @@ beforeAll(async () => {
     cpSync(join(PROJECT, 'examples', name), join(project, name));
   writeFileSync(join(project, 'extras.ts'), extrasDocument());
   writeFileSync(join(project, 'lost-device.ts'), lostDeviceDocument());
+  writeFileSync(join(project, 'history.ts'), historyDocument());
   writeFileSync(join(project, 'sdk.ts'), clientDocument());
   writeFileSync(join(project, 'verify.ts'), VERIFYING);
   fleet = await TestFleet.up(3);
@@ -107,7 +115,7 @@ describe('a program that uses the client package', () => {
     compile(
       'nodenext',
       ['node'],
-      ['sample.ts', 'verify.ts', 'vault.ts', 'example.ts', 'extras.ts', 'lost-device.ts'],
+      ['sample.ts', 'verify.ts', 'vault.ts', 'example.ts', 'extras.ts', 'lost-device.ts', 'history.ts'],
     ),
   );
 
@@ -119,7 +127,7 @@ describe('a program that uses the client package', () => {
     mkdirSync(join(project, 'pure'), { recursive: true });
     writeFileSync(
       join(project, 'pure/all.ts'),
-      `export * from '@holdfast/client';\nexport * as node from '@holdfast/client/node';\nexport * as verify from '@holdfast/verify';\n`,
+      `export * from '@holdfast/client';\nexport * as node from '@holdfast/client/node';\nexport * as history from '@holdfast/client/history';\nexport * as files from '@holdfast/client/history/node';\nexport * as verify from '@holdfast/verify';\n`,
     );
     compile('nodenext', [], ['pure/all.ts']);
   });
@@ -148,6 +156,15 @@ describe('a program that uses the client package', () => {
   it('runs the samples of docs/integrate/lost-device.md', async () => {
     const { stdout } = await run(NODE_22, ['nodenext/lost-device.js'], { cwd: project });
     expect(JSON.parse(stdout)).toEqual([true, true, false, true]);
+  });
+
+  it.each([
+    ['Node 22', NODE_22, []],
+    ['Deno', DENO, ['run', '--allow-all', '--no-prompt']],
+  ])('runs the samples of docs/integrate/history.md on %s', async (_, engine, args) => {
+    const cwd = mkdtempSync(join(project, 'history-'));
+    const { stdout } = await run(engine, [...args, '../nodenext/history.js'], { cwd });
+    expect(JSON.parse(stdout)).toEqual([{ keyChecked: true, missing: [] }, [], 45_000, 'a cat', 'a dog']);
   });
 
   it('runs the wallet, the messenger and the samples of docs/integrate/sdk-extras.md, with no fleet', async () => {

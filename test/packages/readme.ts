@@ -66,6 +66,23 @@ const hasAll = String(await allKeys(vault, key)) === String([key, third, second,
 console.log(JSON.stringify([isSafe, hasAll, await mayBackUp(vault, third), await mayBackUp(vault, key)]));
 `;
 
+/** The samples of history.md and the messenger's backups, with the fleet in memory. */
+export const historyDocument = (): string => `${codeBlocks('docs/integrate/history.md', 'ts').join('\n')}
+import { readFileSync, writeFileSync } from 'node:fs';
+import { MemoryFleet } from '@holdfast/client/testing';
+import * as messenger from './messenger.js';
+
+const vault = await new MemoryFleet().connect('alice');
+const history = historyOf(vault, (await messenger.signUp(vault, '83120465', 0)).key);
+writeFileSync('copy.db', 'hello'.repeat(9000));
+writeFileSync('17.jpg', 'a cat');
+const told: unknown[] = [await backUp(history, ['17.jpg']), (await restore(history)).failed];
+await messenger.backUp(history, readFileSync('data/messages.db'), new Map([['18', new Blob(['a dog'])]]));
+const { database, photo } = await messenger.restore(history);
+told.push(database.length, readFileSync('data/media/17.jpg', 'utf8'), Buffer.from(await photo('18')).toString());
+console.log(JSON.stringify(told));
+`;
+
 const PRELUDE = `
 import { readFileSync } from 'node:fs';
 const line: string = readFileSync(process.env['ENTRY'] ?? '', 'utf8');
