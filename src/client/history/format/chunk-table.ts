@@ -1,7 +1,7 @@
 /** Lists and finds chunks. They stay in their stored form: as objects they would take five times the memory. */
 import { equalBytes, systemRandom } from '#protocol/base';
 
-export const HASH_BYTES = 32;
+const HASH_BYTES = 32;
 export const ROW_BYTES = HASH_BYTES + 12;
 const PAGE_ROWS = 1024;
 const PAGE_BYTES = PAGE_ROWS * ROW_BYTES;
