@@ -102,7 +102,7 @@ const benches: Readonly<Record<string, () => Promise<unknown>>> = {
   devices: () => fleetRecoveries({ ...usual, deviceMs: 2 }),
   node: () => built(usual, 2 * usual.warmUpMs),
   distance: () => distance({ ...usual, accounts: 4, inFlight: 1, durationMs: durationMs / 3 }, [0, 80]),
-  overload: () => overload({ ...usual, accounts: (deviceMs > 0 ? 2 : 6) * usual.accounts }),
+  overload: () => overload({ ...usual, accounts: deviceMs > 0 || quick ? 128 : 1536 }),
   connections: () => connections(usual),
   'last-release': () => lastRelease({ ...usual, reusesConnections: true }, quick ? 1_000 : 60_000),
   slots: () => slots(counts, durationMs, values.postgres),

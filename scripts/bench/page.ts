@@ -18,7 +18,7 @@ const SMALL = [
   // Its run without a delay has the headline figures.
   '--only network-hsm --warm-up 20 --seconds 10',
   '--only connections --warm-up 15 --seconds 10',
-  '--only overload --device-ms 20 --warm-up 2 --seconds 10',
+  '--only overload --device-ms 20 --warm-up 10',
   '--only overload --warm-up 15 --seconds 10',
   '--only backup-release',
   '--only heal-release',
