@@ -242,6 +242,26 @@ export const CASES: readonly Case[] = [
     after: (got) => expect(got).toMatchObject([{ way: PASSCODE }]),
   },
   {
+    method: 'account.registration',
+    call: ({ account }, _, options) => account.registration(PASSCODE, options),
+    after: (got, { other }) => expect(got).toMatchObject({ slot: other.account.id }),
+  },
+  {
+    method: 'account.requireWritable',
+    call: ({ account }, _, options) => account.requireWritable(options),
+    after: (got) => expect(got).toBeUndefined(),
+  },
+  {
+    method: 'account.health',
+    call: ({ account }, { owner }, options) => account.health(owner, options),
+    after: (got) => expect(got).toMatchObject({ access: { kind: 'passcode', isLow: false }, waiting: [] }),
+  },
+  {
+    method: 'account.planMove',
+    call: ({ account }, _, options) => account.planMove(options),
+    after: (got) => expect(got).toEqual({ unmoved: [], unlockWith: [] }),
+  },
+  {
     method: 'account.checkOwner',
     call: ({ account }, { owner }, options) => account.checkOwner(owner, options),
     after: (got) => expect(got).toBe('current'),

@@ -6,7 +6,7 @@ import { askFor, askForNew } from '#platform/prompts';
 import { readBackupKey } from '../device/account/key.ts';
 import { wayName } from '../device/format.ts';
 import { describeUnmoved, moveWithKey, updateHeaders } from '../device/move/move.ts';
-import { moveFromAll } from '../device/move/move-v1.ts';
+import { moveFromAll } from '../device/v1/move.ts';
 import {
   askForRecoveryCode,
   type CommonOptions,

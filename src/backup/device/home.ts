@@ -20,7 +20,6 @@ import { type PublishedProfile, parseAs, publishedSchema } from '#platform/deplo
 import { fail, jsonText } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { withLock } from './lock.ts';
-import { isInV1Fleet } from './move/v1-fleet.ts';
 import type { PendingKeyStore } from './rotation/pending-keys.ts';
 import {
   type BackupIndex,
@@ -37,6 +36,7 @@ import {
   userFields,
   type v1FleetFields,
 } from './state.ts';
+import { isInV1Fleet } from './v1/fleet.ts';
 
 export class DeviceHome {
   readonly path: string;

@@ -60,7 +60,7 @@ export const personalFields = {
   overStale: v.exactOptional(v.literal(true)),
 };
 const id = v.custom<Id>((value) => typeof value === 'string' && isId(value));
-/** For a device whose key is, or was, in a fleet of release 0.1 (move/v1-fleet.ts). */
+/** For a device whose key is, or was, in a fleet of release 0.1 (v1/fleet.ts). */
 export const v1FleetFields = {
   /** That fleet and its profile, from the setup for another one until the move is complete. */
   previous: v.exactOptional(v.strictObject({ fleet: id, profile: publishedSchema })),

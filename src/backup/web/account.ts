@@ -66,9 +66,9 @@ export const setPasscode = (vault: Vault, key: BackupKey, passcode: string, abou
   vault.store(passcode, key.reveal(), { about: [about] });
 
 /** Takes back a recovery code that the person chose not to write down. */
-export async function removeRecoveryCode({ account, client }: Vault, key: BackupKey): Promise<void> {
+export async function removeRecoveryCode({ account, fleet: home }: Vault, key: BackupKey): Promise<void> {
   const code = (await account.methods()).find(
-    ({ way, fleet }) => way.kind === 'recovery-code' && fleet === client.fleet,
+    ({ way, fleet }) => way.kind === 'recovery-code' && fleet === home.fleet.id,
   );
   if (code !== undefined) await account.remove(code, ownerOf(key));
 }

@@ -1,9 +1,14 @@
 /** The calls behind a full settings screen, as the command and the web client have it. */
+
+import type { Id } from '#protocol/base';
 import type { Owner } from '#protocol/client';
+import type { Registration, WayIn } from '#protocol/formats';
 import type { Cancellation } from '../announced.ts';
 import type { ActiveWay } from '../passkeys.ts';
 import { type Connection, changes } from './connection.ts';
 import type { DeleteOptions, Deletion } from './delete.ts';
+import type { AccountHealth } from './health.ts';
+import type { MovePlan } from './move-plan.ts';
 import type { Overview, RecoveryMethod } from './overview.ts';
 import type { CallOptions, KeyState, RotationState } from './results.ts';
 import { type Resumed, resume } from './resume.ts';
@@ -15,10 +20,13 @@ import { type Resumed, resume } from './resume.ts';
  * const { methods, waiting } = await vault.account.overview();
  */
 export class AccountManager {
+  /** Names the account in all fleets: the id of its passcode's slot. Store it with a backup. */
+  readonly id: Id;
   readonly #connection: Connection;
 
   /** @internal Applications use `Vault.account`. */
-  constructor(connection: Connection) {
+  constructor(connection: Connection, id: Id) {
+    this.id = id;
     this.#connection = connection;
   }
 
@@ -44,6 +52,57 @@ export class AccountManager {
    */
   methods(options: CallOptions = {}): Promise<readonly RecoveryMethod[]> {
     return this.#connection.inTurn(options, async (account) => (await changes()).readMethods(account));
+  }
+
+  /**
+   * Reads one recovery method in this vault's fleet, with a single request.
+   * @param way such as `PASSCODE`
+   * @param options a signal
+   * @returns the registration in force, locked or not; undefined if there is none
+   * @throws `record-lost`
+   * @example
+   * const hasPasscode = (await vault.account.registration(PASSCODE)) !== undefined;
+   */
+  registration(way: WayIn, options: CallOptions = {}): Promise<Registration | undefined> {
+    return this.#connection.inTurnHere(options, ({ client }) => client.registration(way));
+  }
+
+  /**
+   * Checks that the account's fleet takes new passcodes and codes. Call it before you ask the person for one.
+   * @param options a signal
+   * @throws `not-allowed` if the account must move first; `untrusted-bundle`
+   * @example
+   * await vault.account.requireWritable();
+   */
+  requireWritable(options: CallOptions = {}): Promise<void> {
+    return this.#connection.inTurn(options, async ({ client }) => client.requireRegistering());
+  }
+
+  /**
+   * Asks before an unattended backup whether the owner could get its key back. It uses no guess.
+   * @param owner as for `checkOwner`. Without one, only a rotation counts as a replacement of the key.
+   * @param options a signal
+   * @returns what opens the key, and what is announced
+   * @throws only as every call
+   * @example
+   * const isLocked = (await vault.account.health(ownerOf(new Secret(key)))).access.kind === 'locked';
+   */
+  health(owner: Pick<Owner, 'publicKey'> | undefined, options: CallOptions = {}): Promise<AccountHealth> {
+    return this.#connection.inTurnHere(options, async (at) =>
+      (await changes()).readHealth(at, owner?.publicKey),
+    );
+  }
+
+  /**
+   * Asks what retiring fleets still have, so that the person types a passcode only if there is something to move.
+   * @param options a signal
+   * @returns what is left there, and which recovery methods give the key for `Vault.move`
+   * @throws `no-quorum` also if a retiring fleet is silent; `not-allowed` if no fleet takes registrations
+   * @example
+   * const shouldMove = (await vault.account.planMove()).unlockWith.length > 0;
+   */
+  planMove(options: CallOptions = {}): Promise<MovePlan> {
+    return this.#connection.inTurnHere(options, async (account) => (await changes()).planMove(account));
   }
 
   /**

@@ -54,25 +54,31 @@ export async function prepare(account: Account): Promise<void> {
 
 export async function guessPasscode(
   account: Account,
-  passcode: string,
+  passcode: string | Input,
   { confirmLater = false }: RecoverOptions,
 ): Promise<Recovered> {
   const { client } = account;
-  const [input] = await passcodeInputs(utf8(passcode), () => client.registration(PASSCODE));
+  const isText = typeof passcode === 'string';
+  const [input] = isText
+    ? await passcodeInputs(utf8(passcode), () => client.registration(PASSCODE))
+    : [passcode];
   await refuseIfChanged(account, PASSCODE);
-  await refuseImpossible(account, fromUtf8(input.reveal()));
+  const text = fromUtf8(input.reveal());
+  await refuseRecoveryCode(account, text);
+  if (isText) await refuseTooShort(account, text);
   return client.recover(PASSCODE, input, { confirmLater });
 }
 
-/** Saves the guess at a recovery code, and at a passcode that is too short. */
-async function refuseImpossible(account: Account, text: string): Promise<void> {
-  const { client } = account;
+async function refuseRecoveryCode(account: Account, text: string): Promise<void> {
   // The registration does not say whether the passcode looks like a code. A guess at the code costs nothing.
   if (
     hasCode(text) &&
     (await guessCode(account, readRecoveryCode(text)).catch(ignoreFleetFailure))?.kind === 'opened'
   )
     refuseCode();
+}
+
+async function refuseTooShort({ client }: Account, text: string): Promise<void> {
   // The low-level client stores any length, so only the registration can rule one out.
   if (!isShort(text)) return;
   const registration = await client.registration(PASSCODE);

@@ -1,7 +1,7 @@
 /** Reads what a settings screen shows of an account. `AccountManager` documents these calls. */
 import { equalBytes, type Id, requireRecord, unlessLost } from '#protocol/base';
 import type { SeenEvent, SlotStatus } from '#protocol/client';
-import { ALL_WAYS, PASSCODE } from '#protocol/formats';
+import { ALL_WAYS, PASSCODE, type WayIn } from '#protocol/formats';
 import { type PendingChange, pendingChanges } from '../announced.ts';
 import { countGuesses, type GuessCounts } from '../count-guesses.ts';
 import { type ActiveWay, activeWayOf } from '../passkeys.ts';
@@ -23,8 +23,8 @@ export interface Overview {
   readonly methods: readonly RecoveryMethod[];
   /** What waits for the owner's objection, also in retiring fleets. */
   readonly waiting: readonly PendingChange[];
-  /** Of this fleet, the newest first. */
-  readonly events: readonly SeenEvent[];
+  /** Of this fleet, the newest first. `way` is undefined for a slot that this release does not know. */
+  readonly events: readonly (SeenEvent & { readonly way: WayIn | undefined })[];
   /** Other fleets that are retiring, and still have something of the passcode's key. */
   readonly unmoved: readonly Id[];
   /** Retiring fleets that did not answer. What they have is missing above. */
@@ -82,7 +82,12 @@ export async function readOverview(account: Account): Promise<Overview> {
 
 async function readFleet(at: Account): Promise<Pick<Overview, 'methods' | 'events' | 'waiting'>> {
   const [methods, { events }] = await Promise.all([methodsIn(at), at.client.events(PASSCODE)]);
-  return { methods, events, waiting: await pendingChanges(at.client, events) };
+  const ways = new Map(ALL_WAYS.map((way) => [at.client.slot(way), way]));
+  return {
+    methods,
+    events: events.map((event) => ({ ...event, way: ways.get(event.slot) })),
+    waiting: await pendingChanges(at.client, events),
+  };
 }
 
 async function readGuesses(

@@ -1,5 +1,5 @@
 /** The calls of a `Vault` that try a recovery method. vault.ts adds those for whoever has the key. */
-import { fail, toHex } from '#protocol/base';
+import { fail, Secret, toHex } from '#protocol/base';
 import { type Recovered, type RecoveredByPasskey, readRecoveryCode } from '#protocol/client';
 import { RECOVERY_CODE } from '#protocol/formats';
 import type { LearnedFleet } from '../fleet-keys/learn.ts';
@@ -46,7 +46,7 @@ export abstract class RecoveryCalls {
 
   /**
    * Makes one guess at the passcode. Ten wrong ones in a row lock it for good.
-   * @param passcode as the person typed it
+   * @param passcode as the person typed it. A result of `passcodeInputs` is tried exactly as it is.
    * @param options whether to return the key before the nodes know of the success
    * @returns `opened` with the key, `wrong` with the guesses that are left, or why no guess was made
    * @throws without a guess: `malformed` for what cannot be a passcode; `superseded`, once, if a `store` that
@@ -55,9 +55,13 @@ export abstract class RecoveryCalls {
    * const got = await vault.recover(typed);
    * if (got.kind === 'opened') await database.put('key', got.key);
    */
-  async recover(passcode: string, options?: RecoverOptions & CallOptions): Promise<WithKey<Recovered>> {
+  async recover(
+    passcode: string | Secret<Uint8Array>,
+    options?: RecoverOptions & CallOptions,
+  ): Promise<WithKey<Recovered>> {
     const guess = (account: Account) => guessPasscode(account, passcode, options ?? {});
-    return this.#withKey(await this.#connection.call(['recover', textOf(passcode)], options ?? {}, guess));
+    const typed = passcode instanceof Secret ? passcode.reveal() : textOf(passcode);
+    return this.#withKey(await this.#connection.call(['recover', typed], options ?? {}, guess));
   }
 
   /**

@@ -3,7 +3,7 @@
 import { fail, isBytes, systemRandom, toHex } from '#protocol/base';
 import { generateRecoveryCode } from '#protocol/client';
 import { safetyNumber } from '#protocol/fingerprints';
-import { type EntryFleet, type FleetEntry, fleetsBeside } from '#protocol/formats';
+import { type EntryFleet, type FleetEntry, fleetsBeside, PASSCODE } from '#protocol/formats';
 import type { PendingChange } from '../announced.ts';
 import { newestFirst } from '../find-fleet.ts';
 import type { LearnedFleet } from '../fleet-keys/learn.ts';
@@ -72,7 +72,7 @@ export class Vault extends RecoveryCalls {
     if (learned !== undefined) this.learned = learned;
     this.safetyNumber = safetyNumber(fleet.fleet.id);
     this.#connection = connection;
-    this.account = new AccountManager(this.#connection);
+    this.account = new AccountManager(connection, this.client.slot(PASSCODE));
   }
 
   /**

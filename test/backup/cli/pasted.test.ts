@@ -54,7 +54,7 @@ it(
     await withSession(
       new DeviceHome(heidi.home),
       () => undefined,
-      ({ client }) => client.deposit(PASSCODE, key, normalisePasscode(PASTED)),
+      ({ vault: { client } }) => client.deposit(PASSCODE, key, normalisePasscode(PASTED)),
     );
     expect(await heidi.run(['key'], { passcode: PASTED })).toMatchObject({
       code: 0,

@@ -12,7 +12,8 @@ import { invite, plainAccount, SEED } from '../../client/rotation/account.ts';
 
 test('each way to the key gets advice that works', async () => {
   const { vault, key } = await plainAccount();
-  const assess = () => assessKey({ ...vault, vault, profile: {} as Profile });
+  const assess = async () =>
+    assessKey(await vault.account.health(undefined), { ...vault, vault, profile: {} as Profile });
   const atRisk = (words: string) => ({ keeps: 'own', risks: [expect.stringContaining(words)] });
   for (let guess = 0; guess < 10; guess += 1) await vault.recover(NEW_PIN);
   expect(await assess()).toMatchObject({ refusal: { code: 'locked' } });

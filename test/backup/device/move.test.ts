@@ -68,7 +68,7 @@ async function addRecoveryCode(home: DeviceHome): Promise<string> {
 const relyingParty = { id: 'vault.example', name: 'Vault' };
 /** Adds a passkey to a person's account. @returns the backup key */
 const addPasskey = (home: DeviceHome, name: string, authenticators: SoftwareAuthenticator) =>
-  withSession(home, progress.log, async ({ client }) => {
+  withSession(home, progress.log, async ({ vault: { client } }) => {
     const got = await client.recover(PASSCODE, normalisePasscode(PIN));
     if (got.kind !== 'opened') return expect.fail(got.kind);
     const passkey = { name, relyingParty, user: { name: 'iris', displayName: 'Iris' }, authenticators };
@@ -174,12 +174,12 @@ describe(
         { way: 'passcode', ...at },
         { way: 'passkey', ...at },
       ]);
-      const opened = await withSession(home, progress.log, ({ client }) =>
+      const opened = await withSession(home, progress.log, ({ vault: { client } }) =>
         client.recoverByPasskey({ authenticators }),
       );
       expect(opened).toMatchObject({ kind: 'opened', opened: { secret } });
       expect(
-        await withSession(home, progress.log, ({ client }) => client.passkeys(), idOf(fleets.old)),
+        await withSession(home, progress.log, ({ vault: { client } }) => client.passkeys(), idOf(fleets.old)),
       ).toEqual([]);
       const device = new Device(home.path);
       expect(await device.json(['passkey', 'list'])).toEqual([
@@ -209,7 +209,7 @@ describe(
       await expect(interrupted).rejects.toThrow('interrupted');
       expect(await move(home)).toMatchObject([{ way: 'passcode', done: true }]);
       expect(
-        await withSession(home, progress.log, ({ client }) => client.passkeys(), idOf(fleets.old)),
+        await withSession(home, progress.log, ({ vault: { client } }) => client.passkeys(), idOf(fleets.old)),
       ).toEqual([]);
     });
 
@@ -219,7 +219,7 @@ describe(
       const key = new Secret(
         await addPasskey(before, 'blue key', new SoftwareAuthenticator('https://vault.example')),
       );
-      await withSession(before, progress.log, ({ client }) =>
+      await withSession(before, progress.log, ({ vault: { client } }) =>
         client.remove(PASSCODE, { owner: ownerOf(key) }),
       );
       const home = await fleets.home('kate', 'laptop', fleets.profiles.both);
@@ -289,7 +289,12 @@ describe(
         );
         // Nobody gets twenty guesses at the passcode, and the earlier backup still opens.
         expect(
-          await withSession(home, progress.log, ({ client }) => client.holds(PASSCODE), idOf(fleets.old)),
+          await withSession(
+            home,
+            progress.log,
+            ({ vault: { client } }) => client.holds(PASSCODE),
+            idOf(fleets.old),
+          ),
         ).toBe('nothing');
         expect(await restoresElsewhere(user, fleets.profiles.both, code)).toBe('Dear Bob,');
         const stays = { from: idOf(fleets.old), to: idOf(fleets.new), done: false, otherKey: true };

@@ -5,15 +5,12 @@
 
 import {
   type ActiveWay,
-  ALL_WAYS,
   type GuessCounts,
   medianTimeMs,
   type Overview,
-  PASSCODE,
   type Passkey,
   type PendingChange,
   type Registration,
-  type SeenEvent,
   type Vault,
   type WayIn,
 } from '#client';
@@ -23,8 +20,8 @@ import { wayName } from '../format.ts';
 import type { Log } from '../ui.ts';
 import type { HistoryEvent } from './events.ts';
 
-/** The account's client, and what the entry says of its fleet. */
-type AccountSession = Pick<Vault, 'client' | 'fleet'>;
+/** What the entry says of the account's fleet. */
+type AccountSession = Pick<Vault, 'fleet'>;
 
 export interface AccountStatus extends GuessCounts {
   readonly registered: boolean;
@@ -72,13 +69,12 @@ export function describeAccount(session: AccountSession, overview: Overview): Ac
 
 /** @param events of the account, the newest first */
 function toAccountEvents(
-  { client, fleet }: AccountSession,
-  events: readonly SeenEvent[],
+  { fleet }: AccountSession,
+  events: Overview['events'],
   passkeys: readonly Passkey[],
 ): readonly HistoryEvent[] {
   const nodeOf = (id: string) => fleet.nodes.find((one) => one.id === id)?.name ?? id;
-  return events.map(({ seen, ...event }) => {
-    const known = ALL_WAYS.find((one) => client.slot(one) === event.slot);
+  return events.map(({ seen, way: known, ...event }) => {
     const way = known === undefined ? event.slot : wayName(known);
     const [firstTimeMs, timeMs] = [
       medianTimeMs(seen.map((one) => one.firstTimeMs)),
@@ -157,6 +153,9 @@ export function warnOfEarlierKey(kinds: readonly WayIn['kind'][], log: Log): voi
 }
 
 /** Returns the part of a backup's header that says where its key is. */
-export function depositAt({ client, entry }: Pick<Vault, 'client' | 'entry'>, recipient: string): Deposit {
-  return { fleet: client.fleet, entry: entry.digest, slot: client.slot(PASSCODE), recipient };
+export function depositAt(
+  { account, entry, fleet }: Pick<Vault, 'account' | 'entry' | 'fleet'>,
+  recipient: string,
+): Deposit {
+  return { fleet: fleet.fleet.id, entry: entry.digest, slot: account.id, recipient };
 }

@@ -3,8 +3,8 @@
 import { isTolerable } from '../fleet/candidate-fleets.ts';
 import type { DeviceSession } from '../fleet/connect.ts';
 import { whyStale } from '../fleet/keys.ts';
-import { isV1Registration } from '../move/v1-fleet.ts';
 import type { Profile } from '../state.ts';
+import { isV1Registration } from '../v1/fleet.ts';
 import { depositAt } from './account.ts';
 import { withBackupKey } from './local-keys.ts';
 import type { RecoveredKey } from './recovery.ts';

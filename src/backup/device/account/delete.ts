@@ -2,6 +2,7 @@
  * Deletes the backup key from the fleet. Afterwards only those who have the key can open existing backups.
  */
 import { type Owner, PASSCODE, RECOVERY_CODE, type ResetOrder, type WayIn } from '#client';
+import { unlessLost } from '#protocol/base';
 import { type DeviceSession, withSession } from '../fleet/connect.ts';
 import { describeSeconds, wayName } from '../format.ts';
 import type { DeviceHome } from '../home.ts';
@@ -59,7 +60,7 @@ async function openEach({ vault }: DeviceSession, prompts: Prompts, log: Log): P
   const owners: Owner[] = [];
   for (const way of [PASSCODE, RECOVERY_CODE]) {
     const ask = promptFor(way, prompts);
-    if (ask !== undefined && (await vault.client.holds(way)) === 'registration')
+    if (ask !== undefined && (await vault.account.registration(way).catch(unlessLost)))
       owners.push((await recoverKey(vault, { way, ask }, log)).authority.opened.owner);
   }
   return owners;

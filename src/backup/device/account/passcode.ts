@@ -57,19 +57,19 @@ export async function setPasscode(
   if (!replace && known !== undefined)
     return fail('not-allowed', 'this account has a passcode: holdfast passcode change');
   const set = async (session: DeviceSession) => {
-    const { client, profile } = session;
+    const { account, profile } = session;
     // An earlier deposit was just finished: an interrupted one, or one that was announced. (Otherwise the
     // command that a person repeats after the waiting time would make yet another key, and wait again.)
     const { backup: now } = profile;
     if (given === undefined && now !== undefined && now.recipient !== known?.recipient) return now;
     // Do not replace another device's key without being asked, because it opens the existing backups.
-    if (!replace && (await client.registration(PASSCODE)) !== undefined) {
+    if (!replace && (await account.registration(PASSCODE)) !== undefined) {
       return fail(
         'not-allowed',
         'this account has a backup key already: bring it to this device with holdfast restore, or holdfast passcode change',
       );
     }
-    client.requireRegistering();
+    await account.requireWritable();
     const secrets = replace ? await confirmReplacement(session, given, confirm, log) : undefined;
     const passcode = await askNewPasscode(askNew, profile.user);
     // Only the active fleet takes the secrets under the new key.
@@ -115,7 +115,7 @@ async function confirmReplacement(
   const methods = await vault.account.methods();
   const [passcode, secrets] = [PASSCODE, SECRETS].map((way) => methods.find((one) => one.way === way));
   // A passcode whose record is lost is not among the methods, and may come back.
-  const replaces = passcode?.registration ?? (await vault.client.registration(PASSCODE).catch(unlessLost));
+  const replaces = passcode?.registration ?? (await vault.account.registration(PASSCODE).catch(unlessLost));
   if (replaces === undefined) return undefined;
   const isCurrent = (key: BackupKey): boolean => opensKeyOf(replaces, ownerOf(key).publicKey);
   if (given && isCurrent(given)) return undefined;
@@ -154,11 +154,11 @@ export function changePasscode(
   confirm: ConfirmLoss = async (loss) => log(`warning: ${loss}`),
 ): Promise<Deposit> {
   return withSession(home, log, async (session) => {
-    const { client, vault, profile } = session;
-    client.requireRegistering();
+    const { account, vault, profile } = session;
+    await account.requireWritable();
     const { key } = await recoverKey(vault, unlock, log);
-    const isOtherKey = (await vault.account.checkOwner(ownerOf(key)).catch(unlessLost)) === 'replaced';
-    if (isOtherKey && (await vault.account.lastRotation()) !== 'none') fail('not-allowed', ROTATED_OUT);
+    const isOtherKey = (await account.checkOwner(ownerOf(key)).catch(unlessLost)) === 'replaced';
+    if (isOtherKey && (await account.lastRotation()) !== 'none') fail('not-allowed', ROTATED_OUT);
     if (isOtherKey) await confirm(OTHER_KEY);
     const passcode = await askNewPasscode(askNew, profile.user);
     log('depositing the backup key under the new passcode');

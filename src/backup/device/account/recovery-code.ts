@@ -35,8 +35,8 @@ export function makeRecoveryCode(
   confirm = CONFIRMED,
 ): Promise<void> {
   return withSession(home, log, async (session) => {
-    const { client, vault, profile } = session;
-    client.requireRegistering();
+    const { vault, profile } = session;
+    await vault.account.requireWritable();
     const { key, recipient } = await recoverKey(vault, unlock, log);
     if (askEarlier !== undefined) await recoverKey(vault, { way: RECOVERY_CODE, ask: askEarlier }, log);
     const earlier = (await vault.account.methods()).find(({ way }) => way === RECOVERY_CODE)?.registration;

@@ -92,7 +92,7 @@ export async function recoverKey(
   const known = local && (await currentKey(vault, local));
   if (known) return known;
   if (way.kind === 'passkey') return recoveredElsewhere(vault, decodeKey(await ask()));
-  void vault.client.prepare(way);
+  if (way.kind === 'passcode') void vault.prepare();
   const inputs = await inputsOf(vault, way, ask);
   const { recovered, input } = await guess(vault, way, inputs, log);
   const authority = expectOpened(recovered, way, systemClock());
@@ -130,7 +130,7 @@ async function recoveredElsewhere(vault: Vault, key: BackupKey): Promise<Recover
  *   is then lost.)
  */
 async function currentKey(vault: Vault, key: BackupKey): Promise<RecoveredKey | undefined> {
-  const passcode = await vault.client.registration(PASSCODE);
+  const passcode = await vault.account.registration(PASSCODE);
   if (passcode === undefined) return knownKey(vault, key);
   return opensKeyOf(passcode, ownerOf(key).publicKey) ? asRecovered(key, passcode) : undefined;
 }
@@ -165,9 +165,8 @@ async function recoverSettled(vault: Vault, way: WayIn, input: Input, log: Log):
   const startedMs = performance.now();
   let missed = 0;
   for (let looks = 0; ; looks += 1) {
-    // `Vault.recover` takes text, and earlier releases have registered passcodes that are none.
     const recovered = await (way.kind === 'passcode'
-      ? vault.client.recover(way, input, { confirmLater: true })
+      ? vault.recover(input, { confirmLater: true })
       : vault.recoverWithCode(fromUtf8(input.reveal())));
     if (recovered.kind !== 'last-guess') return recovered;
     missed = recovered.awaits === undefined ? 0 : missed + 1;
@@ -187,7 +186,7 @@ async function recoverSettled(vault: Vault, way: WayIn, input: Input, log: Log):
 async function inputsOf(vault: Vault, way: WayIn, ask: Prompt): Promise<readonly [Input, ...Input[]]> {
   if (way.kind === 'recovery-code') return [readRecoveryCode(await ask())];
   return passcodeInputs(ask.raw ? await ask.raw() : utf8(await ask()), () =>
-    vault.client.registration(PASSCODE),
+    vault.account.registration(PASSCODE),
   );
 }
 

@@ -3,7 +3,7 @@
  * nodes know about, a registration, or an announced replacement. It makes no guess and asks for nothing.
  */
 
-import { PASSCODE, type Resumed, type Vault, type VaultClient } from '#client';
+import { PASSCODE, type Resumed, type Vault } from '#client';
 import { equalBytes } from '#protocol/base';
 import { isTolerable } from '../fleet/candidate-fleets.ts';
 import { describeSeconds, wayName } from '../format.ts';
@@ -30,10 +30,10 @@ export async function resumePending(
   }
   await forgetObsoleteKeys(home.pendingKeys, vault);
   const outcome = resumed.find(({ way }) => way === PASSCODE)?.outcome;
-  const settled = await adoptPendingKey(home, profile, vault.client, log);
+  const settled = await adoptPendingKey(home, profile, vault, log);
   if (settled !== undefined || outcome?.kind !== 'deposited') return settled ?? profile;
   // If the key moved, a deletion in the old fleet does not change where the key is now.
-  if (profile.backup !== undefined && profile.backup.fleet !== vault.client.fleet) return profile;
+  if (profile.backup !== undefined && profile.backup.fleet !== vault.fleet.fleet.id) return profile;
   // A deletion has no note. That of an earlier release begins with the recipient, which `begun` has now.
   const recipient = outcome.note?.split(' ')[0];
   if (recipient?.startsWith('age1') === false) return profile;
@@ -60,14 +60,14 @@ const PASSCODE_ACTIVE = 'the passcode that you chose then is in force';
 async function adoptPendingKey(
   home: DeviceHome,
   profile: Profile,
-  client: VaultClient,
+  { account, fleet }: Vault,
   log: Log,
 ): Promise<Profile | undefined> {
   const { begun = [], ...rest } = profile;
-  const here = begun.filter(({ backup }) => backup.fleet === client.fleet);
+  const here = begun.filter(({ backup }) => backup.fleet === fleet.fleet.id);
   if (here.length === 0) return undefined;
   const { withCurrentKey, ownerOfScalar } = await loadOwner();
-  const active = await tolerating(log, () => client.registration(PASSCODE));
+  const active = await tolerating(log, () => account.registration(PASSCODE));
   const found =
     active && here.find(({ owner }) => equalBytes(active.core.ownerKey, ownerOfScalar(owner).publicKey));
   if (found === undefined) return undefined;

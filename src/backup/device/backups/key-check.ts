@@ -8,14 +8,15 @@
 
 import { systemClock } from '#protocol/base';
 import * as v from '#protocol/schema';
+import { ownerIn } from '../account/local-keys.ts';
 import { ownRequest } from '../contacts/request-note.ts';
 import { isTolerable } from '../fleet/candidate-fleets.ts';
 import { type DeviceSession, withSession } from '../fleet/connect.ts';
 import { describeSeconds, shortRecipient } from '../format.ts';
 import type { DeviceHome } from '../home.ts';
-import { checkV1Key } from '../move/v1-key-check.ts';
 import { noteFile } from '../notes.ts';
 import { deduplicate, type Log } from '../ui.ts';
+import { checkV1Key } from '../v1/key-check.ts';
 import { assessKey, type KeyHealth, replacedKey } from './key-health.ts';
 
 /** A laptop may be offline for a holiday. After this long, nobody knows whether its key still exists. */
@@ -79,23 +80,15 @@ async function checkKey(home: DeviceHome, log: Log): Promise<KeyHealth> {
 }
 
 function askFleets(home: DeviceHome, log: Log): Promise<KeyHealth> {
-  const assess = (session: DeviceSession) => assessKey(session, ownRequest.read(home));
-  return withSession(
-    home,
-    log,
-    async (active) => {
-      const health = await assess(active);
-      // The active fleet decides. A rotation may have failed to delete the stolen key in an earlier one.
-      if (health.keeps !== 'nothing') return health;
-      // The key may be in a fleet that is being retired, until the person moves it. The newest one decides.
-      for (const { fleet } of active.otherFleets) {
-        const there = await withSession(home, log, assess, fleet.id);
-        if (there.keeps !== 'nothing') return there;
-      }
-      return health;
-    },
-    'active',
-  );
+  const own = ownRequest.read(home);
+  const ask = ({ vault, profile }: DeviceSession) => vault.account.health(ownerIn(profile));
+  const assess = async (active: DeviceSession): Promise<KeyHealth> => {
+    const health = await ask(active);
+    if (health.fleet === active.fleet.fleet.id) return assessKey(health, active, own);
+    // A session in that fleet finishes what this device began there, which may change the answer.
+    return withSession(home, log, async (there) => assessKey(await ask(there), there, own), health.fleet);
+  };
+  return withSession(home, log, assess, 'active');
 }
 
 const keyOf = async (home: DeviceHome): Promise<string> =>

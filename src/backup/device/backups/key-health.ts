@@ -1,19 +1,8 @@
-/** Asks one fleet whether it keeps the backup key of this device, and what endangers that key. */
+/** Decides from `AccountManager.health` whether this device may make a backup, and words the warnings. */
 
-import {
-  countGuesses,
-  isFromRotation,
-  PASSCODE,
-  pendingChanges,
-  type Registration,
-  SECRETS,
-  type SeenEvent,
-  type WayIn,
-} from '#client';
-import { HoldfastError, RECORD_LOST, unlessLost } from '#protocol/base';
-import { opensKeyOf } from '../account/account.ts';
+import type { AccountHealth, GuessCounts, WayIn } from '#client';
+import { HoldfastError, RECORD_LOST } from '#protocol/base';
 import { pendingReset } from '../account/events.ts';
-import { ownerIn } from '../account/local-keys.ts';
 import type { OwnRequest } from '../contacts/request.ts';
 import type { DeviceSession } from '../fleet/connect.ts';
 import { describeAnnounced, describeSkipped, wayName } from '../format.ts';
@@ -46,48 +35,40 @@ const ONLY_AN_APP =
 
 export const RETIRING = 'your backup key is in a fleet that will be shut down. Move it: holdfast move';
 
-/** @param own what this device has asked of the contacts, which is no risk @throws `no-quorum` */
-export async function assessKey(session: DeviceSession, own?: OwnRequest): Promise<KeyHealth> {
-  const { client, vault, profile, fleet } = session;
-  const owner = ownerIn(profile);
-  // Devices of earlier releases may have no owner key to compare.
-  const isOwn = (one: Registration): boolean => owner === undefined || opensKeyOf(one, owner.publicKey);
-  const [status, { events }] = await Promise.all([
-    client.status(PASSCODE).catch(unlessLost),
-    client.events(PASSCODE),
-  ]);
+/**
+ * @param session in the fleet that `health` names
+ * @param own what this device has asked of the contacts, which is no risk
+ */
+export function assessKey(
+  health: AccountHealth,
+  { profile, fleet }: DeviceSession,
+  own?: OwnRequest,
+): KeyHealth {
+  const { access } = health;
+  if (access.kind === 'replaced') return replacedKey();
+  if (access.kind === 'nothing')
+    return { keeps: 'nothing', refusal: new HoldfastError('not-found', NOTHING), risks: [] };
   // The backup is still worth making, because the record may come back.
-  if (status === undefined || status.lost) return { keeps: 'own', risks: [LOST] };
-  const { registration, locked } = status;
-  const passcode = registration?.core.tombstone === false ? registration : undefined;
-  if (owner === undefined ? isFromRotation(passcode) : passcode !== undefined && !isOwn(passcode))
-    return replacedKey();
-  const risks = [
-    ...(await pendingChangeRisks(session, events, own)),
-    ...(fleet.state === 'retiring' ? [RETIRING] : []),
-  ];
-  const counts = locked ? undefined : countGuesses(fleet, status, events);
-  const { guessesLeft: left = 0, guessesSkipped: skipped } = counts ?? {};
-  if (passcode !== undefined && left > 0) {
-    const state = skipped
-      ? `your passcode locks after ${left} more wrong ${left === 1 ? 'guess' : 'guesses'}. ${describeSkipped(skipped)}`
-      : `wrong guesses have left only ${left} until your passcode locks.`;
-    // A few typing errors are normal, and must not make every scheduled backup fail.
-    if (2 * left <= passcode.core.policy.guesses)
-      risks.push(`${state} The right passcode resets the count: holdfast check TARGET`);
-    return { keeps: 'own', risks };
-  }
-  // Without a passcode here, the caller asks the other fleets one by one.
-  const methods = (await vault.account.methods()).filter((one) => passcode || one.fleet === fleet.fleet.id);
-  const ways = methods.filter(({ registration }) => isOwn(registration)).map(({ way }) => way);
-  const spare = ways.find((way) => way !== PASSCODE && way !== SECRETS);
-  if (passcode === undefined && spare) return { keeps: 'own', risks };
-  if (passcode !== undefined && (spare || profile.key !== undefined))
+  if (access.kind === 'record-lost') return { keeps: 'own', risks: [LOST] };
+
+  const risks = [...pendingChangeRisks(health, own), ...(fleet.state === 'retiring' ? [RETIRING] : [])];
+  // A few typing errors are normal, and must not make every scheduled backup fail.
+  if (access.kind === 'passcode')
+    return { keeps: 'own', risks: access.isLow ? [...risks, describeFewGuesses(access.guesses)] : risks };
+
+  const { kind, spare, hasSecrets } = access;
+  if (kind === 'no-passcode' && spare) return { keeps: 'own', risks };
+  if (kind === 'locked' && (spare || profile.key !== undefined))
     return { keeps: 'own', risks: [`${LOCKED}: ${adviceFor(spare)}`, ...risks] };
-  if (ways.includes(SECRETS)) return { keeps: 'own', risks: [ONLY_AN_APP, ...risks] };
-  return passcode === undefined
-    ? { keeps: 'nothing', refusal: new HoldfastError('not-found', NOTHING), risks }
-    : { keeps: 'own', refusal: new HoldfastError('locked', LOCKED_OUT), risks };
+  if (hasSecrets) return { keeps: 'own', risks: [ONLY_AN_APP, ...risks] };
+  return { keeps: 'own', refusal: new HoldfastError('locked', LOCKED_OUT), risks };
+}
+
+function describeFewGuesses({ guessesLeft: left, guessesSkipped: skipped }: GuessCounts): string {
+  const state = skipped
+    ? `your passcode locks after ${left} more wrong ${left === 1 ? 'guess' : 'guesses'}. ${describeSkipped(skipped)}`
+    : `wrong guesses have left only ${left} until your passcode locks.`;
+  return `${state} The right passcode resets the count: holdfast check TARGET`;
 }
 
 /** @param spare undefined if only this device has the key */
@@ -100,14 +81,10 @@ function adviceFor(spare: WayIn | undefined): string {
   return `${only} still opens your backups. Set a new one: holdfast passcode change${option}`;
 }
 
-/** @param events of the account, the newest first */
-async function pendingChangeRisks(
-  { client, vault, otherFleets }: DeviceSession,
-  events: readonly SeenEvent[],
+function pendingChangeRisks(
+  { waiting, events }: AccountHealth,
   own: OwnRequest | undefined,
-): Promise<readonly string[]> {
-  // With one fleet the events say it all, which saves each backup a request.
-  const waiting = await (otherFleets.length > 0 ? vault.announced() : pendingChanges(client, events));
+): readonly string[] {
   const others = waiting.filter(({ digest }) => digest !== own?.digest);
   const ways = new Map(others.map(({ way }) => [way.kind, way]));
   const risks = [...ways.values()].map(

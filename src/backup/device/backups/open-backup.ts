@@ -1,6 +1,5 @@
 /** Opens a backup with a key that the fleet keeps: to restore it, to check it, or to list what it holds. */
 
-import { PASSCODE } from '#client';
 import { fail } from '#protocol/base';
 import type { Deposit } from '../../format/header.ts';
 import { type BackupKey, recipientsOf } from '../../format/key.ts';
@@ -11,10 +10,10 @@ import { askOnce, recoverKey, type Unlock } from '../account/recovery.ts';
 import { candidateFleets, isTolerable, tryFleets, tryFleetsAfterV1 } from '../fleet/candidate-fleets.ts';
 import { type DeviceSession, withFleetKeys, withSession } from '../fleet/connect.ts';
 import type { DeviceHome } from '../home.ts';
-import { namesV1Fleet } from '../move/v1-fleet.ts';
 import { earlierKeysOf } from '../rotation/state.ts';
 import type { Profile } from '../state.ts';
 import { deduplicate, type Log, type Progress } from '../ui.ts';
+import { namesV1Fleet } from '../v1/fleet.ts';
 import { isKnownReplaced } from './key-check.ts';
 import { versionsAt } from './restore.ts';
 import { type OpenedBackup, selectEarlierVersion, selectVersion } from './select-version.ts';
@@ -54,10 +53,9 @@ export async function openBackup<T>(
   const newest = newestOf(versions, profile);
   const isOlder = newest !== undefined && namesV1Fleet(newest);
   const open = async (session: DeviceSession) => {
-    const { client } = session;
-    const slot = client.slot(PASSCODE);
+    const slot = session.vault.account.id;
     // An account has another slot once it has left a fleet of the older release.
-    const hasLeft = isOlder && client.fleet !== newest.header.fleet;
+    const hasLeft = isOlder && session.fleet.fleet.id !== newest.header.fleet;
     if (!isAnyDamaged && !hasLeft && !versions.some(({ header }) => header.slot === slot))
       fail(
         'not-allowed',

@@ -74,7 +74,7 @@ export async function tryFleets<T>(fleets: readonly Id[], ask: (fleet: Id) => Pr
 }
 
 /**
- * Does the same for a backup that was made in a fleet of release 0.1 (move/v1-fleet.ts). The entry of the
+ * Does the same for a backup that was made in a fleet of release 0.1 (v1/fleet.ts). The entry of the
  * fleet to which its key moves cannot name that one, so the key may be in any fleet that this device trusts.
  */
 export async function tryFleetsAfterV1<T>(

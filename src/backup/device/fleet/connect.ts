@@ -18,7 +18,7 @@ import { withWeb } from './http.ts';
 import { knownIn, profileFor, readFleetKeys, trustOf, warnOf } from './keys.ts';
 import { memosIn } from './memos.ts';
 
-type FleetSession = Pick<Vault, 'client' | 'entry' | 'fleet' | 'otherFleets' | 'learned'> & {
+type FleetSession = Pick<Vault, 'account' | 'entry' | 'fleet' | 'otherFleets' | 'learned'> & {
   readonly vault: Vault;
 };
 
@@ -47,7 +47,7 @@ export async function withSession<T>(
     try {
       return await work({ ...session, profile: await resumePending(home, profile, session.vault, log) });
     } finally {
-      if (!(await session.client.flush()))
+      if (!(await session.vault.flush()))
         log('warning: too few nodes have recorded this success: the next command tells them again');
     }
   });

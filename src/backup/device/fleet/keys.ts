@@ -106,7 +106,7 @@ export function whyStale({ learned }: FleetKeys): Check | undefined {
 }
 
 /**
- * Returns the profile whose keys and account service count for this fleet (move/v1-fleet.ts). Never save it.
+ * Returns the profile whose keys and account service count for this fleet (v1/fleet.ts). Never save it.
  */
 export function profileFor(profile: Profile, fleet: Id | 'active' | undefined): Profile {
   const { previous, user } = profile;

@@ -4,12 +4,12 @@
  * own ten guesses.
  */
 
-import { type AccountItem, PASSCODE, type RecoveryMethod, type WayIn } from '#client';
+import type { AccountItem, WayIn } from '#client';
 import { fail, type Id } from '#protocol/base';
 import { type BackupKey, recipientOf } from '../../format/key.ts';
 import type { RecordKey } from '../../format/record.ts';
 import { loadRecord, saveHeader, type Version } from '../../storage/versions.ts';
-import { depositAt, opensKeyOf } from '../account/account.ts';
+import { depositAt } from '../account/account.ts';
 import { recordKeyIn, withBackupKey } from '../account/local-keys.ts';
 import { type Prompts, promptFor, recoverKey } from '../account/recovery.ts';
 import { versionsAt } from '../backups/restore.ts';
@@ -17,7 +17,7 @@ import { type DeviceSession, withSession } from '../fleet/connect.ts';
 import { wayName } from '../format.ts';
 import type { DeviceHome } from '../home.ts';
 import { deduplicate, type Log } from '../ui.ts';
-import { HOW_TO_MOVE, isInV1Fleet, namesV1Fleet } from './v1-fleet.ts';
+import { HOW_TO_MOVE, isInV1Fleet, namesV1Fleet } from '../v1/fleet.ts';
 
 export interface Move {
   readonly way: WayIn['kind'];
@@ -29,7 +29,7 @@ export interface Move {
   readonly otherKey?: true;
   /** The new fleet has something else in its place. */
   readonly conflict?: true;
-  /** The old fleet runs release 0.1 (move-v1.ts). */
+  /** The old fleet runs release 0.1 (v1/move.ts). */
   readonly older?: true;
 }
 
@@ -41,16 +41,8 @@ export interface Move {
 export function moveKey(home: DeviceHome, ask: Prompts, rawLog: Log): Promise<readonly Move[]> {
   const log = deduplicate(rawLog);
   const move = async (target: DeviceSession): Promise<readonly Move[]> => {
-    target.client.requireRegistering();
-    const here = await methodsOf(target);
-    const left: RecoveryMethod[] = [];
-    for (const { fleet } of target.otherFleets.filter(({ state }) => state === 'retiring'))
-      left.push(...(await withSession(home, log, methodsOf, fleet.id)));
-    // An interrupted move may have moved the passcode already.
-    const top = [...left, ...here].find(({ way }) => way === PASSCODE) ?? left[0];
-    const isOwn = ({ registration }: RecoveryMethod): boolean =>
-      top !== undefined && opensKeyOf(registration, top.registration.core.ownerKey);
-    for (const { way, fleet } of left.some(isOwn) ? [...left, ...here].filter(isOwn) : []) {
+    const { unmoved, unlockWith } = await target.account.planMove();
+    for (const { way, fleet } of unlockWith) {
       const prompt = promptFor(way, ask);
       if (prompt === undefined) continue;
       const { key } = await withSession(
@@ -61,21 +53,16 @@ export function moveKey(home: DeviceHome, ask: Prompts, rawLog: Log): Promise<re
       );
       return moveTo(home, target, key, log);
     }
-    const to = target.client.fleet;
-    return left.map((one) => ({
+    const to = target.fleet.fleet.id;
+    return unmoved.map((one) => ({
       way: one.way.kind,
       from: one.fleet,
       to,
       done: false,
-      ...(!isOwn(one) && { otherKey: true }),
+      ...(!one.isOwn && { otherKey: true }),
     }));
   };
   return withSession(home, log, move, 'active');
-}
-
-/** Of this fleet alone, so that one that does not answer is never taken for empty. */
-async function methodsOf({ client }: DeviceSession): Promise<readonly RecoveryMethod[]> {
-  return (await client.activeWays()).map((method) => ({ ...method, fleet: client.fleet }));
 }
 
 /** Does the same as `moveKey` with the backup key instead of the person's input. */

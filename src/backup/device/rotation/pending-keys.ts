@@ -39,8 +39,8 @@ const loadCipher = () => import('./passcode-cipher.ts');
 
 const encodeOwner = (key: BackupKey): string => toBase64url(ownerOf(key).publicKey);
 
-async function loadOwn(store: PendingKeyStore, { client }: Vault): Promise<readonly PendingKey[]> {
-  return (await store.load()).filter(({ slot }) => slot === client.slot(PASSCODE));
+async function loadOwn(store: PendingKeyStore, { account }: Vault): Promise<readonly PendingKey[]> {
+  return (await store.load()).filter(({ slot }) => slot === account.id);
 }
 
 async function forget(store: PendingKeyStore, keys: readonly PendingKey[]): Promise<void> {
@@ -58,7 +58,7 @@ export async function rotateWithSavedKey(
 ): Promise<Rotated> {
   const { encryptKey } = await loadCipher();
   const pending = {
-    slot: vault.client.slot(PASSCODE),
+    slot: vault.account.id,
     oldOwner: encodeOwner(old),
     newOwner: encodeOwner(newKey),
     encrypted: toBase64url(await encryptKey(newKey.reveal(), passcode)),

@@ -9,9 +9,9 @@ import { earlierKeysIn, localKey, withBackupKey } from '../account/local-keys.ts
 import type { Unlock } from '../account/recovery.ts';
 import type { DeviceSession } from '../fleet/connect.ts';
 import type { DeviceHome } from '../home.ts';
-import { isInV1Fleet } from '../move/v1-fleet.ts';
 import type { Profile } from '../state.ts';
 import type { Log } from '../ui.ts';
+import { isInV1Fleet } from '../v1/fleet.ts';
 import { saveCurrentKey, withAccount } from './current-key.ts';
 import { type PendingKeyStore, rotateWithSavedKey, savedKeysInForce } from './pending-keys.ts';
 import { isHistoryFull, keyOfDigits, unopenedIn } from './state.ts';

@@ -1,5 +1,5 @@
 /**
- * Moves the backup key out of a fleet of release 0.1 (v1-fleet.ts). Its
+ * Moves the backup key out of a fleet of release 0.1 (fleet.ts). Its
  * registrations name no owner key and keep nothing for the holder of the backup key, so each way in must be
  * typed.
  */
@@ -18,10 +18,10 @@ import { type DeviceSession, withSession } from '../fleet/connect.ts';
 import { withWeb } from '../fleet/http.ts';
 import { readFleetKeys } from '../fleet/keys.ts';
 import type { DeviceHome } from '../home.ts';
+import { type Move, moveKey } from '../move/move.ts';
 import { deduplicate, type Log } from '../ui.ts';
-import { type Move, moveKey } from './move.ts';
-import { type CopiedWay, copyTo, finishMove, moveOf } from './v1-copy.ts';
-import { HOW_TO_MOVE, isInV1Fleet } from './v1-fleet.ts';
+import { type CopiedWay, copyTo, finishMove, moveOf } from './copy.ts';
+import { HOW_TO_MOVE, isInV1Fleet } from './fleet.ts';
 
 const LOCKED =
   'all guesses are used up: the old fleet has locked this passcode for good. Move with your recovery code (holdfast move --only-recovery-code), or give the new fleet the key itself (holdfast passcode set --with-key). Only without both, begin with a new key, which opens no backup made so far: holdfast passcode set --new-key';
@@ -81,10 +81,10 @@ async function leavePrevious(home: DeviceHome, prompts: MovePrompts, log: Log): 
     );
   }
   const leave = async (target: DeviceSession): Promise<readonly Move[]> => {
-    target.client.requireRegistering();
+    await target.account.requireWritable();
     let hasAnswered = false;
     const fromOld = async (source: DeviceSession) => {
-      const held = await source.client.activeWays();
+      const held = await source.vault.client.activeWays();
       hasAnswered = true;
       return moveWays(home, source, target, held, prompts, log);
     };
@@ -93,7 +93,7 @@ async function leavePrevious(home: DeviceHome, prompts: MovePrompts, log: Log): 
       if (
         hasAnswered ||
         !(error instanceof HoldfastError) ||
-        (await target.client.registration(PASSCODE)) === undefined
+        (await target.vault.account.registration(PASSCODE)) === undefined
       )
         throw error;
       log(`warning: the old fleet does not answer, so nothing was deleted there: ${error.message}`);
@@ -109,7 +109,7 @@ async function leavePrevious(home: DeviceHome, prompts: MovePrompts, log: Log): 
       ...followed.map(({ kind }) => ({
         way: kind,
         from: previous.fleet,
-        to: target.client.fleet,
+        to: target.fleet.fleet.id,
         done: true,
       })),
     ];
@@ -129,8 +129,8 @@ async function moveWays(
   const moves: Move[] = [];
   const moved: CopiedWay[] = [];
   for (const { way } of held) {
-    if (way === PASSCODE && (await source.client.status(way)).locked) {
-      if (prompts.recoveryCode || (await target.client.registration(way))) continue;
+    if (way === PASSCODE && (await source.vault.client.status(way)).locked) {
+      if (prompts.recoveryCode || (await target.vault.account.registration(way))) continue;
       fail('locked', LOCKED);
     }
     const ask = promptFor(way, prompts);
@@ -151,12 +151,12 @@ async function moveWays(
  * @returns false if its passcode opens another key
  */
 async function hasPasscodeFor(
-  { client, vault, profile }: DeviceSession,
+  { vault, profile }: DeviceSession,
   { key }: RecoveredKey,
   askNew: NewSecretPrompt,
   log: Log,
 ): Promise<boolean> {
-  const passcode = await client.registration(PASSCODE);
+  const passcode = await vault.account.registration(PASSCODE);
   if (passcode !== undefined) return opensKeyOf(passcode, ownerOf(key).publicKey);
   log('the new fleet needs a passcode for your backup key');
   await vault.store(await askNewPasscode(askNew, profile.user), key.reveal()).catch(explainChange);
@@ -177,7 +177,7 @@ async function adoptMovedKey(
   const way = prompts.passcode ? PASSCODE : RECOVERY_CODE;
   const ask = promptFor(way, prompts);
   if (!isInV1Fleet(profile) || ask === undefined) return [];
-  if ((await target.client.registration(way)) === undefined)
+  if ((await target.vault.account.registration(way)) === undefined)
     fail('not-found', 'neither the old nor the new fleet keeps a backup key for you');
   const { key, recipient } = await recoverKey(target.vault, { way, ask }, log);
   if (!(await recipientsOf(key)).has(profile.backup?.recipient ?? ''))

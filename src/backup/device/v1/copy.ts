@@ -8,8 +8,8 @@ import { type RecoveredKey, recoverKey } from '../account/recovery.ts';
 import type { DeviceSession } from '../fleet/connect.ts';
 import { wayName } from '../format.ts';
 import type { DeviceHome } from '../home.ts';
+import type { Move } from '../move/move.ts';
 import type { Log } from '../ui.ts';
-import type { Move } from './move.ts';
 
 /** A way in that the new fleet has too. */
 export interface CopiedWay {
@@ -36,9 +36,9 @@ export async function finishMove(
   // deletes the rest too.
   for (const { way, found } of moved.toReversed()) {
     log(`deleting the backup key under your ${wayName(way)} in the old fleet`);
-    const outcome = await source.client.remove(way, {
+    const outcome = await source.vault.client.remove(way, {
       authority: found.authority,
-      movedTo: target.client.fleet,
+      movedTo: target.fleet.fleet.id,
     });
     requireDone(outcome);
   }
@@ -52,7 +52,7 @@ export async function copyTo(
   ask: Prompt,
   log: Log,
 ): Promise<RecoveredKey> {
-  if ((await target.client.registration(way)) === undefined) {
+  if ((await target.account.registration(way)) === undefined) {
     log(`depositing the backup key with the new fleet under the same ${wayName(way)}`);
     const { policy } = found.authority.registration.core;
     const kdf = way.kind === 'passcode' ? DEFAULT_KDF : ({ kind: 'none' } as const);
@@ -81,12 +81,12 @@ export async function copyTo(
 
 export function moveOf(
   { kind }: WayIn,
-  { client: from }: DeviceSession,
-  { client: to }: DeviceSession,
+  { fleet: from }: DeviceSession,
+  { fleet: to }: DeviceSession,
   done: boolean,
   isOwn = true,
 ): Move {
-  return { way: kind, from: from.fleet, to: to.fleet, done, ...(!isOwn && { otherKey: true }) };
+  return { way: kind, from: from.fleet.id, to: to.fleet.id, done, ...(!isOwn && { otherKey: true }) };
 }
 
 function requireDone(outcome: Deposited): void {

@@ -1,5 +1,5 @@
 /**
- * Checks before a backup that a fleet of release 0.1 keeps the key of this device (v1-fleet.ts). Such a
+ * Checks before a backup that a fleet of release 0.1 keeps the key of this device (fleet.ts). Such a
  * fleet is about to be shut down, so a backup is refused if it does not answer.
  */
 
@@ -10,7 +10,7 @@ import { isTolerable } from '../fleet/candidate-fleets.ts';
 import { type DeviceSession, withSession } from '../fleet/connect.ts';
 import type { DeviceHome } from '../home.ts';
 import type { Log } from '../ui.ts';
-import { HOW_TO_MOVE, isInV1Fleet, isV1Registration } from './v1-fleet.ts';
+import { HOW_TO_MOVE, isInV1Fleet, isV1Registration } from './fleet.ts';
 
 const GONE = `the old fleet no longer keeps the backup key of this device. If another device has moved it, follow: ${HOW_TO_MOVE}`;
 const UNSURE =
@@ -35,10 +35,10 @@ export async function checkV1Key(home: DeviceHome, log: Log): Promise<KeyHealth 
 
 async function assess(
   home: DeviceHome,
-  { client, fleet, profile }: DeviceSession,
+  { vault, fleet, profile }: DeviceSession,
   log: Log,
 ): Promise<KeyHealth | undefined> {
-  const statuses = await Promise.all([PASSCODE, RECOVERY_CODE].map((way) => client.status(way)));
+  const statuses = await Promise.all([PASSCODE, RECOVERY_CODE].map((way) => vault.client.status(way)));
   const held = statuses.flatMap((status) =>
     status.registration?.core.tombstone === false ? [{ ...status, one: status.registration }] : [],
   );
