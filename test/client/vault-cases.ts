@@ -262,6 +262,11 @@ export const CASES: readonly Case[] = [
     after: (got) => expect(got).toEqual({ unmoved: [], unlockWith: [] }),
   },
   {
+    method: 'account.usesOwner',
+    call: ({ account }, { owner }, options) => account.usesOwner(owner, options),
+    after: (got) => expect(got).toBe(true),
+  },
+  {
     method: 'account.checkOwner',
     call: ({ account }, { owner }, options) => account.checkOwner(owner, options),
     after: (got) => expect(got).toBe('current'),

@@ -86,7 +86,14 @@ export const key64Schema = v.strictObject({
 
 /** rotation/pending-keys.ts describes the fields. */
 export const pendingKeysSchema = v.array(
-  v.object({ slot: v.string(), oldOwner: v.string(), newOwner: v.string(), encrypted: v.string() }),
+  v.object({
+    slot: v.string(),
+    oldOwner: v.string(),
+    newOwner: v.string(),
+    encrypted: v.string(),
+    checksum: v.string(),
+    savedAtMs: v.int(),
+  }),
 );
 
 export type Profile = v.Output<typeof profileSchema>;

@@ -122,6 +122,21 @@ export class AccountManager {
   }
 
   /**
+   * Asks whether any part of the account is under a key. Ask before you discard a saved `newKey`.
+   * @param owner only its public key is needed
+   * @param options a signal
+   * @returns true if a slot in any fleet names it, or has lost its record
+   * @throws `no-quorum` if any fleet is silent
+   * @example
+   * const mustKeep = await vault.account.usesOwner(ownerOf(new Secret(key)));
+   */
+  usesOwner(owner: Pick<Owner, 'publicKey'>, options: CallOptions = {}): Promise<boolean> {
+    return this.#connection.inTurnHere(options, async (at) =>
+      (await changes()).usesOwner(at, owner.publicKey),
+    );
+  }
+
+  /**
    * Asks whether a rotation was interrupted. It is a hint: only `rotate` verifies that the old key has no power.
    * @param options a signal
    * @returns `none` unless a rotation made the key; `interrupted` while another key has a part of the account

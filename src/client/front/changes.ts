@@ -5,7 +5,7 @@ export { editContacts, listContacts, newContactCode, recoverWithContacts } from 
 export { deleteAccount, deleteWithKey, removeMethod } from './delete.ts';
 export { readEarlierKeys } from './earlier-keys.ts';
 export { readHealth } from './health.ts';
-export { checkKey, checkOwner, lastRotation, residualAccess } from './key-state.ts';
+export { checkKey, checkOwner, lastRotation, residualAccess, usesOwner } from './key-state.ts';
 export { move } from './move.ts';
 export { planMove } from './move-plan.ts';
 export { readMethods, readOverview } from './overview.ts';

@@ -23,6 +23,15 @@ async function stateOf(account: Account, isOwn: (passcode: Registration) => bool
   return 'nothing';
 }
 
+export async function usesOwner(account: Account, ownerKey: Uint8Array): Promise<boolean> {
+  const mayName = ({ registration, isLost }: Slot): boolean =>
+    isLost || (registration !== undefined && equalBytes(registration.core.ownerKey, ownerKey));
+  // In the direction of a move, so that none can carry the key past this reading.
+  const fleets = [...inAllFleets(account)].sort((a, b) => Number(a.isActive) - Number(b.isActive));
+  for (const at of fleets) if ((await readSlots(at)).some(mayName)) return true;
+  return false;
+}
+
 export async function lastRotation(account: Account): Promise<RotationState> {
   const passcode = await account.client.registration(PASSCODE);
   if (passcode === undefined || !isFromRotation(passcode)) return 'none';

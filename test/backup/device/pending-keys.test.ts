@@ -7,7 +7,9 @@ import '../../client/fast-signatures.ts';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { Decrypter } from 'age-encryption';
+import fc from 'fast-check';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { DeviceHome } from '../../../src/backup/device/home.ts';
 import {
   forgetObsoleteKeys,
@@ -17,7 +19,7 @@ import {
   savedKeysInForce,
 } from '../../../src/backup/device/rotation/pending-keys.ts';
 import { generateBackupKey } from '../../../src/backup/format/key.ts';
-import { NEW_PIN, PIN } from '../../client/device.ts';
+import { DAY_MS, NEW_PIN, PIN } from '../../client/device.ts';
 import {
   attempt,
   connectThrough,
@@ -96,4 +98,45 @@ test('a second passcode is no second method, because a login can lock both', asy
   await vault.store(NEW_PIN, key);
   await forgetObsoleteKeys(store, vault);
   expect(await store.load()).toHaveLength(1);
+});
+
+async function cutRotation(writes: number) {
+  const [store, account] = [newStore(), await plainAccount()];
+  const call = { old: secret(account.key), newKey: generateBackupKey(), passcode: NEW_PIN };
+  await attempt(rotateWithSavedKey(store, await connectThrough(account.fleet, cutAfter(writes)), call));
+  const countNextDay = async (on = account.vault): Promise<number> => {
+    await forgetObsoleteKeys(store, on, Date.now() + DAY_MS);
+    return (await store.load()).length;
+  };
+  return { ...account, store, newKey: call.newKey.reveal(), countNextDay };
+}
+
+test('a key that never took effect goes after a day, if all fleets answer', async () => {
+  const { fleet, vault, device, countNextDay } = await cutRotation(1);
+  fleet.replace();
+  expect(await countNextDay(await connectThrough(fleet, silencing(vault), { fleet: 'active' }))).toBe(1);
+  expect(await countNextDay(await device())).toBe(0);
+});
+
+test('a key that took effect stays until the account is deleted', async () => {
+  const { vault, newKey, countNextDay } = await cutRotation(2);
+  expect(await countNextDay()).toBe(1);
+  await vault.delete(newKey);
+  expect(await countNextDay()).toBe(0);
+});
+
+test('neither damage nor a lack of memory is taken for a wrong passcode', async () => {
+  const { store, newKey } = await cutRotation(2);
+  const saved = (await store.load())[0]!;
+  const { encrypted } = saved;
+  await fc.assert(
+    fc.asyncProperty(fc.nat(encrypted.length - 1), fc.string({ maxLength: 2 }), async (at, text) => {
+      fc.pre(text !== encrypted[at]);
+      const damaged = { ...saved, encrypted: encrypted.slice(0, at) + text + encrypted.slice(at + 1) };
+      await expect(openSavedKey([damaged], NEW_PIN)).rejects.toThrow('damaged');
+    }),
+  );
+  expect((await openSavedKey([{ ...saved, encrypted: '' }, saved], NEW_PIN))?.reveal()).toEqual(newKey);
+  vi.spyOn(Decrypter.prototype, 'decrypt').mockRejectedValueOnce(new RangeError('allocation failed'));
+  await expect(openSavedKey([saved], NEW_PIN)).rejects.toThrow(/memory.*allocation failed/);
 });

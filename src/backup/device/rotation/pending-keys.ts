@@ -4,11 +4,12 @@
  * nothing in the fleet opens the account.) The web client runs this file too.
  */
 import { ownerOf, PASSCODE, type Rotated, type RotateOptions, SECRETS, type Vault } from '#client';
-import { fromBase64url, HoldfastError, Secret, toBase64url } from '#protocol/base';
+import { fail, fromBase64url, HoldfastError, Secret, systemClock, toBase64url, utf8 } from '#protocol/base';
+import { hash } from '#protocol/formats';
 import type { BackupKey } from '../../format/key.ts';
 import { isTolerable } from '../fleet/candidate-fleets.ts';
 
-/** All in base64url, but the slot. */
+/** The keys are in base64url. */
 export interface PendingKey {
   /** The id of the passcode's slot: a device may be set up for another account meanwhile. */
   readonly slot: string;
@@ -17,6 +18,9 @@ export interface PendingKey {
   readonly newOwner: string;
   /** The new backup key, as an age file. */
   readonly encrypted: string;
+  /** Of `encrypted`. To age, damage in the salt looks like a wrong passcode. */
+  readonly checksum: string;
+  readonly savedAtMs: number;
 }
 
 /** It has a key for each try that was cut short, because any of them may be the one in force. */
@@ -33,6 +37,9 @@ export interface RotationCall {
   readonly passcode: string;
   readonly options?: Omit<RotateOptions, 'newKey'>;
 }
+
+/** A younger key may belong to a rotation that still runs, or that only some nodes have seen. */
+const ABANDONED_MS = 86_400_000;
 
 /** Most commands load this file only to find that nothing is saved. */
 const loadCipher = () => import('./passcode-cipher.ts');
@@ -57,11 +64,14 @@ export async function rotateWithSavedKey(
   { old, newKey, passcode, options }: RotationCall,
 ): Promise<Rotated> {
   const { encryptKey } = await loadCipher();
+  const encrypted = toBase64url(await encryptKey(newKey.reveal(), passcode));
   const pending = {
     slot: vault.account.id,
     oldOwner: encodeOwner(old),
     newOwner: encodeOwner(newKey),
-    encrypted: toBase64url(await encryptKey(newKey.reveal(), passcode)),
+    encrypted,
+    checksum: hash(utf8(encrypted)),
+    savedAtMs: systemClock(),
   };
   const earlier = await loadOwn(store, vault);
   await store.update((all) => [...all, pending]);
@@ -85,37 +95,49 @@ export async function savedKeysInForce(store: PendingKeyStore, vault: Vault): Pr
   return inForce;
 }
 
-/** @returns undefined if the passcode opens none of them */
+/** @returns undefined if the passcode opens none of them @throws `malformed` if one is damaged too */
 export async function openSavedKey(
   saved: readonly PendingKey[],
   passcode: string,
 ): Promise<BackupKey | undefined> {
   const { decryptKey } = await loadCipher();
-  for (const { encrypted } of saved) {
+  const intact = saved.filter(({ encrypted, checksum }) => hash(utf8(encrypted)) === checksum);
+  for (const { encrypted } of intact) {
     const key = await decryptKey(fromBase64url(encrypted), passcode);
     if (key !== undefined) return new Secret(key);
   }
+  if (intact.length < saved.length)
+    fail('malformed', 'the new key that this device saved is damaged, so it must come from the vault');
   return undefined;
 }
 
-/**
- * Forgets the saved keys once another device has finished the rotation, and the account has a second recovery
- * method again. Whoever copies a saved key can test passcodes without a limit.
- */
-export async function forgetObsoleteKeys(store: PendingKeyStore, vault: Vault): Promise<void> {
+/** Whoever copies a saved key can test passcodes without a limit, so none stays longer than it is of use. */
+export async function forgetObsoleteKeys(
+  store: PendingKeyStore,
+  vault: Vault,
+  nowMs = systemClock(),
+): Promise<void> {
   try {
     const saved = await loadOwn(store, vault);
     if (saved.length === 0) return;
-    const spare = (await vault.account.methods()).find(({ way }) => way !== PASSCODE && way !== SECRETS);
-    if (spare === undefined || (await vault.account.lastRotation()) !== 'rotated') return;
-    const { ownerKey } = spare.registration.core;
-    // A retiring fleet may show the account as an earlier rotation left it.
-    if ((await vault.account.checkOwner({ publicKey: ownerKey })) !== 'current') return;
-    await forget(
-      store,
-      saved.filter(({ oldOwner }) => oldOwner !== toBase64url(ownerKey)),
-    );
+    await forget(store, await finishedAmong(saved, vault));
+    for (const one of saved.filter(({ savedAtMs }) => nowMs - savedAtMs >= ABANDONED_MS))
+      if (!(await vault.account.usesOwner({ publicKey: fromBase64url(one.newOwner) })))
+        await forget(store, [one]);
   } catch (error) {
     if (!isTolerable(error)) throw error;
   }
+}
+
+/** Another device has finished their rotation, and the account has a second recovery method again. */
+async function finishedAmong(
+  saved: readonly PendingKey[],
+  { account }: Vault,
+): Promise<readonly PendingKey[]> {
+  const spare = (await account.methods()).find(({ way }) => way !== PASSCODE && way !== SECRETS);
+  if (spare === undefined || (await account.lastRotation()) !== 'rotated') return [];
+  const { ownerKey } = spare.registration.core;
+  // A retiring fleet may show the account as an earlier rotation left it.
+  if ((await account.checkOwner({ publicKey: ownerKey })) !== 'current') return [];
+  return saved.filter(({ oldOwner }) => oldOwner !== toBase64url(ownerKey));
 }

@@ -47,9 +47,8 @@ export async function unlockForRotation(
   };
   if (saved.length > 0) {
     log('a rotation on this device was interrupted: its new passcode finishes it');
-    const key = await openSavedKey(saved, await newPasscode());
+    const key = await trySavedKey(saved, await newPasscode(), log);
     if (key !== undefined) return finishWith(key);
-    log('this is not the passcode of that rotation');
   }
 
   const byNewPasscode = async (): Promise<Start> => {
@@ -74,6 +73,23 @@ export async function unlockForRotation(
   if (last === 'none') return byOldMethod();
   const isNewLikely = last === 'interrupted' && (await hasSpareGuess(vault));
   return isNewLikely ? firstOf(byNewPasscode, byOldMethod) : firstOf(byOldMethod, byNewPasscode);
+}
+
+/** Damage must not hold the rotation up, because the fleet has the key too. */
+async function trySavedKey(
+  saved: readonly PendingKey[],
+  passcode: string,
+  log: Log,
+): Promise<BackupKey | undefined> {
+  try {
+    const key = await openSavedKey(saved, passcode);
+    if (key === undefined) log('this is not the passcode of that rotation');
+    return key;
+  } catch (error) {
+    if (!(error instanceof HoldfastError) || error.code !== 'malformed') throw error;
+    log(`warning: ${error.message}`);
+    return undefined;
+  }
 }
 
 const nothingToFinish = (): never =>
