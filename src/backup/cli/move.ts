@@ -19,6 +19,7 @@ import {
 
 interface Options extends CommonOptions, SecretOptions {
   readonly onlyRecoveryCode?: true;
+  readonly endSuperseded?: true;
   readonly withKey?: true;
   readonly keyFd?: number;
   readonly from?: string;
@@ -41,6 +42,10 @@ export function move(): Command {
   )
     .option('--with-key', 'move with the backup key itself: an age identity, or 64 digits')
     .addOption(secretOption('key', 'the backup key'))
+    .option(
+      '--end-superseded',
+      'delete a recovery code or contacts in the old fleet that a newer one has removed or replaced',
+    )
     .option('--only-recovery-code', 'move with the recovery code in place of the passcode')
     .option(
       '--from <profile>',
@@ -64,7 +69,7 @@ export function move(): Command {
         backups = [],
         ...more
       }: Options) => {
-        const { from: oldProfile, newPasscodeFd, ...common } = more;
+        const { from: oldProfile, newPasscodeFd, endSuperseded, ...common } = more;
         const withCode = recoveryCode || onlyRecoveryCode || recoveryCodeFd !== undefined;
         const ask = {
           newPasscode: askForNew('New passcode', newPasscodeFd, '--new-passcode-fd'),
@@ -74,12 +79,15 @@ export function move(): Command {
         const home = homeOf(common);
         const moves =
           withKey || keyFd !== undefined
-            ? await moveWithKey(home, readBackupKey(await askFor('Backup key', keyFd, '--key-fd')()), say)
+            ? await moveWithKey(home, readBackupKey(await askFor('Backup key', keyFd, '--key-fd')()), say, {
+                endSuperseded,
+              })
             : await moveFromAll(
                 home,
                 oldProfile === undefined ? undefined : await readPublishedProfile(oldProfile),
                 ask,
                 say,
+                { endSuperseded },
               );
         const renamed = await updateHeaders(home, backups);
         if (common.json) return printJson({ moves, backups: renamed });

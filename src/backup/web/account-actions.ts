@@ -1,6 +1,6 @@
 /** What a person decides about their account: to object, move, or start over. */
 
-import { ownerOf, type Passkey } from '#client';
+import { type Moved, ownerOf, type Passkey } from '#client';
 import { HoldfastError } from '#protocol/base';
 import { type BackupKey, generateBackupKey } from '../format/key.ts';
 import type { Account } from './account.ts';
@@ -26,9 +26,13 @@ export async function objectToAll({ vault }: Account, { key }: Ownership): Promi
 }
 
 /** Moves the account to the fleet that takes registrations. If it is interrupted, the next call continues it. */
-export async function moveAccount(session: Session, { key }: Ownership): Promise<void> {
+export async function moveAccount(
+  session: Session,
+  { key }: Ownership,
+  endSuperseded = false,
+): Promise<Moved> {
   const to = await session.vault();
-  await to.move(key.reveal(), { beforeDeletion: () => rememberBackup(to, key) });
+  return to.move(key.reveal(), { endSuperseded, beforeDeletion: () => rememberBackup(to, key) });
 }
 
 export function removePasskey({ vault }: Account, { key }: Ownership, passkey: Passkey): Promise<void> {

@@ -292,6 +292,13 @@ export const texts = {
   },
 
   /** Each change: its title, what it means, and the button below the passcode. */
+  superseded: {
+    title: 'Something stays in the old vault',
+    lead: (names: readonly string[]) =>
+      `Removed or replaced in the new vault: your ${names.join(' and ')}. What the old vault has still opens your key, until that vault closes.`,
+    end: 'End it now',
+    keep: 'Keep it for now',
+  },
   change: {
     passcode: { title: 'Change your passcode', lead: 'First, unlock.', action: 'Continue' },
     code: { title: 'Make a recovery code', lead: 'First, unlock.', action: 'Continue' },

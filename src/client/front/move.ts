@@ -17,6 +17,7 @@ import {
   beginWithCopy,
   deleteSlot,
   endsOriginals,
+  isCodeSlot,
   isMadeWith,
   isOccupied,
   readSlot,
@@ -33,22 +34,27 @@ export interface Moved {
   readonly fleet: Id;
   /** What this call moved, each with the fleet that it came from. */
   readonly moved: readonly AccountItem[];
-  /** What this call deleted without a copy, because it had been removed in a newer fleet. */
+  /** What this call deleted without a copy, because of `endSuperseded`. */
   readonly ended: readonly AccountItem[];
   /** What stays in a retiring fleet and ends with it: it belongs to another key, or conflicts with the new fleet's. */
   readonly left: readonly AccountItem[];
+  /**
+   * The recovery code and contacts among `left` that a newer fleet has removed or replaced. They still work, because
+   * the fleets cannot tell which came last. Ask the person, and call again with `endSuperseded`.
+   */
+  readonly superseded: readonly AccountItem[];
 }
 
 export async function move(
   account: Account,
   key: BackupKey,
-  { beforeDeletion }: MoveOptions,
+  { beforeDeletion, endSuperseded }: MoveOptions,
 ): Promise<Moved> {
   const home = await account.home();
   await prepareAdmission(home, key);
   const deletable: Slot[] = [];
   const left: Slot[] = [];
-  const ended: Slot[] = [];
+  const superseded: Slot[] = [];
   const sources: (readonly Slot[])[] = [];
   for (const from of home.elsewhere('retiring')) {
     const source = await readSlots(from);
@@ -58,10 +64,11 @@ export async function move(
     // A client of 0.4 leaves the history behind.
     if (!isOwned && !isMadeWith(slotOf(source, KEY_HISTORY).registration, key)) continue;
     if (occupied.some(({ isLost }) => isLost)) fail('record-lost', RECORD_LOST);
-    const { copied, removed } = await copyAccount(source, home, key, sources.slice(0, -1));
-    const unneeded = occupied.filter((slot) => [...copied, ...removed].includes(slot) || isClaim(slot, key));
+    const done = await copyAccount(source, home, key, sources.slice(0, -1));
+    const mayGo = endSuperseded ? [...done.copied, ...done.superseded] : done.copied;
+    const unneeded = occupied.filter((slot) => mayGo.includes(slot) || isClaim(slot, key));
     if (unneeded.some(({ way }) => way !== KEY_HISTORY)) deletable.push(...unneeded);
-    ended.push(...removed);
+    superseded.push(...done.superseded);
     left.push(...occupied.filter((slot) => !unneeded.includes(slot)));
   }
   // The key approves only while another slot names it, so the history goes first and the passcode last.
@@ -69,11 +76,12 @@ export async function move(
     await beforeDeletion?.(slot.way.kind);
     requireDeposited(await deleteSlot(slot, key, home.fleet.id));
   }
-  const moved = deletable.filter((slot) => !ended.includes(slot) && !isClaim(slot, key));
+  const moved = deletable.filter((slot) => !superseded.includes(slot) && !isClaim(slot, key));
   return {
     fleet: home.fleet.id,
     moved: itemsOf(moved, [key]),
-    ended: itemsOf(ended, [key]),
+    ended: endSuperseded ? itemsOf(superseded, [key]) : [],
+    superseded: endSuperseded ? [] : itemsOf(superseded, [key]),
     left: itemsOf(left, [key]),
   };
 }
@@ -90,7 +98,7 @@ async function prepareAdmission(home: Account, key: BackupKey): Promise<void> {
  * Copies what this key made in one fleet. What it has made in the same slot at home is newer, and stays.
  * @param source from `readSlots`
  * @param between the slots of each retiring fleet that is newer than the source
- * @returns the slots of the source that are no longer needed: they are at home, or were removed since
+ * @returns the slots of the source that are at home now, and those that a newer fleet has removed or replaced
  * @throws `not-allowed` unless the account's passcode has this key
  */
 export async function copyAccount(
@@ -98,7 +106,7 @@ export async function copyAccount(
   home: Account,
   key: BackupKey,
   between: readonly (readonly Slot[])[] = [],
-): Promise<{ copied: readonly Slot[]; removed: readonly Slot[] }> {
+): Promise<{ copied: readonly Slot[]; superseded: readonly Slot[] }> {
   let target = await readSlots(home);
   const passcode = slotOf(target, PASSCODE).registration ?? slotOf(source, PASSCODE).registration;
   if (passcode === undefined)
@@ -118,8 +126,10 @@ export async function copyAccount(
   const newer = [target, ...between].filter((slots) => !slotOf(slots, PASSCODE).isRemoved).flat();
   const successorsOf = ({ way }: Slot): readonly Slot[] => newer.filter((slot) => slot.way === way);
   const made = source.filter(({ registration }) => isMadeWith(registration, key));
-  const removed = made.filter((slot) => successorsOf(slot).some(endsOriginals));
-  const own = made.filter((slot) => !removed.includes(slot));
+  const superseded = made.filter(
+    (slot) => successorsOf(slot).some(endsOriginals) || isReplacedBy(slot, slotOf(target, slot.way), key),
+  );
+  const own = made.filter((slot) => !superseded.includes(slot));
   const stay: Slot[] = [];
   for (const slot of own.filter(({ way }) => !isDataSlot(way))) {
     const registration = slot.registration as Registration;
@@ -137,7 +147,13 @@ export async function copyAccount(
   if (unopenedAmong([to, from], keys).length > 0) stay.push(from);
   const isWritable = !isOccupied(to) || secretsIn(to, keys) !== undefined;
   if (secrets !== undefined && isWritable) await write(to, addSecrets(to, key, keys, secrets, policy));
-  return { copied: own.filter((slot) => !stay.includes(slot)), removed };
+  return { copied: own.filter((slot) => !stay.includes(slot)), superseded };
+}
+
+/** A copy has the unlock key of its original. */
+function isReplacedBy({ way, registration }: Slot, { registration: other }: Slot, key: BackupKey): boolean {
+  if (!isCodeSlot(way) || registration === undefined || !isMadeWith(other, key)) return false;
+  return !equalBytes(registration.core.unlockKey, other.core.unlockKey);
 }
 
 /** A passkey that was added in the new fleet may have the slot of one that is still in the old fleet. */

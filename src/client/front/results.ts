@@ -63,6 +63,8 @@ export interface StoreOptions extends CallOptions {
 
 /** Options of `Vault.move`. */
 export interface MoveOptions extends CallOptions {
+  /** The person agrees to end what an earlier call listed in `superseded`. */
+  readonly endSuperseded?: boolean | undefined;
   /** Called before each deletion in a retiring fleet. All is copied by then. It must not call the vault. */
   readonly beforeDeletion?: (kind: AccountItem['kind']) => unknown;
 }

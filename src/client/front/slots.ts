@@ -78,12 +78,13 @@ export const slotOf = (slots: readonly Slot[], way: WayIn): Slot =>
 
 export const isOccupied = ({ registration, isLost }: Slot): boolean => registration !== undefined || isLost;
 
+export const isCodeSlot = ({ kind }: WayIn): boolean => kind === 'recovery-code' || kind === 'contacts';
+
 /**
- * Tells whether the owner has removed the recovery code or the contacts, which ends those in older fleets too.
+ * Tells whether the owner has removed the recovery code or the contacts, which supersedes those in older fleets.
  * Secrets are never given up unseen, and a passkey has no fixed slot.
  */
-export const endsOriginals = (slot: Slot): boolean =>
-  ['recovery-code', 'contacts'].includes(slot.way.kind) && slot.isRemoved;
+export const endsOriginals = (slot: Slot): boolean => isCodeSlot(slot.way) && slot.isRemoved;
 
 export const registrationsOf = (slots: readonly Slot[]): readonly Registration[] =>
   slots.flatMap(({ registration }) => registration ?? []);

@@ -146,7 +146,7 @@ export async function storeCode(account: Account, key: BackupKey, code: string):
   try {
     await deleteOriginals(await readSlot(account, RECOVERY_CODE), key);
   } catch (error) {
-    // The new code is in force, so the call must not fail. A move deletes the old one too.
+    // The new code is in force, so the call must not fail. A move reports the old one.
     for (const at of retiring) skipFleet(at)(error);
   }
 }

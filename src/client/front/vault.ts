@@ -161,7 +161,7 @@ export class Vault extends RecoveryCalls {
   /**
    * Moves the whole account out of retiring fleets. Nobody types anything. If it throws, call it again.
    * @param key the key that the vault has
-   * @param options a signal
+   * @param options the person's consent to end recovery methods
    * @returns what has moved, and what stays; both are empty if there was nothing to move
    * @throws `not-allowed` for another key; `record-lost`
    * @example
@@ -169,7 +169,7 @@ export class Vault extends RecoveryCalls {
    */
   move(key: Key, options: MoveOptions = {}): Promise<Moved> {
     const work = async (account: Account) => (await changes()).move(account, secretOf(key), options);
-    return this.#connection.callAndFollow(['move', key], options, work);
+    return this.#connection.callAndFollow(['move', key, options.endSuperseded], options, work);
   }
 
   /**

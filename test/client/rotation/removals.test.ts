@@ -72,7 +72,7 @@ test('removals outlast closed votes, and the retirement of their own fleet', asy
   const vault = await device({ fleet: 'active' });
   const left = [{ kind: 'passkey' }];
   expect(await vault.contacts(key)).toMatchObject({ names: [] });
-  expect(await vault.move(key)).toMatchObject({
+  expect(await vault.move(key, { endSuperseded: true })).toMatchObject({
     ended: [{ kind: 'recovery-code' }, { kind: 'contacts' }],
     left,
   });
@@ -88,7 +88,7 @@ test('the tombstones of a deleted account remove nothing from the next one', asy
   for (const { way } of (await vault.client.activeWays()).toReversed())
     await vault.client.remove(way, { owner: ownerOf(secret(key)) });
   const code = await old.addRecoveryCode(key);
-  expect(await vault.move(key)).toMatchObject({ ended: [] });
+  expect(await vault.move(key)).toMatchObject({ ended: [], left: [] });
   expect(await vault.recoverWithCode(code)).toMatchObject({ key });
 });
 
@@ -120,5 +120,29 @@ test.each(['open votes', 'an empty list'])(
     const done = await vault.rotate(key, NEW_PIN);
     await expect(vault.secrets(done.key)).rejects.toMatchObject(refused('no-quorum'));
     expect((await (await device()).secrets(done.key)).get('seed')).toEqual(SEED);
+  },
+);
+
+test.each(['a removal', 'another code'])(
+  'the latest code outlives a move, although the new fleet has %s',
+  async (what) => {
+    const { fleet, vault: stale, key, device } = await plainAccount();
+    fleet.replace();
+    const vault = await device({ fleet: 'active' });
+    await vault.store(PIN, key);
+    await vault.addRecoveryCode(key);
+    if (what === 'a removal')
+      await vault.account.remove((await vault.account.methods())[1]!, ownerOf(secret(key)));
+    const code = await stale.addRecoveryCode(key);
+    const left = [{ kind: 'recovery-code' }];
+    expect(await vault.move(key)).toMatchObject({
+      moved: [{ kind: 'passcode' }],
+      ended: [],
+      left,
+      superseded: left,
+    });
+    expect(await vault.recoverWithCode(code)).toMatchObject({ key });
+    await vault.addRecoveryCode(key);
+    expect(await stale.client.activeWays()).toEqual([]);
   },
 );

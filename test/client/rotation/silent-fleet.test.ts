@@ -51,7 +51,7 @@ test('reading and objecting work', async () => {
 });
 
 test.each(['removed', 'replaced'])(
-  'a code that is %s, and a removed contact, end with the move',
+  'a code that is %s, and a removed contact, end with the move if the person agrees',
   async (how) => {
     const { vault, old, key, owner, code, contact, device, reported } = await halfMoved();
     const method = await methodOf(vault, 'recovery-code');
@@ -60,10 +60,10 @@ test.each(['removed', 'replaced'])(
     );
     await reported(() => vault.removeContact(key, 'Bob'));
     const later = await device();
-    const { ended, left } = await later.move(key);
-    expect(ended.map(({ kind }) => kind)).toEqual(
-      how === 'removed' ? ['recovery-code', 'contacts'] : ['contacts'],
-    );
+    const { superseded } = await later.move(key);
+    expect(superseded).toMatchObject([{ kind: 'recovery-code' }, { name: 'Bob' }]);
+    const { ended, left } = await later.move(key, { endSuperseded: true });
+    expect(ended).toEqual(superseded);
     expect([left, await old.client.activeWays()]).toEqual([[], []]);
     expect((await later.recoverWithCode(code)).kind).not.toBe('opened');
     expect(await later.recoverWithContacts([contact])).toEqual({ kind: 'nothing' });

@@ -4,7 +4,7 @@
  * own ten guesses.
  */
 
-import type { AccountItem, WayIn } from '#client';
+import type { AccountItem, MoveOptions, WayIn } from '#client';
 import { fail, type Id } from '#protocol/base';
 import { type BackupKey, recipientOf } from '../../format/key.ts';
 import type { RecordKey } from '../../format/record.ts';
@@ -16,6 +16,7 @@ import { versionsAt } from '../backups/restore.ts';
 import { type DeviceSession, withSession } from '../fleet/connect.ts';
 import { wayName } from '../format.ts';
 import type { DeviceHome } from '../home.ts';
+import { describeItem } from '../rotation/state.ts';
 import { deduplicate, type Log } from '../ui.ts';
 import { HOW_TO_MOVE, isInV1Fleet, namesV1Fleet } from '../v1/fleet.ts';
 
@@ -29,16 +30,25 @@ export interface Move {
   readonly otherKey?: true;
   /** The new fleet has something else in its place. */
   readonly conflict?: true;
+  /** A newer fleet has removed or replaced it. It ends only with consent. */
+  readonly superseded?: true;
   /** The old fleet runs release 0.1 (v1/move.ts). */
   readonly older?: true;
 }
+
+export type MoveConsent = Pick<MoveOptions, 'endSuperseded'>;
 
 /**
  * Moves the account from every fleet that is being retired.
  * @returns what was moved; empty if no such fleet holds anything of this account, and then nobody is asked
  * @throws errors of recovering and depositing; `not-allowed` if the newer fleet holds another key
  */
-export function moveKey(home: DeviceHome, ask: Prompts, rawLog: Log): Promise<readonly Move[]> {
+export function moveKey(
+  home: DeviceHome,
+  ask: Prompts,
+  rawLog: Log,
+  consent: MoveConsent = {},
+): Promise<readonly Move[]> {
   const log = deduplicate(rawLog);
   const move = async (target: DeviceSession): Promise<readonly Move[]> => {
     const { unmoved, unlockWith } = await target.account.planMove();
@@ -51,7 +61,7 @@ export function moveKey(home: DeviceHome, ask: Prompts, rawLog: Log): Promise<re
         ({ vault }) => recoverKey(vault, { way, ask: prompt }, log),
         fleet,
       );
-      return moveTo(home, target, key, log);
+      return moveTo(home, target, key, log, consent);
     }
     const to = target.fleet.fleet.id;
     return unmoved.map((one) => ({
@@ -66,14 +76,19 @@ export function moveKey(home: DeviceHome, ask: Prompts, rawLog: Log): Promise<re
 }
 
 /** Does the same as `moveKey` with the backup key instead of the person's input. */
-export async function moveWithKey(home: DeviceHome, key: BackupKey, rawLog: Log): Promise<readonly Move[]> {
+export async function moveWithKey(
+  home: DeviceHome,
+  key: BackupKey,
+  rawLog: Log,
+  consent: MoveConsent = {},
+): Promise<readonly Move[]> {
   if (isInV1Fleet(await home.load()))
     fail(
       'not-allowed',
       `a fleet of the older release is left with the passcode or the recovery code, not with the key: ${HOW_TO_MOVE}`,
     );
   const log = deduplicate(rawLog);
-  return withSession(home, log, (target) => moveTo(home, target, key, log), 'active');
+  return withSession(home, log, (target) => moveTo(home, target, key, log, consent), 'active');
 }
 
 /** @param target a session in the active fleet */
@@ -82,15 +97,21 @@ export async function moveTo(
   target: DeviceSession,
   key: BackupKey,
   log: Log,
+  consent: MoveConsent = {},
 ): Promise<readonly Move[]> {
   const beforeDeletion = async (kind: WayIn['kind']): Promise<void> => {
     // Until now this device's backups named the old fleet, which still held the key.
     await home.save(await withBackupKey(await home.load(), key, depositAt(target, await recipientOf(key))));
     log(`deleting your ${wayName({ kind })} in the old fleet`);
   };
-  const { fleet: to, moved, ended, left } = await target.vault.move(key.reveal(), { beforeDeletion });
-  for (const { kind } of ended)
-    log(`not moved, because of a removal in the new fleet: your ${wayName({ kind })}`);
+  const {
+    fleet: to,
+    moved,
+    ended,
+    left,
+    superseded,
+  } = await target.vault.move(key.reveal(), { ...consent, beforeDeletion });
+  for (const item of ended) log(`ended in the old fleet: your ${describeItem(item)}`);
   const foreign = left.length === 0 ? [] : await target.vault.residualAccess(key.reveal());
   const isSameSlot = (one: AccountItem) => (other: AccountItem) =>
     one.kind === other.kind && one.fleet === other.fleet;
@@ -100,6 +121,7 @@ export async function moveTo(
     .map((one) => {
       const move = { way: one.kind, from: one.fleet, to, done: moved.includes(one) };
       if (move.done) return move;
+      if (superseded.some(isSameSlot(one))) return { ...move, superseded: true };
       return one.kind === 'key-history' || foreign.some(isSameSlot(one))
         ? { ...move, otherKey: true }
         : { ...move, conflict: true };
@@ -107,9 +129,11 @@ export async function moveTo(
 }
 
 /** Says why a way in stays in the old fleet, and what to do. */
-export function describeUnmoved({ way, from, otherKey, conflict, older }: Move): string {
+export function describeUnmoved({ way, from, otherKey, conflict, superseded, older }: Move): string {
   const name = wayName({ kind: way });
   const fleet = `fleet ${from.slice(0, 8)}`;
+  if (superseded)
+    return `A newer fleet has removed or replaced your ${name}. What ${fleet} has was not moved, and still opens your key until that fleet is retired. If you rely on it, set it up again (holdfast ${way === 'contacts' ? 'contact add' : 'recovery-code generate'}). To end it now: holdfast move --end-superseded`;
   if (conflict)
     return `The new fleet has something else in place of your ${name}. What ${fleet} has stays there until that fleet is retired.`;
   if (older && !otherKey)

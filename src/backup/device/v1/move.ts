@@ -18,7 +18,7 @@ import { type DeviceSession, withSession } from '../fleet/connect.ts';
 import { withWeb } from '../fleet/http.ts';
 import { readFleetKeys } from '../fleet/keys.ts';
 import type { DeviceHome } from '../home.ts';
-import { type Move, moveKey } from '../move/move.ts';
+import { type Move, type MoveConsent, moveKey } from '../move/move.ts';
 import { deduplicate, type Log } from '../ui.ts';
 import { type CopiedWay, copyTo, finishMove, moveOf } from './copy.ts';
 import { HOW_TO_MOVE, isInV1Fleet } from './fleet.ts';
@@ -41,12 +41,13 @@ export async function moveFromAll(
   from: PublishedProfile | undefined,
   ask: MovePrompts,
   rawLog: Log,
+  consent: MoveConsent = {},
 ): Promise<readonly Move[]> {
   const log = deduplicate(rawLog);
   const prompts = { ...ask, ...askEachOnce(ask) };
   const moves =
     from === undefined ? await leavePrevious(home, prompts, log) : await leaveAll(home, from, prompts, log);
-  return [...moves, ...(await moveKey(home, prompts, log))];
+  return [...moves, ...(await moveKey(home, prompts, log, consent))];
 }
 
 async function leaveAll(

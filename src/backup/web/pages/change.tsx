@@ -4,7 +4,7 @@
  */
 
 import { useState } from 'preact/hooks';
-import type { Passkey } from '#client';
+import type { AccountItem, Passkey } from '#client';
 import { setPasscode } from '../account.ts';
 import { moveAccount, type Ownership, objectToAll, removePasskey } from '../account-actions.ts';
 import { useApp } from '../components/context.ts';
@@ -17,6 +17,7 @@ import { ChoosePasscode } from './choose-passcode.tsx';
 import { Contacts } from './contacts.tsx';
 import { Overview } from './overview.tsx';
 import { NewCode } from './recovery-code.tsx';
+import { Superseded } from './superseded.tsx';
 
 export type Action = keyof typeof texts.change;
 
@@ -41,6 +42,7 @@ interface ChangeProps {
 export function Change({ action, passkey, endsAtOnce = false, onDone }: ChangeProps) {
   const { account, session, reload, go } = useApp();
   const [owner, setOwner] = useState<Ownership>();
+  const [question, setQuestion] = useState<{ found: Ownership; items: readonly AccountItem[] }>();
   const [isDone, setDone] = useState(false);
   const task = useTask();
   const words = texts.change[action];
@@ -49,10 +51,18 @@ export function Change({ action, passkey, endsAtOnce = false, onDone }: ChangePr
   const atOnce: Partial<Record<Action, (owner: Ownership) => Promise<void>>> = {
     object: (found) => objectToAll(account, found),
     delete: (found) => account.vault.delete(found.key.reveal()).then(() => go('overview')),
-    move: (found) => moveAccount(session, found),
+    move: async (found) => {
+      const { superseded: items } = await moveAccount(session, found);
+      if (items.length > 0) setQuestion({ found, items });
+    },
     ...(passkey && { unkey: (found: Ownership) => removePasskey(account, found, passkey) }),
   };
   const decided = atOnce[action];
+  if (isDone && question) {
+    const close = () => setQuestion(undefined);
+    const end = () => moveAccount(session, question.found, true).then(finish).then(close);
+    return <Superseded items={question.items} onEnd={end} onKeep={close} />;
+  }
   if (isDone) {
     return (
       <Page title={texts.saved} icon="check" tone="good">
