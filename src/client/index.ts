@@ -76,6 +76,7 @@ export {
 export { LearnedFleet, type LearnOptions, learnFleet, type RefusedBundle } from './fleet-keys/learn.ts';
 export type { Key, VaultPolicy } from './front/account.ts';
 export { AccountManager } from './front/account-manager.ts';
+export type { CancelOptions, CancelResult, SkippedChange } from './front/announcements.ts';
 export { type ConnectOptions, connect, type LoginRequest } from './front/connect.ts';
 export type { ContactRules, Contacts, RecoveredByContacts } from './front/contacts.ts';
 export type { DeleteOptions, Deletion } from './front/delete.ts';

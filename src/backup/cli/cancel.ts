@@ -9,6 +9,8 @@ import { unlockOf } from './unlock.ts';
 const OUTCOMES = {
   cancelled: 'is cancelled, for good',
   late: 'came into force already',
+  skipped:
+    'STILL WAITS in another fleet, where your account has another key. Run holdfast cancel on a device that has that key, or with its recovery code (--recovery-code)',
 } as const;
 
 const GIVEN_OUT =
@@ -30,6 +32,7 @@ export function cancel(): Command {
       },
       say,
     );
+    if (done.some(({ outcome }) => outcome === 'skipped')) process.exitCode = EXIT.incomplete;
     if (done.some(({ way, outcome }) => way.kind === 'contacts' && outcome === 'late')) {
       say(GIVEN_OUT);
       process.exitCode = EXIT.failure;

@@ -1,6 +1,6 @@
 /** What a person decides about their account: to object, move, or start over. */
 
-import { type Moved, ownerOf, type Passkey } from '#client';
+import { type Moved, ownerOf, type Passkey, type SkippedChange } from '#client';
 import { HoldfastError } from '#protocol/base';
 import { type BackupKey, generateBackupKey } from '../format/key.ts';
 import type { Account } from './account.ts';
@@ -16,13 +16,17 @@ export interface Ownership {
   readonly passcode?: string;
 }
 
-/** @throws UserError when something is active already */
+/** @throws UserError when something is active already, or still waits */
 export async function objectToAll({ vault }: Account, { key }: Ownership): Promise<void> {
-  await vault.cancel(key.reveal()).catch((error: unknown) => {
-    throw error instanceof HoldfastError && error.code === 'stale-generation'
-      ? new UserError(error.evidence['keyGivenOut'] ? texts.failed.keyGivenOut : texts.failed.late)
-      : error;
-  });
+  const skipped: SkippedChange[] = [];
+  await vault
+    .cancel(key.reveal(), { onSkipped: (change) => skipped.push(change) })
+    .catch((error: unknown) => {
+      throw error instanceof HoldfastError && error.code === 'stale-generation'
+        ? new UserError(error.evidence['keyGivenOut'] ? texts.failed.keyGivenOut : texts.failed.late)
+        : error;
+    });
+  if (skipped.length > 0) throw new UserError(texts.failed.skipped);
 }
 
 /** Moves the account to the fleet that takes registrations. If it is interrupted, the next call continues it. */

@@ -273,6 +273,8 @@ export const texts = {
     changed: 'Your last change was saved after all. Type the new one.',
     keyGivenOut:
       'Too late: whoever asked may have your key already. If that was not you, replace the key: choose “I lost a device”.',
+    skipped:
+      'A change still waits in an earlier vault, which has another key of yours. To stop it, unlock with the recovery code or a passkey of that key. All else is stopped.',
     late: 'Too late to stop it. Contact support.',
     /** What is wrong with something that the person typed. Another language tells it from code and evidence. */
     problem: ({ message }: HoldfastError) => sentence(message),

@@ -3,8 +3,8 @@
 import type { Id } from '#protocol/base';
 import type { Owner } from '#protocol/client';
 import type { Registration, WayIn } from '#protocol/formats';
-import type { Cancellation } from '../announced.ts';
 import type { ActiveWay } from '../passkeys.ts';
+import type { CancelResult } from './announcements.ts';
 import { type Connection, changes } from './connection.ts';
 import type { DeleteOptions, Deletion } from './delete.ts';
 import type { AccountHealth } from './health.ts';
@@ -165,14 +165,19 @@ export class AccountManager {
   /**
    * Objects to all that is announced, in all fleets that answer.
    * @param owner the owner key
-   * @param options a signal
+   * @param options further owner keys, for other fleets that do not have this one
    * @returns the outcome of each objection. Unlike `Vault.cancel`, it does not throw just because one was late.
    * @throws `not-allowed` for another owner key
    * @example
    * const done = await vault.account.cancel(ownerOf(new Secret(key)));
    */
-  cancel(owner: Owner, options: CallOptions = {}): Promise<readonly Cancellation[]> {
-    return this.#connection.inTurn(options, async (account) => (await changes()).cancelAll(account, owner));
+  cancel(
+    owner: Owner,
+    options: CallOptions & { readonly earlierOwners?: readonly Owner[] } = {},
+  ): Promise<readonly CancelResult[]> {
+    return this.#connection.inTurn(options, async (account) =>
+      (await changes()).cancelAll(account, owner, async () => options.earlierOwners ?? []),
+    );
   }
 
   /**

@@ -1,5 +1,5 @@
 /** What waits for the owner's objection, in all fleets of the account. `Vault` documents these calls. */
-import { equalBytes, fail } from '#protocol/base';
+import { equalBytes, type Id } from '#protocol/base';
 import type { Owner } from '#protocol/client';
 import { PASSCODE } from '#protocol/formats';
 import {
@@ -19,6 +19,26 @@ import {
   skipFleet,
 } from './account.ts';
 import { readEarlierKeys } from './earlier-keys.ts';
+import type { CallOptions } from './results.ts';
+
+/** A change that still waits, in another fleet where the account has only other keys. */
+export interface SkippedChange extends PendingChange {
+  readonly outcome: 'skipped';
+  /** The id of that fleet. */
+  readonly fleet: Id;
+}
+
+/** What became of one announced change. */
+export type CancelResult = Cancellation | SkippedChange;
+
+/** Options of `Vault.cancel`. */
+export interface CancelOptions extends CallOptions {
+  /** Gets each change that neither this key nor an earlier one can stop. `announced` goes on listing it. */
+  readonly onSkipped?: (change: SkippedChange) => void;
+}
+
+const objectionsIn = (results: readonly CancelResult[]): readonly Cancellation[] =>
+  results.filter((one) => one.outcome !== 'skipped');
 
 /** For a fleet that a rotation did not reach. */
 type EarlierOwners = () => Promise<readonly Owner[]>;
@@ -33,18 +53,24 @@ export async function announced(account: Account): Promise<readonly PendingChang
 export async function cancelAll(
   account: Account,
   owner: Owner,
-  earlierOwners: EarlierOwners = async () => [],
-): Promise<readonly Cancellation[]> {
+  earlierOwners: EarlierOwners,
+): Promise<readonly CancelResult[]> {
   const { results, errors } = await inEachFleet(account, (at) => cancelIn(at, account, owner, earlierOwners));
   if (errors.length === 0) return results;
   // The next try would no longer list what was late.
-  failIfLate(results);
+  failIfLate(objectionsIn(results));
   throw errors[0];
 }
 
-export async function cancelWithKey(account: Account, key: BackupKey): Promise<number> {
+export async function cancelWithKey(
+  account: Account,
+  key: BackupKey,
+  { onSkipped }: CancelOptions,
+): Promise<number> {
   const earlierOwners = async () => (await readEarlierKeys(account, key)).map(ownerOf);
-  const done = await cancelAll(account, ownerOf(key), earlierOwners);
+  const results = await cancelAll(account, ownerOf(key), earlierOwners);
+  for (const one of results) if (one.outcome === 'skipped') onSkipped?.(one);
+  const done = objectionsIn(results);
   failIfLate(done);
   return done.length;
 }
@@ -86,7 +112,7 @@ async function cancelIn(
   account: Account,
   owner: Owner,
   earlierOwners: EarlierOwners,
-): Promise<readonly Cancellation[]> {
+): Promise<readonly CancelResult[]> {
   const waiting = await announcedIn(at, account);
   if (waiting.length === 0) return [];
   const methods = await at.client.activeWays();
@@ -96,12 +122,8 @@ async function cancelIn(
       .map(({ registration }) => ({ registration, owner: one }));
   const [own] = objectorsOf(owner);
   if (own === undefined && at === account) refuseKey();
-  const objector = own ?? (await earlierOwners()).flatMap(objectorsOf)[0] ?? refuseOtherKey(at);
+  const objector = own ?? (await earlierOwners()).flatMap(objectorsOf)[0];
+  if (objector === undefined)
+    return waiting.map((change) => ({ ...change, outcome: 'skipped', fleet: at.fleet.id }));
   return cancelChanges(at.client, waiting, objector);
 }
-
-const refuseOtherKey = ({ fleet }: Account): never =>
-  fail(
-    'not-allowed',
-    `a change still waits in fleet ${fleet.id.slice(0, 8)}, where the account has another key: object with that key, or finish the rotation`,
-  );

@@ -10,6 +10,7 @@ import type { LearnedFleet } from '../fleet-keys/learn.ts';
 import type { NewPasskey, PasskeyClient } from '../passkeys.ts';
 import { type Account, type Key, requireKey, secretOf, textOf } from './account.ts';
 import { AccountManager } from './account-manager.ts';
+import type { CancelOptions } from './announcements.ts';
 import { Connection, changes, type Device } from './connection.ts';
 import type { Contacts } from './contacts.ts';
 import type { AccountItem } from './items.ts';
@@ -312,16 +313,16 @@ export class Vault extends RecoveryCalls {
   /**
    * Objects to all that is announced, in all fleets that answer. `onUnreached` names the others.
    * @param key the key that the vault has
-   * @param options a signal
+   * @param options whom to tell of a change in a fleet where the account has only an unknown key
    * @returns how many announcements it cancelled
    * @throws `not-allowed` for another key; `stale-generation` if one came into force first. With the evidence
    *   `keyGivenOut`, nodes have answered a recovery by contacts: offer `rotate`.
    * @example
    * await vault.cancel(key);
    */
-  cancel(key: Key, options: CallOptions = {}): Promise<number> {
+  cancel(key: Key, options: CancelOptions = {}): Promise<number> {
     return this.#connection.call(['cancel', key], options, async (at) =>
-      (await changes()).cancelWithKey(at, secretOf(key)),
+      (await changes()).cancelWithKey(at, secretOf(key), options),
     );
   }
 

@@ -28,7 +28,7 @@ export const EXIT_CODES = `Exit codes:
   6  announced: it takes effect after a waiting time, unless the owner objects
   7  the token refused its PIN: a service manager must not try it again
   8  too soon after wrong guesses or many requests: the message says how long to wait
-  9  incomplete: a backup, restore or rotation is done, except for what the command lists
+  9  incomplete: a backup, restore, rotation or cancel is done, except for what the command lists
  10  the backup is made, but its key is at risk: the warning says what to do`;
 
 const exits: Partial<Readonly<Record<Code, number>>> = {

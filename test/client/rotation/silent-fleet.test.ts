@@ -102,7 +102,22 @@ test('the new key objects in a fleet that its rotation did not reach', async () 
   const { key } = await vault.rotate(first, NEW_PIN);
   await old.recoverWithContacts([contact]);
   const later = await device();
-  await expect(later.account.cancel(ownerOf(secret(key)))).rejects.toThrow('has another key');
+  expect(await later.account.cancel(ownerOf(secret(key)))).toMatchObject([{ outcome: 'skipped' }]);
   expect(await later.cancel(key)).toBe(1);
   expect(await old.recoverWithContacts([contact])).toEqual({ kind: 'cancelled' });
+});
+
+test('cancel stops all that it can, and names what waits under an unknown key', async () => {
+  const { vault, old, key: first, owner, contact, device } = await halfMoved();
+  const key = generateKey();
+  await vault.store(NEW_PIN, key, { replace: true, owner });
+  await old.recoverWithContacts([contact]);
+  await attempt((await device()).store(NEW_PIN, generateKey(), { replace: true }));
+  const later = await device();
+  const skipped: unknown[] = [];
+  expect(await later.cancel(key, { onSkipped: (one) => skipped.push(one) })).toBe(1);
+  expect(skipped).toMatchObject([{ way: { kind: 'contacts' }, fleet: old.client.fleet }]);
+  await expect(later.cancel(generateKey())).rejects.toMatchObject(refused('not-allowed'));
+  expect(await later.cancel(first)).toBe(1);
+  expect(await later.announced()).toEqual([]);
 });

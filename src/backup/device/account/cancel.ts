@@ -2,15 +2,18 @@
  * The owner objects to everything that is announced for the account. With the owner key of this device it
  * needs no input. Otherwise the person opens any way in, which costs one guess, and the success restores it.
  */
-import type { Cancellation, PendingChange } from '#client';
+import { type CancelResult, type Owner, ownerOf, type PendingChange, type Vault } from '#client';
+import { isTolerable } from '../fleet/candidate-fleets.ts';
 import { withSession } from '../fleet/connect.ts';
 import type { DeviceHome } from '../home.ts';
+import { earlierKeysOf } from '../rotation/state.ts';
 import type { Log } from '../ui.ts';
-import { obtainOwner, type Unlock } from './recovery.ts';
+import { earlierKeysIn } from './local-keys.ts';
+import { askOnce, obtainOwner, recoverKey, type Unlock } from './recovery.ts';
 
 /**
  * @param list called with what is announced, before the person is asked for anything
- * @returns what was objected to; empty if nothing is announced, and then nobody is asked
+ * @returns what became of each change; empty if nothing is announced, and then nobody is asked
  * @throws `wrong-passcode`, `locked`, `not-found`; as `cancelChanges`
  */
 export function cancelAnnounced(
@@ -18,11 +21,30 @@ export function cancelAnnounced(
   unlock: Unlock,
   list: (waiting: readonly PendingChange[]) => void,
   log: Log,
-): Promise<readonly Cancellation[]> {
+): Promise<readonly CancelResult[]> {
   return withSession(home, log, async ({ vault, profile }) => {
     const waiting = await vault.announced();
     list(waiting);
     if (waiting.length === 0) return [];
-    return vault.account.cancel(await obtainOwner(vault, profile, unlock, log));
+    const unlockOnce = { ...unlock, ask: askOnce(unlock.ask) };
+    const owner = await obtainOwner(vault, profile, unlockOnce, log);
+    const results = await vault.account.cancel(owner, { earlierOwners: earlierKeysIn(profile).map(ownerOf) });
+    const done = results.filter(({ outcome }) => outcome !== 'skipped');
+    if (done.length === results.length) return results;
+    log('a change waits in another fleet, under another key: looking for that key');
+    try {
+      const earlierOwners = await recoverOwners(vault, unlockOnce, log);
+      return [...done, ...(await vault.account.cancel(owner, { earlierOwners }))];
+    } catch (error) {
+      if (!isTolerable(error)) throw error;
+      log(`warning: ${error.message}`);
+      return results;
+    }
   });
+}
+
+/** @returns the owner keys of the key that the person opens, and of those before it */
+async function recoverOwners(vault: Vault, unlock: Unlock, log: Log): Promise<readonly Owner[]> {
+  const { key } = await recoverKey(vault, unlock, log);
+  return [key, ...(await earlierKeysOf(vault, key))].map(ownerOf);
 }
