@@ -44,6 +44,10 @@ const ofHost: Omit<ConnectOptions, 'profile'> = {
   },
 };
 
+/** No call waits for the answer, or fails with it. */
+const onUnreached: ConnectOptions['onUnreached'] = (fleet, { code, message }) =>
+  void ask('unreached', { fleet, code, message }).catch(() => undefined);
+
 const callbacks = {
   show: (code: string) => ask('show', code),
   authenticators: jsonAuthenticators({
@@ -94,7 +98,14 @@ export async function perform(
   if (method === 'connect') {
     // If it fails, no call may reach the vault of whoever was logged in before.
     connected = undefined;
-    connected = await connect({ ...(params[0] as ConnectOptions), ...ofHost, ...(options as object) });
+    // A host of an earlier release may not survive a request that it does not know.
+    const { onUnreached: isWanted, ...given } = Object(params[0]);
+    connected = await connect({
+      ...given,
+      ...(isWanted && { onUnreached }),
+      ...ofHost,
+      ...(options as object),
+    });
     return { safetyNumber: connected.safetyNumber };
   }
   if (!Object.keys(ARGUMENTS).includes(method)) fail('malformed', `there is no method "${method}"`);
