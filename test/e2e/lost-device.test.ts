@@ -167,6 +167,14 @@ it('after a cut the old key stays out, and the device finishes although the new 
     await laptop.run(['rotate'], BOTH, [VICTIM, String(save)]);
   expect(await other.run(['passcode', 'change'], byCode)).toMatchObject(refusal('rotate --finish'));
   await useUpGuesses(other);
+  const damaged = new Device(newFolder());
+  cpSync(laptop.home, damaged.home, { recursive: true });
+  const saved = join(damaged.home, 'rotation.json');
+  writeFileSync(saved, readFileSync(saved, 'utf8').replace(/"encrypted": ?"/g, '$&A'));
+  expect(await damaged.run(['rotate'], BOTH)).toMatchObject({
+    code: 4,
+    err: expect.stringContaining('is damaged'),
+  });
   expect(await laptop.json(['rotate'], BOTH)).toMatchObject({ resumed: true });
   expect(JSON.parse(readFileSync(join(laptop.home, 'rotation.json'), 'utf8'))).toEqual([]);
   expect(await restore(other, 'hal', { passcode: NEW_PIN })).toMatchObject({ letter: 'first' });

@@ -4,7 +4,7 @@
  * @suite nightly
  */
 import { randomBytes } from 'node:crypto';
-import { copyFileSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
@@ -56,9 +56,6 @@ async function protectedKey(user: string, policy: Partial<Policy> = {}) {
   });
   return { device, key: KEY };
 }
-
-/** From now on the old fleet is being retired. */
-const publishNextEntry = () => copyFileSync(fleets.profiles.both, fleets.profiles.before);
 
 /** To where the vault is opened. */
 async function restore(page: Page): Promise<void> {
@@ -374,7 +371,7 @@ it(
     expect(
       await device.deposit(RECOVERY_CODE, key, normalisePasscode('a long sentence'), code),
     ).toMatchObject({ kind: 'deposited' });
-    publishNextEntry();
+    fleets.publishToPage();
     const page = await devices.new();
     await signIn(page, url, 'grace');
     await page.getByText(texts.overview.retiring).waitFor();
@@ -420,7 +417,7 @@ it(
   'a person who has lost every way into a retiring fleet starts over in the newer one',
   async () => {
     await protectedKey('heidi', { coolingOffSeconds: 5 });
-    publishNextEntry();
+    fleets.publishToPage();
     const page = await devices.new();
     await signIn(page, url, 'heidi');
     await page.getByText(texts.overview.retiring).waitFor();

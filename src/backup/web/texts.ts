@@ -274,7 +274,7 @@ export const texts = {
     keyGivenOut:
       'Too late: whoever asked may have your key already. If that was not you, replace the key: choose “I lost a device”.',
     skipped:
-      'A change still waits in an earlier vault, which has another key of yours. To stop it, unlock with the recovery code or a passkey of that key. All else is stopped.',
+      'A change still waits in an earlier vault, which has another key of yours. To stop it, unlock with that key’s recovery code. All else is stopped.',
     late: 'Too late to stop it. Contact support.',
     /** What is wrong with something that the person typed. Another language tells it from code and evidence. */
     problem: ({ message }: HoldfastError) => sentence(message),

@@ -60,6 +60,13 @@ it(
       code: 0,
       err: expect.stringContaining('holdfast passcode change'),
     });
+    // Such a registration does not say that it is no code. The count below shows that the hint cost no guess.
+    const made = await heidi.json<{ recoveryCode: string }>(['recovery-code', 'generate'], {
+      passcode: PASTED,
+    });
+    expect((await heidi.run(['key'], { passcode: made.recoveryCode })).err).toMatch(
+      /malformed: .*recovery code/,
+    );
     const wrong = await heidi.run(['key'], { passcode: '\u200e314159' });
     expect(wrong).toMatchObject({
       code: 3,

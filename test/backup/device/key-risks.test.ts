@@ -11,6 +11,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { cancelAnnounced } from '../../../src/backup/device/account/cancel.ts';
+import { manageContacts } from '../../../src/backup/device/account/contacts.ts';
 import { deleteKey } from '../../../src/backup/device/account/delete.ts';
 import { exportKey } from '../../../src/backup/device/account/key.ts';
 import { changePasscode, setPasscode } from '../../../src/backup/device/account/passcode.ts';
@@ -167,3 +168,16 @@ it(
   },
   BUSY_MS,
 );
+
+it('removing a contact or reusing a name asks first, and an unknown name is reported', async () => {
+  const laptop = await device('erin', 'laptop');
+  await backUpOn(laptop);
+  const confirm = (loss: string) => Promise.reject(new Error(loss));
+  const edit = (name: string, more = {}) =>
+    manageContacts(laptop, withPin(), log, { name, confirm, ...more });
+  await edit('Bob', { show: log });
+  await edit('Eve', { show: log, needed: 2 });
+  await expect(edit('Bob', { show: log })).rejects.toThrow('of this name already');
+  await expect(edit('Bob', { needed: 1 })).rejects.toThrow('1 of 1 must help, instead of 2');
+  await expect(edit('Rob')).rejects.toMatchObject({ code: 'not-found' });
+});

@@ -2,7 +2,7 @@
  * An old fleet that is being retired and a new one, with one namespace and one account service, as people's
  * devices see them. The new fleet's nodes know the old fleet, whose nodes know nothing of the new one.
  */
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DeviceHome } from '../../../src/backup/device/home.ts';
 import { readPublishedProfile } from '../../../src/platform/files/profile.ts';
@@ -84,6 +84,11 @@ export class TwoFleets {
     const home = new DeviceHome(this.path('homes', `${user}-${name}`));
     await home.setUp(await readPublishedProfile(profile), user);
     return home;
+  }
+
+  /** From now on the old fleet is being retired. */
+  publishToPage(): void {
+    copyFileSync(this.profiles.both, this.profiles.before);
   }
 
   /** The operator's next entry: registrations go to the new fleet, and the old one is in this state. */

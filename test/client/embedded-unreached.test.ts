@@ -1,0 +1,35 @@
+/**
+ * A native app hears of a fleet that does not answer, if it has asked for that.
+ *
+ * @needs engines
+ */
+import './fast-signatures.ts';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import type { Fetch } from '../../src/client/index.ts';
+import { startEngine } from './embedded.ts';
+import { offline, plainAccount } from './rotation/account.ts';
+
+test('only a host that asks gets `unreached`, and its error fails no call', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'holdfast-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const { fleet, vault: old } = await plainAccount();
+  fleet.replace();
+  const { profile, login, fetch } = fleet.optionsFor('alice');
+  const withoutOld: Fetch = (url, init) =>
+    old.fleet.nodes.some((node) => url.startsWith(node.url)) ? offline() : fetch(url, init);
+  const unreached = vi.fn(offline);
+  const call = startEngine('JavaScriptCore', folder, withoutOld, { login, unreached });
+  for (const onUnreached of [undefined, true]) {
+    expect(unreached).not.toHaveBeenCalled();
+    await call('connect', { profile, fleet: 'active', patienceMs: 300_000, onUnreached });
+    expect(await call('announced')).toEqual([]);
+  }
+  expect(unreached).toHaveBeenCalledWith({
+    fleet: old.client.fleet,
+    code: 'no-quorum',
+    message: expect.any(String),
+  });
+});
