@@ -5,7 +5,6 @@
  */
 import { ownerOf, PASSCODE, type Rotated, type RotateOptions, SECRETS, type Vault } from '#client';
 import { fail, fromBase64url, HoldfastError, Secret, systemClock, toBase64url, utf8 } from '#protocol/base';
-import { hash } from '#protocol/formats';
 import type { BackupKey } from '../../format/key.ts';
 import { isTolerable } from '../fleet/candidate-fleets.ts';
 
@@ -44,6 +43,9 @@ const ABANDONED_MS = 86_400_000;
 /** Most commands load this file only to find that nothing is saved. */
 const loadCipher = () => import('./passcode-cipher.ts');
 
+const checksumOf = async (text: string): Promise<string> =>
+  toBase64url(new Uint8Array(await crypto.subtle.digest('SHA-256', Uint8Array.from(utf8(text)))));
+
 const encodeOwner = (key: BackupKey): string => toBase64url(ownerOf(key).publicKey);
 
 async function loadOwn(store: PendingKeyStore, { account }: Vault): Promise<readonly PendingKey[]> {
@@ -70,7 +72,7 @@ export async function rotateWithSavedKey(
     oldOwner: encodeOwner(old),
     newOwner: encodeOwner(newKey),
     encrypted,
-    checksum: hash(utf8(encrypted)),
+    checksum: await checksumOf(encrypted),
     savedAtMs: systemClock(),
   };
   const earlier = await loadOwn(store, vault);
@@ -101,7 +103,8 @@ export async function openSavedKey(
   passcode: string,
 ): Promise<BackupKey | undefined> {
   const { decryptKey } = await loadCipher();
-  const intact = saved.filter(({ encrypted, checksum }) => hash(utf8(encrypted)) === checksum);
+  const checksums = await Promise.all(saved.map(({ encrypted }) => checksumOf(encrypted)));
+  const intact = saved.filter(({ checksum }, i) => checksum === checksums[i]);
   for (const { encrypted } of intact) {
     const key = await decryptKey(fromBase64url(encrypted), passcode);
     if (key !== undefined) return new Secret(key);
