@@ -97,7 +97,7 @@ describe('while only a quorum is up', () => {
     phone.up = bench.members.slice(1);
     phone.passcode = '000000';
     for (let guess = 0; guess < 10; guess += 1) phone.run(recover(phone.client));
-    const client = {
+    const vault = {
       prepare: async () => undefined,
       recover: async () => phone.run(recover(phone.client)),
     };
@@ -106,7 +106,7 @@ describe('while only a quorum is up', () => {
       /^all guesses are used, and 1 of 3 nodes is missing.*--recovery-code.*--passkey/,
     );
     await expect(
-      recoverKey({ client } as unknown as Vault, { way: PASSCODE, ask: async () => '135790' }, (line) =>
+      recoverKey(vault as unknown as Vault, { way: PASSCODE, ask: async () => '135790' }, (line) =>
         logged.push(line),
       ),
     ).rejects.toMatchObject({ code: 'rate-limited', message: truth });
