@@ -70,8 +70,11 @@ it.each([
   ).rejects.toThrow('aborted');
   expect([hasUnfinishedRestore(folder), existsSync(join(folder, 'media/2'))]).toEqual([true, false]);
   if (isSpoiled)
-    writeFileSync(join(folder, '.holdfast-partial', digestOf('media/2')), 'zeros', { flag: 'r+' });
+    writeFileSync(join(folder, '.holdfast-partial', digestOf(`${snapshot.info.id}media/2`)), 'zeros', {
+      flag: 'r+',
+    });
 
+  await restoreToFolder(snapshot, folder, { only: ({ name }) => name === 'media/0' });
   const seen: HistoryProgress[] = [];
   expect(await restoreToFolder(snapshot, folder, { onProgress: (one) => seen.push(one) })).toEqual({
     failed: [],
@@ -90,4 +93,13 @@ it('overwrites nothing, follows no link, and may run twice at once', async () =>
   for (const { failed } of await Promise.all([1, 2].map(() => restoreToFolder(snapshot, folder))))
     expect(failed.map(({ name }) => name)).toEqual(['media/1', 'link/a/b']);
   expect([readFileSync(join(folder, 'media/1'), 'utf8'), readdirSync(outside)]).toEqual(['mine', []]);
+});
+
+it('two restores that do not know of each other leave no wrong file', async () => {
+  const [folder, alias] = [newFolder(), join(top, 'alias')];
+  symlinkSync(folder, alias);
+  const { name, data } = photo(1, 6 * MIB);
+  const snapshot = await snapshotOf([{ name, data }]);
+  await Promise.all([folder, alias].map((path) => restoreToFolder(snapshot, path)));
+  expect(digestOf(readFileSync(join(folder, name)))).toBe(digestOf(data));
 });

@@ -9,14 +9,15 @@ import {
   openSync,
   readdirSync,
   renameSync,
-  writeFileSync,
+  writeSync,
   writev,
 } from 'node:fs';
-import { rm, truncate } from 'node:fs/promises';
+import { readdir, rm, rmdir } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { fail, HoldfastError } from '#protocol/base';
 import { inTurn } from '../../front/calls.ts';
+import { unlessAbsent } from '../../node/files.ts';
 import { free } from '../memory.ts';
 import type { RestoreOptions, Snapshot } from '../snapshot.ts';
 import type { FailedItem, ItemInfo, Restored } from '../types.ts';
@@ -80,7 +81,7 @@ class FolderRestore {
     mkdirSync(this.#root, { recursive: true, mode: 0o700 });
     this.#makeFolder(staging);
     const hasParts = readdirSync(staging).length > 0;
-    for (const item of this.#snapshot.items.filter(this.#options.only ?? (() => true)))
+    for (const item of this.#snapshot.items.filter((one) => this.#isChosen(one)))
       await this.#plan(item, hasParts).catch((error) => this.#noteRefusal(item, error));
     const { failed } = await this.#snapshot.restore(
       (item, pieces) => this.#write(item, pieces).catch((error) => this.#noteRefusal(item, error)),
@@ -90,8 +91,22 @@ class FolderRestore {
         offset: ({ name }) => this.#offsets.get(name) ?? 0,
       },
     );
-    await rm(staging, { recursive: true, force: true });
+    await this.#clear(staging);
     return { failed: [...failed, ...this.#refused] };
+  }
+
+  /** Keeps the halves of items that this call did not choose: an app restores its database first, each time. */
+  async #clear(staging: string): Promise<void> {
+    const left = (await readdir(staging).catch(unlessAbsent)) ?? [];
+    const others = left.length === 0 ? [] : this.#snapshot.items.filter((item) => !this.#isChosen(item));
+    const kept = new Set(others.map(({ name }) => this.#partOf(name)));
+    for (const part of left.map((name) => join(staging, name)))
+      if (!kept.has(part)) await rm(part, { force: true });
+    await rmdir(staging).catch(() => undefined);
+  }
+
+  #isChosen(item: ItemInfo): boolean {
+    return this.#options.only?.(item) ?? true;
   }
 
   async #plan({ name, bytes }: ItemInfo, hasParts: boolean): Promise<void> {
@@ -107,13 +122,12 @@ class FolderRestore {
     }
     const hasPart = hasParts && statsOf(this.#partOf(name))?.isFile();
     const offset = hasPart ? await compare(this.#partOf(name)) : 0;
-    if (hasPart) await truncate(this.#partOf(name), offset);
     this.#offsets.set(name, offset);
   }
 
   async #write({ name, bytes }: ItemInfo, pieces: AsyncIterable<Uint8Array>): Promise<void> {
     const part = this.#partOf(name);
-    await append(part, pieces);
+    await writeFrom(part, this.#offsets.get(name) ?? 0, pieces);
     if (statsOf(part)?.size !== bytes) fail('path', 'another process restores into this folder');
     // Without a pause between the two, because some file systems give two names the same place.
     const path = join(this.#root, name);
@@ -121,8 +135,15 @@ class FolderRestore {
     renameSync(part, path);
   }
 
+  /** Two processes that share this file write the same bytes to the same places. */
   #partOf(name: string): string {
-    return join(this.#root, STAGING, createHash('sha256').update(name).digest('hex'));
+    return join(
+      this.#root,
+      STAGING,
+      createHash('sha256')
+        .update(this.#snapshot.info.id + name)
+        .digest('hex'),
+    );
   }
 
   #makeFolder(path: string): void {
@@ -148,14 +169,16 @@ const statsOf = (path: string) => lstatSync(path, { throwIfNoEntry: false });
 const refuseTaken = (): never => fail('path', 'another file is in its place');
 
 /** Joins small pieces, because each write waits for a thread. */
-async function append(path: string, pieces: AsyncIterable<Uint8Array>): Promise<void> {
-  const { O_WRONLY, O_CREAT, O_APPEND, O_NOFOLLOW } = constants;
-  const fd = openSync(path, O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW, 0o600);
+async function writeFrom(path: string, offset: number, pieces: AsyncIterable<Uint8Array>): Promise<void> {
+  const { O_WRONLY, O_CREAT, O_NOFOLLOW } = constants;
+  const fd = openSync(path, O_WRONLY | O_NOFOLLOW | (offset === 0 ? O_CREAT : 0), 0o600);
   const waiting: Uint8Array[] = [];
+  let position = offset;
   let bytes = 0;
   const flush = async (): Promise<void> => {
-    const { bytesWritten } = await writevAsync(fd, waiting);
-    if (bytesWritten < bytes) writeFileSync(fd, Buffer.concat(waiting).subarray(bytesWritten));
+    let { bytesWritten: done } = await writevAsync(fd, waiting, position);
+    while (done < bytes) done += writeSync(fd, Buffer.concat(waiting), done, bytes - done, position + done);
+    position += bytes;
     for (const piece of waiting.splice(0)) free(piece);
     bytes = 0;
   };
