@@ -24,12 +24,12 @@ const SMALL = [
   '--only heal-release',
   '--only heal --device-ms 5 --slots 1000',
   '--only heal-load --slots 1000 --warm-up 15 --seconds 5',
-  '--only history,history-tenfold',
 ];
 const OTHERS = [
   '--only heal --slots 40000',
   '--only node --warm-up 8 --seconds 60',
   '--only hsm-calls,backup',
+  '--only history,history-tenfold',
   '--only counters --long',
   '--only slots --slots 100000,1000000',
   '--only slots --slots 100000,1000000 --postgres',
