@@ -2,6 +2,7 @@
 import { appendFileSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { SOFTHSM_MODULE } from '../../src/hsm/exports/config.ts';
 import { tpmFleet } from './tpm-fleet.ts';
 import { copyDisk, type Hosts } from './tpm-hosts.ts';
 
@@ -115,7 +116,11 @@ export async function typeTpmCustody(kind: Hosts, timeout: number): Promise<void
       const addSpare = typed('Add a spare', 'holdfast deploy spare');
       await powerOn(4);
       await until(4, { state: 'unconfigured' });
-      file.sites[0].spare.agent = agent(4);
+      file.modules = { ...file.modules, hsm: { path: SOFTHSM_MODULE } };
+      file.sites[0].spare = { module: 'hsm', label: 'spare', agent: agent(4) };
+      save();
+      expect(await refused(addSpare)).toContain('say under "uncloneable"');
+      file.sites[0].spare = { module: 'softhsm', agent: agent(4) };
       save();
       await operator.type(addSpare, room.person);
       await expect.poll(async () => (await tryPublish()).screen, PATIENT).toContain('has not approved');

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { openToken } from '../../src/hsm/pkcs11/token.ts';
 import { certifySpare } from '../../src/hsm/provisioning/certify-spare.ts';
 import { drillSpare } from '../../src/hsm/provisioning/drill.ts';
+import { takeoverTask } from '../../src/node/core/tasks/takeover.ts';
 import { enterEpoch } from '../../src/node/core/incarnation.ts';
 import { exportCopies, serveCopies } from '../../src/node/server/copies-export.ts';
 import { KnownSpares } from '../../src/node/server/spares.ts';
@@ -260,4 +261,13 @@ test('a successor that takes over without copies counts the shares that its pred
   await makeSpare(2);
   await vi.waitFor(async () => expect(await lost(2)).toBeGreaterThanOrEqual(1), WAIT);
   expect(await lost(0)).toBeUndefined();
+});
+
+test('a record that the token counts and the server hides is a lacking share too', async () => {
+  const reported: string[] = [];
+  const agent = { lastTakeover: async () => ({}), tookOver: async (count: string) => reported.push(count) };
+  const store = { changesAfter: async () => ({ changes: [], next: 0, head: 0 }) };
+  const parts = { fleet: at.fleet, self: at.idOf(0), token: at.token(0), store };
+  await takeoverTask(parts as never, { membership: 'full' } as never, agent, 1)(new AbortController().signal);
+  expect(reported).toEqual([`${Object.keys(people).length}`]);
 });

@@ -92,10 +92,11 @@ function keysOf(
 ): IssuerKeys {
   if (jwksFile === undefined) {
     // Keys that came under a private authority must not outlive it.
-    const authority = caFile === undefined ? '' : `\n${readAuthorities(caFile, 'accountServices.caFile')}`;
+    const authority = authorityIn(caFile);
+    const source = authority === undefined ? (jwksUrl ?? issuer) : `${jwksUrl ?? issuer}\n${authority}`;
     const kept = sealedFile(
       dataDir,
-      `account-service-${hash(utf8((jwksUrl ?? issuer) + authority)).slice(0, 16)}`,
+      `account-service-${hash(utf8(source)).slice(0, 16)}`,
       sealer,
       (why) => logEvent('store-not-believed', { what: 'keys of an account service', why }),
     );
@@ -107,7 +108,7 @@ function keysOf(
       kept,
       keptMs: keysKeptMs,
       onTrouble,
-      fetcher: fetcherFor(caFile),
+      fetcher: trusting(authority),
     });
   }
   return keysIn(jwksFile);
@@ -121,7 +122,15 @@ export function checkAccountService({ jwksFile, caFile }: AccountService): void 
 
 /** @throws `configuration` */
 export function fetcherFor(caFile: string | undefined): FetchDocument | undefined {
-  return caFile === undefined ? undefined : fetchTrusting(readAuthorities(caFile, 'accountServices.caFile'));
+  return trusting(authorityIn(caFile));
+}
+
+function authorityIn(caFile: string | undefined): string | undefined {
+  return caFile === undefined ? undefined : readAuthorities(caFile, 'accountServices.caFile');
+}
+
+function trusting(authority: string | undefined): FetchDocument | undefined {
+  return authority === undefined ? undefined : fetchTrusting(authority);
 }
 
 function keysIn(jwksFile: string): IssuerKeys {

@@ -143,6 +143,11 @@ export const custodySteps = (tokens: readonly Located[], bindingOf: BindingOf): 
     appliance ? custodyStep(name, appliance, bindingOf) : [],
   );
 
+/** No call of PKCS#11 tells whether an HSM's administrators can clone a token, so people must say it. */
+export function mayBeCopied(isInHsm: boolean, { uncloneable }: Pick<ApplianceLocation, 'uncloneable'>): boolean {
+  return isInHsm && uncloneable === undefined;
+}
+
 export function custodyOutcome(
   tokens: readonly Located[],
   binding: Binding,
@@ -152,14 +157,13 @@ export function custodyOutcome(
     if (appliance === undefined) return [];
     const { host, held } = recordedCustody(recorded, name);
     const terms = { ...appliance.terms, releaseKey: termsOf(appliance, binding).releaseKey };
-    // No call of PKCS#11 tells whether an HSM's administrators can clone a token.
-    const mayBeCopied = held.storage === 'hsm' && appliance.uncloneable === undefined;
+    const copies = mayBeCopied(held.storage === 'hsm', appliance) ? (['copies'] as const) : [];
     const published: PublishedCustody = {
       sealingKey: held.bound?.sealingKey ?? '',
       host: entryHost(appliance.url, host),
       ...(appliance.provider !== undefined && { provider: appliance.provider }),
       storage: held.storage,
-      waysBack: [...new Set([...held.waysBack, ...(mayBeCopied ? (['copies'] as const) : [])])],
+      waysBack: [...new Set([...held.waysBack, ...copies])],
       witness: tufKeyId(fromBase64url(terms.witnessRootKey)),
       waitSeconds: terms.waitSeconds,
     };

@@ -10,7 +10,7 @@ import { CERTIFY_SPARE } from '../../ceremony/plans/certify-spare.ts';
 import { PROPOSE_SPARE } from '../../ceremony/plans/propose-spare.ts';
 import { firstSuccessionIn, successionIn } from '../../ceremony/steps/existing-fleet.ts';
 import { lastOf } from '../../ceremony/steps/spare.ts';
-import { type ProposedSpare, termsOf } from '../../ceremony/steps/tpm-custody.ts';
+import { mayBeCopied, type ProposedSpare, termsOf } from '../../ceremony/steps/tpm-custody.ts';
 import { readLogAccess } from '../../publish/log-access.ts';
 import type { History } from '../history.ts';
 import {
@@ -76,8 +76,8 @@ function proposeParameters(context: Context, node: string): object {
   const site = siteNamed(context, node);
   const spare = newSpare(context, site, replaced + 1);
   // Hosts cannot see this. With such a spare, a root that demands the custody would admit no further entry.
-  const mayBeCopied = !('softhsm' in (site.spare?.token ?? {})) && site.spareHost.uncloneable === undefined;
-  if (mayBeCopied && history.tpmCustodyOf(inForce)?.published.waysBack.includes('copies') === false)
+  const isUnique = history.tpmCustodyOf(inForce)?.published.waysBack.includes('copies') === false;
+  if (isUnique && mayBeCopied('module' in spare.token, site.spareHost))
     fail(
       'configuration',
       `nobody can clone the token of ${node}: say under "uncloneable" why that holds for its spare too`,
