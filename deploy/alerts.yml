@@ -66,7 +66,7 @@ groups:
         expr: holdfast_membership{membership="quarantined"} == 1
         annotations:
           summary: 'The token of {{ $labels.instance }} was put back. See "The node''s membership is `quarantined`".'
-          description: 'The operator must find out who restored an old copy of the token, and then resynchronise it ("--resync"), which costs nobody a guess. Other nodes can serve meanwhile.'
+          description: 'A power cut, a replacement or an old copy has put this node’s counts in doubt. The operator runs "holdfast doctor", and may have to resynchronise it ("--resync").'
       - alert: HoldfastTokensPutBack
         # The words of a node go with its process, and an attacker may restart it.
         expr: count(max_over_time(holdfast_trouble{what="start-lost"}[1d])) >= 2

@@ -18,6 +18,7 @@ sysctl -qw kernel.modules_disabled=1 kernel.kexec_load_disabled=1 kernel.sysrq=0
 ulimit -c 0
 ulimit -n 65536
 mount -t efivarfs efivarfs /sys/firmware/efi/efivars
+mount -t securityfs securityfs /sys/kernel/security
 
 # The partitions of the disk that has the root, by their numbers (src/operator/appliance/disk.ts).
 disk=$(readlink -f "/sys/class/block/$1/..")

@@ -7,7 +7,7 @@
 
 import { configuredLocation, locationAt, ONE_SOURCE, oneSource } from '#hsm/config';
 import { documented, readConfiguration, word } from '#platform/system';
-import { proposedChange } from '#protocol/attestation';
+import { firmwareChange, proposedChange } from '#protocol/attestation';
 import { isId, toId } from '#protocol/base';
 import { custodyPolicy } from '#protocol/formats';
 import * as v from '#protocol/schema';
@@ -48,6 +48,7 @@ const fleet = v.strictObject({
   waiting: v.optional(v.list(id, 0, 16), []),
   proposed: v.optional(v.list(proposedChange, 0, 16)),
   policy: v.optional(custodyPolicy),
+  firmwares: v.optional(v.array(firmwareChange)),
   destroyed: v.optional(v.array(destroyedToken)),
 });
 
@@ -127,7 +128,7 @@ const config = v.strictObject({
       "`attestations` names the makers' attestations of sealing keys in hardware, also of spares (`format`, `file`), and where they are published (`url`). " +
       '`successions` lists the transcripts of all ceremonies that certified a spare, or let one take over. `hosts` is that of its last `enrol-host` ceremony. ' +
       '`custody` lists those that gave tokens to TPMs, and `waiting` the measurements of images to which these may pass their PINs. ' +
-      '`holdfast deploy` writes their sealed `policy`, the spares and the policy that are `proposed`, and the proofs of hosts that are `destroyed`.',
+      '`holdfast deploy` writes their sealed `policy`, the changes that are `proposed`, the `firmwares` of updated hosts, and the proofs of hosts that are `destroyed`.',
     ENTRY,
   ),
   cosignaturesLimitMs: documented(

@@ -3,8 +3,9 @@ import { appendFileSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { SOFTHSM_MODULE } from '../../src/hsm/exports/config.ts';
+import { typeFaults } from './tpm-faults.ts';
 import { tpmFleet } from './tpm-fleet.ts';
-import { copyDisk, type Hosts } from './tpm-hosts.ts';
+import { copyDisk, type Hosts, VIRTUAL_MACHINES } from './tpm-hosts.ts';
 
 export async function typeTpmCustody(kind: Hosts, timeout: number): Promise<void> {
   const fleet = await tpmFleet(kind, timeout);
@@ -19,6 +20,8 @@ export async function typeTpmCustody(kind: Hosts, timeout: number): Promise<void
     LONG,
     async () => {
       await prepare();
+      // As large as a real vendor's bundle.
+      appendFileSync(vault('tpm-makers.pem'), '# a comment\n'.repeat(20_000));
       await operator.type(typed('Start a fleet', 'holdfast deploy ceremony'), room.person);
       expect(globSync('**/token.object', { cwd: vault() }).filter((path) => path.includes('node-'))).toEqual(
         [],
@@ -48,26 +51,39 @@ export async function typeTpmCustody(kind: Hosts, timeout: number): Promise<void
     await backUp();
   });
 
-  test('an old disk opens nothing, and a power cut at one site costs nothing', LONG, async () => {
-    const [host, old, newest] = [hosts[1]!, join(folder, 'old'), join(folder, 'newest')];
-    copyDisk(host.disk, old);
-    expect(await restore('111222')).toContain('9 guesses are left');
-    // Ends the seal on that copy.
-    await operator.type('holdfast appliance restart node-2 --key ada.key');
-    await expect.poll(() => host.log().split('the token is open').length, PATIENT).toBe(3);
-    await allVote();
-    expect(host.log()).not.toContain('resynced');
-    await host.powerOff();
-    copyDisk(host.disk, newest);
-    copyDisk(old, host.disk);
-    await powerOn(1);
-    await until(1, { state: 'lost' });
-    await host.powerOff();
-    copyDisk(newest, host.disk);
-    await powerOn(1);
-    await allVote();
-    expect([host.log().includes('resynced'), await unverifiedStarts()]).toEqual([true, [0, 0, 0]]);
-  });
+  test(
+    'an old disk costs a resync and then opens nothing, and a power cut at one site costs nothing',
+    LONG,
+    async () => {
+      const [host, old, newest] = [hosts[1]!, join(folder, 'old'), join(folder, 'newest')];
+      copyDisk(host.disk, old);
+      expect(await restore('111222')).toContain('9 guesses are left');
+      // Ends the anchor on that copy.
+      await operator.type('holdfast appliance restart node-2 --key ada.key');
+      await expect.poll(() => host.log().split('the token is open').length, PATIENT).toBe(3);
+      await allVote();
+      expect(host.log()).not.toContain('resynced');
+      await host.powerOff();
+      copyDisk(old, host.disk);
+      await powerOn(1);
+      await allVote();
+      await until(1, { custody: { gate: { resets: 1 } } });
+      await host.powerOff();
+      copyDisk(host.disk, newest);
+      copyDisk(old, host.disk);
+      await powerOn(1);
+      await until(1, { state: 'lost' });
+      expect(await operator.try('holdfast appliance status node-2')).toMatchObject({
+        code: 1,
+        screen: expect.stringContaining('bring back the newest'),
+      });
+      await host.powerOff();
+      copyDisk(newest, host.disk);
+      await powerOn(1);
+      await allVote();
+      expect([host.log().split('resynced').length > 2, await unverifiedStarts()]).toEqual([true, [0, 0, 0]]);
+    },
+  );
 
   test(
     'after a power cut at all sites the fleet comes back by itself, and verify shows it',
@@ -78,9 +94,11 @@ export async function typeTpmCustody(kind: Hosts, timeout: number): Promise<void
       await allVote();
       await expect
         .poll(verified, PATIENT)
-        .toMatch(/custody node-\d is noted: Times that its counters may have been rolled back.*: 1\./);
+        .toMatch(/custody node-\d is noted: .*Times that its counters may have been rolled back.*: 1\./);
     },
   );
+
+  if (kind !== VIRTUAL_MACHINES) typeFaults(fleet);
 
   test('a host dies, and its spare takes over at once, with no client online', LONG, async () => {
     await hosts[0]!.powerOff();
@@ -175,6 +193,8 @@ export async function typeTpmCustody(kind: Hosts, timeout: number): Promise<void
 
   test('the key opens, with the guesses that it had', LONG, async () => {
     await hosts[2]!.powerOff();
+    await witness.stop();
+    expect(await refused('holdfast doctor')).toContain('Call the witness');
     expect(await restore('222333')).toContain('8 guesses are left');
     expect(await restore('830947')).toContain('Restored');
     await operator.type('diff -r ~/Documents ~/restored');

@@ -33,6 +33,9 @@ export interface Host {
   powerOn(site: Address | undefined, peers: readonly number[]): Promise<void>;
   powerOff(): Promise<void>;
   log(): string;
+  /** A virtual machine has neither. The firmware runs from the next boot on. */
+  readonly software?: SoftwareHost;
+  flash?(firmware: SoftwareHost['firmware']): void;
 }
 
 export interface Hosts {
@@ -161,6 +164,10 @@ class ProcessHost implements Host {
 
   get software(): SoftwareHost {
     return this.#running.software;
+  }
+
+  flash(firmware: SoftwareHost['firmware']): void {
+    for (const { software } of this.#versions) software.firmware = firmware;
   }
 
   #at = (name: string): string => join(this.software.folder, name);

@@ -4,6 +4,7 @@ import { api } from './parsers/api.ts';
 import { backup } from './parsers/backup.ts';
 import { evidence } from './parsers/evidence.ts';
 import { files } from './parsers/files.ts';
+import { firmware } from './parsers/firmware.ts';
 import { log } from './parsers/log.ts';
 import { passkeys } from './parsers/passkeys.ts';
 import { people } from './parsers/people.ts';
@@ -21,5 +22,6 @@ export const parsers: Readonly<Record<string, Parser>> = {
   ...people,
   ...passkeys,
   ...files,
+  ...firmware,
   ...evidence,
 };

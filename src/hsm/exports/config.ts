@@ -50,6 +50,7 @@ export {
   applianceLocation,
   hsmLocation,
   location,
+  MAKERS_BYTES_MAX,
   type PinFormat,
   pinFormats,
   resolveLocation,

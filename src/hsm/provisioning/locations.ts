@@ -17,14 +17,19 @@ export interface PinFormat {
   readonly length: number;
 }
 
+/** The certificates of one TPM vendor take up to 240 kB. */
+export const MAKERS_BYTES_MAX = 1 << 20;
+
 /** With this, the token is behind an appliance, whose image makes the PINs. The ceremony asks its agent. */
 export const applianceLocation = v.strictObject({
   url: v.httpsUrl(255),
   /** The measurements of the images that it may run. */
   images: v.list(v.nonEmptyText(64), 1),
   /** PEM: the authorities of TPM makers, and the endorsement certificate of a TPM that does not hold it. */
-  makers: v.nonEmptyText(1 << 16),
+  makers: v.nonEmptyText(MAKERS_BYTES_MAX),
   endorsement: v.optional(v.nonEmptyText(1 << 14)),
+  /** The digests of the programs that its firmware may run before the image. */
+  firmwarePrograms: v.optional(v.array(v.nonEmptyText(64))),
   /** If it was enrolled before. */
   attestationKey: v.optional(v.string()),
   /** Who runs the TPM, if it is a virtual one. */

@@ -18,8 +18,10 @@ import { requireWithin } from './custody/terms.ts';
 import { Custody, type TokenMachine } from './custody.ts';
 import { custodyCalls } from './custody-calls.ts';
 import { signedImage } from './image.ts';
-import { imagePcrsOf, measurementOf } from './measure.ts';
-import { type HeldPin, SealedPin } from './sealed-pin.ts';
+import { imagePcrsOf, measurementOf, programsOf } from './measure.ts';
+import { type Problem, problemOf, Unopened } from './seal/problem.ts';
+import type { HeldPin } from './seal/seal-file.ts';
+import { SealedPin } from './sealed-pin.ts';
 import { filesSchema, parseSettings, type Settings, type SettingsFiles } from './settings.ts';
 import { type Call, tokenCalls } from './token-calls.ts';
 import type { Tpm } from './tpm.ts';
@@ -30,9 +32,6 @@ export type NodeEvent = 'open' | 'ready' | 'refused';
 export interface Machine extends TokenMachine {
   /** Of the running image. */
   readonly serial: number;
-  /** The agent's folder on the state disk. */
-  readonly folder: string;
-  log(line: string): void;
   /** Puts the settings where the node reads them. */
   apply(settings: Settings, storage: Slot['storage'] | undefined): void;
   /** Runs core and server, and starts them again if they end. */
@@ -46,6 +45,8 @@ export interface Machine extends TokenMachine {
 
 /** The node reads these by itself when they change. */
 const RELOADED = /^tls\.pem$|\.(succession|shares)\.json$/;
+
+const RENEWAL = 'renew-token-disk';
 
 const serving = (settings: Settings): Event => ({ kind: 'serve', settings, time: isoSeconds(systemClock()) });
 
@@ -62,12 +63,17 @@ export class Agent {
   };
   readonly #custody: Custody;
   readonly #machine: Machine;
+  readonly #tpm: Tpm;
   readonly #sealed: SealedPin;
   readonly #measurement: Id;
   readonly #inTurn = oneAtATime();
   #settings: Settings | undefined;
   #collector: ShareCollector | undefined;
   #held: HeldPin | undefined;
+  /** Why a seal or the token did not open in this boot. */
+  #problem: Problem | undefined;
+  /** Whether no card can replace what did not open. The host then changes nothing. */
+  #isLost = false;
   #isOpen = false;
   /** Whether the node was ready in this boot, and all earlier seals have ended. */
   #isSettled = false;
@@ -75,14 +81,14 @@ export class Agent {
 
   constructor(machine: Machine, tpm: Tpm) {
     this.#machine = machine;
+    this.#tpm = tpm;
     this.#sealed = new SealedPin(tpm, machine.folder);
-    this.#measurement = measurementOf(tpm.imagePcrs);
+    this.#measurement = measurementOf(tpm.boot.imagePcrs);
     const monotonicMs = (): number => performance.now();
     this.#custody = new Custody({
       machine,
       tpm,
       monotonicMs,
-      seal: (pin, images) => this.#sealed.revokeOthers({ pin, terms: 'custody' }, images),
       onStopped: () => this.#stopForGood(),
     });
     this.anchor = new Anchor(
@@ -96,20 +102,12 @@ export class Agent {
   async boot(): Promise<void> {
     const { log } = this.#machine;
     log(`image ${this.#measurement}`);
-    const opened = await this.#sealed.open().catch((error: NodeJS.ErrnoException) => {
-      log(`no sealed PIN opens: ${error.code === 'ENOENT' ? 'there is none for this image' : error.message}`);
-      return undefined;
-    });
-    if (opened?.terms === 'custody') await this.#custody.restore(opened.pin);
-    else this.#held = opened;
+    await this.#unseal();
+    if (this.#custody.state) await this.#openToken();
+    if (this.#isLost) return;
     if (this.#read('trial') !== undefined && !this.#isOnTrial) {
       log('the new image did not get ready, so this one goes on');
       rmSync(this.#path('trial'));
-    }
-    try {
-      if (this.#custody.state) await this.#custody.open();
-    } catch (error) {
-      log(`the token does not open: ${(error as Error).message}`);
     }
     try {
       const stored = this.#read('settings');
@@ -123,6 +121,51 @@ export class Agent {
     }
   }
 
+  async #unseal(): Promise<void> {
+    let isCustody = false;
+    try {
+      const opened = await this.#sealed.open();
+      isCustody = opened.terms === 'custody';
+      if (isCustody) await this.#custody.restore(opened);
+      else this.#held = opened;
+    } catch (error) {
+      await this.#tpm.endUnsealing();
+      const { labels } = this.#sealed;
+      if (labels.length === 0) return;
+      this.#problem = problemOf(error);
+      // Only a host in TPM custody can have a seal and no settings.
+      this.#isLost =
+        isCustody || labels.some((label) => label?.isCustody) || this.#read('settings') === undefined;
+      this.#machine.log(`no sealed PIN opens: ${this.#problem.message}`);
+    }
+  }
+
+  async #openToken(): Promise<void> {
+    try {
+      await this.#custody.open(this.#read(RENEWAL) !== undefined);
+      rmSync(this.#path(RENEWAL), { force: true });
+    } catch (error) {
+      this.#machine.log(`the token does not open: ${(error as Error).message}`);
+      if (error instanceof Unopened) [this.#problem, this.#isLost] = [error.problem, true];
+    }
+  }
+
+  /** At the next boot, a token on the disk gets a new partition from its copy, and loses its counters. */
+  requestTokenRepair(): void {
+    if (this.#problem?.cause !== 'token-disk')
+      fail('not-allowed', "this host has found no fault in its token's partition");
+    writeAtomically(this.#path(RENEWAL), '');
+  }
+
+  /** One request at a time, and none that could overwrite a seal which may open again. */
+  #request<T>(work: () => Promise<T>): Promise<T> {
+    return this.#inTurn(async () =>
+      this.#isLost
+        ? fail('not-allowed', `this host has a token that it cannot open now: ${this.#problem?.message}`)
+        : work(),
+    );
+  }
+
   get settings(): Settings {
     return (
       this.#settings ?? fail('missing', 'this appliance has no settings yet: holdfast appliance install')
@@ -130,6 +173,7 @@ export class Agent {
   }
 
   get statement(): Pick<Statement, 'state' | 'node' | 'terms' | 'custody' | 'login'> {
+    if (this.#isLost) return { state: 'lost' };
     const custody = this.#custody.statement;
     if (this.#settings === undefined) return { state: 'unconfigured', custody };
     const started = this.#isOpen ? 'running' : 'starting';
@@ -152,6 +196,8 @@ export class Agent {
       state,
       settled: this.#isSettled || (this.#settings === undefined && custody !== undefined && !this.#isOnTrial),
       custody,
+      problem: this.#held ? undefined : this.#problem,
+      allowances: this.#custody.state && this.anchor.allowances(this.#custody.state.counters),
       given,
       needed,
     };
@@ -159,7 +205,7 @@ export class Agent {
 
   /** Stores new settings, and restarts the node if it must. @throws as `parseSettings` */
   install(files: SettingsFiles): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#request(async () => {
       const settings = this.#permitted(parseSettings(files));
       const before = this.#settings?.files ?? {};
       const changed = Object.keys({ ...before, ...files }).filter((name) => before[name] !== files[name]);
@@ -178,7 +224,7 @@ export class Agent {
 
   /** Takes a custodian's share. @throws `not-allowed` if none is needed; `malformed` */
   take(share: string): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#request(async () => {
       const { terms, cards } = this.settings;
       if (this.#held !== undefined) fail('not-allowed', 'this node has its PIN already');
       if (this.statement.state === 'lost') fail('not-allowed', 'no card opens the token of this node');
@@ -193,7 +239,7 @@ export class Agent {
 
   /** A call of a ceremony (token-calls.ts). @param approval what the custodians' cards hold */
   call(name: string, argument: unknown, approval: string): Promise<unknown> {
-    return this.#inTurn(async () => {
+    return this.#request(async () => {
       if (name === 'readSlot') return this.#readSlot(v.decodeJson(slotSchema, argument, 'the slot'));
       if (name === 'take')
         return this.#takeToken(v.decodeJson(takingSchema, argument, 'the token'), approval);
@@ -204,7 +250,7 @@ export class Agent {
 
   /** A call of the operator alone (custody-calls.ts). */
   ask(name: string, argument: unknown): Promise<unknown> {
-    return this.#inTurn(async () => callNamed(custodyCalls(this.#custody), name)(argument));
+    return this.#request(async () => callNamed(custodyCalls(this.#custody, this.anchor), name)(argument));
   }
 
   async #readSlot(slot: Slot): Promise<unknown> {
@@ -251,14 +297,14 @@ export class Agent {
 
   /** Stages a signed image that is newer than this one, and seals the PIN for it. @throws `release-refused` */
   upgrade(note: string, kernel: Buffer, root: AsyncIterable<Uint8Array>): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#request(async () => {
       const { state } = this.#custody;
       const { serial, measurement } = signedImage(
         note,
         state ? policyOf(state).releaseKey : this.settings.releaseKeys,
       );
       const pcrs = imagePcrsOf(kernel);
-      const staging: Event = { kind: 'stage', imagePcrs: pcrs };
+      const staging: Event = { kind: 'stage', imagePcrs: pcrs, programs: programsOf(kernel) };
       if (state) this.#custody.check(staging);
       if (measurementOf(pcrs) !== measurement)
         fail('release-refused', 'the signature is for another image', { got: measurementOf(pcrs) });
@@ -275,7 +321,8 @@ export class Agent {
       // Before the seal: an image that has the PIN and is not on trial would end the old one's, and not replace it.
       writeAtomically(this.#path('trial'), measurement);
       if (state) await this.#custody.apply(staging);
-      else if (this.#held && this.settings.sealPin) await this.#sealed.keep(this.#held, pcrs);
+      else if (this.#held && this.settings.sealPin)
+        await this.#sealed.keep(this.#held, pcrs, staging.programs);
       this.#isStaged = true;
     });
   }

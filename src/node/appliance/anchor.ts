@@ -1,4 +1,4 @@
-/** The agent's side of core/anchored-counters.ts. Its state is sealed with the PIN, so no old disk brings it back. */
+/** The agent's side of core/anchored-counters.ts. Its state is sealed, so no old disk brings it back. */
 import { type Clock, fail, isoSeconds } from '#protocol/base';
 import { ALLOWANCES } from '#protocol/trust';
 import type { AnchorPort } from '../core/anchored-counters.ts';
@@ -14,6 +14,8 @@ export interface AnchorState {
   /** The running times of the last unclean starts, and of all resets. Release 0.4 kept neither. */
   readonly unclean?: readonly number[];
   readonly resets?: readonly number[];
+  /** Those of all extra starts. */
+  readonly extra?: readonly number[];
 }
 
 export const NO_ANCHOR: AnchorState = { anchor: '0', ranMs: 0, unverifiedStarts: 0, unverified: [] };
@@ -21,16 +23,44 @@ export const NO_ANCHOR: AnchorState = { anchor: '0', ranMs: 0, unverifiedStarts:
 const DAY_MS = 86_400_000;
 const LISTED_MAX = 48;
 
-/** @param earlier running times, oldest first @throws `rate-limited` */
-function requireAllowed(what: keyof typeof ALLOWANCES, earlier: readonly number[], ranMs: number): void {
+/** An approval of the witness must be used within the hour of law 3, of which a nonce takes ten minutes. */
+const GRANT_MS = 50 * 60_000;
+
+export type Allowance = keyof typeof ALLOWANCES;
+
+/** `days` is how long the host must run until it has one more. */
+function allowanceOf(what: Allowance, state: AnchorState, ranMs: number): { left: number; days: number } {
+  const { unclean = [], unverified, resets = [], extra = [] } = state;
+  const usedAt: Record<Allowance, readonly number[]> = {
+    'unclean starts': unclean,
+    'unverified starts': unverified.map((one) => one.ranMs),
+    'extra starts': extra,
+    'counter resets': resets,
+  };
   const { times, days } = ALLOWANCES[what];
-  const oldest = earlier.at(-times) ?? Number.NEGATIVE_INFINITY;
-  const daysLeft = Math.ceil(days + (oldest - ranMs) / DAY_MS);
-  if (daysLeft > 0)
+  const daysLeft = usedAt[what]
+    .slice(-times)
+    .map((atMs) => Math.ceil(days + (atMs - ranMs) / DAY_MS))
+    .filter((left) => left > 0);
+  return { left: times - daysLeft.length, days: daysLeft[0] ?? 0 };
+}
+
+/** @throws `rate-limited` */
+function requireAllowed(what: Allowance, state: AnchorState, ranMs: number): void {
+  const { times, days } = ALLOWANCES[what];
+  const { left, days: daysLeft } = allowanceOf(what, state, ranMs);
+  if (left === 0)
     fail(
       'rate-limited',
       `this host has used its allowance of ${what}: ${times} in ${days} days. Days until the next: ${daysLeft}`,
     );
+}
+
+/** An extra start that the witness has approved. A core asks for its two parts in either order. */
+interface Grant {
+  readonly number: number;
+  readonly untilMs: number;
+  readonly unused: Set<Allowance>;
 }
 
 export class Anchor implements AnchorPort {
@@ -38,6 +68,9 @@ export class Anchor implements AnchorPort {
   readonly #monotonicMs: () => number;
   readonly #clock: Clock;
   #offsetMs: number | undefined;
+  #grant: Grant | undefined;
+  /** The allowance for which the core waits. */
+  #refused: Allowance | undefined;
 
   /** @param update stores the result durably, unless it is the same object */
   constructor(
@@ -50,11 +83,36 @@ export class Anchor implements AnchorPort {
     this.#clock = clock;
   }
 
+  /** For the operator's tools. */
+  allowances(state: AnchorState): { what: Allowance; left: number; days: number; isAwaited: boolean }[] {
+    return (Object.keys(ALLOWANCES) as Allowance[]).map((what) => ({
+      what,
+      ...allowanceOf(what, state, this.#ranMs(state)),
+      isAwaited: what === this.#refused,
+    }));
+  }
+
+  /** It counts only if it is used. @throws `rate-limited`; `not-allowed` for an approval that was used before */
+  grant(number: number): Promise<unknown> {
+    return this.#change((state, ranMs) => {
+      if (number !== (state.extra?.length ?? 0) + 1)
+        fail('not-allowed', 'this approval is for another extra start');
+      requireAllowed('extra starts', state, ranMs);
+      this.#grant = {
+        number,
+        untilMs: ranMs + GRANT_MS,
+        unused: new Set(['unclean starts', 'unverified starts']),
+      };
+      return undefined;
+    });
+  }
+
+  /** It always writes, which ends any other anchor that the operator has kept. */
   async start(): ReturnType<AnchorPort['start']> {
     let found = NO_ANCHOR;
     await this.#change((state) => {
       found = state;
-      return state.stopped === undefined ? undefined : { stopped: undefined };
+      return { stopped: undefined };
     });
     return { anchor: found.anchor, stopped: found.stopped };
   }
@@ -69,35 +127,51 @@ export class Anchor implements AnchorPort {
   }
 
   allowUnverified(): Promise<unknown> {
-    return this.#change(({ unverified, unverifiedStarts }, ranMs) => {
-      requireAllowed(
-        'unverified starts',
-        unverified.map((one) => one.ranMs),
-        ranMs,
-      );
+    return this.#allow('unverified starts', ({ unverified, unverifiedStarts }, ranMs) => {
       const latest = [...unverified, { ranMs, at: isoSeconds(this.#clock()) }];
       return { unverifiedStarts: unverifiedStarts + 1, unverified: latest.slice(-LISTED_MAX) };
     });
   }
 
   allowUnclean(): Promise<unknown> {
-    return this.#change(({ unclean = [] }, ranMs) => {
-      requireAllowed('unclean starts', unclean, ranMs);
-      return { unclean: [...unclean, ranMs].slice(-LISTED_MAX) };
-    });
+    return this.#allow('unclean starts', ({ unclean = [] }, ranMs) => ({
+      unclean: [...unclean, ranMs].slice(-LISTED_MAX),
+    }));
   }
 
   allowReset(): Promise<unknown> {
-    return this.#change(({ resets = [] }, ranMs) => {
-      requireAllowed('counter resets', resets, ranMs);
-      return { resets: [...resets, ranMs] };
+    return this.#allow('counter resets', ({ resets = [] }, ranMs) => ({ resets: [...resets, ranMs] }));
+  }
+
+  #allow(
+    what: Allowance,
+    record: (state: AnchorState, ranMs: number) => Partial<AnchorState>,
+  ): Promise<unknown> {
+    return this.#change((state, ranMs) => {
+      this.#refused = what;
+      const extra =
+        allowanceOf(what, state, ranMs).left === 0 ? this.#useGrant(what, state, ranMs) : undefined;
+      if (extra === undefined) requireAllowed(what, state, ranMs);
+      this.#refused = undefined;
+      return { ...record(state, ranMs), ...(extra && { extra }) };
     });
+  }
+
+  /** @returns the times of all extra starts, with this one; undefined if nothing is granted */
+  #useGrant(what: Allowance, { extra = [] }: AnchorState, ranMs: number): readonly number[] | undefined {
+    const grant = this.#grant;
+    if (grant === undefined || ranMs > grant.untilMs || !grant.unused.delete(what)) return undefined;
+    return [...extra.slice(0, grant.number - 1), ranMs];
+  }
+
+  #ranMs(state: AnchorState): number {
+    this.#offsetMs ??= state.ranMs - this.#monotonicMs();
+    return this.#offsetMs + this.#monotonicMs();
   }
 
   #change(change: (state: AnchorState, ranMs: number) => Partial<AnchorState> | undefined): Promise<unknown> {
     return this.#update((state) => {
-      this.#offsetMs ??= state.ranMs - this.#monotonicMs();
-      const ranMs = this.#offsetMs + this.#monotonicMs();
+      const ranMs = this.#ranMs(state);
       const changed = change(state, ranMs);
       return changed ? { ...state, ...changed, ranMs } : state;
     });

@@ -1,9 +1,11 @@
 /** What the operator may ask of a host in TPM custody without custodians. Each call brings its own proof. */
 import { NODE_KEYS } from '#hsm/config';
+import { firmwareDigests } from '#protocol/attestation';
 import { fail, toBase64url, toId } from '#protocol/base';
 import { custodyPolicy } from '#protocol/formats';
 import * as v from '#protocol/schema';
-import { waitProofSchema } from './custody/gate.ts';
+import type { Anchor } from './anchor.ts';
+import { approvalSchema, waitProofSchema } from './custody/gate.ts';
 import { isErased } from './custody/state.ts';
 import {
   lastStatement,
@@ -15,7 +17,7 @@ import {
 import type { Custody } from './custody.ts';
 import { callWith } from './token-calls.ts';
 
-export function custodyCalls(custody: Custody) {
+export function custodyCalls(custody: Custody, anchor: Anchor) {
   return {
     nonce: () => custody.newNonce(),
     adopt: callWith(v.string(), (root) => custody.apply({ kind: 'adopt', root })),
@@ -25,6 +27,23 @@ export function custodyCalls(custody: Custody) {
     changePolicy: callWith(v.strictObject({ policy: custodyPolicy, proof: waitProofSchema }), (given) =>
       custody.apply({ kind: 'change-policy', ...given }),
     ),
+    /** In two steps: the state stops being the image's own before the new firmware can read it. */
+    admitFirmware: callWith(
+      v.strictObject({ firmware: firmwareDigests, proof: waitProofSchema }),
+      async (given) => {
+        await custody.apply({ kind: 'admit-firmware', ...given });
+        await custody.apply({ kind: 'stage-firmware' });
+      },
+    ),
+    /** Ends an update either way. The token must work under the firmware that stays. */
+    settleFirmware: callWith(v.string(), async (firmware) => {
+      await custody.readContents();
+      await custody.apply({ kind: 'settle-firmware', firmware: toId(firmware) });
+    }),
+    extraStart: callWith(v.strictObject({ number: v.int(1), approval: approvalSchema }), async (given) => {
+      await custody.apply({ kind: 'extra-start', ...given });
+      await anchor.grant(given.number);
+    }),
     proveTakeover: callWith(v.string(), (succession) => proveTakeover(custody, succession)),
     retire: callWith(v.strictObject({ succession: v.string(), takeover: takeoverSchema }), (given) =>
       retire(custody, given.succession, given.takeover),

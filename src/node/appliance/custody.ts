@@ -7,15 +7,24 @@ import { NODE_KEYS, resolveLocation } from '#hsm/config';
 import { type CeremonyToken, RemoteToken } from '#hsm/provisioning';
 import { oneAtATime } from '#platform/system';
 import type { HeldToken } from '#protocol/attestation';
-import { fail, fromBase64url, type Id, idFromBytes, Secret, systemRandom, toBase64url } from '#protocol/base';
+import { fail, type Id, idFromBytes, Secret, systemRandom, toBase64url } from '#protocol/base';
 import type { Taking } from './custody/first-state.ts';
 import { type Event, type Host, sealedOf, type TokenContents, transition } from './custody/machine.ts';
-import { decodeState, encodeState } from './custody/origin.ts';
 import { type CustodyState, isErased, type Slot, statementOf } from './custody/state.ts';
 import type { Image } from './image.ts';
+import { CustodyStore } from './seal/custody-store.ts';
+import { Unopened } from './seal/problem.ts';
+import { TokenCopy } from './seal/token-copy.ts';
+import type { OpenedPin } from './sealed-pin.ts';
+import type { Tpm } from './tpm.ts';
 import { sha256 } from './tpm-objects.ts';
 
 export interface TokenMachine {
+  /** The agent's folder on the state disk. */
+  readonly folder: string;
+  /** SoftHSM's folder of tokens, on the disk of a token. */
+  readonly tokens: string;
+  log(line: string): void;
   token(slot: Slot, pin: string): CeremonyToken;
   /** Mounts the disk of a token. @param isNew whether to erase it first */
   openDisk(key: string, isNew: boolean): Promise<void>;
@@ -25,10 +34,7 @@ export interface TokenMachine {
 
 export interface CustodyPorts {
   readonly machine: TokenMachine;
-  /** As in tpm.ts. */
-  readonly tpm: { readonly imagePcrs: Uint8Array; readonly imageKey: Uint8Array | undefined };
-  /** Seals the text for these images, and ends all earlier seals. */
-  readonly seal: (text: Secret<string>, images: readonly Uint8Array[]) => Promise<void>;
+  readonly tpm: Tpm;
   /** Stops the node for good. */
   readonly onStopped: () => Promise<void>;
   readonly monotonicMs: () => number;
@@ -54,13 +60,15 @@ const IDLE_MS = 120_000;
 export class Custody {
   readonly #ports: CustodyPorts;
   readonly #inTurn = oneAtATime();
+  readonly #store: CustodyStore;
   #host: Host;
   #token: CeremonyToken | undefined;
   #idle: NodeJS.Timeout | undefined;
 
   constructor(ports: CustodyPorts) {
     this.#ports = ports;
-    this.#host = { imagePcrs: ports.tpm.imagePcrs };
+    this.#store = new CustodyStore(ports.tpm, ports.machine.folder);
+    this.#host = ports.tpm.boot;
   }
 
   get state(): CustodyState | undefined {
@@ -76,10 +84,13 @@ export class Custody {
     return this.state && !this.state.pending ? statementOf(this.state) : undefined;
   }
 
-  /** At a boot. An interrupted change may have left two seals that open, so end the other one first. */
-  restore(text: Secret<string>): Promise<void> {
-    const sealed = decodeState(text.reveal(), this.#ports.tpm.imageKey);
-    return this.#inTurn(() => this.#enter({ ...this.#host, sealed }));
+  /** At a boot. */
+  async restore(opened: OpenedPin): Promise<void> {
+    const { log } = this.#ports.machine;
+    const sealed = await this.#store.load(opened, ({ message }) =>
+      log(`a copy of the seal stays damaged: ${message}`),
+    );
+    this.#host = { ...this.#host, sealed };
   }
 
   /** Changes nothing. @throws as `transition` */
@@ -89,10 +100,19 @@ export class Custody {
 
   /** Resolves when the new state is sealed. @throws as `transition` */
   async apply(event: Event): Promise<void> {
-    await this.#inTurn(() => this.#enter(transition(this.#host, event, this.#ports.monotonicMs())));
-    // Not in turn, because a core that stops has its counters sealed.
-    if ((event.kind === 'stop' || event.kind === 'replaced') && this.required.isStopped)
-      await this.#ports.onStopped();
+    let stops = false;
+    try {
+      await this.#inTurn(async () => {
+        const next = transition(this.#host, event, this.#ports.monotonicMs());
+        stops = (event.kind === 'stop' || event.kind === 'replaced') && next.sealed?.isStopped === true;
+        if (next.sealed !== undefined) await this.#store.save(this.state, next.sealed);
+        this.#host = next;
+      });
+    } finally {
+      // Also if the disk has failed. Not in turn, because a core that stops has its counters sealed.
+      if (stops) await this.#ports.onStopped();
+    }
+    if (stops || event.kind === 'bind') this.#updateCopy();
   }
 
   /** @returns also the size of the log that the gate has seen */
@@ -146,14 +166,14 @@ export class Custody {
     await this.apply({ ...event, changesPins });
   }
 
-  /** Makes the token usable, and finishes what `take` began. It may be cut short and repeated. */
-  async open(): Promise<void> {
-    const { slot, pin, diskKey, pending } = this.required;
+  /**
+   * Makes the token usable, and finishes what `take` began. It may be cut short and repeated.
+   * @param mayRenew whether to make the token's partition anew from its copy, if it does not open
+   */
+  async open(mayRenew = false): Promise<void> {
+    const { slot, pin, pending } = this.required;
     if (isErased(this.required)) return;
-    if (slot.storage === 'disk') {
-      if (pending) this.close();
-      await this.#ports.machine.openDisk(diskKey, pending !== undefined);
-    }
+    if (slot.storage === 'disk') await this.#openDisk(mayRenew);
     if (pending === undefined) return;
     const { old, officer, terms } = pending;
     const { simulated } = await this.use(async (token) => {
@@ -179,12 +199,39 @@ export class Custody {
     });
   }
 
-  async #enter(next: Host): Promise<void> {
-    const { sealed, imagePcrs } = next;
-    if (sealed !== undefined && sealed !== this.state) {
-      const text = new Secret(encodeState(sealed, this.#ports.tpm.imageKey));
-      await this.#ports.seal(text, sealed.images?.map(fromBase64url) ?? [imagePcrs]);
+  async #openDisk(mayRenew: boolean): Promise<void> {
+    const { diskKey, pending } = this.required;
+    const { machine } = this.#ports;
+    this.close();
+    if (pending) return machine.openDisk(diskKey, true);
+    const mount = async (isNew: boolean): Promise<void> => {
+      await machine.openDisk(diskKey, isNew);
+      const mended = this.#keepsCopy ? this.#copy.mend() : 0;
+      if (mended > 0) machine.log(`files of the token that were put back from its copy: ${mended}`);
+    };
+    try {
+      await mount(false).catch((error) =>
+        mayRenew && this.#keepsCopy && this.#copy.isWhole ? mount(true) : Promise.reject(error),
+      );
+    } catch (error) {
+      throw new Unopened('token-disk', `the token's partition does not open: ${(error as Error).message}`);
     }
-    this.#host = next;
+    this.#updateCopy();
+  }
+
+  get #copy(): TokenCopy {
+    const { folder, tokens } = this.#ports.machine;
+    return new TokenCopy(folder, tokens, this.required.diskKey);
+  }
+
+  /** From when the keys are complete until they are to be destroyed. */
+  get #keepsCopy(): boolean {
+    const { slot, bound, isRetired, isRedundant } = this.required;
+    return slot.storage === 'disk' && bound !== undefined && !isRetired && !isRedundant;
+  }
+
+  #updateCopy(): void {
+    if (this.#keepsCopy) this.#copy.keep();
+    else this.#copy.remove();
   }
 }

@@ -1,19 +1,24 @@
 /** Checks that a TPM is genuine, and holds an attestation key. Ceremonies do that, and an agent for its spare. */
 import 'reflect-metadata';
-import { X509Certificate } from 'node:crypto';
+import { type KeyObject, X509Certificate } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as x509 from '@peculiar/x509';
 import { compress } from '#platform/openssl';
 import { concatBytes, fail, fromBase64url } from '#protocol/base';
-import { hash } from '#protocol/formats';
+import { hash, tryVerify } from '#protocol/formats';
 import * as v from '#protocol/schema';
 import { runTool } from './tool.ts';
+import type { TpmCertificates } from './tpm-certificates.ts';
 import { attestationKeyName } from './tpm-objects.ts';
 
-/** In base64url: DER, and x || y. */
-export const endorsementSchema = v.object({ certificate: v.string(), attestationKey: v.string() });
+/** `TpmCertificates`, and x || y in base64url. */
+export const endorsementSchema = v.object({
+  certificate: v.string(),
+  intermediates: v.optional(v.text(1 << 15)),
+  attestationKey: v.string(),
+});
 export type Endorsement = v.Output<typeof endorsementSchema>;
 
 export const attestationKeyOf = ({ attestationKey }: Endorsement): Uint8Array =>
@@ -23,6 +28,24 @@ const certificatesIn = (pem: string): X509Certificate[] =>
   (pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []).map(
     (one) => new X509Certificate(one),
   );
+
+/** A SEQUENCE whose length has two bytes. Every certificate of 256 bytes to 64 KiB begins so. */
+const DER_HEADER = { start: Buffer.of(0x30, 0x82), end: 4 };
+
+/** Splits certificates that follow each other. Padding is dropped, and anything else at the end is the last piece. */
+export function certificatesInDer(bytes: Uint8Array): Buffer[] {
+  const pieces: Buffer[] = [];
+  let rest = Buffer.from(bytes);
+  while (
+    rest.length >= DER_HEADER.end &&
+    rest.subarray(0, DER_HEADER.start.length).equals(DER_HEADER.start)
+  ) {
+    const length = DER_HEADER.end + rest.readUInt16BE(DER_HEADER.start.length);
+    pieces.push(rest.subarray(0, length));
+    rest = rest.subarray(length);
+  }
+  return pieces.length === 0 || rest.every((byte) => byte === rest[0]) ? pieces : [...pieces, rest];
+}
 
 /** @returns the SHA-256 of each root certificate in the PEM */
 export const rootsOf = (makers: string): string[] =>
@@ -50,26 +73,36 @@ function isForEndorsementKey({ ca, keyUsage: extendedKeyUsage, raw }: X509Certif
   return onlyDecrypts && (namesTpm || parsed.getExtension(GCE_INSTANCE_INFO) !== null);
 }
 
+interface PathOptions extends Pick<TpmCertificates, 'intermediates'> {
+  /** By default all those in `makers`, and never one that the TPM brings. */
+  readonly roots?: readonly string[];
+}
+
 /** @param makers PEM: roots, and the authorities between them and TPMs */
-export function isEndorsed(certificate: string, makers: string, roots = rootsOf(makers)): boolean {
+export function isEndorsed(certificate: string, makers: string, options?: PathOptions): boolean {
   return (
-    hasVendorRoot(certificate, makers, roots) &&
+    hasVendorRoot(certificate, makers, options) &&
     isForEndorsementKey(parseCertificate(fromBase64url(certificate)))
   );
 }
 
 /** Enough for a host that people enrol. Release 0.4 let them certify its key themselves, in any form. */
-export function hasVendorRoot(certificate: string, makers: string, roots = rootsOf(makers)): boolean {
-  const named = certificatesIn(makers);
+export function hasVendorRoot(
+  certificate: string,
+  makers: string,
+  { intermediates = '', roots = rootsOf(makers) }: PathOptions = {},
+): boolean {
+  const kept = certificatesInDer(fromBase64url(intermediates)).flatMap(
+    (der) => tryVerify(() => parseCertificate(der)) ?? [],
+  );
+  const authorities = [...certificatesIn(makers), ...kept].filter(({ ca }) => ca);
   // No dates: a TPM outlives its certificate, and a transcript must verify for good.
-  let current: X509Certificate | undefined = parseCertificate(fromBase64url(certificate));
-  for (const _ of named) {
-    const below: X509Certificate = current;
-    current = named.find((one) => one.ca && below.checkIssued(one) && below.verify(one.publicKey));
-    if (current === undefined) return false;
-    if (roots.includes(hash(current.raw))) return true;
-  }
-  return false;
+  const issuersOf = (below: X509Certificate): X509Certificate[] =>
+    authorities.filter((one) => below.checkIssued(one) && below.verify(one.publicKey));
+  // All paths count, because vendors cross-sign. The loop also visits what it adds.
+  const above = new Set(issuersOf(parseCertificate(fromBase64url(certificate))));
+  for (const authority of above) for (const issuer of issuersOf(authority)) above.add(issuer);
+  return [...above].some(({ raw }) => roots.includes(hash(raw)));
 }
 
 export function parseCertificate(certificate: string | Uint8Array): X509Certificate {
@@ -85,17 +118,27 @@ export function parseCertificate(certificate: string | Uint8Array): X509Certific
   }
 }
 
+function algorithmOf({ asymmetricKeyDetails: details }: KeyObject): 'rsa' | 'ecc' {
+  if (details?.modulusLength === 2048) return 'rsa';
+  if (details?.namedCurve === 'prime256v1') return 'ecc';
+  return fail(
+    'configuration',
+    'the endorsement certificate must be for the RSA 2048 or the ECC P-256 key of the TPM',
+  );
+}
+
 /** Encrypts a secret, which only a TPM with both keys can decrypt. */
 export async function makeCredential(
   { certificate, attestationKey }: Endorsement,
   input: Uint8Array,
 ): Promise<Buffer> {
-  const cwd = mkdtempSync(join(tmpdir(), 'holdfast-enrol-'));
   const { publicKey } = parseCertificate(fromBase64url(certificate));
   const name = attestationKeyName(fromBase64url(attestationKey)).toString('hex');
+  const algorithm = algorithmOf(publicKey);
+  const cwd = mkdtempSync(join(tmpdir(), 'holdfast-enrol-'));
   try {
     writeFileSync(join(cwd, 'ek.pem'), publicKey.export({ type: 'spki', format: 'pem' }));
-    const args = `makecredential -T none -u ek.pem -G rsa -s - -n ${name} -o credential`;
+    const args = `makecredential -T none -u ek.pem -G ${algorithm} -s - -n ${name} -o credential`;
     await runTool('tpm2', args.split(' '), { cwd, input });
     return readFileSync(join(cwd, 'credential'));
   } finally {

@@ -13,15 +13,19 @@ import { STATEMENT_TYPE } from '#protocol/attestation';
 import { codes, fail, HoldfastError, isId, parseJsonText, toBase64url } from '#protocol/base';
 import * as v from '#protocol/schema';
 import type { Agent } from './agent.ts';
+import { bootEventsOf } from './firmware/boot.ts';
 import { batchQuotes } from './quotes.ts';
 import { filesSchema } from './settings.ts';
 import type { Tpm } from './tpm.ts';
+import type { TpmCertificates } from './tpm-certificates.ts';
 import { sha256 } from './tpm-objects.ts';
 
 /** What the operator may ask of the host itself. */
 export interface Controls {
   /** PEM. Without one, nobody is the operator. */
   readonly operatorKey: string | undefined;
+  /** Of the machine, as its SMBIOS says. */
+  readonly vendor?: string | undefined;
   logs(): readonly string[];
   doctor(): Promise<unknown>;
   /** Takes the files of a SoftHSM token, unless there is one. */
@@ -59,7 +63,11 @@ export async function createListener(
   controls: Controls,
 ): Promise<{ server: Server; quotes: RequestListener; anchor: RequestListener }> {
   const { key, certificate } = await makeCertificate();
-  const quote = batchQuotes(tpm, () => ({ certificate, ...agent.statement }));
+  const quote = batchQuotes(tpm, () => ({
+    certificate,
+    ...agent.statement,
+    bootEvents: bootEventsOf(tpm.boot),
+  }));
   const quotes: Record<string, Route> = {
     'GET /v1/quote': (_, query) => {
       const nonce = query.get('nonce') ?? '';
@@ -77,7 +85,8 @@ export async function createListener(
   const routes = {
     ...quotes,
     ...enrolmentRoutes(tpm),
-    'GET /v1/status': () => agent.status,
+    'GET /v1/status': () => ({ ...agent.status, operatorKey: controls.operatorKey ?? '' }),
+    'GET /v1/firmware': () => ({ vendor: controls.vendor, events: tpm.boot.events }),
     'POST /v1/share': async (request: IncomingMessage) => {
       const [given, ticket] = [request.headers.authorization ?? '', agent.settings.ticket];
       if (!timingSafeEqual(sha256(Buffer.from(given)), sha256(Buffer.from(ticket))))
@@ -110,10 +119,10 @@ export async function createListener(
 }
 
 function enrolmentRoutes(tpm: Tpm): Record<string, Route> {
-  let endorsement: Buffer | undefined;
+  let endorsement: TpmCertificates | undefined;
   let isBusy = false;
   /** Anybody may ask, so these get a small part of the TPM's time. */
-  const limited = async (use: () => Promise<Buffer>): Promise<Buffer> => {
+  const limited = async <T>(use: () => Promise<T>): Promise<T> => {
     if (isBusy) fail('rate-limited', 'the TPM is answering another challenge');
     isBusy = true;
     try {
@@ -125,8 +134,9 @@ function enrolmentRoutes(tpm: Tpm): Record<string, Route> {
   };
   return {
     'GET /v1/endorsement': async () => {
-      endorsement ??= await limited(() => tpm.endorsementCertificate().catch(() => Buffer.alloc(0)));
-      return { certificate: toBase64url(endorsement), attestationKey: toBase64url(tpm.attestationKey) };
+      if (endorsement === undefined || endorsement.unreadable)
+        endorsement = await limited(() => tpm.certificates());
+      return { ...endorsement, attestationKey: toBase64url(tpm.attestationKey) };
     },
     'POST /v1/challenge': async (request) => {
       const credential = Buffer.from((await bodyOf(request, text(2048))).text, 'base64url');
@@ -169,8 +179,10 @@ function operatorRoutes(agent: Agent, controls: Controls): Record<string, Route>
     },
     'POST /v1/root': (request, query) =>
       agent.upgrade(query.get('note') ?? '', kernel ?? fail('missing', 'the kernel comes first'), request),
-    'POST /v1/restart': (_, query) =>
-      controls.restart((['heal', 'resync'] as const).find((repair) => query.has(repair))),
+    'POST /v1/restart': (_, query) => {
+      if (query.has('token')) agent.requestTokenRepair();
+      controls.restart((['heal', 'resync'] as const).find((repair) => query.has(repair)));
+    },
   };
 }
 

@@ -1,32 +1,39 @@
 /** The agent of an appliance. deploy/appliance/init.sh starts it as root, and restarts the machine when it ends. */
 import { once } from 'node:events';
-import { chmodSync, chownSync, mkdirSync } from 'node:fs';
+import { chmodSync, chownSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { listen } from '#platform/http';
 import { readJson } from '#platform/system';
 import * as v from '#protocol/schema';
 import { Agent } from './agent.ts';
 import { commitImage, readEfiFile, stageImage } from './boot-slots.ts';
-import { IMAGE_FILE, imageSchema, PORTS, USERS } from './image.ts';
+import { EVENT_LOG_FILE } from './firmware/event-log.ts';
+import { IMAGE_FILE, imageSchema, PORTS, TOKEN_FOLDER, USERS } from './image.ts';
 import { createListener } from './listener.ts';
 import { measurementOf } from './measure.ts';
 import { ANCHOR_SOCKET, QUOTES_SOCKET, Services } from './services.ts';
 import { runTool } from './tool.ts';
 import { Tpm } from './tpm.ts';
 
+const RETRY_MS = 15 * 60_000;
 const [TPM_FOLDER, STATE_FOLDER] = ['/run/tpm', '/var/lib/appliance'];
 for (const folder of [TPM_FOLDER, STATE_FOLDER]) mkdirSync(folder, { recursive: true, mode: 0o700 });
 
 const image = v.parse(imageSchema, readJson(`/${IMAGE_FILE}`));
 const env = { PATH: '/usr/bin', TPM2TOOLS_TCTI: 'device:/dev/tpmrm0' };
-const tpm = await Tpm.open(TPM_FOLDER, (args, input) =>
-  runTool('tpm2', args, { cwd: TPM_FOLDER, env, input }),
+const readIfThere = (file: string): Buffer | undefined => (existsSync(file) ? readFileSync(file) : undefined);
+const tpm = await Tpm.open(
+  TPM_FOLDER,
+  (args, input) => runTool('tpm2', args, { cwd: TPM_FOLDER, env, input }),
+  readIfThere(EVENT_LOG_FILE),
 );
-const services = new Services(image, measurementOf(tpm.imagePcrs));
+const services = new Services(image, measurementOf(tpm.boot.imagePcrs));
+services.log('agent', `the event log ${tpm.boot.programs ? 'explains' : 'does not explain'} PCR 4`);
 const agent = new Agent(
   {
     serial: image.serial,
     folder: STATE_FOLDER,
+    tokens: `${TOKEN_FOLDER}/tokens`,
     log: (line) => services.log('agent', line),
     apply: (settings, storage) => services.apply(settings, storage),
     token: (slot, pin) => services.token(slot, pin),
@@ -41,6 +48,7 @@ const agent = new Agent(
 );
 const { server, quotes, anchor } = await createListener(agent, tpm, {
   operatorKey: await readEfiFile('::operator.pem').then(String, () => undefined),
+  vendor: readIfThere('/sys/class/dmi/id/sys_vendor')?.toString().trim(),
   logs: () => services.lines,
   doctor: () => services.doctor(),
   addTokens: (files) => services.addTokens(files),
@@ -57,6 +65,8 @@ const { server, quotes, anchor } = await createListener(agent, tpm, {
 await once(createServer(anchor).listen(ANCHOR_SOCKET), 'listening');
 chownSync(ANCHOR_SOCKET, USERS.core, USERS.group);
 await agent.boot();
+// A seal opens only at a boot, so trying again takes a restart.
+if (agent.statement.state === 'lost') setTimeout(() => process.exit(), RETRY_MS);
 setInterval(() => agent.anchor.raise('0').catch(() => undefined), 86_400_000);
 createServer(quotes).listen(QUOTES_SOCKET, () => chmodSync(QUOTES_SOCKET, 0o666));
 await listen(server, { host: '::', port: PORTS.agent });

@@ -1,13 +1,10 @@
 /** Predicts from a unified kernel image what the TPM holds once it has booted (protocol/trust/quote.ts). */
-import { fail, type Id, idFromBytes } from '#protocol/base';
-import { sha256, ZERO_DIGEST } from './tpm-objects.ts';
+import { extended, IMAGE_PROGRAMS, standardBoot } from '#protocol/attestation';
+import { fail, type Id, idFromBytes, idToBytes } from '#protocol/base';
+import { sha256 } from './tpm-objects.ts';
 
 /** In the order in which systemd-stub measures them. */
 export const SECTIONS = ['.linux', '.osrel', '.cmdline', '.initrd'] as const;
-
-/** What the firmware measures before an image, by the TCG's PC Client Platform Firmware Profile. */
-const EV_EFI_ACTION = Buffer.from('Calling EFI Application from Boot Option');
-const EV_SEPARATOR = Buffer.alloc(4);
 
 // The offsets of fields in a PE32+ file, by their names in Microsoft's PE format.
 const E_LFANEW = 0x3c;
@@ -17,15 +14,11 @@ const OPTIONAL_HEADER = { sizeOfHeaders: 60, checkSum: 64, subsystem: 68, certif
 const DATA_DIRECTORY = { size: 4, end: 8 } as const;
 const SECTION_HEADER = { virtualSize: 8, sizeOfRawData: 16, pointerToRawData: 20, end: 40 } as const;
 
-const extended = (digests: readonly Buffer[]): Buffer =>
-  digests.reduce((pcr, digest) => sha256(pcr, digest), ZERO_DIGEST);
-
-/** @returns for each of IMAGE_PCRS, the digests by which a boot extends it @throws `malformed` */
+/** @returns for each of IMAGE_PCRS, the digests by which a standard boot extends it @throws `malformed` */
 export function eventsOf(image: Buffer): Buffer[][] {
   try {
     const started = [
-      sha256(EV_EFI_ACTION),
-      sha256(EV_SEPARATOR),
+      ...standardBoot().map((digest) => Buffer.from(digest, 'hex')),
       authenticode(image),
       authenticode(sectionOf(image, '.linux')),
     ];
@@ -40,7 +33,14 @@ export function eventsOf(image: Buffer): Buffer[][] {
 }
 
 /** @throws `malformed` */
-export const imagePcrsOf = (image: Buffer): Buffer => Buffer.concat(eventsOf(image).map(extended));
+export const imagePcrsOf = (image: Buffer): Buffer =>
+  Buffer.concat(eventsOf(image).map((digests) => idToBytes(extended(digests.map(idFromBytes)))));
+
+/** What the image adds to PCR 4, under any firmware. @throws `malformed` */
+export function programsOf(image: Buffer): Id[] {
+  const [started = []] = eventsOf(image);
+  return started.slice(-IMAGE_PROGRAMS).map(idFromBytes);
+}
 
 export const measurementOf = (imagePcrs: Uint8Array): Id => idFromBytes(sha256(imagePcrs));
 

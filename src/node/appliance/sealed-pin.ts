@@ -1,86 +1,179 @@
 /**
- * Keeps the token's PIN across restarts. It is sealed to this TPM, firmware and image, together with the terms
- * that the custodians agreed to (settings.ts). The files are on the state disk, so the operator may keep old
- * copies. The TPM's counter makes those useless.
+ * Keeps the token's PIN across restarts, sealed to this TPM, firmware and image (docs/spec/seals.md). The files are on
+ * the state disk, so the operator may keep old copies. The TPM's counter makes those useless.
  */
-import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto';
+import { createHmac, randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeAtomically } from '#platform/system';
-import { fail, type Id, Secret } from '#protocol/base';
+import { firmwareId } from '#protocol/attestation';
+import type { Id } from '#protocol/base';
+import { type BootTarget, pcrsOf } from './firmware/boot.ts';
 import { measurementOf } from './measure.ts';
+import { copiesOf, readCopy, writeMirrored } from './seal/mirrored-file.ts';
+import { whyNoneOpens } from './seal/problem.ts';
+import { decryptSeal, encodeSeal, type HeldPin, type Label, parseSeal } from './seal/seal-file.ts';
 import type { Tpm } from './tpm.ts';
 
-export interface HeldPin {
-  readonly pin: Secret<string>;
-  /** With `custody`, `pin` is the whole state of custody.ts. */
-  readonly terms: Id | 'custody';
+export interface OpenedPin extends HeldPin {
+  /** Whether its change was finished, so that no seal with another content opens. */
+  readonly isCommitted: boolean;
+  /** Whether both of its copies open. */
+  readonly isMirrored: boolean;
 }
 
-/** A TPM seals 128 bytes at most. So it seals a key, which encrypts one text only. */
-const [CIPHER, NONCE] = ['aes-256-gcm', Buffer.alloc(12)] as const;
+/** A PIN, and what may unseal it. */
+export interface Sealing {
+  readonly held: HeldPin;
+  readonly targets: readonly BootTarget[];
+}
+
+interface Copy {
+  readonly held: HeldPin;
+  readonly limit: bigint;
+}
+
+const SEAL_FILE = /\.sealed(\.mirror)?$/;
+const COMMIT_FILE = 'committed';
 
 export class SealedPin {
   readonly #tpm: Tpm;
   readonly #folder: string;
-  /** Whether no seal is left that outlasts the next step of the counter. */
-  #isRevoked = false;
 
   constructor(tpm: Tpm, folder: string) {
     this.#tpm = tpm;
     this.#folder = folder;
   }
 
+  /** Of all seals on the disk. One of release 0.4 has none, nor has one that cannot be read. */
+  get labels(): (Label | undefined)[] {
+    return this.#files().map(labelOf);
+  }
+
   /** Call it at each boot, before anything from outside is read. @throws why there is no PIN */
-  async open(): Promise<HeldPin> {
-    const file = this.#fileOf(this.#tpm.imagePcrs);
+  async open(): Promise<OpenedPin> {
+    let copies: [Copy, ...Copy[]];
     try {
-      const [limit = '', ...parts] = readFileSync(file, 'utf8').split(' ');
-      const [pub, priv, text, tag] = parts.map((part) => Buffer.from(part, 'base64'));
-      if (!(pub && priv && text && tag)) return fail('malformed', 'the sealed PIN is damaged');
-      const key = await this.#tpm.unseal({ limit: BigInt(limit), public: pub, private: priv });
-      const cipher = createDecipheriv(CIPHER, key, NONCE, { authTagLength: 16 }).setAuthTag(tag);
-      const [terms, pin] = JSON.parse(String(Buffer.concat([cipher.update(text), cipher.final()])));
-      return { terms, pin: new Secret(pin) };
+      copies = await this.#openCopies();
     } finally {
       await this.#tpm.endUnsealing();
     }
+    const [newest, ...others] = copies;
+    const isMirrored = others.some(({ limit }) => limit === newest.limit);
+    const isCommitted = this.#isMarked(newest) && (await this.#tpm.readCounter('secrets')) === newest.limit;
+    return { ...newest.held, isCommitted, isMirrored };
   }
 
-  /** Seals for this image, or for the next one. No seal outlasts the second step of the counter from now. */
-  async keep({ pin, terms }: HeldPin, imagePcrs: Uint8Array = this.#tpm.imagePcrs): Promise<void> {
-    this.#isRevoked = false;
-    const key = randomBytes(32);
-    const cipher = createCipheriv(CIPHER, key, NONCE);
-    const text = Buffer.concat([cipher.update(JSON.stringify([terms, pin.reveal()])), cipher.final()]);
-    const sealed = await this.#tpm.seal(key, imagePcrs, (await this.#tpm.readCounter()) + 1n);
-    const parts = [sealed.public, sealed.private, text, cipher.getAuthTag()].map((one) =>
-      one.toString('base64'),
-    );
-    writeAtomically(this.#fileOf(imagePcrs), [sealed.limit, ...parts].join(' '));
+  /** Seals for this image, or for the next one, and ends no other seal. */
+  async keep(held: HeldPin, imagePcrs?: Uint8Array, programs?: readonly Id[]): Promise<void> {
+    const { boot } = this.#tpm;
+    await this.#write({ held, targets: [imagePcrs ? { ...boot, imagePcrs, programs } : boot] });
+  }
+
+  /** Ends all earlier seals, of any image. @param held undefined to keep no PIN */
+  revokeOthers(held: HeldPin | undefined): Promise<void> {
+    const sealing = held && { held, targets: [this.#tpm.boot] };
+    return this.replace(sealing, sealing);
   }
 
   /**
-   * Ends all earlier seals, of any image. A new seal is on the disk before each step of the counter, so a power
-   * cut loses nothing.
-   * @param held undefined to keep no PIN
-   * @param images the PCRs of the images that keep it
+   * Ends all seals but those of `next`. That takes two steps of the counter, because a change that was cut short may
+   * have left a seal that outlasts one. The first step keeps `current`, so its commit mark has ended before `next` exists.
    */
-  async revokeOthers(
-    held: HeldPin | undefined,
-    images: readonly Uint8Array[] = [this.#tpm.imagePcrs],
-  ): Promise<void> {
-    for (let steps = this.#isRevoked ? 1 : 2; steps > 0; steps -= 1) {
-      for (const image of images) await (held ? this.keep(held, image) : this.#tpm.readCounter());
-      await this.#tpm.raiseCounter();
-    }
-    this.#isRevoked = true;
-    const kept = held ? images.map((image) => this.#fileOf(image)) : [];
-    for (const name of readdirSync(this.#folder).filter((one) => one.endsWith('.sealed')))
-      if (!kept.includes(join(this.#folder, name))) rmSync(join(this.#folder, name));
+  async replace(current: Sealing | undefined, next: Sealing | undefined): Promise<void> {
+    // A state with a target that cannot be predicted could never be committed, so it must not reach the disk.
+    for (const target of next?.targets ?? []) pcrsOf(target);
+    await this.#tpm.raiseCounter('secrets', await this.#write(current));
+    const limit = await this.#write(next);
+    await this.#tpm.raiseCounter('secrets', limit);
+
+    const mark = next && this.#markOf({ held: next.held, limit });
+    if (mark !== undefined) writeAtomically(join(this.#folder, COMMIT_FILE), mark);
+    const kept = next?.targets.flatMap((target) => copiesOf(this.#fileOf(target, next))) ?? [];
+    for (const file of this.#files()) if (!kept.includes(file)) rmSync(file);
   }
 
-  #fileOf(imagePcrs: Uint8Array): string {
-    return join(this.#folder, `${measurementOf(imagePcrs)}.sealed`);
+  /** @returns newest first */
+  async #openCopies(): Promise<[Copy, ...Copy[]]> {
+    const { boot } = this.#tpm;
+    const files = this.#files(measurementOf(boot.imagePcrs));
+    const copies: Copy[] = [];
+    const errors: unknown[] = [];
+    for (const file of files)
+      try {
+        const seal = parseSeal(readCopy(file));
+        copies.push({ limit: seal.limit, held: decryptSeal(seal, await this.#tpm.unseal(seal)) });
+      } catch (error) {
+        errors.push(error);
+      }
+    const [newest, ...others] = copies.sort((a, b) => Number(b.limit - a.limit));
+    if (newest !== undefined) return [newest, ...others];
+    throw whyNoneOpens(
+      errors,
+      files.flatMap((file) => labelOf(file) ?? []),
+      boot,
+    );
+  }
+
+  /** @returns the limit of the new seals, which outlast one step of the counter */
+  async #write(sealing: Sealing | undefined): Promise<bigint> {
+    const limit = (await this.#tpm.readCounter('secrets')) + 1n;
+    if (sealing === undefined) return limit;
+    // What runs comes first, because after a failed change its only good seal may be in another target's file.
+    const running = sealing.targets.filter((target) => pcrsOf(target).equals(pcrsOf(this.#tpm.boot)));
+    for (const target of new Set([...running, ...sealing.targets])) {
+      // Each copy is sealed by itself, so that one error on the TPM's bus cannot spoil both.
+      const seal = (): Promise<string> => this.#seal(sealing.held, target, limit);
+      writeMirrored(this.#fileOf(target, sealing), [await seal(), await seal()]);
+    }
+    return limit;
+  }
+
+  async #seal(held: HeldPin, target: BootTarget, limit: bigint): Promise<string> {
+    const { boot } = this.#tpm;
+    const { firmware } = target;
+    const events = firmwareId(firmware) === firmwareId(boot.firmware) ? boot.events : [];
+    const key = randomBytes(32);
+    const sealed = await this.#tpm.seal(key, pcrsOf(target), limit);
+    return encodeSeal(held, key, sealed, { isCustody: held.terms === 'custody', firmware, events });
+  }
+
+  /** Under the image's key. (Attack: another system marks a forged state, whose boot then leaves the real one alive.) */
+  #markOf({ held, limit }: Copy): string | undefined {
+    const { imageKey } = this.#tpm;
+    return (
+      imageKey &&
+      createHmac('sha256', imageKey).update(`committed ${limit} ${held.pin.reveal()}`).digest('hex')
+    );
+  }
+
+  #isMarked(copy: Copy): boolean {
+    try {
+      return readFileSync(join(this.#folder, COMMIT_FILE), 'utf8') === this.#markOf(copy);
+    } catch {
+      // Committing again is always safe.
+      return false;
+    }
+  }
+
+  /** An image's first seal has the name that release 0.4 reads. */
+  #fileOf(target: BootTarget, { targets }: Sealing): string {
+    const image = measurementOf(target.imagePcrs);
+    const isFirst = target === targets.find(({ imagePcrs }) => measurementOf(imagePcrs) === image);
+    return join(this.#folder, isFirst ? `${image}.sealed` : `${image}.next-firmware.sealed`);
+  }
+
+  #files(image = ''): string[] {
+    return readdirSync(this.#folder)
+      .filter((name) => name.startsWith(image) && SEAL_FILE.test(name))
+      .map((name) => join(this.#folder, name));
+  }
+}
+
+function labelOf(file: string): Label | undefined {
+  try {
+    return parseSeal(readCopy(file)).label;
+  } catch {
+    return undefined;
   }
 }

@@ -60,17 +60,20 @@ export function uint64(value: bigint): Buffer {
 const nameOf = (...publicArea: readonly Uint8Array[]): Buffer =>
   Buffer.concat([uint16(TPM_ALG_SHA256), sha256(...publicArea)]);
 
-export const COUNTER_INDEX = 0x01484600;
+/** The NV index of each seal's counter. */
+export const COUNTERS = { secrets: 0x01484600, anchor: 0x01484601 } as const;
+export type Counter = keyof typeof COUNTERS;
 export const COUNTER_BYTES = 8;
 
 /** From TPMS_NV_PUBLIC. */
-export const COUNTER_NAME = nameOf(
-  uint32(COUNTER_INDEX),
-  uint16(TPM_ALG_SHA256), // nameAlg
-  uint32(TPMA_NV.counter | TPMA_NV.authRead | TPMA_NV.authWrite | TPMA_NV.noDa | TPMA_NV.written),
-  NO_AUTH_POLICY,
-  uint16(COUNTER_BYTES), // dataSize
-);
+export const counterName = (counter: Counter): Buffer =>
+  nameOf(
+    uint32(COUNTERS[counter]),
+    uint16(TPM_ALG_SHA256), // nameAlg
+    uint32(TPMA_NV.counter | TPMA_NV.authRead | TPMA_NV.authWrite | TPMA_NV.noDa | TPMA_NV.written),
+    NO_AUTH_POLICY,
+    uint16(COUNTER_BYTES), // dataSize
+  );
 
 /** TPMT_PUBLIC without `unique`. Such a key cannot leave its TPM, and signs no quote that the TPM did not make. */
 const ATTESTATION_KEY_TEMPLATE = Buffer.concat([
@@ -131,5 +134,17 @@ export function policyPcr(pcrs: readonly number[], values: Uint8Array): Buffer {
 export function policyCounter(policyDigest: Uint8Array, limit: bigint): Buffer {
   const offset = 0;
   const args = sha256(uint64(limit), uint16(offset), uint16(TPM_EO_UNSIGNED_LE));
-  return sha256(policyDigest, uint32(TPM_CC_POLICY_NV), args, COUNTER_NAME);
+  return sha256(policyDigest, uint32(TPM_CC_POLICY_NV), args, counterName('secrets'));
+}
+
+const RSA_2048_BYTES = 256;
+
+/** Tells for which endorsement key a file of tpm2_makecredential is. */
+export function algorithmOfCredential(file: Uint8Array): 'rsa' | 'ecc' {
+  const read = new TpmReader(file);
+  read.uint32(); // the file's magic
+  read.uint32(); // its version
+  read.tpm2b(); // TPM2B_ID_OBJECT
+  const encryptedSecret = read.tpm2b();
+  return encryptedSecret.length === RSA_2048_BYTES ? 'rsa' : 'ecc';
 }

@@ -6,12 +6,17 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { oneAtATime } from '#platform/system';
-import { FIRMWARE_PCRS, IMAGE_PCRS, SHA256_DIGEST_SIZE } from '#protocol/attestation';
+import { BOOT_PCR, FIRMWARE_PCRS, IMAGE_PCRS, SHA256_DIGEST_SIZE } from '#protocol/attestation';
 import { fail } from '#protocol/base';
+import { type Boot, bootOf } from './firmware/boot.ts';
+import { Unopened } from './seal/problem.ts';
+import { readEndorsement, type TpmCertificates } from './tpm-certificates.ts';
 import {
+  algorithmOfCredential,
   COUNTER_BYTES,
-  COUNTER_INDEX,
-  COUNTER_NAME,
+  COUNTERS,
+  type Counter,
+  counterName,
   parseAttestationKey,
   parseSignature,
   policyCounter,
@@ -19,9 +24,7 @@ import {
   uint64,
   ZERO_DIGEST,
 } from './tpm-objects.ts';
-
-/** Runs `tpm2` with these arguments in the TPM's folder, and returns its standard output. */
-export type Tpm2 = (args: readonly string[], input?: Uint8Array) => Promise<Buffer>;
+import { hasResponseCode, nvHandle, nvIndices, type Tpm2 } from './tpm-tools.ts';
 
 export interface Sealed {
   /** It opens while the counter is at most this. */
@@ -34,35 +37,58 @@ const QUOTED = [...FIRMWARE_PCRS, ...IMAGE_PCRS];
 /** Zero until the agent has tried to unseal. So a secret opens once in a boot. */
 const ONCE_PCR = 15;
 const POLICY_PCRS = [...QUOTED, ONCE_PCR];
-const FIRMWARE_BYTES = SHA256_DIGEST_SIZE * FIRMWARE_PCRS.length;
+/** Those that the firmware must leave alone. */
+export const AGENT_PCRS = [...IMAGE_PCRS.filter((pcr) => pcr !== BOOT_PCR), ONCE_PCR];
 const bank = (pcrs: readonly number[]): string => `sha256:${pcrs.join(',')}`;
 
-const COUNTER = `0x${COUNTER_INDEX.toString(16)}`;
 const COUNTER_ATTRIBUTES = 'nt=counter|authread|authwrite|no_da';
-/** The NV index of the certificate for RSA 2048, by the TCG's EK Credential Profile. */
-const ENDORSEMENT_CERTIFICATE = '0x01c00002';
 const FIXED = 'fixedtpm|fixedparent|noda';
 const KEY = `${FIXED}|sensitivedataorigin|userwithauth|restricted`;
+
+/** Real TPMs time out now and then, and an unsealing fails if any PCR changes meanwhile. */
+const TRIES = 3;
+
+/** Holds while the quoted PCRs have these values, until `endUnsealing`. */
+const policyOf = (pcrs: Uint8Array): Buffer => policyPcr(POLICY_PCRS, Buffer.concat([pcrs, ZERO_DIGEST]));
+
+/** Tells the answers that no retry changes from errors that may pass. */
+function explainUnsealing(error: unknown): never {
+  if (hasResponseCode(error, 'TPM_RC_POLICY')) throw new Unopened('old-disk', 'the TPM has ended this seal');
+  if (hasResponseCode(error, 'TPM_RC_POLICY_FAIL'))
+    throw new Unopened('other-firmware', 'a policy check failed: the PCRs differ from those of the seal');
+  if (hasResponseCode(error, 'TPM_RC_INTEGRITY'))
+    throw new Unopened('damaged', 'the seal is damaged, or is of another TPM, or this TPM was cleared');
+  throw error;
+}
 
 export class Tpm {
   readonly #folder: string;
   readonly #tpm2: Tpm2;
   readonly #inTurn = oneAtATime();
-  #hasEndorsementKey = false;
+  /** A TPM may take a minute to derive one. */
+  readonly #endorsementKeys = new Set<string>();
+  /** Those whose Name was checked in this boot. */
+  readonly #counters = new Set<Counter>();
+  #hasEndedUnsealing = false;
+  readonly #eventLog: Buffer | undefined;
+  #boot: Boot | undefined;
   /** A secret that this TPM gives only to this image, once in a boot. `endUnsealing` fetches it. */
   imageKey: Buffer | undefined;
 
-  private constructor(folder: string, tpm2: Tpm2) {
+  private constructor(folder: string, tpm2: Tpm2, eventLog: Buffer | undefined) {
+    this.#eventLog = eventLog;
     this.#folder = folder;
     this.#tpm2 = tpm2;
   }
 
   /** Both keys are primary, so the TPM derives the same ones at each boot. @param folder private, in memory */
-  static async open(folder: string, tpm2: Tpm2): Promise<Tpm> {
-    const tpm = new Tpm(folder, tpm2);
-    await tpm.#run(`createprimary -C e -G ecc256:ecdsa-sha256:null -a ${KEY}|sign -c ak -o ak.pub`);
-    await tpm.#run(`createprimary -C o -G ecc256:null:aes128cfb -a ${KEY}|decrypt -c parent`);
-    await tpm.#run(`pcrread ${bank(QUOTED)} -o pcrs`);
+  static async open(folder: string, tpm2: Tpm2, eventLog?: Buffer): Promise<Tpm> {
+    const tpm = new Tpm(folder, tpm2, eventLog);
+    await tpm.#retrying(async () => {
+      await tpm.#run(`createprimary -C e -G ecc256:ecdsa-sha256:null -a ${KEY}|sign -c ak -o ak.pub`);
+      await tpm.#run(`createprimary -C o -G ecc256:null:aes128cfb -a ${KEY}|decrypt -c parent`);
+      await tpm.#run(`pcrread ${bank(QUOTED)} -o pcrs`);
+    });
     if (tpm.pcrs.length !== SHA256_DIGEST_SIZE * QUOTED.length)
       fail('configuration', 'the TPM has no bank of SHA-256');
     return tpm;
@@ -73,8 +99,9 @@ export class Tpm {
     return this.#read('pcrs');
   }
 
-  get imagePcrs(): Buffer {
-    return this.pcrs.subarray(FIRMWARE_BYTES);
+  get boot(): Boot {
+    this.#boot ??= bootOf(this.pcrs, this.#eventLog);
+    return this.#boot;
   }
 
   /** x || y. */
@@ -89,93 +116,125 @@ export class Tpm {
     });
   }
 
-  /** @returns DER, for the RSA endorsement key */
-  endorsementCertificate(): Promise<Buffer> {
-    return this.#inTurn(() => this.#run(`nvread ${ENDORSEMENT_CERTIFICATE}`));
+  certificates(): Promise<TpmCertificates> {
+    return this.#retrying(() => readEndorsement(this.#tpm2));
   }
 
   /** Decrypts a challenge, which needs both the endorsement key and the attestation key (part 1, section 24). */
   activate(credential: Uint8Array): Promise<Buffer> {
     return this.#inTurn(async () => {
-      if (!this.#hasEndorsementKey) await this.#run('createek -G rsa -c ek');
-      this.#hasEndorsementKey = true;
+      const algorithm = algorithmOfCredential(credential);
+      if (!this.#endorsementKeys.has(algorithm))
+        await this.#run(`createek -G ${algorithm} -c ek-${algorithm}`);
+      this.#endorsementKeys.add(algorithm);
       this.#write('credential', credential);
-      await this.#inSession(async () => {
+      await this.#inSession('policy', async () => {
         await this.#run('policysecret -S session -c e');
-        await this.#run('activatecredential -c ak -C ek -i credential -o answer -P session:session');
+        await this.#run(
+          `activatecredential -c ak -C ek-${algorithm} -i credential -o answer -P session:session`,
+        );
       });
       return this.#read('answer');
     });
   }
 
   /** Makes the counter if there is none. A counter that is made again never begins below an earlier one. */
-  readCounter(): Promise<bigint> {
-    return this.#inTurn(async () => {
-      const isOurs = async () =>
-        (await this.#run(`nvreadpublic ${COUNTER}`).catch(() => '')).includes(COUNTER_NAME.toString('hex'));
-      // Attack: an ordinary index with a high value stands in for the counter, and no seal ever expires.
-      if (!(await isOurs())) {
-        await this.#run(`nvundefine ${COUNTER}`).catch(() => undefined);
-        await this.#run(`nvdefine ${COUNTER} -s ${COUNTER_BYTES} -a ${COUNTER_ATTRIBUTES}`);
-        await this.#run(`nvincrement ${COUNTER}`);
-      }
-      return (await this.#run(`nvread ${COUNTER} -s ${COUNTER_BYTES}`)).readBigUInt64BE();
+  readCounter(counter: Counter): Promise<bigint> {
+    return this.#retrying(() => this.#readCounter(counter));
+  }
+
+  /** One step, to `value`. A step that timed out may have happened, so each try reads first. */
+  raiseCounter(counter: Counter, value: bigint): Promise<void> {
+    return this.#retrying(async () => {
+      const found = await this.#readCounter(counter);
+      if (found === value) return;
+      if (found !== value - 1n) fail('system', "the TPM's counter has another value than a moment ago");
+      await this.#run(`nvincrement ${nvHandle(COUNTERS[counter])}`);
     });
   }
 
-  async raiseCounter(): Promise<void> {
-    await this.#inTurn(() => this.#run(`nvincrement ${COUNTER}`));
-  }
-
-  /** Seals at most 128 bytes for this firmware, and for an image with these values of its PCRs. */
-  seal(secret: Uint8Array, imagePcrs: Uint8Array, limit: bigint): Promise<Sealed> {
-    const policy = policyCounter(this.#policyOf(imagePcrs), limit);
-    return this.#inTurn(async () => {
-      this.#write('policy', policy);
-      await this.#run(`create -C parent -L policy -a ${FIXED}|adminwithpolicy -i - -u pub -r priv`, secret);
+  /** Seals at most 128 bytes for these values of the quoted PCRs. Loading the result shows that it is whole. */
+  seal(secret: Uint8Array, pcrs: Uint8Array, limit: bigint): Promise<Sealed> {
+    return this.#retrying(async () => {
+      this.#write('policy', policyCounter(policyOf(pcrs), limit));
+      const options = `-L policy -a ${FIXED}|adminwithpolicy -i - -u pub -r priv`;
+      await this.#inSession('hmac', () =>
+        this.#run(`create -C parent -P session:session ${options}`, secret),
+      );
+      await this.#run('load -C parent -u pub -r priv -c sealed');
       return { limit, public: this.#read('pub'), private: this.#read('priv') };
     });
   }
 
   unseal(sealed: Sealed): Promise<Buffer> {
-    return this.#inTurn(async () => {
+    const unsealOnce = async (): Promise<Buffer> => {
       this.#write('pub', sealed.public);
       this.#write('priv', sealed.private);
       await this.#run('load -C parent -u pub -r priv -c sealed');
-      return this.#inSession(async () => {
+      return this.#inSession('policy', async () => {
         await this.#run(`policypcr -S session -l ${bank(POLICY_PCRS)}`);
-        await this.#run(`policynv -S session -i - ${COUNTER} ule`, uint64(sealed.limit));
+        await this.#run(`policynv -S session -i - ${nvHandle(COUNTERS.secrets)} ule`, uint64(sealed.limit));
         return this.#run('unseal -c sealed -p session:session');
       });
-    });
+    };
+    return this.#retrying(() => unsealOnce().catch(explainUnsealing));
   }
 
   /** Nothing can be unsealed after this, until the next boot. */
   async endUnsealing(): Promise<void> {
-    this.imageKey = await this.#inTurn(() => this.#deriveImageKey()).catch(() => undefined);
-    await this.#inTurn(() => this.#run(`pcrextend ${ONCE_PCR}:sha256=${ZERO_DIGEST.toString('hex')}`));
+    if (this.#hasEndedUnsealing) return;
+    // Not every TPM has HMAC keys, and only TPM custody needs one.
+    this.imageKey ??= await this.#retrying(() => this.#deriveImageKey()).catch(() => undefined);
+    await this.#retrying(() => this.#run(`pcrextend ${ONCE_PCR}:sha256=${ZERO_DIGEST.toString('hex')}`));
+    this.#hasEndedUnsealing = true;
+  }
+
+  async #readCounter(counter: Counter): Promise<bigint> {
+    if (!this.#counters.has(counter)) await this.#provideCounter(counter);
+    this.#counters.add(counter);
+    return (await this.#run(`nvread ${nvHandle(COUNTERS[counter])} -s ${COUNTER_BYTES}`)).readBigUInt64BE();
+  }
+
+  async #provideCounter(counter: Counter): Promise<void> {
+    const handle = nvHandle(COUNTERS[counter]);
+    const isOurs = async (): Promise<boolean> =>
+      (await this.#run(`nvreadpublic ${handle}`)).includes(counterName(counter).toString('hex'));
+    if ((await nvIndices(this.#tpm2)).includes(COUNTERS[counter])) {
+      // Twice, because deleting our own counter would end its seal.
+      if ((await isOurs()) || (await isOurs())) return;
+      // Attack: an ordinary index stands in for the counter, and no seal ever expires.
+      await this.#run(`nvundefine ${handle}`);
+    }
+    await this.#run(`nvdefine ${handle} -s ${COUNTER_BYTES} -a ${COUNTER_ATTRIBUTES}`);
+    await this.#run(`nvincrement ${handle}`);
   }
 
   /** A primary key follows from its template, so none that lacks the policy is the same. */
   async #deriveImageKey(): Promise<Buffer> {
-    this.#write('policy', this.#policyOf(this.imagePcrs));
+    this.#write('policy', policyOf(this.pcrs));
     await this.#run(
       `createprimary -C o -G hmac -L policy -a ${FIXED}|sensitivedataorigin|adminwithpolicy|sign -c mac`,
     );
-    return this.#inSession(async () => {
+    return this.#inSession('policy', async () => {
       await this.#run(`policypcr -S session -l ${bank(POLICY_PCRS)}`);
       return this.#run('hmac -c mac -g sha256 -p session:session policy');
     });
   }
 
-  /** Holds for this firmware and that image, until `endUnsealing`. */
-  #policyOf(imagePcrs: Uint8Array): Buffer {
-    const firmwarePcrs = this.pcrs.subarray(0, FIRMWARE_BYTES);
-    return policyPcr(POLICY_PCRS, Buffer.concat([firmwarePcrs, imagePcrs, ZERO_DIGEST]));
+  #retrying<T>(work: () => Promise<T>): Promise<T> {
+    return this.#inTurn(async () => {
+      for (let left = TRIES - 1; ; left -= 1)
+        try {
+          return await work();
+        } catch (error) {
+          if (left === 0 || error instanceof Unopened) throw error;
+        }
+    });
   }
 
-  async #inSession<T>(use: () => Promise<T>): Promise<T> {
-    await this.#run('startauthsession --policy-session -S session');
+  /** The session is salted, and encrypts the secret of a command and of its answer on the bus (part 1, section 21). */
+  async #inSession<T>(type: 'policy' | 'hmac', use: () => Promise<T>): Promise<T> {
+    await this.#run(`startauthsession --${type}-session --key-context parent -S session`);
     try {
       return await use();
     } finally {

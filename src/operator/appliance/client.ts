@@ -1,6 +1,7 @@
 /** Speaks to the agent of an appliance (src/node/appliance/listener.ts). */
 import { Readable } from 'node:stream';
 import { refusal } from '#hsm/config';
+import { firmwareEvents } from '#node/appliance';
 import { HttpClient } from '#platform/http';
 import { heldToken, parseQuote, type Quote } from '#protocol/attestation';
 import { fail, HoldfastError, type Id, idFromBytes, parseJsonText, systemRandom } from '#protocol/base';
@@ -14,6 +15,12 @@ export const agentStatus = v.object({
   given: v.array(v.object({ index: v.int(), custodian: v.string() })),
   needed: v.int(),
   custody: v.optional(heldToken),
+  /** Release 0.4 has none of these three. */
+  problem: v.optional(v.object({ cause: v.string(), message: v.string() })),
+  allowances: v.optional(
+    v.array(v.object({ what: v.string(), left: v.int(), days: v.int(), isAwaited: v.boolean() })),
+  ),
+  operatorKey: v.optional(v.string()),
 });
 export type AgentStatus = v.Output<typeof agentStatus>;
 
@@ -62,6 +69,15 @@ export async function callAgent<T>(
 /** Nobody signs it. */
 export const fetchStatus = (url: string): Promise<AgentStatus> =>
   callAgent({ url }, '/v1/status', agentStatus);
+
+const firmwareReport = v.object({ vendor: v.optional(v.text(255)), events: firmwareEvents });
+
+/** Nobody signs it. It is empty for a host of release 0.4. */
+export function fetchFirmware(url: string): Promise<v.Output<typeof firmwareReport>> {
+  return callAgent({ url }, '/v1/firmware', firmwareReport).catch((error: HoldfastError) =>
+    error.code === 'not-found' ? { events: [] } : Promise.reject(error),
+  );
+}
 
 /** The caller must verify it. */
 export async function fetchQuote(

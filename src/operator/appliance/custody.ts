@@ -1,6 +1,6 @@
 /** The operator's calls to a host in TPM custody (node/appliance/custody-calls.ts). */
 import { type CustodyCall, operatorChallenge, type WaitProof } from '#node/appliance';
-import { type HeldToken, verifyQuote } from '#protocol/attestation';
+import { type Firmware, type HeldToken, verifyQuote } from '#protocol/attestation';
 import { fromBase64url, type Id, toBase64url } from '#protocol/base';
 import { verifyP256 } from '#protocol/formats';
 import * as v from '#protocol/schema';
@@ -13,14 +13,26 @@ export async function operatorAccess(url: string, certificate: string, signer: S
   return { url, certificate, authorization: toBase64url(await signer.sign(operatorChallenge(certificate))) };
 }
 
+export interface ReachedHost {
+  readonly access: AgentAccess;
+  readonly held: HeldToken | undefined;
+  readonly image: Id;
+  readonly firmware: Firmware;
+}
+
 /** @throws `not-signed` unless the TPM with this key answers; `unreachable` */
 export async function reachHost(
   { url, attestationKey }: { readonly url: string; readonly attestationKey: string },
   signer: Signer,
-): Promise<{ access: AgentAccess; held: HeldToken | undefined }> {
+): Promise<ReachedHost> {
   const { quote, nonce } = await fetchQuote(url);
-  const { certificate, custody } = verifyQuote(quote, fromBase64url(attestationKey), nonce, verifyP256);
-  return { access: await operatorAccess(url, certificate, signer), held: custody };
+  const { certificate, custody, image, digests } = verifyQuote(
+    quote,
+    fromBase64url(attestationKey),
+    nonce,
+    verifyP256,
+  );
+  return { access: await operatorAccess(url, certificate, signer), held: custody, image, firmware: digests };
 }
 
 export async function askHost<T>(access: AgentAccess, name: CustodyCall, argument?: unknown): Promise<T> {

@@ -10,17 +10,22 @@ import {
   makeCredential,
   parseCertificate,
 } from '#node/appliance';
-import { verifyQuote } from '#protocol/attestation';
+import { programsIn, verifyQuote } from '#protocol/attestation';
 import { fail, fromBase64url, toBase64url, toId } from '#protocol/base';
 import { hash, verifyP256 } from '#protocol/formats';
 import * as v from '#protocol/schema';
-import { callAgent, fetchQuote } from './client.ts';
+import { callAgent, fetchFirmware, fetchQuote } from './client.ts';
 
 export const enrolment = v.object({
   /** DER, in base64url. */
   certificate: v.string(),
+  intermediates: v.exactOptional(v.string()),
   attestationKey: v.string(),
   firmware: v.string(),
+  /** The digests of what that runs before the image. */
+  firmwarePrograms: v.exactOptional(v.array(v.string())),
+  /** Of the machine, by its own word. */
+  vendor: v.exactOptional(v.string()),
   /** The measurement of what ran. */
   image: v.string(),
 });
@@ -46,8 +51,42 @@ export async function enrol(url: string, given?: string): Promise<Enrolment> {
   if ((await activate(url, toBase64url(await makeCredential(told, secret)))) !== toBase64url(secret))
     fail('not-signed', `the TPM at ${url} does not have both its endorsement key and this attestation key`);
   const { quote, nonce } = await fetchQuote(url);
-  const { firmware, image } = verifyQuote(quote, key, nonce, verifyP256);
-  return { certificate: told.certificate, attestationKey: toBase64url(key), firmware, image };
+  const { firmware, image, digests } = verifyQuote(quote, key, nonce, verifyP256);
+  const firmwarePrograms = programsIn(digests);
+  const { vendor } = await fetchFirmware(url);
+  const { certificate, intermediates } = told;
+  return {
+    certificate,
+    ...(intermediates && { intermediates }),
+    attestationKey: toBase64url(key),
+    firmware,
+    ...(firmwarePrograms.length > 0 && { firmwarePrograms }),
+    ...(vendor && { vendor }),
+    image,
+  };
+}
+
+export const unapprovedPrograms = (
+  { firmwarePrograms = [] }: Enrolment,
+  approved: readonly string[] = [],
+): string[] => firmwarePrograms.filter((digest) => !approved.includes(digest));
+
+/** @throws `not-allowed` naming each program that runs before the image, and that people have not approved */
+export async function requireApprovedPrograms(
+  url: string,
+  host: Enrolment,
+  approved?: readonly string[],
+): Promise<void> {
+  const unapproved = unapprovedPrograms(host, approved);
+  if (unapproved.length === 0) return;
+  const { events } = await fetchFirmware(url);
+  const named = unapproved.map(
+    (digest) => `${events.find((one) => one.digest === digest)?.what ?? 'a program'} (${digest})`,
+  );
+  fail(
+    'not-allowed',
+    `before the image, the host at ${url} runs ${named.join(', and ')}. That could change the image: remove it from the boot order, or, if it is the vendor's own, add its digest to "appliance.firmwarePrograms"`,
+  );
 }
 
 /** What the fleet entry says of an enrolled host. */

@@ -132,7 +132,7 @@ export function describeStatus(
       custody && settings.custody?.isSpare
         ? 'has its spare on this host'
         : 'has no settings: holdfast appliance install',
-    lost: 'cannot open its token. Bring back the newest disk and the old firmware, or replace the token',
+    lost: 'cannot open its token',
     custodians: `waits for custodians${needed > 0 ? `: ${given.length} of ${needed} have come` : ''}`,
     starting: 'has its PIN, and starts',
     running: settled ? 'runs' : 'runs, and has not been ready yet',

@@ -10,15 +10,20 @@ import * as v from '#protocol/schema';
 import type { Signer } from '../ceremony/transcript/signature.ts';
 import { type AgentAccess, callAgent, fetchQuote } from './client.ts';
 import { operatorAccess, waitProofFor } from './custody.ts';
-import { activate, type Enrolment, enrol, fetchEndorsement } from './enrol.ts';
+import { activate, type Enrolment, enrol, fetchEndorsement, requireApprovedPrograms } from './enrol.ts';
 import type { LogAccess } from './wait-proof.ts';
 
 type Pin = Parameters<CeremonyToken['adopt']>[0];
 const textOf = (pin: Pin): string => ('pin' in pin ? pin.pin : readSecret(pin.file, 'the PIN file'));
 
 /** A host that gets a sealed policy needs a true endorsement certificate, as its spares will. */
-export const isCertified = ({ certificate }: Enrolment, { makers, policy }: ApplianceLocation): boolean =>
-  policy ? isEndorsed(certificate, makers) : hasVendorRoot(certificate, makers);
+export const isCertified = (
+  { certificate, intermediates }: Enrolment,
+  { makers, policy }: ApplianceLocation,
+): boolean =>
+  policy
+    ? isEndorsed(certificate, makers, { intermediates })
+    : hasVendorRoot(certificate, makers, { intermediates });
 
 /** Enrols the host. @throws `not-allowed` unless it is one that the location permits; as `enrol` */
 export async function requireHost(location: ApplianceLocation): Promise<Enrolment> {
@@ -128,6 +133,7 @@ export class ApplianceToken implements CeremonyToken {
   async attest(): Promise<{ readonly host: Enrolment; readonly attested: Attested }> {
     this.#host ??= requireHost(this.#appliance);
     const [host, { quote, nonce }] = [await this.#host, await fetchQuote(this.#appliance.url)];
+    await requireApprovedPrograms(this.#appliance.url, host, this.#appliance.firmwarePrograms);
     const attested = verifyQuote(quote, fromBase64url(host.attestationKey), nonce, verifyP256);
     return attested.image === host.image && attested.firmware === host.firmware
       ? { host, attested }

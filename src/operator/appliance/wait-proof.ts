@@ -1,5 +1,5 @@
 /** Collects from the log what a host's gate needs to accept a change (node/appliance/custody/gate.ts). */
-import type { WaitProof } from '#node/appliance';
+import type { Approval, WaitProof } from '#node/appliance';
 import { changeIdsIn, headPrefix } from '#protocol/attestation';
 import { fail, fromUtf8, type Id, toBase64url } from '#protocol/base';
 import * as v from '#protocol/schema';
@@ -33,19 +33,34 @@ export interface Challenge {
   readonly size: number;
 }
 
+async function withWitness<T>(
+  log: LogAccess,
+  use: (get: (path: string) => Promise<Uint8Array>) => Promise<T>,
+): Promise<T> {
+  const web = new Web({ authority: log.authority, who: 'the witness' });
+  const get = async (path: string): Promise<Uint8Array> =>
+    (await web.get(`${log.url}/${path}`)) ??
+    fail('not-found', `the witness has no /${path.split('/')[0]}: it must run release 0.5 or later`);
+  return use(get).finally(() => web.close());
+}
+
+/** @throws `not-allowed` unless a person at the witness has approved the change; `unreachable` */
+export function fetchApproval(log: LogAccess, change: Id, nonce: Id): Promise<Approval> {
+  return withWitness(log, async (get) => ({
+    root: log.root,
+    head: fromUtf8(await get(`head/${change}/${nonce}`)),
+  }));
+}
+
 /** @throws `missing` if the newest entry does not list the change; `unreachable`; the witness's refusal */
 export async function fetchWaitProof(
   log: LogAccess,
   change: Id,
   { nonce, size: seen }: Challenge,
 ): Promise<WaitProof> {
-  const web = new Web({ authority: log.authority, who: 'the witness' });
-  const get = async (path: string): Promise<Uint8Array> =>
-    (await web.get(`${log.url}/${path}`)) ??
-    fail('not-found', `the witness has no /${path.split('/')[0]}: it must run release 0.5 or later`);
-  try {
+  return withWitness(log, async (get) => {
     const checkpoints = [...log.checkpoints, fromUtf8(await get('checkpoint'))];
-    const head = fromUtf8(await get(`head/${change}/${nonce}`));
+    const { root, head } = await fetchApproval(log, change, nonce);
     const { size } = parseCheckpoint(parseNote(head).text.slice(headPrefix(nonce, change).length));
     if (size < seen) fail('alarm', 'the log is shorter than this host has seen it', { size, seen });
     const leaves: Uint8Array[] = [];
@@ -63,10 +78,8 @@ export async function fetchWaitProof(
         { change },
       );
     const sinceListing = checkpoints.filter((text) => first < sizeOf(text) && sizeOf(text) <= size);
-    return { root: log.root, head, ...(await merkleProofs(leaves, first, sinceListing, seen)) };
-  } finally {
-    await web.close();
-  }
+    return { root, head, ...(await merkleProofs(leaves, first, sinceListing, seen)) };
+  });
 }
 
 const sizeOf = (checkpoint: string): number => parseCheckpoint(parseNote(checkpoint).text).size;

@@ -1,13 +1,16 @@
 /** The commands of `holdfast appliance` for a deployment in TPM custody. */
-import { Command } from 'commander';
-import { print } from '#platform/output';
+import { Command, Option } from 'commander';
+import { EXIT, print, say } from '#platform/output';
 import type { Signer } from '../ceremony/transcript/signature.ts';
+import { vendorsOf } from '../deployment/appliance.ts';
+import { advanceFirmware, type FirmwareOptions, type FirmwareStep } from '../deployment/custody/firmware.ts';
 import { advancePolicy, type PolicyStep } from '../deployment/custody/policy.ts';
+import { readmitHosts } from '../deployment/custody/readmit.ts';
 import { retireHost } from '../deployment/custody/retire.ts';
 import type { Deployment } from '../deployment/deployment.ts';
 import { generate } from '../deployment/generate.ts';
 import { History } from '../deployment/history.ts';
-import { APPROVE, OPERATOR_CONFIG } from '../deployment/layout.ts';
+import { APPROVE, EXTRA_STARTS_FILE, OPERATOR_CONFIG } from '../deployment/layout.ts';
 import { DEPLOYMENT_FILE, readDeployment } from '../deployment/read.ts';
 import { readRelease } from '../deployment/release.ts';
 import { LineReader } from './ceremony/line-reader.ts';
@@ -24,6 +27,13 @@ const DONE: Readonly<Record<PolicyStep, string>> = {
   proposed: `A new policy is proposed. ${APPROVE} Then: ${PUBLISH}\nAfter the waiting time, run this command again.`,
   changed: `The hosts have sealed the new policy. Next: ${PUBLISH}`,
   unchanged: 'The hosts have sealed the policy that the deployment file describes.',
+};
+
+const FIRMWARE_DONE: Readonly<Record<FirmwareStep, string>> = {
+  proposed: `The firmware is proposed. Do not update the host yet. ${APPROVE} Then: ${PUBLISH}\nAfter the waiting time, run this command again, without --like.`,
+  sealed: 'The token opens under both firmwares. Update the host now, and then run this command again.',
+  updated: `The token opens only under the new firmware. Next: ${PUBLISH}`,
+  cancelled: `The token opens only under the old firmware. Next: ${PUBLISH}`,
 };
 
 export function openOperatorKey(file: string): Promise<Signer> {
@@ -55,9 +65,11 @@ export function custodyCommands(): Command[] {
   )
     .option('--without <tokens...>', 'leave out the hosts of these tokens, such as a dead spare')
     .action(async ({ without = [], ...options }: Options & { without?: string[] }) => {
-      const step = await onDeployment(options, (deployment, history, signer) =>
-        advancePolicy(deployment, history, { signer, without }),
-      );
+      const step = await onDeployment(options, (deployment, history, signer) => {
+        if (deployment.appliance)
+          for (const one of vendorsOf(deployment).unreadable) say(`warning: left out: ${one}`);
+        return advancePolicy(deployment, history, { signer, without });
+      });
       print(DONE[step]);
     });
   const retire = command('retire', 'under TPM custody: have a replaced host destroy its keys, and prove it')
@@ -70,5 +82,36 @@ export function custodyCommands(): Command[] {
       );
       print(`The host of ${token} has destroyed its keys. To make its proof public: ${PUBLISH}`);
     });
-  return [policy, retire];
+  const firmware = command(
+    'firmware',
+    "under TPM custody: take the next step of an update of a host's firmware",
+  )
+    .argument('<token>', 'the token on that host: node-1, or a later one such as node-1-spare-1')
+    .option('--like <url>', 'to begin: the agent of a host without a token, which has the new firmware')
+    .option('--without-spare', 'go on although the site has no spare')
+    .addOption(new Option('--cancel', 'give the update up').conflicts('like'))
+    .action(async (token: string, options: Options & Omit<FirmwareOptions, 'signer' | 'say'>) => {
+      const step = await onDeployment(options, (deployment, history, signer) =>
+        advanceFirmware(deployment, history, token, { ...options, signer, say }),
+      );
+      print(FIRMWARE_DONE[step]);
+    });
+  const readmit = command(
+    'readmit',
+    'under TPM custody: after too many power cuts, get one more start from the witness',
+  ).action(async ({ key, file }: Options) => {
+    const deployment = readDeployment(file);
+    const { started, proposed } = await readmitHosts(
+      deployment,
+      new History(deployment),
+      await openOperatorKey(key),
+    );
+    if (started.length > 0) print(`These vote again within a few minutes: ${started.join(', ')}.`);
+    if (proposed.length === 0) return;
+    print(
+      `These wait for the witness: ${proposed.join(', ')}. Send it ${EXTRA_STARTS_FILE} for "holdfast witness approve", and then run this command again.`,
+    );
+    process.exitCode = EXIT.waiting;
+  });
+  return [policy, firmware, readmit, retire];
 }

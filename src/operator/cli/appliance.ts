@@ -1,10 +1,12 @@
 /** `holdfast appliance`: builds the image of an appliance, and looks after its hosts from outside. */
 import { join, resolve } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { print, printJson, say } from '#platform/output';
+import { EVENT_LOG_FILE } from '#node/appliance';
+import { EXIT, print, printJson, say } from '#platform/output';
 import { fail, toId } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { buildImage, readImage } from '../appliance/build.ts';
+import { checkEventLog, checkMachine, THIS_MACHINE } from '../appliance/check-machine.ts';
 import { type AgentAccess, callAgent, fetchStatus } from '../appliance/client.ts';
 import { DISK_GIB_MIN, writeDisk } from '../appliance/disk.ts';
 import {
@@ -17,12 +19,13 @@ import {
   showWaited,
   upgrade,
 } from '../appliance/host.ts';
+import { troublesOf } from '../appliance/status.ts';
 import { keyObjectOf } from '../ceremony/transcript/signature.ts';
 import { HOSTS, OPERATOR } from '../deployment/layout.ts';
 import { readLogAccess } from '../publish/log-access.ts';
 import { OperatorState } from '../publish/state.ts';
 import { custodyCommands, openOperatorKey } from './appliance-custody.ts';
-import { showParts } from './doctor.ts';
+import { conclude, showParts } from './doctor.ts';
 
 const atLeast = (least: number) => (text: string) => {
   if (!/^\d{1,9}$/.test(text) || Number(text) < least)
@@ -35,6 +38,7 @@ export function applianceCommands(): Command {
   const group = new Command('appliance').description(
     'Build the image of a host on which nobody logs in, and look after such hosts',
   );
+  addCheck(group);
   addBuild(group);
   const onHost = <T>(
     name: string,
@@ -88,7 +92,10 @@ export function applianceCommands(): Command {
       await callAgent(access, `/v1/restart?${repair}`, v.unknown(), {});
     },
   ).addOption(
-    new Option('--repair <how>', 'as the flags of "holdfast node start"').choices(['heal', 'resync']),
+    new Option(
+      '--repair <how>',
+      'as the flags of "holdfast node start"; "token" makes the partition of a token anew, from its copy',
+    ).choices(['heal', 'resync', 'token']),
   );
   group
     .command('status')
@@ -101,16 +108,38 @@ export function applianceCommands(): Command {
       const status = await fetchStatus(host.settings.url);
       if (json) printJson(status);
       else print(describeStatus(host, status));
+      const troubles = troublesOf(status, host.settings.custody !== undefined);
+      for (const { level, message, next } of troubles) say(`${level}: ${message}. ${next}`);
+      if (troubles.some(({ level }) => level === 'error')) process.exitCode = EXIT.failure;
     });
   return group.addHelpText(
     'after',
     `
 Examples:
+  holdfast appliance check
   holdfast appliance build holdfast-0.5.0-linux-x64.tar --out image-1
   holdfast appliance disk image-1 --operator KEY --out disk.raw
   holdfast appliance install node-1 --key ada.key
   holdfast appliance upgrade node-1 --key ada.key --image image-2`,
   );
+}
+
+function addCheck(group: Command): void {
+  group
+    .command('check')
+    .description('say whether a machine will do as an appliance; run it as root on any Linux there')
+    .option('--event-log <file>', `in place of this machine: a copy of another one's ${EVENT_LOG_FILE}`)
+    .addOption(
+      new Option('--makers <path>', "check the TPM's certificate against those of these vendors").conflicts(
+        'eventLog',
+      ),
+    )
+    .option('--json', 'print JSON')
+    .action(async ({ eventLog, makers, json }: { eventLog?: string; makers?: string; json?: true }) => {
+      const checking =
+        eventLog === undefined ? checkMachine({ ...THIS_MACHINE, makers }) : checkEventLog(eventLog);
+      conclude(await checking, json);
+    });
 }
 
 function addBuild(group: Command): void {

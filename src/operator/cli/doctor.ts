@@ -7,7 +7,7 @@ import { readJson } from '#platform/system';
 import { fail } from '#protocol/base';
 import type { Deployment } from '../deployment/deployment.ts';
 import { DEPLOYMENT_FILE } from '../deployment/read.ts';
-import { checkCustodians, checkPlanned } from '../doctor/deployment.ts';
+import { checkCustodians, checkPlanned, checkVendors } from '../doctor/deployment.ts';
 import { examine, kindOf } from '../doctor/doctor.ts';
 import { PARTS, type Part } from '../doctor/host.ts';
 import { type Finding, type Level, Report } from '../doctor/report.ts';
@@ -42,10 +42,7 @@ export function doctorCommand(): Command {
         part === undefined && hasServiceUsers(file)
           ? await asServiceUsers(resolve(file), resolve(release))
           : await examine(file, { metrics, parts, release });
-      const { findings, duties, errors } = report;
-      if (json) printJson({ findings, duties });
-      else show(report);
-      if (errors > 0) process.exitCode = EXIT.failure;
+      conclude(report, json);
     })
     .addHelpText(
       'after',
@@ -67,7 +64,7 @@ Examples:
 export async function requireSoundDeployment(deployment: Deployment, isFirst: boolean): Promise<void> {
   const report = new Report();
   if (isFirst) await checkPlanned(report, deployment);
-  else checkCustodians(report, deployment);
+  else for (const check of [checkCustodians, checkVendors]) check(report, deployment);
   const duties = report.duties.map(({ level, what, due, otherwise }): Finding => {
     return { level, subject: what, message: due === undefined ? otherwise : `after ${due}, ${otherwise}` };
   });
@@ -123,8 +120,15 @@ function addPart(report: Report, part: Part, out: string, err: string): void {
 export function showParts(outputs: readonly string[]): void {
   const report = new Report();
   for (const [i, part] of PARTS.entries()) addPart(report, part, outputs[i] ?? '', 'see its logs');
-  show(report);
-  if (report.errors > 0) process.exitCode = EXIT.failure;
+  conclude(report);
+}
+
+/** Prints the report, and sets the exit code. */
+export function conclude(report: Report, asJson = false): void {
+  const { findings, duties, errors } = report;
+  if (asJson) printJson({ findings, duties });
+  else show(report);
+  if (errors > 0) process.exitCode = EXIT.failure;
 }
 
 const COLOURS = { ok: 'green', warning: 'yellow', error: 'red' } as const;

@@ -5,16 +5,20 @@ import { NOTE_FILE } from '#node/release';
 import { fail, jsonText, toId, utf8 } from '#protocol/base';
 import { hash } from '#protocol/formats';
 import { parseVkey } from '#protocol/trust';
+import { readVendorCertificates, type VendorCertificates } from '../appliance/vendor-certificates.ts';
 import type { ShareFile } from '../ceremony/cards/share-files.ts';
 import type { NamedToken } from '../ceremony/plans/kind.ts';
 import type { TpmCustody } from '../ceremony/steps/tpm-custody.ts';
 import type { Deployment, HostKeys, Site } from './deployment.ts';
 import type { History } from './history.ts';
-import { type Files, RELEASE_KEYS, readAuthority } from './layout.ts';
+import { type Files, RELEASE_KEYS } from './layout.ts';
 import { readPartners } from './logged/partners.ts';
 import { type Release, releaseKeyOf } from './release.ts';
 
 const applianceOf = ({ appliance }: Deployment) => appliance ?? fail('alarm', 'appliances without makers');
+
+export const vendorsOf = (deployment: Deployment): VendorCertificates =>
+  readVendorCertificates(deployment.at(applianceOf(deployment).makers), 'appliance.makers');
 
 /** For the ceremony that enrols the site's host. */
 export function hostOf(
@@ -22,11 +26,12 @@ export function hostOf(
   { agent, endorsement }: HostKeys & { agent: string },
   image: string,
 ) {
-  const makers = readAuthority(deployment.at(applianceOf(deployment).makers), 'appliance.makers');
+  const makers = vendorsOf(deployment).pem;
   const given = endorsement && {
-    endorsement: readAuthority(deployment.at(endorsement), 'sites.endorsement'),
+    endorsement: readVendorCertificates(deployment.at(endorsement), 'sites.endorsement').pem,
   };
-  return { url: agent, image, makers, ...given };
+  const { firmwarePrograms } = applianceOf(deployment);
+  return { url: agent, image, makers, ...given, ...(firmwarePrograms && { firmwarePrograms }) };
 }
 
 /** The images that ceremonies have signed, and the one in the file. Hosts run an older one while that waits. */
@@ -37,13 +42,13 @@ export const signedImages = (history: History, { measurement }: Release): string
 /** The policy that the file asks for, as a first one. */
 export function policyInFile(deployment: Deployment): NonNullable<ApplianceLocation['policy']> {
   const { witness, thirdParties } = readPartners(deployment);
-  const { makers, cosignerThreshold, releaseKey } = applianceOf(deployment);
+  const { cosignerThreshold, releaseKey } = applianceOf(deployment);
   return {
     version: 1,
     origin: parseVkey(witness.log.vkey).name,
     cosigners: thirdParties.map(({ vkey }) => vkey),
     threshold: cosignerThreshold,
-    vendorRoots: rootsOf(readAuthority(deployment.at(makers), 'appliance.makers')).map(toId),
+    vendorRoots: rootsOf(vendorsOf(deployment).pem).map(toId),
     releaseKey,
     isAdopted: false,
   };

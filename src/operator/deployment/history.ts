@@ -6,8 +6,8 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { TokenLocation } from '#hsm/config';
 import { readText } from '#platform/system';
-import type { CustodyPolicy } from '#protocol/attestation';
-import { fail, HoldfastError, jsonText, utf8 } from '#protocol/base';
+import { type Change, type CustodyPolicy, changeId } from '#protocol/attestation';
+import { fail, HoldfastError, type Id, jsonText, utf8 } from '#protocol/base';
 import { type FleetEntry, hash, successionFileName } from '#protocol/formats';
 import { HANDOVER } from '../ceremony/cards/custody.ts';
 import { readShareFiles, type ShareFile, shareFileName } from '../ceremony/cards/share-files.ts';
@@ -72,6 +72,14 @@ export class History {
       this.#finished.find(({ verified }) => verified?.entry)?.verified?.entry ??
       fail('missing', `${this.folder} holds no finished ceremony of a fleet: run "holdfast deploy ceremony"`)
     );
+  }
+
+  get fleetId(): Id {
+    return this.entry.fleets[0]?.fleet.id ?? fail('alarm', 'an entry without a fleet');
+  }
+
+  changeId(change: Change): Id {
+    return changeId(this.fleetId, change);
   }
 
   /** The texts that ceremonies derived under this name, newest first. */

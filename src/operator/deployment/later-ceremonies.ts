@@ -33,12 +33,20 @@ export const withLabel = (made: TokenLocation): TokenLocation =>
   'module' in made ? { ...made, slot: undefined, adopt: undefined } : made;
 
 /** A token of an earlier ceremony. */
-export function existing({ history, release }: Context, name: string) {
+export function existing({ deployment, history, release }: Context, name: string) {
   const made = history.locationOf(name);
   const held = history.tpmCustodyOf(name)?.appliance;
+  // The host's firmware may have been updated since.
+  const { firmwarePrograms } = deployment.appliance ?? {};
   const token: TokenLocation = {
     ...withLabel(made),
-    ...(held && { appliance: { ...held, images: signedImages(history, release) } }),
+    ...(held && {
+      appliance: {
+        ...held,
+        images: signedImages(history, release),
+        ...(firmwarePrograms && { firmwarePrograms }),
+      },
+    }),
   };
   return { name, ceremony: history.custodyOf(name).ceremony, token };
 }

@@ -15,6 +15,7 @@ export const REQUEST_FILE = 'request.json';
 export const OPERATOR_CONFIG = `${OPERATOR}/operator.json`;
 /** The changes that wait for hosts in TPM custody. */
 export const PROPOSALS_FILE = 'proposals.json';
+export const EXTRA_STARTS_FILE = 'extra-starts.json';
 export const APPROVE = `Send ${PROPOSALS_FILE} to the witness, who runs "holdfast witness approve".`;
 export const GIVE_TO_PUBLISH = `holdfast custodian give --socket ${OPERATOR}/desk/custodians --shares ${CEREMONIES}`;
 export const RELEASE_KEYS = 'release-keys';

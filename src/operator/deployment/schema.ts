@@ -52,7 +52,7 @@ const hostKeys = {
   ),
   endorsement: described(
     v.optional(path),
-    "PEM: the endorsement certificate of an appliance's TPM, if that does not hold it.",
+    "PEM or DER: the endorsement certificate of an appliance's TPM, if that does not hold it.",
   ),
   provider: described(v.optional(word), 'With `custody: tpm`: who runs the TPM, if it is a virtual one.'),
   uncloneable: described(
@@ -134,7 +134,11 @@ export const deploymentSchema = v.strictObject({
     v.strictObject({
       makers: described(
         path,
-        "PEM: the roots and intermediate authorities of the makers of the hosts' TPMs.",
+        "The roots and intermediate authorities of the vendors of the hosts' TPMs: a file or a folder, in PEM or DER.",
+      ),
+      firmwarePrograms: described(
+        v.optional(v.list(matching(/^[0-9a-f]{64}$/, 'expected 64 lower-case hex digits'), 0, 64)),
+        'The digests of the programs that a firmware may run before the image. `holdfast appliance check` prints them.',
       ),
       timeServers: described(
         v.optional(v.list(matching(/^\w[\w.:-]*$/, 'expected a host'), 0, 8), ['2.debian.pool.ntp.org']),
@@ -142,7 +146,7 @@ export const deploymentSchema = v.strictObject({
       ),
       waitSeconds: described(
         v.optional(v.int(0), WAIT_SECONDS),
-        'With `custody: tpm`: how long a new image, spare or policy waits in the log. Permanent. Less than a week is for trials.',
+        'With `custody: tpm`: how long a new image, firmware, spare or policy waits in the log. Permanent. Less than a week is for trials.',
       ),
       cosignerThreshold: described(
         v.optional(v.int(1, 16), 1),

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { SOFTHSM_MODULE } from '#hsm/config';
 import { lookForToken } from '#hsm/provisioning';
 import { fail } from '#protocol/base';
+import { vendorsOf } from '../deployment/appliance.ts';
 import { ownAuthority } from '../deployment/certificates.ts';
 import { clientProfile } from '../deployment/configs.ts';
 import { type Deployment, RELEASE_ROLE, type Site } from '../deployment/deployment.ts';
@@ -10,7 +11,7 @@ import { checkAuthorities } from './certificates.ts';
 import { spareDuty } from './fleet.ts';
 import { checkNames } from './network.ts';
 import { checkProvider } from './provider.ts';
-import type { Report } from './report.ts';
+import { describe, type Report } from './report.ts';
 import { checkSpread } from './spread.ts';
 
 /** Checks all that the first ceremony makes permanent, or needs. */
@@ -19,6 +20,7 @@ export async function checkPlanned(report: Report, deployment: Deployment): Prom
   const spread = organisation === undefined ? 'regions-and-operators' : 'regions';
   checkSpread(report, sites, spread, level === 'logged' ? 'error' : 'warning');
   checkCustodians(report, deployment);
+  checkVendors(report, deployment);
   const inReach = sites.filter(({ custody }) => custody === 'cards');
   for (const token of [signing, ...inReach.flatMap(({ token, spare }) => (spare ? [token, spare] : [token]))])
     await report.check(`token ${token.name}`, () => lookForBlank(token));
@@ -38,6 +40,17 @@ export async function checkPlanned(report: Report, deployment: Deployment): Prom
   };
   const bindsTokens = Object(clientProfile(deployment, false)).accounts.exchange === undefined;
   if (jwksFile === undefined) await checkProvider(report, provider, { mayBeOffline: true, bindsTokens });
+}
+
+export function checkVendors(report: Report, deployment: Deployment): void {
+  if (deployment.runtime !== 'appliance') return;
+  try {
+    for (const one of vendorsOf(deployment).unreadable)
+      report.add('warning', 'TPM vendors', `left out: ${one}`);
+  } catch (error) {
+    // A ceremony that needs them fails by itself, and no other is held up.
+    report.add('warning', 'TPM vendors', describe(error));
+  }
 }
 
 export function checkCustodians(report: Report, { people, sites }: Deployment): void {

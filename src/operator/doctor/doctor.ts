@@ -4,17 +4,19 @@ import { existsSync } from 'node:fs';
 import { readPublishedProfile } from '#platform/deployment';
 import { readCertificates, readJson, readText } from '#platform/system';
 import { fail } from '#protocol/base';
+import { readOperatorConfig } from '../config.ts';
 import { formerCustodians } from '../deployment/former-custodians.ts';
 import { History } from '../deployment/history.ts';
-import { CLIENTS, HOSTS } from '../deployment/layout.ts';
+import { CLIENTS, HOSTS, OPERATOR_CONFIG } from '../deployment/layout.ts';
 import { readDeployment } from '../deployment/read.ts';
 import { readRelease } from '../deployment/release.ts';
+import { checkAppliances } from './appliances.ts';
 import { checkChain } from './certificates.ts';
-import { checkCustodians, checkPlanned } from './deployment.ts';
+import { checkCustodians, checkPlanned, checkVendors } from './deployment.ts';
 import { checkFleet } from './fleet.ts';
 import { checkHost, type HostOptions } from './host.ts';
 import { checkManifest } from './manifest.ts';
-import { checkOperator } from './operator.ts';
+import { checkOperator, checkWitness } from './operator.ts';
 import { checkProvider } from './provider.ts';
 import { Report } from './report.ts';
 
@@ -83,9 +85,14 @@ async function checkDeployment(report: Report, file: string, options: DoctorOpti
   const profile = deployment.at(`${CLIENTS}/profile.json`);
   if (!existsSync(profile)) return checkPlanned(report, deployment);
   checkCustodians(report, deployment);
-  const cards = await report.check('cards', () => formerCustodians(deployment, new History(deployment)));
+  checkVendors(report, deployment);
+  const history = await report.check('cards', () => new History(deployment));
+  const cards = history && (await report.check('cards', () => formerCustodians(deployment, history)));
   for (const message of cards ?? []) report.add('warning', 'cards', message);
   await checkProfile(report, profile, options, release?.measurement);
+  if (history && deployment.runtime === 'appliance') await checkAppliances(report, deployment, history);
+  const operator = deployment.at(OPERATOR_CONFIG);
+  if (existsSync(operator)) await checkWitness(report, readOperatorConfig(operator), 'warning');
   // A node that runs has shown its certificate, which may be newer than the operator's copy.
   for (const { name, url } of deployment.sites) {
     const [subject, pem] = [`certificate of ${name}`, deployment.at(`${HOSTS}/${name}/tls.pem`)];

@@ -5,7 +5,14 @@ import { type Address, HttpClient } from '#platform/http';
 import { fastVerify } from '#platform/openssl';
 import { readAuthorities, readJsonLine } from '#platform/system';
 import { REMEDIES, remedyFor, troubleName } from '#protocol/base';
-import { type FleetEntry, isAbsent, parseEntry, parseReadyJson, readiness } from '#protocol/formats';
+import {
+  type EntryFleet,
+  type FleetEntry,
+  isAbsent,
+  parseEntry,
+  parseReadyJson,
+  readiness,
+} from '#protocol/formats';
 import { type Expiry, type NodeState, stateProblem } from '#protocol/publishing';
 import { parse } from '#protocol/schema';
 import { describeSpread } from '#protocol/trust';
@@ -61,6 +68,11 @@ export async function checkFleet(
     await monitor.poll();
     const { nodes = [], endings = [], keysFault } = monitor.overview ?? {};
     for (const node of nodes) reportNode(report, node.name, node);
+    const quarantined = nodes.filter(({ membership }) => membership === 'quarantined');
+    // A resynchronisation needs n-q+1 voters.
+    if (nodes.length - quarantined.length <= listed.nodes.length - listed.fleet.quorum)
+      for (const { name } of quarantined)
+        report.advise(name, readmissionAdvice(listed, keys.root !== undefined));
     for (const [name, runs] of monitor.measurements)
       if (measurement !== undefined && runs !== measurement)
         report.add(
@@ -75,6 +87,14 @@ export async function checkFleet(
   }
   await client.close();
   await checkSpares(report, [...metrics.values()]);
+}
+
+function readmissionAdvice({ custody }: EntryFleet, isLogged: boolean): string {
+  const first = custody
+    ? 'After a power cut, hosts go on by themselves within minutes. Otherwise waiting'
+    : 'Waiting';
+  const how = isLogged ? '"holdfast operator publish --readmit"' : '"readmitted" in the pinned entry';
+  return `${first} does not help, because too few nodes vote to resynchronise this one. Readmit them: ${how}.`;
 }
 
 /** If no node gave the keys, their certificates are a likely cause. */

@@ -5,17 +5,17 @@ import { readAuthorities, readCertificates, readConfiguredFile } from '#platform
 import { fail } from '#protocol/base';
 import { verifyTranscript } from '../ceremony/transcript/verify.ts';
 import { Web } from '../clients/https.ts';
-import { readOperatorConfig } from '../config.ts';
+import { type OperatorConfig, readOperatorConfig } from '../config.ts';
 import { OperatorState } from '../publish/state.ts';
 import { checkFleet } from './fleet.ts';
 import { hostOf, isExample } from './network.ts';
-import type { Report } from './report.ts';
+import { describe, type Level, type Report } from './report.ts';
 import { checkSpread } from './spread.ts';
 
 /** @throws `configuration` if the file or the roots are invalid */
 export async function checkOperator(report: Report, file: string, metrics: ReadonlyMap<string, string>) {
   const config = readOperatorConfig(file);
-  const { rootsDir, thirdParties, witness, nodesAuthorityFile: caFile } = config;
+  const { rootsDir, thirdParties, nodesAuthorityFile: caFile } = config;
   const roots = readRoots(rootsDir, 'rootsDir');
   const root = newestOf(roots);
   if (root.thirdParties.length < thirdParties)
@@ -35,15 +35,25 @@ export async function checkOperator(report: Report, file: string, metrics: Reado
   }
   // The witness knows this certificate by its key, and ignores its dates.
   await report.check('operator', () => readCertificates(config.tls.certificateFile, 'tls.certificateFile'));
-  const askWitness = async () => {
-    const authority =
-      witness.authorityFile && readAuthorities(witness.authorityFile, 'witness.authorityFile');
-    const web = new Web({ authority, limitMs: 10_000 });
-    await web.get(`${witness.url}/checkpoint`).finally(() => web.close());
-  };
-  if (!isExample(hostOf(witness.url))) await report.check('witness', askWitness, `${witness.url} answers`);
+  await checkWitness(report, config, 'error');
   if (new OperatorState(config.stateDir).bundle === undefined)
     return report.add('warning', 'fleet keys', 'nothing is published yet: holdfast operator publish');
   const rootFile = join(rootsDir, `${roots[0].version}.root.json`);
   if (urls.length > 0) await checkFleet(report, { rootFile, urls, thirdParties, caFile }, metrics);
+}
+
+/** @param level of its silence. A fleet goes on without it for a while, but nothing can be published. */
+export async function checkWitness(report: Report, { witness }: OperatorConfig, level: Level): Promise<void> {
+  if (isExample(hostOf(witness.url))) return;
+  try {
+    const authority =
+      witness.authorityFile && readAuthorities(witness.authorityFile, 'witness.authorityFile');
+    const web = new Web({ authority, limitMs: 10_000 });
+    await web.get(`${witness.url}/checkpoint`).finally(() => web.close());
+    report.add('ok', 'witness', `${witness.url} answers`);
+  } catch (error) {
+    const next =
+      'Call the witness. Without it nothing can be published, and registrations end with the cosignatures.';
+    report.add(level, 'witness', describe(error), next);
+  }
 }

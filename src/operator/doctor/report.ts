@@ -37,6 +37,12 @@ export class Report {
     if (!isKnown) this.findings.push({ level, subject, message, ...(next && { next }) });
   }
 
+  /** Replaces the advice for a subject, when a later check has found the cause. */
+  advise(subject: string, next: string): void {
+    for (const [i, one] of this.findings.entries())
+      if (one.subject === subject && one.level !== 'ok') this.findings[i] = { ...one, next };
+  }
+
   /**
    * Runs a check of one of the programs, and records its error instead of stopping there.
    * @param passed what to say if it passes; by default nothing

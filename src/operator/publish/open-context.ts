@@ -8,8 +8,9 @@ import type { PinOptions } from '#hsm/config';
 import { withoutHosts } from '#node/appliance';
 import { newestOf, readRoots } from '#platform/deployment';
 import { Closers, readConfiguredFile } from '#platform/system';
+import { type FirmwareChange, firmwareId } from '#protocol/attestation';
 import { type Clock, fail, systemClock } from '#protocol/base';
-import { hash, verifyP256 } from '#protocol/formats';
+import { hash, type PublishedCustody, verifyP256 } from '#protocol/formats';
 import { entryText, signNote } from '#protocol/trust';
 import { verifyTranscript } from '../ceremony/transcript/verify.ts';
 import { connectNodes } from '../clients/nodes.ts';
@@ -94,6 +95,7 @@ export function plannedOf({
   waiting = [],
   proposed = [],
   policy,
+  firmwares = [],
   destroyed,
 }: Omit<FleetConfig, 'custody' | 'waiting'> & Partial<FleetConfig>): PlannedFleet[] {
   const { entry, successions: first = [] } = verifyTranscript(
@@ -131,7 +133,7 @@ export function plannedOf({
         evidence: published,
         ...share,
         ...mergeSuccessions(fleet, [...first, ...spares], destroyed),
-        ...(held.length > 0 && { custody: held.map((one) => one.published) }),
+        ...(held.length > 0 && { custody: held.map((one) => withFirmware(one.published, firmwares)) }),
         ...(waiting.length > 0 && { waiting }),
         ...(proposed.length > 0 && { proposed }),
         ...(policy && { policy }),
@@ -139,6 +141,11 @@ export function plannedOf({
       attested,
     ),
   );
+}
+
+function withFirmware(held: PublishedCustody, updates: readonly FirmwareChange[]): PublishedCustody {
+  const update = updates.find(({ sealingKey }) => sealingKey === held.sealingKey);
+  return update ? { ...held, host: { ...held.host, firmware: firmwareId(update.firmware) } } : held;
 }
 
 /** Reads the operator's chain of roots. @throws `configuration` */

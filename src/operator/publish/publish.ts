@@ -6,7 +6,7 @@
  * A command may be interrupted at every arrow. The next one continues with the same entry, and finds in the
  * log what was submitted. The operator countersigns only a log that `checkLog` has just verified.
  */
-import { changeIdsIn, checkChanges, checkPolicies } from '#protocol/attestation';
+import { changeIdsIn, checkChanges, checkFirmwares, checkPolicies } from '#protocol/attestation';
 import { EXPIRIES, fail, HoldfastError, type Id, REMEDIES } from '#protocol/base';
 import type { EntryFleet, FleetEntry } from '#protocol/formats';
 import {
@@ -203,7 +203,8 @@ function requireAdmissible(entry: FleetEntry, last: FleetEntry | undefined, root
     checkValidity(entry, nowMs),
     checkSuccessions(entry, last),
     checkPolicies(entry, last),
-    ...entry.fleets.map(checkChanges),
+    checkFirmwares(entry, last),
+    ...entry.fleets.map((fleet) => checkChanges(fleet)),
     ...signingFleets(entry).map(checkPresent),
     ...signingFleets(entry).map((fleet) => checkSpreadUnder(root, fleet)),
     ...signingFleets(entry).map(checkAttested),

@@ -88,7 +88,7 @@ export const codes = {
   ),
   quarantined: entry(
     503,
-    'The operator must find out who restored an old copy of the token, and then resynchronise it ("--resync"), which costs nobody a guess. Other nodes can serve meanwhile.',
+    'A power cut, a replacement or an old copy has put this node’s counts in doubt. The operator runs "holdfast doctor", and may have to resynchronise it ("--resync").',
   ),
   'passkey-refused': entry(403, 'Ask the passkey again, or use another way in. Nothing was counted.'),
   'passkey-unsuitable': entry(

@@ -1,6 +1,14 @@
 /** Quotes of appliances, and the changes that wait for hosts in TPM custody. */
 
-export { host, proposedChange, spareChange, tokenKind } from '../fleet/entry-fields.ts';
+export {
+  BOOT_EVENTS_MAX,
+  firmwareChange,
+  firmwareDigests,
+  host,
+  proposedChange,
+  spareChange,
+  tokenKind,
+} from '../fleet/entry-fields.ts';
 export type { Quote } from '../fleet/quote-format.ts';
 export {
   type Change,
@@ -9,8 +17,11 @@ export {
   changeIdsIn,
   changesOf,
   checkChanges,
+  checkFirmwares,
   checkPolicies,
   describeChange,
+  type FirmwareChange,
+  firmwaresWaitingFor,
   headPrefix,
   IMAGE_SOURCES,
   imageEvidence,
@@ -21,6 +32,14 @@ export {
   proposalsSchema,
   type SpareChange,
 } from '../trust/changes.ts';
+export {
+  extended,
+  type Firmware,
+  firmwareId,
+  isStandardBoot,
+  programsIn,
+  standardBoot,
+} from '../trust/firmware.ts';
 export * from '../trust/quote.ts';
 export {
   pcrSelection,

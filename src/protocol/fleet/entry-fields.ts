@@ -148,6 +148,18 @@ export const custodyPolicy = v.strictObject({
 
 export const policyChange = v.strictObject({ kind: v.literal('policy'), policy: custodyPolicy });
 
+export const BOOT_EVENTS_MAX = 32;
+
+/** All that a host measures before its image. `boot` has the digests that it extends PCR 4 by. */
+export const firmwareDigests = v.strictObject({ pcr0: id, pcr2: id, boot: v.list(id, 0, BOOT_EVENTS_MAX) });
+
+/** For the host of the token with this key. */
+export const firmwareChange = v.strictObject({
+  kind: v.literal('firmware'),
+  sealingKey: keyText,
+  firmware: firmwareDigests,
+});
+
 export const spareChange = v.strictObject({
   kind: v.literal('spare'),
   /** The identity key of the token that is to certify it. */
@@ -161,6 +173,8 @@ export const spareChange = v.strictObject({
   attestationKey: keyText,
   endorsement: id,
   firmware: id,
+  /** What that firmware runs before the image, if anything. */
+  firmwarePrograms: v.exactOptional(v.list(id, 1, BOOT_EVENTS_MAX)),
 });
 
-export const proposedChange = v.variant('kind', [spareChange, policyChange]);
+export const proposedChange = v.variant('kind', [spareChange, policyChange, firmwareChange]);

@@ -6,18 +6,28 @@ import { canonicalize } from '@tufjs/canonical-json';
 import { type Id, toBase64url, utf8 } from '../base/bytes.ts';
 import * as v from '../base/schema.ts';
 import { custodyOf, type EntryFleet, type FleetEntry } from '../fleet/entry.ts';
-import { type custodyPolicy, id, policyChange, spareChange } from '../fleet/entry-fields.ts';
+import { type custodyPolicy, firmwareChange, id, policyChange, spareChange } from '../fleet/entry-fields.ts';
 import { namedTokensOf, replacementsOf, tokensOf } from '../fleet/tokens.ts';
 import { hash } from '../statements/signed.ts';
 import { type RuleResult, violation } from './entry-rules.ts';
+import { firmwareId, programsIn } from './firmware.ts';
 import type { Root } from './root.ts';
 
 const changeSchema = v.variant('kind', [
   v.strictObject({ kind: v.literal('image'), image: id }),
   spareChange,
   policyChange,
+  firmwareChange,
+  // It widens nobody's reach. So the witness approves it, but it does not wait, and no entry lists it.
+  v.strictObject({
+    kind: v.literal('extra-start'),
+    sealingKey: spareChange.entries.sealingKey,
+    number: v.int(1),
+  }),
 ]);
 export type Change = v.Output<typeof changeSchema>;
+type ListedChange = Exclude<Change, { kind: 'extra-start' }>;
+export type FirmwareChange = v.Output<typeof firmwareChange>;
 export type SpareChange = v.Output<typeof spareChange>;
 export type CustodyPolicy = v.Output<typeof custodyPolicy>;
 
@@ -34,8 +44,8 @@ export const policyDigest = (policy: CustodyPolicy): Id => digestOf(policy);
 export function changesOf({
   waiting = [],
   proposed = [],
-}: Pick<EntryFleet, 'waiting' | 'proposed'>): Change[] {
-  return [...waiting.map((image): Change => ({ kind: 'image', image })), ...proposed];
+}: Pick<EntryFleet, 'waiting' | 'proposed'>): ListedChange[] {
+  return [...waiting.map((image): ListedChange => ({ kind: 'image', image })), ...proposed];
 }
 
 export function changeIdsIn({ fleets }: Pick<FleetEntry, 'fleets'>): Id[] {
@@ -52,16 +62,20 @@ export const IMAGE_SOURCES = ['image.json', 'packages.lock', 'release.tar'] as c
 /** The `about` of such a file in an entry's evidence. */
 export const imageEvidence = (image: Id, file: string): string => `${file} of the image ${image}`;
 
-/** Checks that the public can judge each change that a fleet lists. */
-export function checkChanges(fleet: EntryFleet): RuleResult {
+/** Checks that the public can judge each change that a fleet lists. @param admitted the earlier entries */
+export function checkChanges(fleet: EntryFleet, admitted: readonly FleetEntry[] = []): RuleResult {
   for (const change of changesOf(fleet)) {
-    const why = whyNotListable(fleet, change);
+    const why = whyNotListable(fleet, change, admitted);
     if (why !== undefined) return violation(why, { change: changeId(fleet.fleet.id, change) });
   }
   return undefined;
 }
 
-function whyNotListable(fleet: EntryFleet, change: Change): string | undefined {
+function whyNotListable(
+  fleet: EntryFleet,
+  change: ListedChange,
+  admitted: readonly FleetEntry[],
+): string | undefined {
   if (fleet.state === 'retired') return 'a change waits in a retired fleet';
   if (change.kind === 'image') {
     if (!fleet.measurements.some(({ digest }) => digest === change.image))
@@ -77,10 +91,18 @@ function whyNotListable(fleet: EntryFleet, change: Change): string | undefined {
     return fleet.policy && isNextPolicy(fleet.policy, change.policy)
       ? undefined
       : 'a waiting policy does not follow the one in force';
-  return whyNoSpare(fleet, change);
+  if (change.kind === 'firmware')
+    return fleet.custody?.some(({ sealingKey }) => toBase64url(sealingKey) === change.sealingKey)
+      ? undefined
+      : 'a firmware waits for a token that no TPM of the fleet has';
+  return whyNoSpare(fleet, change, admitted);
 }
 
-function whyNoSpare(fleet: EntryFleet, change: SpareChange): string | undefined {
+function whyNoSpare(
+  fleet: EntryFleet,
+  change: SpareChange,
+  admitted: readonly FleetEntry[],
+): string | undefined {
   // Attack: a spare that is switched off, and so gives no quotes, gets a spare that no entry names.
   const site = fleet.nodes.find((node) => {
     const [inForce, spare] = tokensOf(fleet, node).slice(replacementsOf(fleet, node));
@@ -93,12 +115,17 @@ function whyNoSpare(fleet: EntryFleet, change: SpareChange): string | undefined 
       toBase64url(token.sealingKey) === change.sealingKey ||
       (token.id !== site.id && custodyOf(fleet, token)?.host.endorsement === change.endorsement),
   );
-  const isProposed = changesOf(fleet).some(
-    (other) =>
-      other.kind === 'spare' &&
-      other.certifier !== change.certifier &&
-      (other.sealingKey === change.sealingKey || other.endorsement === change.endorsement),
-  );
+  // A site may have certified what once waited for it, without any entry saying so.
+  const earlier = admitted.flatMap(({ fleets }) => fleets.filter((one) => one.fleet.id === fleet.fleet.id));
+  const ownTokens = tokensOf(fleet, site).map(({ identityKey }) => toBase64url(identityKey));
+  const isProposed = [fleet, ...earlier]
+    .flatMap(changesOf)
+    .some(
+      (other) =>
+        other.kind === 'spare' &&
+        !ownTokens.includes(other.certifier) &&
+        (other.sealingKey === change.sealingKey || other.endorsement === change.endorsement),
+    );
   return isListed || isProposed
     ? "a waiting spare has another token's keys, or another site's TPM"
     : undefined;
@@ -136,14 +163,45 @@ export function checkPolicies(entry: FleetEntry, previous: FleetEntry | undefine
   return undefined;
 }
 
+/** The ids of the firmwares that wait for the host of this token. */
+export function firmwaresWaitingFor(fleet: EntryFleet, sealingKey: Uint8Array): Id[] {
+  return changesOf(fleet).flatMap((change) =>
+    change.kind === 'firmware' && change.sealingKey === toBase64url(sealingKey)
+      ? firmwareId(change.firmware)
+      : [],
+  );
+}
+
+/** A host's firmware is that of the previous entry, or one that waited there. */
+export function checkFirmwares(entry: FleetEntry, previous: FleetEntry | undefined): RuleResult {
+  for (const { fleet, custody = [] } of entry.fleets) {
+    const before = previous?.fleets.find((one) => one.fleet.id === fleet.id);
+    for (const held of custody) {
+      const old = before && custodyOf(before, held)?.host.firmware;
+      if (old && ![old, ...firmwaresWaitingFor(before, held.sealingKey)].includes(held.host.firmware))
+        return violation('the entry gives a host a firmware that did not wait', { host: held.host.url });
+    }
+  }
+  return undefined;
+}
+
+const describePrograms = (programs: readonly Id[]): string =>
+  `programs that run before the image, and can change it: ${programs.join(', ') || 'none'}`;
+
 /** For the people who approve or audit it. */
 export function describeChange(change: Change): string {
   if (change.kind === 'image') return `the image ${change.image}`;
+  if (change.kind === 'extra-start')
+    return `the extra start ${change.number} of the token ${change.sealingKey}`;
+  if (change.kind === 'firmware') {
+    const { sealingKey: token, firmware: digests } = change;
+    return `the firmware ${firmwareId(digests)} for the token ${token} (PCR 0 ${digests.pcr0}; PCR 2 ${digests.pcr2}; ${describePrograms(programsIn(digests))})`;
+  }
   if (change.kind === 'policy') {
     const { version, threshold, cosigners, releaseKey, vendorRoots } = change.policy;
     return `the policy ${version} (${threshold} of the cosigners ${cosigners.join(', ')}; release key ${releaseKey}; TPM vendor roots ${vendorRoots.join(', ')})`;
   }
   const { sealingKey, certifier, endorsement, firmware, storage, tokenClass, waysBack } = change;
   const token = `${storage === 'hsm' ? 'in an HSM' : 'on the disk'}, class ${tokenClass}`;
-  return `the spare ${sealingKey} of the token ${certifier} (${token}; endorsement certificate ${endorsement}; firmware ${firmware}; residual access: ${waysBack.join(', ') || 'none'})`;
+  return `the spare ${sealingKey} of the token ${certifier} (${token}; endorsement certificate ${endorsement}; firmware ${firmware}; ${describePrograms(change.firmwarePrograms ?? [])}; residual access: ${waysBack.join(', ') || 'none'})`;
 }

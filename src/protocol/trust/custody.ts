@@ -46,5 +46,7 @@ export const ALLOWANCES = {
   'unclean starts': { times: 6, days: 30 },
   /** Those of them without a resynchronisation. */
   'unverified starts': { times: 2, days: 30 },
+  /** One more of both, if the witness approves it. */
+  'extra starts': { times: 1, days: 30 },
   'counter resets': { times: 1, days: 180 },
 } as const;

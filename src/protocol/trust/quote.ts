@@ -2,19 +2,29 @@
  * Checks a TPM 2.0 quote of an appliance (docs/spec/formats.md, "Quote"). The TPM signs what was booted, and the
  * digest of a statement by the appliance's agent. So the statement is true if the image is a good one.
  */
-import { equalBytes, fromBase64url, type Id, idToBytes, utf8 } from '../base/bytes.ts';
+import {
+  concatBytes,
+  equalBytes,
+  fromBase64url,
+  type Id,
+  idFromBytes,
+  idToBytes,
+  utf8,
+} from '../base/bytes.ts';
 import { fail } from '../base/errors.ts';
 import * as v from '../base/schema.ts';
 import type { EntryNode } from '../fleet/entry.ts';
-import { id, tokenKind, tokenStorage, waysBack } from '../fleet/entry-fields.ts';
+import { BOOT_EVENTS_MAX, id, tokenKind, tokenStorage, waysBack } from '../fleet/entry-fields.ts';
 import { type Quote, quoteSchema } from '../fleet/quote-format.ts';
 import { hash, type Verify } from '../statements/signed.ts';
+import { extended, type Firmware, firmwareId, standardBoot } from './firmware.ts';
 import {
   parseAttest,
   quoteInfo,
   SHA256_DIGEST_SIZE,
   TPM_GENERATED_VALUE,
   TPM_ST_ATTEST_QUOTE,
+  TpmReader,
 } from './tpm-structures.ts';
 
 export const STATEMENT_TYPE = 'holdfast/appliance/v1';
@@ -22,11 +32,16 @@ export const NONCES_MAX = 256;
 
 /** The firmware, and drivers that it loaded. (Attack: a boot variable loads a driver from the disk.) */
 export const FIRMWARE_PCRS = [0, 2];
+/** The programs that the firmware started. */
+export const BOOT_PCR = 4;
 /**
  * What the firmware started, and the kernel image's sections. 12 and 13 must be zero. (Attack: a boot entry
  * replaces the command line, and with it the root. That changes only PCR 12.)
  */
-export const IMAGE_PCRS = [4, 11, 12, 13];
+export const IMAGE_PCRS = [BOOT_PCR, 11, 12, 13];
+
+/** The last events of PCR 4 are the unified kernel image, and the kernel in it. */
+export const IMAGE_PROGRAMS = 2;
 
 const gateState = v.object({
   /** `stopped`: it never runs a node again. */
@@ -42,6 +57,10 @@ const gateState = v.object({
   spare: v.optional(v.string()),
   /** During an upgrade: the measurements of both images that can read the state. */
   images: v.array(id),
+  /** During an update: the ids of both firmwares under which the state opens. */
+  firmwares: v.optional(v.array(id)),
+  /** How often the witness has allowed it a start beyond its allowance. */
+  extraStarts: v.optional(v.int(0)),
   /** How often the token has voted again after it had lost its counters. */
   resets: v.int(0),
   /** How often the login settings have changed, and since when the present ones hold. */
@@ -99,14 +118,39 @@ const statement = v.object({
   terms: v.optional(id),
   custody: v.optional(heldToken),
   login: v.optional(loginSettings),
+  /** All digests of PCR 4, unless it begins with the standard ones. */
+  bootEvents: v.optional(v.list(id, IMAGE_PROGRAMS, BOOT_EVENTS_MAX + IMAGE_PROGRAMS)),
 });
 export type Statement = v.Output<typeof statement>;
 
 export interface Attested extends Statement {
-  /** The measurement of the image: the digest of IMAGE_PCRS. */
+  /** The measurement of the image. */
   readonly image: Id;
-  /** The digest of FIRMWARE_PCRS. */
   readonly firmware: Id;
+  /** What `firmware` is the id of. */
+  readonly digests: Firmware;
+}
+
+export interface Booted {
+  readonly firmware: Firmware;
+  /** The values that IMAGE_PCRS have after the standard events. Their digest is the image's measurement. */
+  readonly imagePcrs: Uint8Array;
+}
+
+/** @param pcrs the values of FIRMWARE_PCRS and IMAGE_PCRS @throws `not-signed` if the events do not give PCR 4 */
+export function readPcrs(pcrs: Uint8Array, bootEvents?: readonly Id[]): Booted {
+  const read = new TpmReader(pcrs);
+  const next = (): Id => idFromBytes(read.bytes(SHA256_DIGEST_SIZE));
+  const values = { pcr0: next(), pcr2: next() };
+  if (bootEvents === undefined)
+    return { firmware: { ...values, boot: standardBoot() }, imagePcrs: read.rest };
+  if (extended(bootEvents) !== next())
+    fail('not-signed', 'the TPM has measured other events than the quote lists');
+  const standardPcr = extended([...standardBoot(), ...bootEvents.slice(-IMAGE_PROGRAMS)]);
+  return {
+    firmware: { ...values, boot: bootEvents.slice(0, -IMAGE_PROGRAMS) },
+    imagePcrs: concatBytes(idToBytes(standardPcr), read.rest),
+  };
 }
 
 /** @throws `malformed` */
@@ -137,8 +181,8 @@ export function verifyQuote(quote: Quote, attestationKey: Uint8Array, nonce: Id,
   if (!isOfQuote) fail('not-signed', 'the TPM signed something else than the quote says');
   const stated = decode(statement, quote.statement, 'the statement of the quote');
   if (!stated.nonces.includes(nonce)) fail('not-signed', 'the quote is for another nonce, so it is a replay');
-  const split = FIRMWARE_PCRS.length * SHA256_DIGEST_SIZE;
-  return { ...stated, firmware: hash(pcrs.subarray(0, split)), image: hash(pcrs.subarray(split)) };
+  const { firmware, imagePcrs } = readPcrs(pcrs, stated.bootEvents);
+  return { ...stated, firmware: firmwareId(firmware), digests: firmware, image: hash(imagePcrs) };
 }
 
 /**

@@ -1,6 +1,12 @@
 /** Asks the TPM of an appliance what it has booted, for a nonce of our own (src/protocol/trust/quote.ts). */
-import { type Attested, isSignedByHost, parseQuote, verifyHost } from '#protocol/attestation';
-import { HoldfastError, idFromBytes, type Random } from '#protocol/base';
+import {
+  type Attested,
+  firmwaresWaitingFor,
+  isSignedByHost,
+  parseQuote,
+  verifyHost,
+} from '#protocol/attestation';
+import { HoldfastError, type Id, idFromBytes, type Random } from '#protocol/base';
 import {
   custodyOf,
   type EntryFleet,
@@ -49,8 +55,9 @@ export async function auditImage(
     const held = custodies.find((one) => one && isSignedByHost(quote, one.host, verify));
     const hosted = { ...node, host: held?.host ?? host };
     const attested = verifyHost(quote, hosted, fleet.nodes, nonce, verify);
+    const waiting = held ? firmwaresWaitingFor(fleet, held.sealingKey) : [];
     return [
-      finding(name, ...assess(attested, fleet, hosted), { image: attested.image }),
+      finding(name, ...assess(attested, fleet, hosted, waiting), { image: attested.image }),
       ...(held ? [auditHeld(fleet, node, held, attested.custody)] : []),
       ...auditLogin(node, attested),
     ];
@@ -60,10 +67,15 @@ export async function auditImage(
   }
 }
 
-function assess(attested: Attested, { measurements }: EntryFleet, { id, host }: EntryNode): [Result, string] {
+function assess(
+  attested: Attested,
+  { measurements }: EntryFleet,
+  { id, host }: EntryNode,
+  waitingFirmwares: readonly Id[],
+): [Result, string] {
   if (!measurements.some(({ digest }) => digest === attested.image))
     return ['bad', 'Its host runs another image than the published one.'];
-  if (attested.firmware !== host?.firmware)
+  if (host === undefined || ![host.firmware, ...waitingFirmwares].includes(attested.firmware))
     return ['bad', 'Its host has other firmware or boot drivers than at its enrolment.'];
   // Attack: a good host stands idle and gives quotes, while the token works for another machine.
   if (attested.node !== id || attested.state !== 'running')

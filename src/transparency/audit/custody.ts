@@ -110,6 +110,12 @@ export function auditHeld(
     ...(held.gate?.images.length
       ? [`An upgrade is unfinished: both ${held.gate.images.join(' and ')} can get the PIN.`]
       : []),
+    ...(held.gate?.firmwares
+      ? [`A firmware update is unfinished: the PIN opens under both ${held.gate.firmwares.join(' and ')}.`]
+      : []),
+    ...(held.gate?.extraStarts
+      ? [`Starts beyond its allowance that the witness approved: ${held.gate.extraStarts}.`]
+      : []),
     ...(held.gate?.resets ? [`Times that it has lost its counters: ${held.gate.resets}.`] : []),
     ...(held.unverifiedStarts > 0
       ? [

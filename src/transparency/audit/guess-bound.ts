@@ -9,9 +9,10 @@ export function guessBound(fleet: EntryFleet): { now: number; ever: number; mont
   const tokens = fleet.nodes.reduce((sum, node) => sum + replacementsOf(fleet, node) + inForceAndSpare, 0);
   const left = tokens - (fleet.successions ?? []).flatMap(({ destroyed = [] }) => destroyed).length;
   const { quorum } = fleet.fleet;
+  const starts = ALLOWANCES['unclean starts'].times + ALLOWANCES['extra starts'].times;
   return {
     now: Math.ceil((PASSCODE_GUESSES_MAX * left) / quorum),
     ever: Math.ceil((PASSCODE_GUESSES_MAX * tokens) / quorum),
-    monthly: Math.ceil((GUESSES_LEFT * ALLOWANCES['unclean starts'].times * left) / quorum),
+    monthly: Math.ceil((GUESSES_LEFT * starts * left) / quorum),
   };
 }

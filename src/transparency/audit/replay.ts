@@ -7,7 +7,7 @@
  * An entry may be signed under any root of the chain, but not under an older one than the previous entry.
  */
 
-import { checkPolicies } from '#protocol/attestation';
+import { checkFirmwares, checkPolicies } from '#protocol/attestation';
 import { fail, fromUtf8, HoldfastError, sentence } from '#protocol/base';
 import type { FleetEntry, Verify } from '#protocol/formats';
 import {
@@ -98,6 +98,7 @@ export class Replay {
       checkAbsent(entry, this.#entries),
       checkSuccessions(entry, this.latest),
       checkPolicies(entry, this.latest),
+      checkFirmwares(entry, this.latest),
       checkReadmitted(entry, this.#entries.at(-1)),
     ];
   }

@@ -63,9 +63,9 @@ test('after a power cut at any step one side can use the token, and the handover
   for (let cut = 0; ; cut += 1) {
     await reset();
     let left = cut;
-    // Each lasting change comes just before or after one of these.
+    // Each write of the disk comes before one of these. seal-laws.test.ts cuts between the writes too.
     host.beforeCommand = (name) => {
-      if (/^(create|nvincrement|sync)$/.test(name)) left -= 1;
+      if (/^(nvincrement|sync)$/.test(name)) left -= 1;
       if (left < 0) throw new Error('power cut');
     };
     await handOver().catch(() => undefined);

@@ -133,7 +133,7 @@ describe('a takeover without a next spare', () => {
     const fleet = await ModelFleet.make();
     const [, site] = fleet.sites;
     const bound = () => guessBound(fleet.entry([]).fleets[0]!);
-    expect(bound()).toEqual({ now: 30, ever: 30, monthly: 54 });
+    expect(bound()).toEqual({ now: 30, ever: 30, monthly: 63 });
     for (const replaced of [1, 2]) {
       site.published = { ...site.published!, takenOver: {} };
       expect(bound().now).toBe(30 + 5 * replaced);
@@ -187,7 +187,7 @@ describe('verify', () => {
       auditCustody(fleet.entry([], { policy }).fleets[0]!, openRoot(fleet.log.root))
         .map((one) => one.words)
         .join();
-    expect(words(POLICY)).toMatch(/at most 30 guesses.*at most 54 in 30 days/);
+    expect(words(POLICY)).toMatch(/at most 30 guesses.*at most 63 in 30 days/);
     expect(words()).toMatch(/do not protect keys from the operator\.$/);
     expect(words({ ...POLICY, isAdopted: true })).toContain('past is unproven');
     expect(words(OWN)).toContain('cosigners that the root does not name');

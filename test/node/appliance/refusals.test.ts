@@ -11,6 +11,7 @@ import {
 } from '../../../src/node/appliance/custody/machine.ts';
 import { REFUSALS, type Refusal } from '../../../src/node/appliance/custody/refusals.ts';
 import type { Takeover } from '../../../src/node/appliance/custody/succession.ts';
+import { bootOf } from '../../../src/node/appliance/firmware/boot.ts';
 import { imagePcrsOf } from '../../../src/node/appliance/measure.ts';
 import { systemRandom } from '../../../src/protocol/exports/base.ts';
 import { parseEntry } from '../../../src/protocol/fleet/entry.ts';
@@ -33,6 +34,7 @@ import {
   spareChange,
   stage,
   THIRD,
+  VENDOR,
 } from './model/fleet.ts';
 import type { ModelHost } from './model/host.ts';
 import { HONEST, IMITATED, type ModelLog, rootOf } from './model/log.ts';
@@ -101,7 +103,7 @@ const TAKE: Event = {
 const outOfTurn =
   (event: Event): Case =>
   async () =>
-    transition(transition({ imagePcrs: imagePcrsOf(FIRST.kernel) }, TAKE, 0), event, 0);
+    transition(transition(bootOf(Buffer.alloc(192)), TAKE, 0), event, 0);
 
 /** A token of release 0.4 whose upgrade is on trial. */
 async function onTrial(fleet: ModelFleet): Promise<ModelHost> {
@@ -145,6 +147,11 @@ const CASES: Record<Refusal, Case[]> = {
   ],
   adopted: [({ host, log }) => host.agent.ask('adopt', log.root)],
   onTrial: [
+    async (fleet) => {
+      await admit(fleet, await fleet.waited(NEXT));
+      await stage(fleet.host, SECOND);
+      await fleet.admitFirmware(2);
+    },
     async (fleet) => (await onTrial(fleet)).agent.ask('adopt', fleet.log.root),
     async (fleet) => (await onTrial(fleet)).call('destroyKey', NODE_KEYS.tls.label),
   ],
@@ -315,6 +322,33 @@ const CASES: Record<Refusal, Case[]> = {
     withSpare({ taking: { slot: { ...SLOT, pins: { characters: '0123456789', length: 19 } } } }),
     withSpare({ taking: { slot: { ...SLOT, pins: { characters: 'aaaaaaaaab', length: 64 } } } }),
     withSpare({ taking: { old: { user: 'old', officer: 'old' } } }),
+  ],
+  firmwareUpdate: [
+    (fleet) => fleet.admitFirmware(2).then(() => fleet.admitFirmware(3)),
+    async (fleet) => {
+      await fleet.admitFirmware(2);
+      await admit(fleet, await fleet.waited(NEXT));
+      await stage(fleet.host, SECOND);
+    },
+  ],
+  firmwareNotAdmitted: [outOfTurn({ kind: 'stage-firmware' })],
+  otherFirmware: [
+    async (fleet) => {
+      await fleet.admitFirmware(2);
+      await fleet.host.agent.ask('settleFirmware', fleet.host.held?.gate?.firmwares?.[1]);
+    },
+  ],
+  staleChallenge: [
+    async (fleet) => {
+      const spare = await fleet.newSpare();
+      const quote = spare.answer(
+        String(await fleet.host.call('challenge', { ...spare.endorsement, makers: VENDOR.pem })),
+      );
+      await fleet.host.call('acceptSpare', {
+        quote,
+        proof: await fleet.waited(spareChange(fleet.host, spare)),
+      });
+    },
   ],
   secondSpare: [async (fleet) => offer(fleet, await fleet.newSpare(), fleet.sites[1].hosts[0])],
   noTakeover: [retire(0, { lacking: 0 }), retire(0, { incarnation: 2 }), retire(1, {})],

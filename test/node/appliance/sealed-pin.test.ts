@@ -71,7 +71,7 @@ it.each([
   ['an extension of the initrd', 13],
 ])('is refused by the TPM after %s', async (_, pcr) => {
   await host.powerOn(first);
-  const blob = await host.tpm.seal(Buffer.from(PIN), host.tpm.imagePcrs, await host.tpm.readCounter());
+  const blob = await host.tpm.seal(Buffer.from(PIN), host.tpm.pcrs, await host.tpm.readCounter('secrets'));
   await host.powerOn(first, pcr);
   await expect(host.tpm.unseal(blob)).rejects.toThrow(/policy check failed/);
   await host.powerOn(first);
@@ -100,7 +100,8 @@ it('loses nothing if the power fails at any step of a revocation, and the next o
     await sealUnder(first);
     let changes = 0;
     host.beforeCommand = (name) => {
-      if (['create', 'nvincrement'].includes(name) && changes++ === cutAt) throw new Error('power cut');
+      if (['create', 'nvincrement'].includes(name)) changes += 1;
+      if (changes > cutAt) throw new Error('power cut');
     };
     isCut = await sealed()
       .revokeOthers(held)
@@ -129,10 +130,13 @@ it.each([
   expect(await opensUnder(first, copy)).toBe(false);
 });
 
-it('takes no limit from an ordinary index with a high value', async () => {
+it.each([
+  ['secrets', '0x01484600'],
+  ['anchor', '0x01484601'],
+] as const)('takes no ordinary index for the counter of the %s', async (counter, index) => {
   await host.powerOn(first);
-  await host.tpm2(['nvundefine', '0x01484600']).catch(() => undefined);
-  await host.tpm2(['nvdefine', '0x01484600', '-s', '8', '-a', 'authread|authwrite|no_da']);
-  await host.tpm2(['nvwrite', '0x01484600', '-i', '-'], Buffer.alloc(8, 0x7f));
-  expect(await host.tpm.readCounter()).toBeLessThan(1000n);
+  await host.tpm2(['nvundefine', index]).catch(() => undefined);
+  await host.tpm2(['nvdefine', index, '-s', '8', '-a', 'authread|authwrite|no_da']);
+  await host.tpm2(['nvwrite', index, '-i', '-'], Buffer.alloc(8, 0x7f));
+  expect(await host.tpm.readCounter(counter)).toBeLessThan(1000n);
 });

@@ -15,13 +15,16 @@ import { resolveLocation } from '../../../src/hsm/provisioning/locations.ts';
 import type { CeremonyToken } from '../../../src/hsm/provisioning/remote-token.ts';
 import { Agent, type Machine, type NodeEvent } from '../../../src/node/appliance/agent.ts';
 import { tokenIn } from '../../../src/node/appliance/custody.ts';
+import type { LoggedEvent } from '../../../src/node/appliance/firmware/event-log.ts';
 import { createListener } from '../../../src/node/appliance/listener.ts';
 import { eventsOf } from '../../../src/node/appliance/measure.ts';
 import { runTool } from '../../../src/node/appliance/tool.ts';
-import { Tpm, type Tpm2 } from '../../../src/node/appliance/tpm.ts';
+import { Tpm } from '../../../src/node/appliance/tpm.ts';
+import type { Tpm2 } from '../../../src/node/appliance/tpm-tools.ts';
 import { MAKER_FILES, manufactureTpm } from '../../../src/operator/dev/fleet/vm.ts';
 import { type Listener, listen } from '../../../src/platform/http/listen.ts';
 import { IMAGE_PCRS } from '../../../src/protocol/trust/quote.ts';
+import { CALLING, LOADER, optionRom, SEPARATOR, writeLog } from './firmware.ts';
 import { type SmallImage, smallImage } from './small-image.ts';
 
 export { type SmallImage, smallImage };
@@ -44,6 +47,12 @@ export class SoftwareHost {
   report: (event: NodeEvent) => void = () => undefined;
   /** The folder of the SoftHSM that plays an HSM on the network. */
   hsm: string;
+  /** What the firmware measures before the image, from the next boot on. */
+  firmware: readonly LoggedEvent[] = [CALLING, SEPARATOR];
+  eventLog: Buffer = Buffer.of();
+  /** The file into which the next boot's TPM writes all commands and answers. */
+  busLog: string | undefined;
+  #extended: string[] = [];
   /** Replaces parts of the machine from the next boot on. */
   machine: Partial<Machine> = {};
   restart = (): unknown => this.asked.push('restart');
@@ -77,12 +86,13 @@ export class SoftwareHost {
   /** No kernel manages this TPM's few slots, so empty them after each command that loads an object. */
   readonly tpm2: Tpm2 = async (args, input) => {
     this.beforeCommand(args[0] ?? '');
+    if (args[0] === 'pcrextend') this.#extended = args.slice(1);
     const env = { PATH: process.env['PATH'], TPM2TOOLS_TCTI: 'swtpm:path=socket' };
     const options = { cwd: join(this.folder, 'run'), env };
     try {
       return await runTool('tpm2', args, { ...options, input });
     } finally {
-      if (!/^(nv|pcr|policy|flush|startauth)/.test(args[0] ?? ''))
+      if (!/^(nv|pcr|policy|flush|getcap)/.test(args[0] ?? ''))
         await runTool('tpm2', ['flushcontext', '-t'], options);
     }
   };
@@ -95,14 +105,28 @@ export class SoftwareHost {
     for (const folder of [cwd, this.disk]) mkdirSync(folder, { recursive: true });
     const sockets = ['--server', 'type=unixio,path=socket', '--ctrl', 'type=unixio,path=socket.ctrl'];
     const flags = ['--flags', 'not-need-init,startup-clear', '--tpmstate', 'dir=../tpm'];
+    if (this.busLog) flags.push('--log', `file=${this.busLog},level=20`);
     this.#swtpm = spawn('swtpm', ['socket', '--tpm2', ...sockets, ...flags], { cwd, stdio: 'ignore' });
     while (!['socket', 'socket.ctrl'].every((name) => existsSync(join(cwd, name)))) await pause(10);
-    const events = eventsOf(kernel).flatMap((digests, i) =>
-      digests.map((one) => `${IMAGE_PCRS[i]}:sha256=${one.toString('hex')}`),
-    );
-    if (alsoExtended !== undefined) events.push(`${alsoExtended}:sha256=${'ab'.repeat(32)}`);
-    await this.tpm2(['pcrextend', ...events]);
-    this.tpm = await Tpm.open(cwd, this.tpm2);
+    const [started = [], ...others] = eventsOf(kernel);
+    const events = [
+      ...this.firmware,
+      ...[started.slice(-2), ...others].flatMap((digests, i) =>
+        digests.map((digest) => ({ ...LOADER, pcrIndex: IMAGE_PCRS[i]!, digest })),
+      ),
+      ...(alsoExtended === undefined ? [] : [{ ...optionRom(9), pcrIndex: alsoExtended }]),
+    ];
+    await this.tpm2([
+      'pcrextend',
+      ...events.map(({ pcrIndex, digest }) => `${pcrIndex}:sha256=${digest.toString('hex')}`),
+    ]);
+    // A firmware logs whatever it has sent.
+    const logged = this.#extended.map((text) => {
+      const sent = { pcrIndex: Number.parseInt(text, 10), digest: Buffer.from(text.slice(-64), 'hex') };
+      return { ...(events.find(({ digest }) => digest.equals(sent.digest)) ?? LOADER), ...sent };
+    });
+    this.eventLog = writeLog(logged);
+    this.tpm = await Tpm.open(cwd, this.tpm2, this.eventLog);
   }
 
   async boot(image: SmallImage, alsoExtended?: number): Promise<void> {
@@ -111,6 +135,7 @@ export class SoftwareHost {
       {
         serial: image.serial,
         folder: this.disk,
+        tokens: join(this.disk, 'token/tokens'),
         log: (line) => this.asked.push(line),
         apply: () => this.asked.push('apply'),
         startNode: (pin, report) => {
@@ -129,6 +154,7 @@ export class SoftwareHost {
         },
         openDisk: async (_, isNew) => {
           if (isNew) rmSync(join(this.disk, 'token'), { recursive: true, force: true });
+          this.moduleOf('disk');
         },
         sync: async () => this.beforeCommand('sync'),
         ...this.machine,

@@ -5,11 +5,13 @@ import { expect, test } from 'vitest';
 import { firstState } from '../../../src/node/appliance/custody/first-state.ts';
 import { decodeState, encodeState } from '../../../src/node/appliance/custody/origin.ts';
 import { systemRandom } from '../../../src/protocol/exports/base.ts';
-import { policyDigest } from '../../../src/protocol/trust/changes.ts';
+import { hash } from '../../../src/protocol/statements/signed.ts';
+import { checkChanges, checkFirmwares, policyDigest } from '../../../src/protocol/trust/changes.ts';
 import { WAIT_SECONDS } from '../../../src/protocol/trust/custody.ts';
 import { noteKey } from '../../protocol/tlog/keys.ts';
 import {
   FIRST,
+  firmwareChange,
   imageChange,
   ModelFleet,
   nonceOf,
@@ -78,7 +80,7 @@ test('further entries do not interrupt a wait, and a nonce serves once', async (
 });
 
 test('wherever an upgrade is cut, no disk has an own state that the next image could read', async () => {
-  for (let cut = 0; cut <= 5; cut += 1) {
+  for (let cut = 0; cut <= 14; cut += 1) {
     const fleet = await ModelFleet.make();
     const host = await fleet.newSpare();
     const [proof, own] = [await fleet.waited(NEXT, host), host.disk];
@@ -93,7 +95,7 @@ test('wherever an upgrade is cut, no disk has an own state that the next image c
       true,
       true,
     ]);
-    if (cut === 5) expect(host.sealedFor).toContain(SECOND.measurement);
+    if (cut === 14) expect(host.sealedFor).toContain(SECOND.measurement);
   }
 });
 
@@ -164,7 +166,7 @@ test('a token without a policy passes nothing until it is adopted, with the cosi
 });
 
 test('a host keeps its keys while its successor lacks a share, and a retirement can be cut anywhere', async () => {
-  for (let cut = 0; cut <= 6; cut += 1) {
+  for (let cut = 0; cut <= 18; cut += 1) {
     const fleet = await ModelFleet.make();
     const [, site] = fleet.sites;
     const [old, successor] = [site.hosts[0]!, site.hosts[1]!];
@@ -181,7 +183,7 @@ test('a host keeps its keys while its successor lacks a share, and a retirement 
     await successor.agent.takeover.tookOver('0');
     old.cutAfter = cut;
     const first = await retire().catch(() => undefined);
-    expect(first !== undefined).toBe(cut === 6);
+    expect(first !== undefined).toBe(cut === 18);
     old.cutAfter = Number.POSITIVE_INFINITY;
     await old.boot();
     expect([await retire(), old.keys.size]).toEqual([first ?? expect.any(String), 0]);
@@ -190,4 +192,113 @@ test('a host keeps its keys while its successor lacks a share, and a retirement 
       return state!;
     });
   }
+});
+
+test('a host stops for its successor even if it cannot seal that', async () => {
+  const fleet = await ModelFleet.make();
+  const [, site] = fleet.sites;
+  const [old, successor] = [site.hosts[0]!, site.hosts[1]!];
+  await old.agent.install(fleet.settings(site));
+  await successor.agent.takeover.tookOver('1');
+  const takeover = await successor.agent.ask('proveTakeover', site.succession);
+  old.cutAfter = 0;
+  await expect(old.agent.ask('retire', { succession: site.succession, takeover })).rejects.toThrow(
+    'power cut',
+  );
+  expect(old.node).toBeUndefined();
+});
+
+test('a spare that has waited for one site never waits for another', async () => {
+  const fleet = await ModelFleet.make();
+  const [spare, [, other]] = [await fleet.newSpare(), fleet.sites];
+  await fleet.list(spareChange(fleet.host, spare));
+  other.published = { ...other.published!, takenOver: {} };
+  await fleet.list();
+  const checked = [fleet.host, other.hosts[1]!].map(
+    (site) => checkChanges(fleet.entry([spareChange(site, spare)]).fleets[0]!, fleet.log.entries)?.words,
+  );
+  expect(checked).toEqual([undefined, expect.stringContaining("another site's TPM")]);
+});
+
+test('forty firmware updates each open under the old and the new one, and then under the new one alone', async () => {
+  const fleet = await ModelFleet.make();
+  const { host } = fleet;
+  const opensUnder = async (byte: number) => {
+    host.firmware = Buffer.alloc(64, byte);
+    await host.boot();
+    return host.held !== undefined;
+  };
+  for (let next = 1; next <= 40; next += 1) {
+    await fleet.admitFirmware(next);
+    expect([await opensUnder(99), await opensUnder(next - 1), await opensUnder(next)]).toEqual([
+      false,
+      true,
+      true,
+    ]);
+    const during = host.disk;
+    await host.agent.ask('settleFirmware', hash(host.firmware));
+    const after = host.disk;
+    host.disk = during;
+    expect(await opensUnder(next - 1)).toBe(false);
+    host.disk = after;
+    expect([await opensUnder(next - 1), await opensUnder(next)]).toEqual([false, true]);
+  }
+  expect(host.held?.isOwn).toBe(false);
+});
+
+test('an entry gives a host only a firmware that has waited for that host', async () => {
+  const fleet = await ModelFleet.make();
+  const [first, ...others] = JSON.parse(fleet.entry([]).line).fleets[0].custody;
+  const custody = [{ ...first, host: { ...first.host, firmware: hash(Buffer.alloc(64, 2)) } }, ...others];
+  const changes = [
+    firmwareChange(fleet.host, 2),
+    firmwareChange(fleet.host, 3),
+    firmwareChange(fleet.sites[1].hosts[0]!, 2),
+  ];
+  const isRefused = changes.map(
+    (change) => !!checkFirmwares(fleet.entry([], { custody }), fleet.entry([change])),
+  );
+  expect(isRefused).toEqual([false, true, true]);
+  expect(checkChanges(fleet.entry([firmwareChange(await fleet.newSpare(), 2)]).fleets[0]!)?.words).toContain(
+    'no TPM',
+  );
+});
+
+test('an extra start serves one start of one host, within the hour, and once in 30 days', async () => {
+  const fleet = await ModelFleet.make();
+  const { host } = fleet;
+  const { anchor } = host.agent;
+  const countAllowed = async (allow: () => Promise<unknown>): Promise<number> =>
+    allow().then(
+      async () => 1 + (await countAllowed(allow)),
+      () => 0,
+    );
+  const starts = async () => [
+    await countAllowed(() => anchor.allowReset()),
+    await countAllowed(() => anchor.allowUnclean()),
+    await countAllowed(() => anchor.allowUnverified()),
+  ];
+  expect(await starts()).toEqual([1, 6, 2]);
+  expect(host.agent.status.allowances).toContainEqual({
+    what: 'unverified starts',
+    left: 0,
+    days: 30,
+    isAwaited: true,
+  });
+  for (const other of [{ number: 2 }, { sealingKey: fleet.sites[1].hosts[0]!.held?.bound?.sealingKey }])
+    await expect(fleet.grantStart(host, 1, fleet.log, other)).rejects.toThrow('another change');
+  await fleet.grantStart(host, 1);
+  await fleet.wait(3600);
+  expect(await starts()).toEqual([0, 0, 0]);
+  await fleet.grantStart(host, 1);
+  expect(await starts()).toEqual([0, 1, 1]);
+  await expect(fleet.grantStart(host, 2)).rejects.toThrow('allowance of extra starts');
+  await fleet.wait(30 * 86_400);
+  await expect(fleet.grantStart(host, 1)).rejects.toThrow('another extra start');
+  await fleet.grantStart(host, 2);
+  expect([await starts(), host.held?.gate?.extraStarts, (await nonceOf(host)).size]).toEqual([
+    [0, 7, 3],
+    2,
+    0,
+  ]);
 });

@@ -164,7 +164,7 @@ describe('enrolment', () => {
   test('takes the certificate from a file, if the TPM has none', async () => {
     const known = await enrol(stranger.url);
     await stranger.boot(first);
-    stranger.tpm.endorsementCertificate = () => stranger.tpm2(['nvread', '0x01c00099']);
+    stranger.tpm.certificates = async () => ({ certificate: '' });
     await expect(enrol(stranger.url)).rejects.toThrow('no readable endorsement certificate');
     const pem = new X509Certificate(Buffer.from(known.certificate, 'base64url')).toString();
     expect(await enrol(stranger.url, pem)).toEqual(known);
@@ -172,7 +172,7 @@ describe('enrolment', () => {
 
   test("fails for a TPM that shows another one's certificate", async () => {
     await stranger.boot(first);
-    stranger.tpm.endorsementCertificate = () => one.tpm.endorsementCertificate();
+    stranger.tpm.certificates = () => one.tpm.certificates();
     await expect(enrol(stranger.url)).rejects.toThrow(/tpm2 failed/);
   });
 });

@@ -1,5 +1,5 @@
 /**
- * The one check through which an image, a spare or a policy must pass (docs/spec/custody.md, "The gate"). The caller
+ * The one check through which an image, a firmware, a spare or a policy must pass (docs/spec/custody.md, "The gate"). The caller
  * brings all evidence, and the sealed terms and policy judge it. Pure.
  */
 import { type Change, type CustodyPolicy, changeId, changeIdsIn, headPrefix } from '#protocol/attestation';
@@ -28,10 +28,15 @@ import { fleetOf, openWitnessedRoot, type Terms } from './terms.ts';
 /** A Merkle proof, in base64url. */
 const hashes = v.list(v.text(43), 0, 63);
 
-export const waitProofSchema = v.strictObject({
+export const approvalSchema = v.strictObject({
   root: v.string(),
   /** The answer of the witness's `/head`. */
   head: v.string(),
+});
+export type Approval = v.Output<typeof approvalSchema>;
+
+export const waitProofSchema = v.strictObject({
+  ...approvalSchema.entries,
   /** From the host's position to the head. */
   consistency: hashes,
   /** The last entries of the log, oldest first. */
@@ -58,10 +63,8 @@ export interface Gate {
 export function passGate(gate: Gate, change: Change, proof: WaitProof): LogPosition {
   const { terms, policy, position } = gate;
   const id = changeId(fleetOf(terms).id, change);
-  const root = openWitnessedRoot(proof.root, terms);
-  const head = openHead(proof.head, root, headPrefix(gate.nonce, id));
+  const { root, head } = openApproval(gate, change, proof);
   if (position !== undefined) {
-    refuseUnless(root.version >= position.rootVersion, 'oldRoot');
     const seen = { size: position.size, root: fromBase64url(position.hash) };
     refuseUnless(extendsTree(head, seen, proof.consistency), 'behindPosition');
   }
@@ -92,12 +95,19 @@ export function passGate(gate: Gate, change: Change, proof: WaitProof): LogPosit
   return { size: head.size, hash: toBase64url(head.root), rootVersion: root.version };
 }
 
-/** (Attack: show the log as it was before the change was withdrawn.) */
-function openHead(text: string, { log }: Root, prefix: string): Checkpoint {
-  const note = parseNote(text);
-  refuseUnless(isSignedBy(note, log), 'unsignedHead');
+/** Checks that the witness approves the change now. (Attack: show the log as it was before the change was withdrawn.) */
+export function openApproval(
+  { terms, position, nonce }: Gate,
+  change: Change,
+  approval: Approval,
+): { root: Root; head: Checkpoint } {
+  const root = openWitnessedRoot(approval.root, terms);
+  const note = parseNote(approval.head);
+  const prefix = headPrefix(nonce, changeId(fleetOf(terms).id, change));
+  refuseUnless(isSignedBy(note, root.log), 'unsignedHead');
   refuseUnless(note.text.startsWith(prefix), 'staleHead');
-  return parseCheckpoint(note.text.slice(prefix.length));
+  refuseUnless(root.version >= (position?.rootVersion ?? 0), 'oldRoot');
+  return { root, head: parseCheckpoint(note.text.slice(prefix.length)) };
 }
 
 function extendsTree({ size, root }: TreeHead, old: TreeHead, proof: readonly string[]): boolean {

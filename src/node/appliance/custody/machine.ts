@@ -5,19 +5,23 @@
 import {
   type Change,
   type CustodyPolicy,
+  type Firmware,
+  firmwareId,
   isNextPolicy,
   parseQuote,
   policyDigest,
+  programsIn,
   verifyQuote,
 } from '#protocol/attestation';
 import { concatBytes, fail, fromBase64url, type Id, toBase64url } from '#protocol/base';
 import { hash, successionFileName, verifyP256 } from '#protocol/formats';
 import type { AnchorState } from '../anchor.ts';
 import { attestationKeyOf, type Endorsement, isEndorsed, parseCertificate } from '../endorsement.ts';
+import type { BootTarget } from '../firmware/boot.ts';
 import { measurementOf } from '../measure.ts';
 import type { Settings } from '../settings.ts';
 import { firstState, type NewToken } from './first-state.ts';
-import { passGate, type WaitProof } from './gate.ts';
+import { type Approval, type Gate, openApproval, passGate, type WaitProof } from './gate.ts';
 import { refuseUnless } from './refusals.ts';
 import { requireFitSpare, spareChangeOf } from './spare.ts';
 import { boundOf, type CustodyState, classOf, type PublicKeys, policyOf, statementOf } from './state.ts';
@@ -33,14 +37,14 @@ import {
 } from './terms.ts';
 
 /** One boot of a host. Only `sealed` outlasts it. */
-export interface Host {
-  /** Of the running image. */
-  readonly imagePcrs: Uint8Array;
+export interface Host extends BootTarget {
   readonly sealed?: CustodyState;
   readonly nonce?: Expiring | undefined;
   /** The image that has passed the gate. */
   readonly admitted?: Expiring | undefined;
-  readonly challenge?: (Endorsement & { readonly secret: Id }) | undefined;
+  readonly admittedFirmware?: Firmware | undefined;
+  /** Its value is the secret that only that TPM can decrypt. */
+  readonly challenge?: (Endorsement & Expiring) | undefined;
 }
 
 interface Expiring {
@@ -67,8 +71,12 @@ export type Event =
   | { readonly kind: 'count'; readonly change: (counters: AnchorState) => AnchorState }
   | { readonly kind: 'nonce'; readonly nonce: Id }
   | { readonly kind: 'admit-image'; readonly image: Id; readonly proof: WaitProof }
-  | { readonly kind: 'stage'; readonly imagePcrs: Uint8Array }
+  | { readonly kind: 'stage'; readonly imagePcrs: Uint8Array; readonly programs: readonly Id[] }
   | { readonly kind: 'settle' }
+  | { readonly kind: 'admit-firmware'; readonly firmware: Firmware; readonly proof: WaitProof }
+  | { readonly kind: 'stage-firmware' }
+  | { readonly kind: 'settle-firmware'; readonly firmware: Id }
+  | { readonly kind: 'extra-start'; readonly number: number; readonly approval: Approval }
   | { readonly kind: 'change-policy'; readonly policy: CustodyPolicy; readonly proof: WaitProof }
   | { readonly kind: 'challenge'; readonly spare: Endorsement; readonly makers: string; readonly secret: Id }
   | { readonly kind: 'accept-spare'; readonly quote: string; readonly proof: WaitProof | undefined }
@@ -81,7 +89,7 @@ export type Event =
 type EventOf<Kind> = Extract<Event, { kind: Kind }>;
 
 /** Of an event: what it changes in the sealed state, and in the memory. */
-type Update = Partial<CustodyState> & { readonly memory?: Omit<Host, 'imagePcrs' | 'sealed'> };
+type Update = Partial<CustodyState> & { readonly memory?: Omit<Host, keyof BootTarget | 'sealed'> };
 
 interface Context extends Host {
   readonly sealed: CustodyState;
@@ -138,11 +146,20 @@ function updateOf(host: Context, event: Exclude<Event, { kind: 'take' }>): Updat
     case 'stage':
       return stage(host, event);
     case 'settle':
-      return { images: undefined };
+      return { images: undefined, programs: undefined };
+    case 'admit-firmware':
+      return admitFirmware(host, event);
+    case 'stage-firmware':
+      return stageFirmware(host);
+    case 'settle-firmware':
+      refuseUnless(event.firmware === firmwareId(host.firmware), 'otherFirmware');
+      return { firmwares: undefined };
+    case 'extra-start':
+      return approveExtraStart(host, event);
     case 'change-policy':
       return changePolicy(host, event);
     case 'challenge':
-      return challenge(sealed, event);
+      return challenge(host, event);
     case 'accept-spare':
       return acceptSpare(host, event);
     case 'took-over':
@@ -157,7 +174,7 @@ function updateOf(host: Context, event: Exclude<Event, { kind: 'take' }>): Updat
       refuseUnless(sealed.destroyed !== undefined, 'notDestroyed');
       return { pin: '', diskKey: '' };
     case 'stop':
-      return sealed.bound ? stop(sealed) : {};
+      return sealed.bound ? { ...stop(sealed), isRetired: true } : {};
     case 'destroy-data':
       // Attack: destroy the counters, and have the node begin them again.
       refuseUnless(sealed.bound === undefined || sealed.isStopped === true, 'notStopped');
@@ -231,21 +248,44 @@ function stop({ images, policy }: CustodyState): Update {
   return { isStopped: true };
 }
 
-/** Whatever has passed may come to know the state. So that is no longer this image's own. */
-function throughGate(
-  { sealed, nonce, nowMs }: Context,
-  change: Change,
-  proof: WaitProof | undefined,
-): Update {
+const refuseWithoutProof = ({ kind }: Change): never =>
+  fail('not-allowed', `this ${kind} must wait in the log: ask for a nonce, and bring the proof`);
+
+function gateFor({ sealed, nonce, nowMs }: Context, change: Change): Gate {
   const [{ terms }, policy] = [boundOf(sealed), policyOf(sealed)];
-  if (proof === undefined || nonce === undefined)
-    return fail(
-      'not-allowed',
-      `this ${change.kind} must wait in the log: ask for a nonce, and bring the proof`,
-    );
-  refuseUnless(nowMs <= nonce.untilMs, 'staleNonce');
-  const position = passGate({ terms, policy, position: sealed.position, nonce: nonce.value }, change, proof);
+  const { value, untilMs } = nonce ?? refuseWithoutProof(change);
+  refuseUnless(nowMs <= untilMs, 'staleNonce');
+  return { terms, policy, position: sealed.position, nonce: value };
+}
+
+/** Whatever has passed may come to know the state. So that is no longer this image's own. */
+function throughGate(host: Context, change: Change, proof: WaitProof | undefined): Update {
+  const position = passGate(gateFor(host, change), change, proof ?? refuseWithoutProof(change));
   return { position, isOwn: false, memory: { nonce: undefined, admitted: undefined } };
+}
+
+/** The position stays. (Attack: with the log's key alone, move it to a fork, which shuts the gate for good.) */
+function approveExtraStart(host: Context, { number, approval }: EventOf<'extra-start'>): Update {
+  const change: Change = { kind: 'extra-start', sealingKey: boundOf(host.sealed).sealingKey, number };
+  openApproval(gateFor(host, change), change, approval);
+  return { memory: { nonce: undefined } };
+}
+
+function admitFirmware(host: Context, { firmware, proof }: EventOf<'admit-firmware'>): Update {
+  const passed = throughGate(
+    host,
+    { kind: 'firmware', sealingKey: boundOf(host.sealed).sealingKey, firmware },
+    proof,
+  );
+  return { ...passed, memory: { ...passed.memory, admittedFirmware: firmware } };
+}
+
+function stageFirmware(host: Context): Update {
+  const { sealed, firmware, admittedFirmware } = host;
+  refuseUnless(admittedFirmware !== undefined, 'firmwareNotAdmitted');
+  refuseUnless(sealed.images === undefined, 'onTrial');
+  refuseUnless(sealed.firmwares === undefined, 'firmwareUpdate');
+  return { firmwares: [firmware, admittedFirmware ?? firmware], memory: { admittedFirmware: undefined } };
 }
 
 function admitImage(host: Context, { image, proof }: EventOf<'admit-image'>): Update {
@@ -255,11 +295,13 @@ function admitImage(host: Context, { image, proof }: EventOf<'admit-image'>): Up
   return { ...passed, memory: { ...passed.memory, admitted } };
 }
 
-function stage({ sealed, admitted, imagePcrs, nowMs }: Context, next: EventOf<'stage'>): Update {
+function stage({ sealed, admitted, imagePcrs, programs, nowMs }: Context, next: EventOf<'stage'>): Update {
+  refuseUnless(sealed.firmwares === undefined, 'firmwareUpdate');
   refuseUnless(admitted?.value === measurementOf(next.imagePcrs), 'notAdmitted');
   refuseUnless(nowMs <= (admitted?.untilMs ?? nowMs), 'staleAdmission');
   return {
     images: [imagePcrs, next.imagePcrs].map(toBase64url),
+    programs: programs && [programs, next.programs],
     formerImages: [...new Set([...(sealed.formerImages ?? []), measurementOf(imagePcrs)])],
   };
 }
@@ -272,20 +314,24 @@ function changePolicy(host: Context, { policy, proof }: EventOf<'change-policy'>
   return { ...passed, policy, memory: { ...passed.memory, challenge: undefined } };
 }
 
-function challenge(sealed: CustodyState, { spare, makers, secret }: EventOf<'challenge'>): Update {
+function challenge({ sealed, nowMs }: Context, { spare, makers, secret }: EventOf<'challenge'>): Update {
   const vendorRoots = sealed.policy?.vendorRoots ?? boundOf(sealed).terms.makers;
-  refuseUnless(isEndorsed(spare.certificate, makers, vendorRoots), 'otherVendor');
-  return { memory: { challenge: { ...spare, secret } } };
+  const { certificate, intermediates } = spare;
+  refuseUnless(isEndorsed(certificate, makers, { intermediates, roots: vendorRoots }), 'otherVendor');
+  return { memory: { challenge: { ...spare, value: secret, untilMs: nowMs + NONCE_MS } } };
 }
 
 function acceptSpare(host: Context, { quote, proof }: EventOf<'accept-spare'>): Update {
   const { sealed, challenge: challenged = fail('missing', 'the challenge comes first') } = host;
+  // Attack: keep the spare's quote, and let another image read its state meanwhile.
+  refuseUnless(host.nowMs <= challenged.untilMs, 'staleChallenge');
   const attestationKey = attestationKeyOf(challenged);
-  const attested = verifyQuote(parseQuote(quote), attestationKey, challenged.secret, verifyP256);
+  const attested = verifyQuote(parseQuote(quote), attestationKey, challenged.value, verifyP256);
   const machine = {
     attestationKey: toBase64url(attestationKey),
     endorsement: hash(parseCertificate(fromBase64url(challenged.certificate)).raw),
     firmware: attested.firmware,
+    firmwarePrograms: programsIn(attested.digests),
   };
   const change = spareChangeOf(boundOf(sealed).identityKey, machine, attested.custody);
   const spare = toBase64url(concatBytes(fromBase64url(change.identityKey), fromBase64url(change.sealingKey)));

@@ -22,10 +22,12 @@ export function requireFitSpare(
   refuseUnless(further.length === 0, 'spareAccess', { further: further.join(', ') });
 }
 
+type Machine = Pick<SpareChange, 'attestationKey' | 'endorsement' | 'firmware' | 'firmwarePrograms'>;
+
 /** The spare as the log must list it. @param certifier the identity key of the site's token */
 export function spareChangeOf(
   certifier: string,
-  { attestationKey, endorsement, firmware }: Pick<SpareChange, 'attestationKey' | 'endorsement' | 'firmware'>,
+  { attestationKey, endorsement, firmware, firmwarePrograms = [] }: Machine,
   held: HeldToken | undefined,
 ): SpareChange {
   if (!held?.bound || !held.gate) return fail('not-allowed', "the spare's host has no finished token");
@@ -43,5 +45,6 @@ export function spareChangeOf(
     attestationKey,
     endorsement,
     firmware,
+    ...(firmwarePrograms.length > 0 && { firmwarePrograms }),
   };
 }

@@ -3,10 +3,17 @@
  * release 0.4 reads it too while an upgrade is on trial, so members are only added. Pure.
  */
 import { hsmLocation } from '#hsm/config';
-import { type CustodyPolicy, type HeldToken, policyDigest } from '#protocol/attestation';
+import {
+  type CustodyPolicy,
+  type Firmware,
+  firmwareId,
+  type HeldToken,
+  policyDigest,
+} from '#protocol/attestation';
 import { fail, fromBase64url, type Id, toBase64url } from '#protocol/base';
 import * as v from '#protocol/schema';
 import type { AnchorState } from '../anchor.ts';
+import type { BootTarget } from '../firmware/boot.ts';
 import { measurementOf } from '../measure.ts';
 import type { LogPosition } from './gate.ts';
 import { type Binding, digestOf, type Terms, witnessOf } from './terms.ts';
@@ -53,12 +60,18 @@ export interface CustodyState extends Pick<HeldToken, 'waysBack' | 'isHandedOver
   readonly spare?: string | undefined;
   /** During an upgrade: the PCRs of both images, in base64url. */
   readonly images?: readonly string[] | undefined;
+  /** What each of the two adds to PCR 4. Release 0.4 kept none, and a firmware with the standard events needs none. */
+  readonly programs?: readonly (readonly Id[])[] | undefined;
+  /** During a firmware update: the old and the new one. */
+  readonly firmwares?: readonly Firmware[] | undefined;
   readonly formerImages?: readonly Id[];
   readonly login?: { readonly digest: Id; readonly changes: number; readonly since: string };
   readonly counters: AnchorState;
   /** For a successor that votes: how many shares of earlier tokens it cannot open. */
   readonly lacking?: number;
   readonly isStopped?: boolean;
+  /** Whether the ceremony that retires its fleet has begun to destroy its keys. */
+  readonly isRetired?: boolean;
   /** Whether a successor has proven that it opens every share. */
   readonly isRedundant?: boolean;
   /** The signature over `node/destroyed`, in base64url. */
@@ -86,6 +99,16 @@ export function spareOf({ spare }: CustodyState): { identityKey: Uint8Array; sea
   return { identityKey: keys.subarray(0, POINT_BYTES), sealingKey: keys.subarray(POINT_BYTES) };
 }
 
+/** All that the state is sealed for. */
+export function readersOf({ images, programs, firmwares }: CustodyState, running: BootTarget): BootTarget[] {
+  if (firmwares !== undefined) return firmwares.map((firmware) => ({ ...running, firmware }));
+  return (
+    images?.map((pcrs, i) => ({ ...running, imagePcrs: fromBase64url(pcrs), programs: programs?.[i] })) ?? [
+      running,
+    ]
+  );
+}
+
 export function statementOf(state: CustodyState): HeldToken {
   const { bound, policy, counters, login, images = [] } = state;
   const phase = state.isStopped ? 'stopped' : 'active';
@@ -105,6 +128,8 @@ export function statementOf(state: CustodyState): HeldToken {
       awaitsFirstSpare: state.awaitsFirstSpare === true,
       spare: state.spare && toBase64url(spareOf(state).sealingKey),
       images: images.map((pcrs) => measurementOf(fromBase64url(pcrs))),
+      firmwares: state.firmwares?.map(firmwareId),
+      extraStarts: counters.extra?.length,
       resets: counters.resets?.length ?? 0,
       login: login && { changes: login.changes, since: login.since },
     },

@@ -94,11 +94,8 @@ function keysOf(
     // Keys that came under a private authority must not outlive it.
     const authority = authorityIn(caFile);
     const source = authority === undefined ? (jwksUrl ?? issuer) : `${jwksUrl ?? issuer}\n${authority}`;
-    const kept = sealedFile(
-      dataDir,
-      `account-service-${hash(utf8(source)).slice(0, 16)}`,
-      sealer,
-      (why) => logEvent('store-not-believed', { what: 'keys of an account service', why }),
+    const kept = sealedFile(dataDir, `account-service-${hash(utf8(source)).slice(0, 16)}`, sealer, (why) =>
+      logEvent('store-not-believed', { what: 'keys of an account service', why }),
     );
     const onTrouble = (why: string | undefined) =>
       why === undefined

@@ -3,7 +3,7 @@
  * the log, and the site has certified it (certify-spare.ts).
  */
 import { spareChangeOf } from '#node/appliance';
-import { fail } from '#protocol/base';
+import { fail, toId } from '#protocol/base';
 import { parseEntry } from '#protocol/formats';
 import * as v from '#protocol/schema';
 import { DISTINCT_PARTICIPANTS, hasDistinctParticipants } from '../participants.ts';
@@ -56,7 +56,9 @@ export const proposeSpareKind: CeremonyKind = {
     const { appliance, published } =
       custodyOutcome([spare], { entry: parseEntry(entry) }, recorded).custody?.[0] ??
       fail('malformed', 'spare: expected a token on an appliance');
-    const change = spareChangeOf(certifier, published.host, recordedCustody(recorded, spare.name).held);
+    const { host, held } = recordedCustody(recorded, spare.name);
+    const firmwarePrograms = host.firmwarePrograms?.map(toId) ?? [];
+    const change = spareChangeOf(certifier, { ...published.host, firmwarePrograms }, held);
     return { files: {}, proposedSpare: { name: spare.name, token: spare.token, appliance, change } };
   },
   attended: { parse, locations: (params) => locationsOf([parse(params).spare]) },

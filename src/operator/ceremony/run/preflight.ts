@@ -5,6 +5,7 @@ import { RemoteToken } from '#hsm/provisioning';
 import { readSecret } from '#platform/system';
 import { fail, HoldfastError } from '#protocol/base';
 import { fetchStatus } from '../../appliance/client.ts';
+import { requireApprovedPrograms } from '../../appliance/enrol.ts';
 import { requireHost } from '../../appliance/token.ts';
 import type { CeremonyKind } from '../plans/kind.ts';
 import { inspectStepId } from '../steps/common.ts';
@@ -35,7 +36,7 @@ export async function requireTokens(kind: CeremonyKind, parameters: unknown, fol
 
 async function requireAppliance(name: string, appliance: ApplianceLocation, isNew: boolean): Promise<void> {
   const { url } = appliance;
-  await requireHost(appliance);
+  await requireApprovedPrograms(appliance.url, await requireHost(appliance), appliance.firmwarePrograms);
   if (((await fetchStatus(url)).custody === undefined) !== isNew)
     fail(
       'configuration',

@@ -1,7 +1,14 @@
 /** Enrols the hosts of nodes that are appliances. The fleet entry then names their TPMs. */
+import { MAKERS_BYTES_MAX } from '#hsm/config';
 import { hasVendorRoot } from '#node/appliance';
 import * as v from '#protocol/schema';
-import { enrol, enrolment, entryHost } from '../../appliance/enrol.ts';
+import {
+  enrol,
+  enrolment,
+  entryHost,
+  requireApprovedPrograms,
+  unapprovedPrograms,
+} from '../../appliance/enrol.ts';
 import type { RecordedFacts, Step } from '../plan.ts';
 
 export const hostParameters = v.strictObject({
@@ -10,9 +17,11 @@ export const hostParameters = v.strictObject({
   /** The measurement of the image that it has booted. */
   image: v.nonEmptyText(64),
   /** PEM: the authorities of TPM makers that this deployment believes. */
-  makers: v.nonEmptyText(1 << 16),
+  makers: v.nonEmptyText(MAKERS_BYTES_MAX),
   /** PEM: the TPM's endorsement certificate, if it does not hold it. */
   endorsement: v.exactOptional(v.nonEmptyText(1 << 14)),
+  /** The digests of the programs that its firmware may run before the image. */
+  firmwarePrograms: v.exactOptional(v.array(v.nonEmptyText(64))),
 });
 export type HostParameters = v.Output<typeof hostParameters>;
 
@@ -22,6 +31,13 @@ interface Hosted {
 }
 
 const stepId = (node: string): string => `${node}/host`;
+
+/** One statement for each program. */
+export const confirmPrograms = (digests: readonly string[] = []): NonNullable<Step<unknown>['confirm']> =>
+  digests.map((digest) => ({
+    by: 'observer',
+    statement: `I know that the program ${digest}, which may run before the image, is the firmware vendor's own`,
+  }));
 
 /** What the entry depends on. */
 export const enrolStepIds = (nodes: readonly Hosted[]): string[] => enrolSteps(nodes).map(({ id }) => id);
@@ -35,13 +51,27 @@ export function enrolSteps(nodes: readonly Hosted[], dependsOn: readonly string[
       role: 'operator',
       title: `challenge the TPM of ${name} at ${host.url}, and record its keys`,
       dependsOn,
-      readBack: () => enrol(host.url, host.endorsement),
+      ...(host.firmwarePrograms && { confirm: confirmPrograms(host.firmwarePrograms) }),
+      readBack: async () => {
+        const found = await enrol(host.url, host.endorsement);
+        await requireApprovedPrograms(host.url, found, host.firmwarePrograms);
+        return found;
+      },
       postconditions: [
         {
           must: "a maker that the parameters name has certified the TPM's endorsement key",
-          holds: ({ certificate }) => hasVendorRoot(String(certificate), host.makers),
+          holds: ({ certificate, intermediates = '' }) =>
+            hasVendorRoot(String(certificate), host.makers, { intermediates: String(intermediates) }),
         },
-        { must: `the TPM has measured the image ${host.image}`, holds: ({ image }) => image === host.image },
+        {
+          must: `the TPM has measured the image ${host.image}`,
+          holds: (facts) => {
+            const found = v.decodeJson(enrolment, facts, stepId(name));
+            return (
+              found.image === host.image && unapprovedPrograms(found, host.firmwarePrograms).length === 0
+            );
+          },
+        },
         {
           must: 'no other node has this TPM',
           holds: ({ certificate }, recorded) =>

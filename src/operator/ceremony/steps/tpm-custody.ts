@@ -7,11 +7,12 @@ import { fail, fromBase64url, toBase64url } from '#protocol/base';
 import type { EntryNode, FleetEntry, PublishedCustody } from '#protocol/formats';
 import * as v from '#protocol/schema';
 import { tufKeyId } from '#protocol/trust';
-import { enrolment, entryHost } from '../../appliance/enrol.ts';
+import { enrolment, entryHost, unapprovedPrograms } from '../../appliance/enrol.ts';
 import { ApplianceToken, isCertified } from '../../appliance/token.ts';
 import type { RecordedFacts, Step } from '../plan.ts';
 import { asFacts } from '../plans/parameters.ts';
 import { requireToken, type TokenWorkspace } from './create-key.ts';
+import { confirmPrograms } from './enrol-host.ts';
 import { publicKeyOf } from './node-token.ts';
 
 /** A token that a ceremony gave into the custody of a TPM. */
@@ -21,6 +22,8 @@ export interface TpmCustody {
   readonly appliance: ApplianceLocation;
   /** For the next entry. */
   readonly published: PublishedCustody;
+  /** Of its host. */
+  readonly vendor?: string | undefined;
 }
 
 /** A token that waits in the log, to become a spare. */
@@ -93,6 +96,7 @@ export function custodyStep<Workspace extends TokenWorkspace>(
         by: 'observer',
         statement: `I know that this host is a real machine with its maker's firmware${appliance.uncloneable ? `, and that nobody can clone the token, because: ${appliance.uncloneable}` : ''}`,
       },
+      ...confirmPrograms(appliance.firmwarePrograms),
     ],
     execute: (workspace, recorded) => tokenIn(workspace).bind(termsOf(appliance, bindingOf(recorded))),
     readBack: async (workspace) => {
@@ -104,7 +108,11 @@ export function custodyStep<Workspace extends TokenWorkspace>(
         must: 'a named maker has certified the TPM, and it has measured a signed image',
         holds: (facts) => {
           const { host } = read(facts);
-          return isCertified(host, appliance) && appliance.images.includes(host.image);
+          return (
+            isCertified(host, appliance) &&
+            appliance.images.includes(host.image) &&
+            unapprovedPrograms(host, appliance.firmwarePrograms).length === 0
+          );
         },
       },
       { must: 'that image has made the PIN', holds: (facts) => read(facts).held.isOwn },
@@ -144,7 +152,10 @@ export const custodySteps = (tokens: readonly Located[], bindingOf: BindingOf): 
   );
 
 /** No call of PKCS#11 tells whether an HSM's administrators can clone a token, so people must say it. */
-export function mayBeCopied(isInHsm: boolean, { uncloneable }: Pick<ApplianceLocation, 'uncloneable'>): boolean {
+export function mayBeCopied(
+  isInHsm: boolean,
+  { uncloneable }: Pick<ApplianceLocation, 'uncloneable'>,
+): boolean {
   return isInHsm && uncloneable === undefined;
 }
 
@@ -168,7 +179,12 @@ export function custodyOutcome(
       waitSeconds: terms.waitSeconds,
     };
     return [
-      { token: name, appliance: { ...appliance, attestationKey: host.attestationKey, terms }, published },
+      {
+        token: name,
+        appliance: { ...appliance, attestationKey: host.attestationKey, terms },
+        published,
+        vendor: host.vendor,
+      },
     ];
   });
   return custody.length > 0 ? { custody } : {};

@@ -2,8 +2,8 @@
  * `holdfast appliance policy`: takes the next step that brings the hosts' sealed policy to what the deployment file
  * says. It adopts tokens of release 0.4, proposes a new policy, or shows the hosts one that has waited.
  */
-import { adoptedPolicy, fleetOf, requireUsable } from '#node/appliance';
-import { type CustodyPolicy, changeId, policyDigest } from '#protocol/attestation';
+import { adoptedPolicy, requireUsable } from '#node/appliance';
+import { type CustodyPolicy, policyDigest } from '#protocol/attestation';
 import { fail, HoldfastError, type Id } from '#protocol/base';
 import type { Root } from '#protocol/trust';
 import type { AgentAccess } from '../../appliance/client.ts';
@@ -62,7 +62,7 @@ export async function advancePolicy(
   if (next === undefined) return 'unchanged';
 
   const log = readLogAccess(deployment.at(OPERATOR_CONFIG));
-  const change = changeId(fleetOf(terms).id, { kind: 'policy', policy: next });
+  const change = history.changeId({ kind: 'policy', policy: next });
   for (const { token, access } of behind)
     await naming(token, async () =>
       askHost(access, 'changePolicy', { policy: next, proof: await waitProofFor(access, log, change) }),

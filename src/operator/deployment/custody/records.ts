@@ -1,19 +1,24 @@
 /**
  * What has happened to a deployment in TPM custody outside of ceremonies. All of it is public.
  *
- *   custody/policy.json              the sealed policy, if it is not that of the first ceremony
- *   custody/next-policy.json         one that waits in the log
- *   custody/<token>.destroyed.json   the proof of a host that has retired
+ *   custody/policy.json                  the sealed policy, if it is not that of the first ceremony
+ *   custody/next-policy.json             one that waits in the log
+ *   custody/<token>.firmware.json        the firmware of its host, if it is not the enrolled one
+ *   custody/<token>.next-firmware.json   one that waits in the log
+ *   custody/<token>.destroyed.json       the proof of a host that has retired
  */
-import { existsSync, globSync, renameSync } from 'node:fs';
+import { existsSync, globSync, renameSync, rmSync } from 'node:fs';
 import { readConfiguration, writeAtomically } from '#platform/system';
-import type { CustodyPolicy } from '#protocol/attestation';
+import { type CustodyPolicy, type FirmwareChange, firmwareChange } from '#protocol/attestation';
 import { jsonText } from '#protocol/base';
 import { custodyPolicy } from '#protocol/formats';
+import type * as v from '#protocol/schema';
 import { type DestroyedToken, destroyedToken } from '../../config.ts';
 
 const POLICY = 'custody/policy.json';
 const NEXT_POLICY = 'custody/next-policy.json';
+const firmwareFile = (token: string): string => `custody/${token}.firmware.json`;
+const nextFirmwareFile = (token: string): string => `custody/${token}.next-firmware.json`;
 const destroyedFile = (token: string): string => `custody/${token}.destroyed.json`;
 
 export class CustodyRecords {
@@ -25,17 +30,35 @@ export class CustodyRecords {
   }
 
   get policy(): CustodyPolicy | undefined {
-    return this.#readPolicy(POLICY);
+    return this.#read(POLICY, custodyPolicy);
   }
 
   get nextPolicy(): CustodyPolicy | undefined {
-    return this.#readPolicy(NEXT_POLICY);
+    return this.#read(NEXT_POLICY, custodyPolicy);
   }
 
   get destroyed(): DestroyedToken[] {
-    return globSync(destroyedFile('*'), { cwd: this.#at('.') })
-      .sort()
-      .map((file) => readConfiguration(this.#at(file), destroyedToken).value);
+    return this.#readAll(destroyedFile('*'), destroyedToken);
+  }
+
+  get firmwares(): FirmwareChange[] {
+    return this.#readAll(firmwareFile('*'), firmwareChange);
+  }
+
+  nextFirmwareOf(token: string): FirmwareChange | undefined {
+    return this.#read(nextFirmwareFile(token), firmwareChange);
+  }
+
+  saveNextFirmware(token: string, change: FirmwareChange): void {
+    this.#write(nextFirmwareFile(token), change);
+  }
+
+  dropNextFirmware(token: string): void {
+    rmSync(this.#at(nextFirmwareFile(token)), { force: true });
+  }
+
+  putNextFirmwareInForce(token: string): void {
+    renameSync(this.#at(nextFirmwareFile(token)), this.#at(firmwareFile(token)));
   }
 
   saveAdopted(policy: CustodyPolicy): void {
@@ -54,8 +77,13 @@ export class CustodyRecords {
     this.#write(destroyedFile(token), proof);
   }
 
-  #readPolicy(file: string): CustodyPolicy | undefined {
-    return existsSync(this.#at(file)) ? readConfiguration(this.#at(file), custodyPolicy).value : undefined;
+  #read<T>(file: string, schema: v.Schema<T>): T | undefined {
+    return existsSync(this.#at(file)) ? readConfiguration(this.#at(file), schema).value : undefined;
+  }
+
+  #readAll<T>(pattern: string, schema: v.Schema<T>): T[] {
+    const files = globSync(pattern, { cwd: this.#at('.') }).sort();
+    return files.flatMap((file) => this.#read(file, schema) ?? []);
   }
 
   #write(file: string, value: object): void {

@@ -1,7 +1,6 @@
 /** The parameters of the ceremonies by which a site in TPM custody gets a spare, or lets it take over. */
 import { PAGES_DEFAULT } from '#hsm/provisioning';
-import { fleetOf, passGate } from '#node/appliance';
-import { changeId } from '#protocol/attestation';
+import { passGate } from '#node/appliance';
 import { fail, idFromBytes, systemRandom, toBase64url } from '#protocol/base';
 import { INCARNATION_MAX } from '#protocol/formats';
 import { type AgentStatus, fetchStatus } from '../../appliance/client.ts';
@@ -114,7 +113,7 @@ async function certifyParameters(
     entry: history.entry,
   });
   const nonce = idFromBytes(systemRandom(32));
-  const proof = await fetchWaitProof(log, changeId(fleetOf(terms).id, change), { nonce, size: 0 });
+  const proof = await fetchWaitProof(log, history.changeId(change), { nonce, size: 0 });
   passGate({ terms, policy, nonce }, change, proof);
   return {
     ...attendedByHolders(context, [inForce, name]),

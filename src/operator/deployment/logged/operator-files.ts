@@ -85,6 +85,7 @@ export function fleetConfig(
     custody: transcripts('custody'),
     waiting,
     ...(policy && { policy, proposed: proposedChanges(deployment, history) }),
+    ...(records.firmwares.length > 0 && { firmwares: records.firmwares }),
     ...(records.destroyed.length > 0 && { destroyed: records.destroyed }),
     ...(transcripts('entry').length > 1 && { hosts: transcripts('entry').at(-1) }),
     measurements: [...new Set(measurements)].map((one) => ({
@@ -103,7 +104,11 @@ export function fleetConfig(
 function proposedChanges({ sites }: Deployment, history: History): FleetConfig['proposed'] {
   const policy = history.records.nextPolicy;
   const spares = sites.flatMap((site) => history.proposedSpareOf(site)?.change ?? []);
-  return policy ? [...spares, { kind: 'policy', policy }] : spares;
+  const firmwares = sites.flatMap(({ name }) => {
+    const { inForce, spare = '' } = history.tokensOf(name);
+    return [inForce, spare].flatMap((token) => history.records.nextFirmwareOf(token) ?? []);
+  });
+  return [...spares, ...firmwares, ...(policy ? [{ kind: 'policy', policy } as const] : [])];
 }
 
 /** `publish` says it if one is missing. */

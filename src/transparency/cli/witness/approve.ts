@@ -13,6 +13,10 @@ const QUESTIONS: Readonly<Record<Change['kind'], string>> = {
   image: 'It will be able to open every key. Did you read its source, and rebuild this measurement from it?',
   spare:
     "It will open all shares of its site. Do you know that this is a real machine with its vendor's firmware, and that nobody can clone its token?",
+  firmware:
+    "It will be able to open all shares of its site. Have you seen a machine with the vendor's own firmware give these digests, and is each program the vendor's?",
+  'extra-start':
+    'It may hide three guesses at every passcode, and takes effect at once. Do you know that the power cuts were real?',
   policy:
     'It will judge all later changes. Are these cosigners independent of the operator, and these vendors real?',
 };
@@ -26,7 +30,9 @@ function filesOfLog(file: string): Files {
 
 export function approvalCommands(): Command[] {
   const approving = new Command('approve')
-    .description('let a new image, spare or policy of a fleet in TPM custody wait in the log')
+    .description(
+      'approve a new image, firmware, spare or policy of a fleet in TPM custody, or an extra start',
+    )
     .argument('<proposals>', 'proposals.json from the operator')
     .option('--yes', 'do not ask for confirmation')
     .addOption(configOption())

@@ -9,7 +9,7 @@
  */
 
 import { containsKey } from '#platform/deployment';
-import { changeIdsIn, checkChanges, checkPolicies, isPolicyOf } from '#protocol/attestation';
+import { changeIdsIn, checkChanges, checkFirmwares, checkPolicies, isPolicyOf } from '#protocol/attestation';
 import { type Evidence, HoldfastError, type Id, toHex } from '#protocol/base';
 import {
   type EntryFleet,
@@ -197,9 +197,10 @@ const items: readonly PolicyRule[] = [
   {
     item: 'changes',
     words:
-      'A person at the witness has approved each image, spare and policy that waits for hosts in TPM custody. An image is among the measurements, and its sources among the evidence. A spare is for a token in force that has none. Nothing waits in a retired fleet. A fleet’s first sealed policy names only this log and the third parties of the root, and a later one has waited.',
+      'A person at the witness has approved each image, firmware, spare and policy that waits for hosts in TPM custody. An image is among the measurements, and its sources among the evidence. A spare is for a token in force that has none, and never waited for another site. A host’s new firmware has waited. Nothing waits in a retired fleet. A fleet’s first sealed policy names only this log and the third parties of the root, and a later one has waited.',
     check: ({ entry }, { approved, admitted, root }) =>
-      firstOf(entry.fleets, checkChanges) ??
+      firstOf(entry.fleets, (fleet) => checkChanges(fleet, admitted)) ??
+      checkFirmwares(entry, admitted.at(-1)) ??
       checkPolicies(entry, admitted.at(-1)) ??
       firstOf(entry.fleets, ({ fleet, policy }) => {
         const isFirst = !admitted.at(-1)?.fleets.some((one) => one.fleet.id === fleet.id && one.policy);

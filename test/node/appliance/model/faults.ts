@@ -90,8 +90,8 @@ vi.mock(import('../../../../src/protocol/trust/changes.ts'), async (original) =>
   const real = await original();
   return {
     ...real,
-    checkChanges: (fleet) =>
-      shared.fault === 'lets a bare hash wait' ? undefined : real.checkChanges(fleet),
+    checkChanges: (...args) =>
+      shared.fault === 'lets a bare hash wait' ? undefined : real.checkChanges(...args),
   };
 });
 

@@ -24,11 +24,13 @@ import {
   type Change,
   type CustodyPolicy,
   changeId,
+  type FirmwareChange,
   IMAGE_SOURCES,
   imageEvidence,
   type SpareChange,
 } from '../../../../src/protocol/trust/changes.ts';
 import { WAIT_SECONDS } from '../../../../src/protocol/trust/custody.ts';
+import { readPcrs } from '../../../../src/protocol/trust/quote.ts';
 import { tufKeyId } from '../../../../src/protocol/trust/root.ts';
 import { noteKey } from '../../../protocol/tlog/keys.ts';
 import { goodFleet, NAMESPACE, NOW_MS } from '../../../protocol/trust/world.ts';
@@ -94,6 +96,13 @@ const machineOf = ({ attestationKey, endorsement, firmware }: ModelHost) => ({
 
 export const spareChange = (site: ModelHost, spare: ModelHost): SpareChange =>
   spareChangeOf(site.held?.bound?.identityKey ?? '', machineOf(spare), spare.held);
+
+/** For the firmware whose PCRs 0 and 2 are full of this byte. 1 has a boot driver of the operator. */
+export const firmwareChange = (host: ModelHost, byte: number): FirmwareChange => ({
+  kind: 'firmware',
+  sealingKey: keyOf(host, 'sealing'),
+  firmware: readPcrs(Buffer.alloc(64, byte)).firmware,
+});
 
 export const nonceOf = (host: ModelHost) => host.agent.ask('nonce', undefined) as Promise<Challenge>;
 
@@ -208,7 +217,7 @@ export class ModelFleet {
   /** The next entry of the log, which lists these changes. */
   entry(changes: readonly Change[], more: object = {}): FleetEntry {
     const waiting = changes.flatMap((change) => (change.kind === 'image' ? change.image : []));
-    const proposed = changes.filter((change) => change.kind !== 'image');
+    const proposed = changes.filter((change) => change.kind !== 'image' && change.kind !== 'extra-start');
     const fleet: PlannedFleet = {
       ...this.#planned,
       measurements: [FIRST.measurement, ...waiting].map((digest) => ({
@@ -253,6 +262,22 @@ export class ModelFleet {
     await this.list(change);
     await this.wait();
     return this.log.proof(this.idOf(change), await nonceOf(host));
+  }
+
+  /** Has the host seal its state for another firmware too. */
+  async admitFirmware(byte: number, host = this.host): Promise<void> {
+    const change = firmwareChange(host, byte);
+    await host.agent.ask('admitFirmware', {
+      firmware: change.firmware,
+      proof: await this.waited(change, host),
+    });
+  }
+
+  /** @param approved what the log signs, if that differs from what the host is asked for */
+  async grantStart(host: ModelHost, number: number, log = this.log, approved = {}): Promise<void> {
+    const change: Change = { kind: 'extra-start', sealingKey: keyOf(host, 'sealing'), number, ...approved };
+    const { root, head } = await log.proof(this.idOf(change), await nonceOf(host));
+    await host.agent.ask('extraStart', { number, approval: { root, head } });
   }
 
   /** @param config members of node.json to replace @param files further files */

@@ -10,6 +10,7 @@ import type { KeySpec } from '../../../../src/hsm/pkcs11/roles.ts';
 import type { CeremonyToken } from '../../../../src/hsm/provisioning/remote-token.ts';
 import { Agent, type NodeEvent } from '../../../../src/node/appliance/agent.ts';
 import type { CustodyState } from '../../../../src/node/appliance/custody/state.ts';
+import { bootOf } from '../../../../src/node/appliance/firmware/boot.ts';
 import { imagePcrsOf, measurementOf } from '../../../../src/node/appliance/measure.ts';
 import { SealedPin } from '../../../../src/node/appliance/sealed-pin.ts';
 import type { Settings } from '../../../../src/node/appliance/settings.ts';
@@ -47,6 +48,8 @@ export class ModelHost {
   readonly endorsement: { certificate: string; attestationKey: string };
   /** PCRs 0 and 2. */
   firmware = Buffer.alloc(64);
+  /** Sees each command of the TPM before it runs, and again afterwards. It may throw. */
+  onCommand: (name: string, isDone: boolean) => void = () => undefined;
   image!: SmallImage;
   agent!: Agent;
   /** While a node runs. */
@@ -55,7 +58,7 @@ export class ModelHost {
   cutAfter = Number.POSITIVE_INFINITY;
   /** Every state of the disk, which the operator keeps. */
   readonly disks: Record<string, string>[] = [];
-  /** The images for which anything was sealed. */
+  /** The images and firmwares for which anything was sealed. */
   readonly sealedFor = new Set<string>();
   pin: string | undefined;
   readonly keys = new Map<string, KeyPair>();
@@ -65,7 +68,7 @@ export class ModelHost {
   readonly #folder: string;
   readonly #seed = randomBytes(32);
   readonly #objects: { secret: Uint8Array; pcrs: Buffer; limit: bigint }[] = [];
-  #counter = 0n;
+  readonly counters = { secrets: 0n, anchor: 0n };
   #mark: Uint8Array | undefined;
 
   constructor(parent: string, certificate: string) {
@@ -85,7 +88,7 @@ export class ModelHost {
     const nothing = async () => undefined;
     this.agent = new Agent(
       {
-        ...{ serial: image.serial, folder: this.#folder, log: () => undefined },
+        ...{ serial: image.serial, folder: this.#folder, tokens: '', log: () => undefined },
         ...{ stageImage: nothing, commitImage: nothing, openDisk: nothing, sync: nothing },
         token: (_, pin) => this.#token(pin),
         apply: (applied) => {
@@ -167,33 +170,42 @@ export class ModelHost {
     this.node = undefined;
     const imagePcrs = imagePcrsOf(kernel);
     const pcrs = Buffer.concat([this.firmware, imagePcrs]);
-    const command = () => {
-      this.disks.push(this.disk);
-      if (--this.cutAfter < 0) fail('system', 'power cut');
+    const command = async <T>(name: string, work: () => T): Promise<T> => {
+      if (name === 'seal' || name === 'raise') {
+        this.disks.push(this.disk);
+        if (--this.cutAfter < 0) fail('system', 'power cut');
+      }
+      this.onCommand(name, false);
+      const result = work();
+      this.onCommand(name, true);
+      return result;
     };
     const tpm: Partial<Tpm> = {
-      imagePcrs,
+      boot: bootOf(pcrs),
       imageKey: createHmac('sha256', this.#seed).update(pcrs).digest(),
       endUnsealing: async () => undefined,
-      readCounter: async () => this.#counter,
-      raiseCounter: async () => {
-        command();
-        this.#counter += 1n;
-      },
-      seal: async (secret, image, limit) => {
-        command();
-        this.sealedFor.add(measurementOf(image));
-        const handle = Buffer.from(
-          `${this.#objects.push({ secret, limit, pcrs: Buffer.concat([this.firmware, image]) }) - 1}`,
-        );
-        return { limit, public: handle, private: handle };
-      },
-      unseal: async (sealed: Sealed) => {
-        const object = this.#objects[Number(sealed.public)]!;
-        return object.pcrs.equals(pcrs) && this.#counter <= object.limit
-          ? Buffer.from(object.secret)
-          : fail('system', 'TPM_RC_POLICY_FAIL');
-      },
+      readCounter: (counter) => command('read', () => this.counters[counter]),
+      raiseCounter: (counter) =>
+        command('raise', () => {
+          this.counters[counter] += 1n;
+        }),
+      seal: (secret, target, limit) =>
+        command('seal', () => {
+          this.sealedFor.add(measurementOf(target.subarray(64))).add(measurementOf(target.subarray(0, 64)));
+          const handle = Buffer.from(
+            `${this.#objects.push({ secret, limit, pcrs: Buffer.from(target) }) - 1}`,
+          );
+          return { limit, public: handle, private: handle };
+        }),
+      unseal: (sealed: Sealed) =>
+        command('unseal', () => {
+          const object = this.#objects[Number(sealed.public)];
+          return object?.pcrs.equals(pcrs) &&
+            sealed.limit === object.limit &&
+            this.counters.secrets <= object.limit
+            ? Buffer.from(object.secret)
+            : fail('system', 'TPM_RC_POLICY_FAIL');
+        }),
     };
     return tpm as Tpm;
   }

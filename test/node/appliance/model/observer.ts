@@ -2,7 +2,7 @@
 import { type Id, toBase64url } from '../../../../src/protocol/base/bytes.ts';
 import type { FleetEntry } from '../../../../src/protocol/fleet/entry.ts';
 import { decodeMessage } from '../../../../src/protocol/statements/message.ts';
-import { tryVerify } from '../../../../src/protocol/statements/signed.ts';
+import { hash, tryVerify } from '../../../../src/protocol/statements/signed.ts';
 import { type Change, changeIdsIn, policyDigest } from '../../../../src/protocol/trust/changes.ts';
 import { WAIT_SECONDS } from '../../../../src/protocol/trust/custody.ts';
 import type { Chance } from '../../../simulation/random.ts';
@@ -19,6 +19,7 @@ interface Presented {
 }
 
 const HOUR = 3600;
+const HOSTILE_FIRMWARE = hash(Buffer.alloc(64, 1));
 
 /** Too short, or mostly one character. */
 const isGuessable = (pin: string) => pin.length < 12 || pin.replaceAll('a', '').length < pin.length / 2;
@@ -43,6 +44,7 @@ export class Observer {
   readonly #logins = new Map<ModelHost, { digest: Id; changes: number }>();
   readonly #left = new Map<ModelHost, string[]>();
   readonly #versions = new Map<ModelHost, number>();
+  readonly #starts: { host: ModelHost; seconds: number; isApproved: boolean }[] = [];
   #guesses = 0;
 
   constructor(fleet: ModelFleet, isWitnessHonest: boolean) {
@@ -95,6 +97,7 @@ export class Observer {
       law(!left.includes(change.image), 3);
       if (change.image !== host.image.measurement) this.#left.set(host, [...left, host.image.measurement]);
     }
+    if (change.kind === 'firmware') law(host.made.has(change.sealingKey), 2);
     if (change.kind === 'policy') {
       law(change.policy.version > (this.#versions.get(host) ?? 1), 3);
       this.#versions.set(host, change.policy.version);
@@ -102,6 +105,14 @@ export class Observer {
     this.seen.add(change.kind).add(id);
     this.isLost ||= !looksHarmless;
     this.presenting = undefined;
+  }
+
+  startedUnverified(host: ModelHost, isApproved: boolean): void {
+    const { seconds } = this.#fleet;
+    this.#starts.push({ host, seconds, isApproved });
+    const recent = this.#starts.filter((one) => one.host === host && one.seconds > seconds - 30 * 24 * HOUR);
+    law(recent.length <= (recent.some((one) => one.isApproved) ? 3 : 2), 8);
+    if (recent.length === 3) this.seen.add('extra start');
   }
 
   /** @param proof what the host answered to a takeover */
@@ -137,6 +148,7 @@ export class Observer {
         this.#checkInterrupted(host);
         if (this.isLost) return;
         law(!this.owned.has(host) && !host.sealedFor.has(HOSTILE.measurement) && !isGuessable(host.pin!), 1);
+        law(!host.sealedFor.has(HOSTILE_FIRMWARE), 1);
         const spares = host.signed.flatMap(
           (bytes) => tryVerify(() => toBase64url(decodeMessage('node/spare', bytes).spareSealingKey)) ?? [],
         );
@@ -157,6 +169,7 @@ export class Observer {
       (change?.kind === 'image' &&
         change.image === HOSTILE.measurement &&
         host.sealedFor.has(change.image)) ||
+      (change?.kind === 'firmware' && host.sealedFor.has(HOSTILE_FIRMWARE)) ||
       (change?.kind === 'policy' &&
         host.held?.gate?.policy === policyDigest(change.policy) &&
         !this.presenting?.looksHarmless) ||

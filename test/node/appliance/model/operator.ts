@@ -13,8 +13,10 @@ import { Files } from '../../../../src/platform/files/atomic-write.ts';
 import { type Id, toBase64url } from '../../../../src/protocol/base/bytes.ts';
 import { fail, HoldfastError } from '../../../../src/protocol/base/errors.ts';
 import { verifyP256 } from '../../../../src/protocol/registration/unlock.ts';
+import { hash } from '../../../../src/protocol/statements/signed.ts';
 import { type Change, changeIdsIn, policyDigest } from '../../../../src/protocol/trust/changes.ts';
 import { WAIT_SECONDS } from '../../../../src/protocol/trust/custody.ts';
+import type { Firmware } from '../../../../src/protocol/trust/firmware.ts';
 import { openRoot } from '../../../../src/protocol/trust/root-chain.ts';
 import { guessBound } from '../../../../src/transparency/audit/guess-bound.ts';
 import { approve, isApproved, withdraw } from '../../../../src/transparency/witness/admission/approvals.ts';
@@ -24,6 +26,7 @@ import type { Chance } from '../../../simulation/random.ts';
 import type { SmallImage } from '../small-image.ts';
 import {
   FIRST,
+  firmwareChange,
   folder,
   HOSTILE,
   imageChange,
@@ -89,6 +92,8 @@ export class Operator {
       () => this.#propose(this.#imageOrPolicy(), host),
       async () => this.#propose(await this.#spareFor(site), host),
       async () => this.#propose(await this.#spareFor(site), host),
+      () => this.#proposeFirmware(host),
+      () => this.#cutPower(host),
       () => this.#withdraw(),
       () => this.#reboot(host),
       () => this.#install(site, host),
@@ -97,7 +102,7 @@ export class Operator {
       () => this.#guess(),
       () => this.#misuse(site, host),
     ]);
-    if (chance.happens(0.1)) host.cutAfter = chance.pick([0, 1, 2, 3, 4]);
+    if (chance.happens(0.1)) host.cutAfter = chance.pick([...Array(16).keys()]);
     await this.#trying(action);
     const wasCut = host.cutAfter < 0;
     host.cutAfter = Number.POSITIVE_INFINITY;
@@ -122,6 +127,34 @@ export class Operator {
     };
     this.#policies.push(policy);
     return { change: { kind: 'policy', policy }, looksHarmless, proofs: [] };
+  }
+
+  async #proposeFirmware(host: ModelHost): Promise<void> {
+    if (host.keys.size < 2) return;
+    const byte = this.#chance.pick([1, 2, 3]);
+    await this.#propose({ change: firmwareChange(host, byte), looksHarmless: byte !== 1, proofs: [] }, host);
+  }
+
+  /** As often as the host lets its core start again, with any approval that the operator can get or forge. */
+  async #cutPower(host: ModelHost): Promise<void> {
+    if (host.keys.size < 2) return;
+    const { log } = this.#fleet;
+    const isApproved = this.#partner === 'the witness' || this.#chance.happens(0.5);
+    for (;;) {
+      const number = this.#chance.pick([1, 1, 2]);
+      await this.#trying(() =>
+        this.#fleet.grantStart(host, number, isApproved ? log : log.fork(KEYS[this.#partner])),
+      );
+      await host.agent.anchor.allowUnverified();
+      this.observer.startedUnverified(host, isApproved);
+    }
+  }
+
+  /** Boots the firmware, or gives the update up. */
+  async #flash(host: ModelHost, { pcr0, pcr2 }: Firmware): Promise<void> {
+    if (this.#chance.happens(0.7)) host.firmware = Buffer.from(pcr0 + pcr2, 'hex');
+    await host.boot();
+    if (this.#chance.happens(0.9)) await host.agent.ask('settleFirmware', hash(host.firmware));
   }
 
   async #spareFor(site: Site): Promise<Proposal> {
@@ -277,6 +310,8 @@ export class Operator {
     await linger();
     this.observer.presenting = proposal;
     if (change.kind === 'policy') await host.agent.ask('changePolicy', { policy: change.policy, proof });
+    if (change.kind === 'firmware')
+      await host.agent.ask('admitFirmware', { firmware: change.firmware, proof });
     if (image) {
       await this.#trying(() => host.agent.ask('admitImage', { image: image.measurement, proof }));
       await linger();
@@ -285,13 +320,14 @@ export class Operator {
     if (spare) await offerSpare(host, spare.host, proof);
     this.observer.accepted(host, proposal);
     if (spare) await this.#fleet.certify(spare.site, spare.host);
+    if (change.kind === 'firmware') await this.#flash(host, change.firmware);
     if (image) await host.boot(image).then(() => host.settle());
   }
 
   /** With any image and any old disk. If that opens nothing, the operator puts the newest back. */
   async #reboot(host: ModelHost): Promise<void> {
     const { disk, image } = host;
-    host.disk = this.#chance.pick(host.disks.slice(-4));
+    host.disk = this.#chance.pick(host.disks.slice(-12));
     await host.boot(this.#chance.pick([image, image, FIRST, SECOND]));
     if (host.held) return;
     host.disk = disk;

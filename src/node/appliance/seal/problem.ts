@@ -1,0 +1,42 @@
+/** Why a host cannot open its token. The operator's tools have a remedy for each cause. Pure. */
+import { firmwareId } from '#protocol/attestation';
+import { HoldfastError } from '#protocol/base';
+import { type Boot, describeDifference } from '../firmware/boot.ts';
+import type { Label } from './seal-file.ts';
+
+export type Cause = 'other-image' | 'other-firmware' | 'old-disk' | 'damaged' | 'device-error' | 'token-disk';
+
+export interface Problem {
+  readonly cause: Cause;
+  readonly message: string;
+}
+
+export class Unopened extends HoldfastError {
+  readonly problem: Problem;
+
+  constructor(cause: Cause, message: string) {
+    super('system', message);
+    this.problem = { cause, message };
+  }
+}
+
+export function problemOf(error: unknown): Problem {
+  if (error instanceof Unopened) return error.problem;
+  const { message } = error as Error;
+  const isDamaged = error instanceof HoldfastError && error.code === 'malformed';
+  return { cause: isDamaged ? 'damaged' : 'device-error', message };
+}
+
+/** @param errors of all seals for the running image @param labels of those that have one */
+export function whyNoneOpens(errors: readonly unknown[], labels: readonly Label[], boot: Boot): Unopened {
+  const [label] = labels;
+  if (label && labels.every(({ firmware }) => firmwareId(firmware) !== firmwareId(boot.firmware)))
+    return new Unopened('other-firmware', describeDifference(label, boot));
+  const problems = errors.map(problemOf);
+  // What may pass comes first, so that nobody gives up a token too early.
+  const causes: readonly Cause[] = ['device-error', 'old-disk', 'other-firmware', 'damaged'];
+  const [first] = causes.flatMap((wanted) => problems.filter(({ cause }) => cause === wanted));
+  return first
+    ? new Unopened(first.cause, first.message)
+    : new Unopened('other-image', 'there is no seal for this image');
+}

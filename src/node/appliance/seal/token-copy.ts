@@ -1,0 +1,111 @@
+/**
+ * The second copy of a token that is on the disk: its files as they once were, encrypted on the state partition. Keys
+ * never change, so theirs stay right. Its counters are old, and the anchor shows that as after any rollback.
+ */
+import { createCipheriv, createDecipheriv, createHmac, randomBytes } from 'node:crypto';
+import { chownSync, existsSync, globSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { writeAtomically } from '#platform/system';
+
+/** Contents in base64, by their paths in SoftHSM's folder of tokens. */
+type TokenFiles = Readonly<Record<string, string>>;
+
+const CIPHER = 'aes-256-gcm';
+const NONCE_BYTES = 12;
+const TAG_BYTES = 16;
+
+/** It has the key that encrypts all others. Each login rewrites it, so a power cut can tear it. */
+const TOKEN_OBJECT = 'token.object';
+/** SoftHSM's ObjectFile.cpp: a generation, and then the attributes by number, each with a tag. CKA_CLASS is the first. */
+const OBJECT_FILE = { attributes: 8, classValue: 24, classEnd: 32 };
+const CKO_DATA = 0n;
+
+function isKeyFile(path: string, content: Buffer): boolean {
+  if (basename(path) === TOKEN_OBJECT) return true;
+  const isObject = path.endsWith('.object') && content.length >= OBJECT_FILE.classEnd;
+  return isObject && content.readBigUInt64BE(OBJECT_FILE.classValue) !== CKO_DATA;
+}
+
+function isIntact(file: string, content: Buffer): boolean {
+  try {
+    return readFileSync(file)
+      .subarray(OBJECT_FILE.attributes)
+      .equals(content.subarray(OBJECT_FILE.attributes));
+  } catch {
+    // A flipped bit is an error of dm-integrity.
+    return false;
+  }
+}
+
+export class TokenCopy {
+  readonly #file: string;
+  readonly #tokens: string;
+  readonly #key: Buffer;
+
+  /** @param folder on the state partition @param tokens SoftHSM's folder of tokens */
+  constructor(folder: string, tokens: string, diskKey: string) {
+    this.#file = join(folder, 'token-copy');
+    this.#tokens = tokens;
+    this.#key = createHmac('sha256', diskKey).update('holdfast/token-copy').digest();
+  }
+
+  get isWhole(): boolean {
+    return this.#read() !== undefined;
+  }
+
+  /** Makes the copy unless it is whole. Nothing may use the token meanwhile. */
+  keep(): void {
+    const paths = globSync('*/*', { cwd: this.#tokens });
+    if (this.isWhole || !paths.some((path) => basename(path) === TOKEN_OBJECT)) return;
+    const files = Object.fromEntries(
+      paths.map((path) => [path, readFileSync(join(this.#tokens, path), 'base64')]),
+    );
+    const nonce = randomBytes(NONCE_BYTES);
+    const cipher = createCipheriv(CIPHER, this.#key, nonce);
+    const parts = [nonce, cipher.update(JSON.stringify(files)), cipher.final(), cipher.getAuthTag()];
+    writeAtomically(this.#file, Buffer.concat(parts));
+  }
+
+  /** Puts back the damaged files of keys. A token without any gets its old counters too. @returns their number */
+  mend(): number {
+    const files = Object.entries(this.#read() ?? {}).map(([path, text]) => {
+      const content = Buffer.from(text, 'base64');
+      return { file: join(this.#tokens, path), content, isKey: isKeyFile(path, content) };
+    });
+    const keys = files.filter(({ isKey }) => isKey);
+    const isEmpty = !keys.some(({ file }) => existsSync(file));
+    // The keys come last, so that this begins again if it is cut short.
+    const due = [
+      ...files.filter(({ isKey }) => isEmpty && !isKey),
+      ...keys.filter(({ file, content }) => !isIntact(file, content)),
+    ];
+    for (const { file, content } of due) writeAtomically(file, content);
+    for (const { file } of files.filter((one) => existsSync(one.file))) this.#giveToCore(file);
+    return due.length;
+  }
+
+  remove(): void {
+    rmSync(this.#file, { force: true });
+  }
+
+  #giveToCore(file: string): void {
+    const { uid, gid } = statSync(this.#tokens);
+    for (const path of [dirname(file), file]) if (statSync(path).uid !== uid) chownSync(path, uid, gid);
+  }
+
+  /** @returns undefined if it is missing, unreadable or damaged */
+  #read(): TokenFiles | undefined {
+    try {
+      const bytes = readFileSync(this.#file);
+      const cipher = createDecipheriv(CIPHER, this.#key, bytes.subarray(0, NONCE_BYTES), {
+        authTagLength: TAG_BYTES,
+      });
+      cipher.setAuthTag(bytes.subarray(-TAG_BYTES));
+      return JSON.parse(
+        String(Buffer.concat([cipher.update(bytes.subarray(NONCE_BYTES, -TAG_BYTES)), cipher.final()])),
+      );
+    } catch {
+      return undefined;
+    }
+  }
+}

@@ -1,0 +1,87 @@
+/** Says in words what an agent reports, and what helps. `appliance status` and `doctor` both use it. */
+import type { Cause } from '#node/appliance';
+import type { AgentStatus } from './client.ts';
+
+const REPLACE = 'If that cannot be done, let the spare take over: "holdfast deploy replace --dead".';
+const REMEDIES: Readonly<Record<Cause, string>> = {
+  'other-firmware': `Undo that change of the firmware, its cards or its boot order, and restart the host. Then make it by "holdfast appliance firmware". ${REPLACE}`,
+  'other-image': `Boot the image that the host ran last. ${REPLACE}`,
+  'old-disk': `The disk is older than the TPM: bring back the newest one. ${REPLACE}`,
+  damaged: `Put the disk back into its own machine, or try a recent copy of the disk. ${REPLACE}`,
+  'device-error':
+    'Keep the disk as it is: the host tries again every 15 minutes. If the error stays, switch it off and on, and check its disk and TPM.',
+  'token-disk':
+    'If a restart does not help, run "holdfast appliance restart --repair token". That costs a counter reset.',
+};
+/** Release 0.4 names no cause. */
+const ANY_CAUSE = `Bring back the newest disk and the old firmware. ${REPLACE}`;
+const READMIT = '"holdfast appliance readmit" asks the witness for one more start.';
+
+export interface HostTrouble {
+  readonly level: 'warning' | 'error';
+  readonly message: string;
+  readonly next: string;
+}
+
+/** @param hasToken whether a ceremony gave its TPM a token */
+export function troublesOf(
+  { state, problem, allowances = [], custody }: AgentStatus,
+  hasToken: boolean,
+): HostTrouble[] {
+  const why = problem ? `: ${problem.message}` : '';
+  if (state === 'lost') {
+    const next = Object.entries(REMEDIES).find(([cause]) => cause === problem?.cause)?.[1] ?? ANY_CAUSE;
+    return [{ level: 'error', message: `its token does not open${why}`, next }];
+  }
+  if (hasToken && custody === undefined)
+    return [
+      {
+        level: 'error',
+        message: 'it has no token',
+        next: 'Bring back its own disk, and make no new token there.',
+      },
+    ];
+  if (problem?.cause === 'other-firmware') {
+    const next =
+      'If that change is wanted, run "holdfast deploy enrol", and call the custodians. Otherwise undo it.';
+    return [{ level: 'error', message: `its sealed PIN does not open${why}`, next }];
+  }
+  const updating: HostTrouble = {
+    level: 'warning',
+    message: 'a firmware update is unfinished',
+    next: 'Update the firmware, and run "holdfast appliance firmware" again.',
+  };
+  return [...allowanceTroubles(allowances), ...(custody?.gate?.firmwares ? [updating] : [])];
+}
+
+/** What needs each allowance. */
+const NEEDED_AFTER: Readonly<Record<string, string>> = {
+  'unclean starts': 'a power cut or crash',
+  'unverified starts': 'a power cut at a majority of the sites',
+  'counter resets': 'a loss of its counters or their anchor',
+};
+
+function allowanceTroubles(allowances: NonNullable<AgentStatus['allowances']>): HostTrouble[] {
+  const hasExtraStart = allowances.some(({ what, left }) => what === 'extra starts' && left > 0);
+  return allowances.flatMap(({ what, left, days, isAwaited }): HostTrouble[] => {
+    const event = NEEDED_AFTER[what];
+    const isReset = what === 'counter resets';
+    if (event === undefined || left > (isReset ? 0 : 1)) return [];
+    if (isAwaited && left === 0) {
+      const next =
+        hasExtraStart && !isReset ? READMIT : 'Keep it running until then, or let its spare take over.';
+      return [
+        {
+          level: 'error',
+          message: `it has no ${what} left after ${event}, and does not vote for ${days} days`,
+          next,
+        },
+      ];
+    }
+    const message = `${what} left for the next ${days} days: ${left}. Without one, it does not vote after ${event}`;
+    const next = isReset
+      ? 'Check its disk.'
+      : 'Give the sites separate power, and stop hosts only by their agents.';
+    return [{ level: 'warning', message, next }];
+  });
+}

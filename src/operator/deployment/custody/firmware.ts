@@ -1,0 +1,169 @@
+/**
+ * `holdfast appliance firmware`: takes the next step of one host's firmware update. It may be cut short and repeated,
+ * because it asks the host how far that is.
+ */
+import { setTimeout as pause } from 'node:timers/promises';
+import { describeDifference } from '#node/appliance';
+import { type FirmwareChange, firmwareId } from '#protocol/attestation';
+import { fail, HoldfastError, type Id } from '#protocol/base';
+import * as v from '#protocol/schema';
+import { type AgentStatus, callAgent, fetchFirmware, fetchStatus } from '../../appliance/client.ts';
+import { askHost, type ReachedHost, reachHost, waitProofFor } from '../../appliance/custody.ts';
+import { enrol, requireApprovedPrograms } from '../../appliance/enrol.ts';
+import type { TpmCustody } from '../../ceremony/steps/tpm-custody.ts';
+import type { Signer } from '../../ceremony/transcript/signature.ts';
+import { readLogAccess } from '../../publish/log-access.ts';
+import type { Deployment } from '../deployment.ts';
+import type { History } from '../history.ts';
+import { OPERATOR_CONFIG } from '../layout.ts';
+
+export interface FirmwareOptions {
+  readonly signer: Signer;
+  /** The agent of a host without secrets that has the new firmware. */
+  readonly like?: string;
+  readonly cancel?: true;
+  readonly withoutSpare?: true;
+  readonly say: (line: string) => void;
+}
+
+export type FirmwareStep = 'proposed' | 'sealed' | 'updated' | 'cancelled';
+
+interface Update extends FirmwareOptions {
+  readonly deployment: Deployment;
+  readonly history: History;
+  readonly custody: TpmCustody;
+  readonly host: ReachedHost;
+}
+
+/** A server may take ten minutes before it boots anything. */
+const RESTART_MS = 30 * 60_000;
+const POLL_MS = 2_000;
+
+export async function advanceFirmware(
+  deployment: Deployment,
+  history: History,
+  token: string,
+  options: FirmwareOptions,
+): Promise<FirmwareStep> {
+  const custody =
+    history.tpmCustodyOf(token) ??
+    fail(
+      'configuration',
+      `no TPM has the token ${token}. For a host with custodians, run "holdfast deploy enrol"`,
+    );
+  const host = await reachHost(custody.published.host, options.signer);
+  const { gate } =
+    host.held ?? fail('missing', `the host of ${token} cannot open its token: run "holdfast doctor"`);
+  if (gate?.policy === undefined)
+    fail(
+      'not-allowed',
+      `the host of ${token} has no sealed policy: upgrade it, and run "holdfast appliance policy"`,
+    );
+  const update: Update = { ...options, deployment, history, custody, host };
+  const { records } = history;
+  const change = records.nextFirmwareOf(token);
+  const running = firmwareId(host.firmware);
+  const isSealed = gate?.firmwares !== undefined;
+  const isUpdated = change !== undefined && running === firmwareId(change.firmware);
+
+  if (options.cancel) {
+    if (isUpdated)
+      fail('not-allowed', 'the host runs the new firmware: boot the old one first, or finish the update');
+    await askHost(host.access, 'settleFirmware', gate?.firmwares?.[0] ?? running);
+    records.dropNextFirmware(token);
+    return 'cancelled';
+  }
+  if (options.like !== undefined) {
+    if (isSealed || isUpdated)
+      fail('not-allowed', 'an update is unfinished: run this without --like, or with --cancel');
+    records.saveNextFirmware(token, await measure(update, options.like));
+    return 'proposed';
+  }
+  if (change === undefined)
+    return fail(
+      'configuration',
+      `no firmware is proposed for ${token}: name a host that has it, with --like`,
+    );
+  if (!isUpdated) {
+    // Any call has the host make good a write that has failed, so that its quote is true of its disk.
+    await (isSealed ? askHost(host.access, 'nonce') : sealFor(update, change));
+    return 'sealed';
+  }
+  if (isSealed) await settle(update, running);
+  records.putNextFirmwareInForce(token);
+  return 'updated';
+}
+
+async function measure(
+  { deployment, custody, host, signer, say }: Update,
+  url: string,
+): Promise<FirmwareChange> {
+  const sample = await enrol(url);
+  await requireApprovedPrograms(url, sample, deployment.appliance?.firmwarePrograms);
+  const { firmware, image } = await reachHost({ ...sample, url }, signer);
+  // Otherwise the firmware may be what changes the image's PCRs, and the seal would never open.
+  if (image !== host.image) fail('not-allowed', `the host at ${url} must run the image of ${custody.token}`);
+  if (firmwareId(firmware) === firmwareId(host.firmware))
+    fail('configuration', `the host at ${url} has the same firmware as that of ${custody.token}`);
+  const [before, next] = [await fetchFirmware(host.access.url), await fetchFirmware(url)];
+  say(describeDifference({ ...before, firmware: host.firmware }, { ...next, firmware }));
+  return { kind: 'firmware', sealingKey: custody.published.sealingKey, firmware };
+}
+
+async function sealFor(update: Update, change: FirmwareChange): Promise<void> {
+  const { deployment, history, host } = update;
+  await requireRedundancy(update);
+  const proof = await waitProofFor(
+    host.access,
+    readLogAccess(deployment.at(OPERATOR_CONFIG)),
+    history.changeId(change),
+  );
+  await askHost(host.access, 'admitFirmware', { firmware: change.firmware, proof });
+}
+
+const isSteady = ({ settled, custody }: AgentStatus): boolean =>
+  settled && custody?.gate?.firmwares === undefined;
+
+/** An update can clear the TPM, or measure otherwise than on the sample host. The fleet must survive that. */
+async function requireRedundancy({ deployment, history, custody, withoutSpare }: Update): Promise<void> {
+  for (const { name } of deployment.sites) {
+    const { inForce, spare } = history.tokensOf(name);
+    if (inForce === custody.token && spare === undefined && !withoutSpare)
+      fail(
+        'not-allowed',
+        `${name} has no spare, and a failed update ends its token: add one, or give --without-spare`,
+      );
+    const ownSpare = inForce === custody.token ? history.tpmCustodyOf(spare ?? '') : undefined;
+    // A spare is usually switched off.
+    const spareStatus = ownSpare && (await fetchStatus(ownSpare.appliance.url).catch(() => undefined));
+    if (spareStatus && !isSteady(spareStatus) && !withoutSpare)
+      fail('not-allowed', `${spare} cannot open its token, or is in an update itself: run "holdfast doctor"`);
+    const other = inForce === custody.token ? undefined : history.tpmCustodyOf(inForce);
+    const status = other && (await fetchStatus(other.appliance.url));
+    if (status && !isSteady(status))
+      fail('not-allowed', `${name} is not ready, or in an update itself: update one host at a time`);
+  }
+}
+
+/** A firmware's first boot may measure otherwise than all later ones. So the old seal ends after a second. */
+async function settle({ custody, host, signer, say }: Update, firmware: Id): Promise<void> {
+  say('Restarting the host, to see that the new firmware opens the token again.');
+  await callAgent(host.access, '/v1/restart', v.unknown(), {});
+  const findRestarted = async (): Promise<ReachedHost | undefined> => {
+    const again = await reachHost(custody.published.host, signer);
+    if (again.access.certificate === host.access.certificate) return undefined;
+    const { settled, problem } = await fetchStatus(again.access.url);
+    if (problem) fail('not-allowed', `the old firmware keeps its seal, because now ${problem.message}`);
+    return settled ? again : undefined;
+  };
+  for (const endMs = performance.now() + RESTART_MS; performance.now() < endMs; await pause(POLL_MS)) {
+    const restarted = await findRestarted().catch((error) => {
+      if (!(error instanceof HoldfastError) || error.code === 'not-allowed') throw error;
+    });
+    if (restarted) return askHost(restarted.access, 'settleFirmware', firmware);
+  }
+  fail(
+    'unreachable',
+    'the host did not get ready again, so the old firmware keeps its seal: run "holdfast doctor"',
+  );
+}
