@@ -7,6 +7,7 @@ import { readFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { NODE_KEYS } from '../../src/hsm/exports/config.ts';
+import { runTool } from '../../src/node/appliance/tool.ts';
 import { agentStatus, callAgent, fetchFirmware } from '../../src/operator/appliance/client.ts';
 import { reachHost } from '../../src/operator/appliance/custody.ts';
 import { efiPartitionOf } from '../../src/operator/appliance/disk.ts';
@@ -19,7 +20,7 @@ import { at, build, command, HOUR_MS, PATIENT } from './appliances.ts';
 
 /** Overwrites the second to the sixteenth mebibyte of the token's partition. */
 async function damageTokenPartition(disk: string): Promise<void> {
-  const { partitions } = JSON.parse(String(execFileSync('sfdisk', ['--json', disk]))).partitiontable;
+  const { partitions } = JSON.parse(String(await runTool('sfdisk', ['--json', disk]))).partitiontable;
   await using file = await open(disk, 'r+');
   await file.write(Buffer.alloc(15 << 20, 1), { position: partitions[3].start * 512 + (1 << 20) });
 }

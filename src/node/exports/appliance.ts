@@ -4,7 +4,7 @@ export { type Approval, passGate, type WaitProof } from '../appliance/custody/ga
 export { spareChangeOf } from '../appliance/custody/spare.ts';
 export type { Slot } from '../appliance/custody/state.ts';
 export type { Takeover } from '../appliance/custody/succession.ts';
-export { adoptedPolicy, type Binding, digestOf, fleetOf, requireUsable } from '../appliance/custody/terms.ts';
+export { adoptedPolicy, type Binding, digestOf, requireUsable } from '../appliance/custody/terms.ts';
 export type { CustodyCall } from '../appliance/custody-calls.ts';
 export {
   attestationKeyOf,

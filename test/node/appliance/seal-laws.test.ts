@@ -10,7 +10,7 @@ import { expect, test, vi } from 'vitest';
 import { AnchorFile } from '../../../src/node/appliance/seal/anchor-file.ts';
 import { hash } from '../../../src/protocol/statements/signed.ts';
 import { Chance } from '../../simulation/random.ts';
-import { disk, FAULTS, flipped, withFault } from './model/disk-faults.ts';
+import { FAULTS, flipped, withFault } from './model/disk-faults.ts';
 import {
   FIRST,
   firmwareChange,

@@ -76,13 +76,13 @@ const PARTS: Readonly<Record<keyof Firmware, string>> = {
   boot: 'what it starts before the image (PCR 4)',
 };
 
-type Described = Pick<Boot, 'firmware' | 'events'>;
+export type DescribedFirmware = Pick<Boot, 'firmware' | 'events'>;
 
-export function describeDifference(before: Described, now: Described): string {
+export function describeDifference(before: DescribedFirmware, now: DescribedFirmware): string {
   const parts = (Object.keys(PARTS) as (keyof Firmware)[]).filter(
     (part) => `${before.firmware[part]}` !== `${now.firmware[part]}`,
   );
-  const onlyIn = ({ events }: Described, other: Described): string[] =>
+  const onlyIn = ({ events }: DescribedFirmware, other: DescribedFirmware): string[] =>
     events.filter((one) => !other.events.some(({ digest }) => digest === one.digest)).map(({ what }) => what);
   const [added, removed] = [onlyIn(now, before), onlyIn(before, now)];
   const changes = new Set([

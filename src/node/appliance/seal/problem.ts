@@ -1,8 +1,7 @@
 /** Why a host cannot open its token. The operator's tools have a remedy for each cause. Pure. */
 import { firmwareId } from '#protocol/attestation';
 import { HoldfastError } from '#protocol/base';
-import { type Boot, describeDifference } from '../firmware/boot.ts';
-import type { Label } from './seal-file.ts';
+import { type Boot, type DescribedFirmware, describeDifference } from '../firmware/boot.ts';
 
 export type Cause = 'other-image' | 'other-firmware' | 'old-disk' | 'damaged' | 'device-error' | 'token-disk';
 
@@ -28,7 +27,11 @@ export function problemOf(error: unknown): Problem {
 }
 
 /** @param errors of all seals for the running image @param labels of those that have one */
-export function whyNoneOpens(errors: readonly unknown[], labels: readonly Label[], boot: Boot): Unopened {
+export function whyNoneOpens(
+  errors: readonly unknown[],
+  labels: readonly DescribedFirmware[],
+  boot: Boot,
+): Unopened {
   const [label] = labels;
   if (label && labels.every(({ firmware }) => firmwareId(firmware) !== firmwareId(boot.firmware)))
     return new Unopened('other-firmware', describeDifference(label, boot));

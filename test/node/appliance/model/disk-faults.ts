@@ -3,19 +3,17 @@ import { vi } from 'vitest';
 import type { ModelHost } from './host.ts';
 
 /** Stands between the agent's writes and the disk. */
-const hoisted = vi.hoisted(() => ({
+const disk = vi.hoisted(() => ({
   write: undefined as ((text: string, put: (text: string) => void) => void) | undefined,
 }));
 vi.mock(import('node:fs'), async (original) => {
   const real = await original();
   const writeFileSync: typeof real.writeFileSync = (to, text, options) =>
-    hoisted.write && typeof to === 'number'
-      ? hoisted.write(String(text), (other) => real.writeFileSync(to, other))
+    disk.write && typeof to === 'number'
+      ? disk.write(String(text), (other) => real.writeFileSync(to, other))
       : real.writeFileSync(to, text, options);
   return { ...real, writeFileSync };
 });
-
-export const disk = hoisted;
 
 export const FAULTS = ['error', 'power cut', 'lost write', 'flipped bit'] as const;
 type Fault = (typeof FAULTS)[number];
@@ -31,7 +29,7 @@ export async function withFault(host: ModelHost, fault: Fault, step: number, wor
   host.onCommand = () => {
     if (!isSilent && strikes()) throw new Error(fault);
   };
-  hoisted.write = (text, put) => {
+  disk.write = (text, put) => {
     if (!strikes()) return put(text);
     if (fault === 'flipped bit') put(flipped(text, 40));
     if (isSilent) return;
@@ -43,6 +41,6 @@ export async function withFault(host: ModelHost, fault: Fault, step: number, wor
     () => false,
   );
   host.onCommand = () => undefined;
-  hoisted.write = undefined;
+  disk.write = undefined;
   return { hasStruck: left <= 0, isDone };
 }
