@@ -200,6 +200,7 @@ export async function historyTenfold(quick: boolean): Promise<void> {
   const { messages, files, meanFileBytes } = sizeOf(quick);
   const site = new Site({ messages: 10 * messages, files, meanFileBytes: 10 * meanFileBytes });
   const first = await site.holdfast('backup');
+  logProgress(JSON.stringify({ first }));
   addDay(site.path('data'));
   const day = await site.holdfast('backup');
   const prune = await site.holdfast('prune');

@@ -1,5 +1,5 @@
 /** Restores items as files. A file gets its name only when it is whole, and nothing is overwritten. */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import {
   closeSync,
   constants,
@@ -13,7 +13,7 @@ import {
   writev,
 } from 'node:fs';
 import { readdir, rm, rmdir } from 'node:fs/promises';
-import { dirname, join, resolve } from 'node:path';
+import { dirname, join, resolve, sep } from 'node:path';
 import { promisify } from 'node:util';
 import { fail, HoldfastError } from '#protocol/base';
 import { inTurn } from '../../front/calls.ts';
@@ -24,7 +24,7 @@ import type { FailedItem, ItemInfo, Restored } from '../types.ts';
 import { readPieces } from './file-item.ts';
 
 const STAGING = '.holdfast-partial';
-const WRITE_BYTES = 256 << 10;
+const WRITE_BYTES = 1 << 20;
 /** With these, a file system refuses one name or file, and may take the others. */
 const REFUSALS = ['ENAMETOOLONG', 'EINVAL', 'EILSEQ', 'EFBIG', 'ENOENT'];
 
@@ -62,6 +62,7 @@ export function restoreToFolder(
 class FolderRestore {
   readonly #snapshot: Snapshot;
   readonly #root: string;
+  readonly #staging: string;
   readonly #options: RestoreOptions;
   /** Known to be folders, and no links. */
   readonly #folders: Set<string>;
@@ -72,12 +73,13 @@ class FolderRestore {
   constructor(snapshot: Snapshot, root: string, options: RestoreOptions) {
     this.#snapshot = snapshot;
     this.#root = root;
+    this.#staging = join(root, STAGING);
     this.#options = options;
     this.#folders = new Set([root]);
   }
 
   async run(): Promise<Restored> {
-    const staging = join(this.#root, STAGING);
+    const staging = this.#staging;
     mkdirSync(this.#root, { recursive: true, mode: 0o700 });
     this.#makeFolder(staging);
     const hasParts = readdirSync(staging).length > 0;
@@ -137,13 +139,7 @@ class FolderRestore {
 
   /** Two processes that share this file write the same bytes to the same places. */
   #partOf(name: string): string {
-    return join(
-      this.#root,
-      STAGING,
-      createHash('sha256')
-        .update(this.#snapshot.info.id + name)
-        .digest('hex'),
-    );
+    return `${this.#staging}${sep}${hash('sha256', this.#snapshot.info.id + name)}`;
   }
 
   #makeFolder(path: string): void {
@@ -188,7 +184,7 @@ async function writeFrom(path: string, offset: number, pieces: AsyncIterable<Uin
       bytes += piece.length;
       if (bytes >= WRITE_BYTES) await flush();
     }
-    await flush();
+    if (bytes > 0) await flush();
   } finally {
     closeSync(fd);
   }
