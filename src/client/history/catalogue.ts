@@ -94,7 +94,11 @@ async function readOnce(session: Session): Promise<Catalogue> {
   const entries = markUntrusted(found.filter((entry) => !isGone(entry)));
 
   const trusted = entries.filter(({ status }) => status === 'ok').map(({ id }) => id);
-  await state.update((before) => ({ seen: union(before.seen, trusted).filter((id) => !isPruned(id)) }));
+  const earlier = keys.epochs.slice(1).map(({ keyId }) => keyId);
+  await state.update((before) => ({
+    seen: union(before.seen, trusted).filter((id) => !isPruned(id)),
+    replaced: union(before.replaced, earlier),
+  }));
   return { keys, keyIds, mayBeReplaced, entries, records, manifests, floors, inventory };
 }
 

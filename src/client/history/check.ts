@@ -2,10 +2,12 @@
 import {
   type Catalogue,
   chooseEntry,
+  isRecent,
   readCatalogue,
   readCurrentCatalogue,
   readManifest,
 } from './catalogue.ts';
+import { mapConcurrently } from './concurrency.ts';
 import { type Chunk, ChunkIndex } from './format/chunk-table.ts';
 import { chunksOf, type ItemChunk, type Manifest } from './format/manifest.ts';
 import { loosePacks, offersDamage } from './loose-packs.ts';
@@ -21,6 +23,8 @@ class Verifier {
   readonly #session: Session;
   readonly #catalogue: Catalogue;
   readonly #intact = new ChunkIndex();
+  /** By row of `#intact`. Another manifest may claim another size for the same chunk. */
+  readonly #plainBytes: number[] = [];
   readonly #noted: Set<string>;
 
   constructor(session: Session, catalogue: Catalogue) {
@@ -38,6 +42,7 @@ class Verifier {
         if (isTrusted) await this.#note(read.chunk.pack);
       } else {
         this.#intact.add(read.chunk);
+        this.#plainBytes.push(read.chunk.plainBytes);
         free(read.content);
       }
       this.#session.advance('bytes', read.chunk.plainBytes);
@@ -49,17 +54,29 @@ class Verifier {
     });
   }
 
-  /** In place of a damaged manifest, the next backup believes the indexes of its packs. */
-  async checkLoosePacks(): Promise<void> {
-    for (const pack of loosePacks(this.#catalogue, new Set(this.#intact.table.packs)))
-      if (await offersDamage(this.#session, this.#catalogue, pack)) await this.#note(pack);
+  /**
+   * The next backup also reuses chunks that no snapshot names, such as those of a backup that was cut.
+   * @param hasBase whether it finds a manifest to build on. It then looks only into recent packs.
+   */
+  async checkLoosePacks(hasBase: boolean): Promise<void> {
+    const catalogue = this.#catalogue;
+    const packs = loosePacks(catalogue, this.#noted).filter((pack) => !hasBase || isRecent(catalogue, pack));
+    await mapConcurrently(packs, async (pack) => {
+      if (await offersDamage(this.#session, catalogue, pack, (chunk) => this.#isVerified(chunk)))
+        await this.#note(pack);
+    });
+  }
+
+  #isVerified(chunk: Chunk): boolean {
+    const known = this.#intact.find(chunk.hash);
+    return known !== undefined && placeOf(known) === placeOf(chunk);
   }
 
   *#unverified(manifest: Manifest): Generator<ItemChunk> {
     for (const item of manifest.items.values())
       for (const chunk of chunksOf(manifest, item)) {
-        const known = this.#intact.find(chunk.hash);
-        if (known === undefined || placeOf(known) !== placeOf(chunk)) yield chunk;
+        const plainBytes = this.#plainBytes[this.#intact.rowOf(chunk.hash)];
+        if (plainBytes !== chunk.plainBytes || !this.#isVerified(chunk)) yield chunk;
       }
   }
 
@@ -95,8 +112,9 @@ export async function check(session: Session, id: string | undefined): Promise<C
     }
     session.advance('done', 1);
   }
+  const allOpen = damage.every(({ item }) => item !== undefined);
+  if (id === undefined || !allOpen) await verifier.checkLoosePacks(allOpen);
   if (damage.length === 0) return { intact, damage };
-  if (damage.some(({ item }) => item === undefined)) await verifier.checkLoosePacks();
   // What another device has pruned meanwhile is not damaged.
   const remaining = new Set((await readCatalogue(session)).entries.map((entry) => entry.id));
   return { intact, damage: damage.filter(({ snapshot }) => remaining.has(snapshot)) };

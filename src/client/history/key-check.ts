@@ -19,8 +19,17 @@ async function ask<T>({ setup, signal }: Session, question: Question<T>): Promis
   }
 }
 
-const askState = (session: Session) =>
-  ask(session, (vault, key) => vault.checkKey(key, { signal: session.signal }));
+const isKnownAsReplaced = async ({ setup }: Session): Promise<boolean> =>
+  (await setup.state.read()).replaced.includes(setup.keys.current.keyId);
+
+/** Remembers the answer. A late "current" does not undo what another call has learnt since the question. */
+async function askState(session: Session) {
+  const wasReplaced = await isKnownAsReplaced(session);
+  const answer = await ask(session, (vault, key) => vault.checkKey(key, { signal: session.signal }));
+  if (answer === 'replaced') await rememberReplaced(session, true);
+  if (answer === 'current' && wasReplaced) await rememberReplaced(session, false);
+  return answer;
+}
 
 function rememberReplaced({ setup }: Session, isReplaced: boolean): Promise<void> {
   const { keyId } = setup.keys.current;
@@ -31,14 +40,17 @@ function rememberReplaced({ setup }: Session, isReplaced: boolean): Promise<void
 
 /** @returns whether a fleet answered @throws `superseded`, `not-found` */
 export async function requireCurrentKey(session: Session): Promise<boolean> {
-  const { state, keys } = session.setup;
   const answer = await askState(session);
   if (answer === 'nothing')
     fail('not-found', 'the vault has no key, so no passcode would open this history: store the key first');
-  if (answer !== undefined) await rememberReplaced(session, answer === 'replaced');
-  if ((await state.read()).replaced.includes(keys.current.keyId))
-    fail('superseded', 'this backup key was replaced: recover the current one with the passcode');
+  await refuseReplacedKey(session);
   return answer !== undefined;
+}
+
+/** @throws `superseded` if any call on this device has heard of a rotation */
+export async function refuseReplacedKey(session: Session): Promise<void> {
+  if (await isKnownAsReplaced(session))
+    fail('superseded', 'this backup key was replaced: recover the current one with the passcode');
 }
 
 /**
@@ -56,11 +68,13 @@ export async function identifyKeys(
   const { state, keys } = session.setup;
   const pairOf = (keyId: string): string => `${keys.current.keyId}/${keyId}`;
   const { foreign } = await state.read();
-  if (keyIds.every((keyId) => foreign.includes(pairOf(keyId)))) return { earlier: [], mayBeReplaced: false };
+  const areForeign = keyIds.every((keyId) => foreign.includes(pairOf(keyId)));
+  // Attack if only the listing counted: the thief deletes what has the new key, and adds a snapshot.
+  if (areForeign && !(await isKnownAsReplaced(session))) return { earlier: [], mayBeReplaced: false };
 
   const answer = await askState(session);
   if (answer !== 'current') {
-    if (hasWritten || answer === 'replaced') await rememberReplaced(session, true);
+    if (hasWritten) await rememberReplaced(session, true);
     return { earlier: [], mayBeReplaced: true };
   }
   const found = await ask(session, (vault, key) => vault.earlierKeys(key, { signal: session.signal }));
@@ -74,5 +88,5 @@ export async function identifyKeys(
 export const refuseUnknownKey = (): never =>
   fail(
     'superseded',
-    'the storage has data under another key, and no fleet confirms that this key is current: recover the current key, or try again when the fleet answers',
+    'this device has seen signs of another key, and no fleet confirms that this key is current: recover the current key, or try again when the fleet answers',
   );

@@ -26,10 +26,17 @@ export async function chunksInPack(
   return index === undefined ? [] : Array.from({ length: index.length }, (_, row) => index.get(row));
 }
 
-/** Whether the pack's index offers a chunk that does not open. */
-export async function offersDamage(session: Session, catalogue: Catalogue, id: string): Promise<boolean> {
+/** Whether a backup could take a chunk from this pack that does not open. */
+export async function offersDamage(
+  session: Session,
+  catalogue: Catalogue,
+  id: string,
+  isVerified: (chunk: Chunk) => boolean,
+): Promise<boolean> {
   const chunks = await chunksInPack(session, catalogue, id);
-  if (chunks.length === 0) return false;
+  // Even without an index, a checkpoint may name its chunks.
+  if (chunks.length === 0) return true;
+  if (chunks.every(isVerified)) return false;
   const cipher = session.cipher(catalogue.keys.current, 'packs', id);
   const whole = await session.get('packs', id, { offset: 0, length: catalogue.inventory.packs.get(id) ?? 0 });
   for (const { offset, length } of chunks) {

@@ -89,3 +89,18 @@ it.each(['packs/', 'manifests/', 'snapshots/'])('a backup fails if the storage d
     UNFAITHFUL,
   );
 });
+
+it('the backup after a check inherits no damage from one that was cut', () => {
+  const property = fc.asyncProperty(fc.noBias(fc.nat()), fc.subarray(ITEMS), async (at, between) => {
+    const site = new Site();
+    const put: HistoryStorage['put'] = (name, ...rest) =>
+      name.startsWith('packs/') ? site.storage.put(name, ...rest) : Promise.reject(new Error('cut'));
+    await expect(site.device({ storage: { ...site.storage, put } }).backup(ITEMS)).rejects.toThrow('cut');
+    for (const items of [between, []]) await site.device().backup(items);
+    site.flip(site.names('packs/')[0]!, at);
+    await site.device().check();
+    await site.device().backup(ITEMS);
+    expect(await site.restored()).toEqual(contentOf(ITEMS));
+  });
+  return fc.assert(property, { numRuns: 15 });
+});

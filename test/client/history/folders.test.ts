@@ -1,4 +1,5 @@
 /** The contract of storages, and restores into a folder. */
+import { execFileSync } from 'node:child_process';
 import {
   existsSync,
   mkdirSync,
@@ -102,4 +103,27 @@ it('two restores that do not know of each other leave no wrong file', async () =
   const snapshot = await snapshotOf([{ name, data }]);
   await Promise.all([folder, alias].map((path) => restoreToFolder(snapshot, path)));
   expect(digestOf(readFileSync(join(folder, name)))).toBe(digestOf(data));
+});
+
+it.each(['mkdir', 'mkfifo'])(
+  'restores the other items after a %s in the place of a pack',
+  async (command) => {
+    const folder = newFolder();
+    const history = new Site().device({ storage: folderStorage(folder) });
+    await history.backup([photo(1)]);
+    const pack = join(folder, 'packs', readdirSync(join(folder, 'packs'))[0]!);
+    await history.backup([photo(1), photo(2)]);
+    rmSync(pack);
+    execFileSync(command, [pack]);
+    const { failed } = await restoreToFolder(await history.open(), newFolder());
+    expect(failed.map(({ name }) => name)).toEqual(['media/1']);
+  },
+);
+
+it('does not overwrite a file that appears during the download', async () => {
+  const folder = newFolder();
+  const path = join(folder, 'media/1');
+  const onProgress = ({ done }: HistoryProgress) => done === 0 && writeFileSync(path, 'mine');
+  const { failed } = await restoreToFolder(await snapshotOf([photo(1, 9)]), folder, { onProgress });
+  expect([failed.length, readFileSync(path, 'utf8')]).toEqual([1, 'mine']);
 });

@@ -81,3 +81,26 @@ it('reads a changed manifest as what it says, or refuses it with a code', () => 
   });
   fc.assert(property, { numRuns: 1000 });
 });
+
+it('takes exactly the names of the specification, and gives them back unchanged', () => {
+  const piece = fc.constantFrom(...'///.. a\n\\\0\ufeff', '€'.repeat(85), 'x'.repeat(254));
+  const isPart = (part: string) =>
+    /[^. ]/.test(part) && !/[\\\0]/.test(part) && Buffer.byteLength(part) <= 255;
+  const property = fc.property(fc.string({ unit: piece, maxLength: 6 }), (name) => {
+    const items = new Map([[name, { name, version: undefined, bytes: 0, inPlace: false, firstRow: 0 }]]);
+    const read = () => decodeManifest(encodeManifest({ items, chunks: new ChunkTable() })).items;
+    if (name.split('/').every(isPart)) expect(read()).toEqual(items);
+    else expect(read).toThrow('relative path');
+  });
+  fc.assert(property, { numRuns: 500 });
+});
+
+it.each([
+  ['pack', 44],
+  ['offset', 48],
+  ['length', 52],
+])('refuses a row whose %s is out of range', (_, at) => {
+  const manifest = Buffer.from(MANIFEST);
+  manifest.writeUInt32BE(2 ** 31, at);
+  expect(() => decodeManifest(manifest)).toThrow('outside of every pack');
+});

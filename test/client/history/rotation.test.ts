@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { secretOf } from '../../../src/client/front/account.ts';
 import { ObjectCipher } from '../../../src/client/history/format/cipher.ts';
 import { Epoch } from '../../../src/client/history/format/epoch.ts';
+import type { HistoryStorage } from '../../../src/client/history/index.ts';
 import { nodePrimitives } from '../../../src/client/history/node/index.ts';
 import { MemoryFleet } from '../../../src/client/testing/index.ts';
 import { memoryTexts } from '../../../src/client/versioned-json.ts';
@@ -122,4 +123,123 @@ it("objects of a stranger's key stop nothing once the fleet has answered, and st
   await phone.backup([]);
   expect((await phone.prune({ keep: 1 })).freedBytes).toBeGreaterThan(0);
   expect(site.names('')).toEqual(expect.arrayContaining(other.names('')));
+});
+
+it.each(['packs/', 'manifests/'])(
+  'a backup stops if another call hears of a rotation while it puts %s',
+  async (prefix) => {
+    const site = new Site();
+    const put: HistoryStorage['put'] = async (name, ...rest) => {
+      await site.storage.put(name, ...rest);
+      if (!name.startsWith(prefix)) return;
+      site.keys.unshift(NEW_KEY);
+      await expect(phone.prune({ keep: 1 })).rejects.toMatchObject(SUPERSEDED);
+    };
+    const phone = site.device({ storage: { ...site.storage, put } });
+    await expect(phone.backup([photo(1)])).rejects.toMatchObject(SUPERSEDED);
+    expect(site.names('snapshots/')).toEqual([]);
+  },
+);
+
+it('a late answer of the fleet does not undo the news of a rotation', async () => {
+  const [site, state] = [new Site(), memoryTexts()];
+  const other = site.device({ state });
+  const checkKey: Site['vault']['checkKey'] = async (key) => {
+    const answer = await site.vault.checkKey(key);
+    site.keys.unshift(NEW_KEY);
+    await expect(other.backup([])).rejects.toMatchObject(SUPERSEDED);
+    return answer;
+  };
+  await expect(site.device({ state, vault: { ...site.vault, checkKey } }).backup([])).rejects.toMatchObject(
+    SUPERSEDED,
+  );
+});
+
+it.each(['seen', 'used'])(
+  'a thief who deletes all of the new key fools no device that has %s it',
+  async (how) => {
+    const { site } = await rotated();
+    const state = memoryTexts();
+    const stale = site.device({ key: KEY, state });
+    await site.device(how === 'used' ? { state } : {}).backup([photo(1)]);
+    site.isFleetUp = false;
+    if (how === 'seen') await stale.list();
+    for (const name of site.names('')) if (!name.includes(OLD.keyId)) site.objects.delete(name);
+    await forge(site);
+    await expect(stale.open()).rejects.toMatchObject(SUPERSEDED);
+    await expect(stale.backup([])).rejects.toMatchObject(SUPERSEDED);
+  },
+);
+
+it('the fleet clears a false suspicion of a rotation', async () => {
+  const site = new Site();
+  const phone = site.device();
+  await phone.backup([]);
+  site.objects.set(`packs/${Epoch.of(secretOf(NEW_KEY)).newId(1)}`, new Uint8Array());
+  site.isFleetUp = false;
+  await expect(phone.open()).rejects.toMatchObject(SUPERSEDED);
+  site.isFleetUp = true;
+  await phone.open();
+  site.isFleetUp = false;
+  await phone.backup([]);
+});
+
+it('a check does not call a snapshot intact that claims another size for an intact chunk', async () => {
+  const site = new Site();
+  const encrypt: typeof nodePrimitives.encrypt = (key, nonce, data) => {
+    const plain = Buffer.from(data);
+    const nameAt = plain.indexOf('media/1');
+    // The version and the kind lie between the name and the size.
+    if (nameAt >= 0) plain.writeBigUInt64BE(99_999n, nameAt + 'media/1'.length + 3);
+    return nodePrimitives.encrypt(key, nonce, plain);
+  };
+  const forged = await site.device({ primitives: { encrypt } }).backup([photo(1)]);
+  site.keys.unshift(NEW_KEY);
+  const { id } = await site.device().backup([photo(1)]);
+  expect(await site.restored(forged.id)).toEqual({ 'media/1': 'failed' });
+  expect((await site.device().check()).intact).toEqual([id]);
+});
+
+it('does not accept what the thief stores while the first backup runs', async () => {
+  const { site, phone } = await rotated();
+  let forged = '';
+  const data = async (): Promise<Uint8Array> => {
+    forged = await forge(site);
+    return photo(2).data;
+  };
+  await phone.backup([{ ...photo(2), data }]);
+  expect((await phone.open({ id: forged })).info.status).toBe('untrusted');
+});
+
+it("the check of a thief's snapshot notes no pack as damaged", async () => {
+  const { site, phone } = await rotated();
+  await phone.backup([photo(1)]);
+  const id = await forge(site);
+  site.flip(site.names('packs/').at(-1)!);
+  expect((await phone.check({ id })).damage).toHaveLength(1);
+  expect(site.names('damaged/')).toEqual([]);
+});
+
+it('a thief who claims a later release stops nothing', async () => {
+  const { site, phone } = await rotated();
+  const name = `snapshots/${OLD.newId(9)}`;
+  site.objects.set(
+    name,
+    await new ObjectCipher(nodePrimitives, OLD, name).seal(0, Buffer.from('{"version":2}')),
+  );
+  await phone.backup([photo(1)]);
+  expect(await site.restored()).toEqual(contentOf([photo(1)]));
+});
+
+it('a prune deletes no pack once a manifest appears under a key that it lacks', async () => {
+  const site = new Site();
+  for (const seed of [1, 2]) await site.device().backup([photo(seed)]);
+  const put: HistoryStorage['put'] = async (name, ...rest) => {
+    if (name.startsWith('intents/')) {
+      site.keys.unshift(NEW_KEY);
+      await site.device().backup([photo(1)]);
+    }
+    return site.storage.put(name, ...rest);
+  };
+  expect((await site.device({ storage: { ...site.storage, put } }).prune({ keep: 1 })).freedBytes).toBe(0);
 });

@@ -6,7 +6,7 @@ import { writeDocument } from '../documents.ts';
 import { checkLabels, encodeManifest, type Manifest, withinLimit } from '../format/manifest.ts';
 import { ACCEPTED_MAX, encodeRecord } from '../format/record.ts';
 import { Inventory } from '../inventory.ts';
-import { requireCurrentKey } from '../key-check.ts';
+import { refuseReplacedKey, requireCurrentKey } from '../key-check.ts';
 import type { Session } from '../session.ts';
 import type { BackedUp, Item } from '../types.ts';
 import { Checkpoints } from './checkpoints.ts';
@@ -74,7 +74,7 @@ async function upload(
   try {
     for (const item of items) {
       await builder.add(item);
-      await checkpoints.saveIfDue(builder.manifest);
+      await checkpoints.saveIfDue(builder.manifest, builder.rereadBytes);
       if (lastTry === undefined) session.advance('done', 1);
     }
     await packer.flush();
@@ -111,6 +111,7 @@ async function publish(
     earlier: catalogue.keys.epochs.slice(1).map(({ secret }) => idFromBytes(secret.reveal())),
     accepted: acceptedIn(catalogue).filter((one) => acceptedAtStart.has(one)),
   });
+  await refuseReplacedKey(session);
   const own = await writeDocument(session, 'snapshots', id, record);
   await state.update(({ seen }) => ({ own, seen: union(seen, [id]) }));
   return id;

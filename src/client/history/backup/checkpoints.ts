@@ -15,8 +15,8 @@ const LOADED_MAX = 2;
 export class Checkpoints {
   readonly #session: Session;
   readonly #catalogue: Catalogue;
-  /** Those that the next one replaces. */
-  readonly #ids: string[] = [];
+  /** How many items each has, by its id. */
+  readonly #stored = new Map<string, number>();
   #dueAtBytes = INTERVAL_BYTES_MIN;
 
   constructor(session: Session, catalogue: Catalogue) {
@@ -36,23 +36,29 @@ export class Checkpoints {
         unlessDamaged,
       );
       if (found !== undefined) manifests.push(found.content);
-      this.#ids.push(id);
+      this.#stored.set(id, found?.content.items.size ?? 0);
     }
     return manifests;
   }
 
-  async saveIfDue(manifest: Manifest): Promise<void> {
-    const { uploadedBytes } = this.#session.progress;
-    if (uploadedBytes < this.#dueAtBytes) return;
+  /** @param rereadBytes count too, because on a slow network no single try uploads a whole interval */
+  async saveIfDue(manifest: Manifest, rereadBytes: number): Promise<void> {
+    const bytes = this.#session.progress.uploadedBytes + rereadBytes;
+    if (bytes < this.#dueAtBytes) return;
     const encoded = encodeManifest(manifest);
-    this.#dueAtBytes = uploadedBytes + Math.max(INTERVAL_BYTES_MIN, INTERVAL_FACTOR * encoded.length);
+    this.#dueAtBytes = bytes + Math.max(INTERVAL_BYTES_MIN, INTERVAL_FACTOR * encoded.length);
     const id = this.#catalogue.keys.current.newId(nextSequence(this.#catalogue));
     await writeDocument(this.#session, 'checkpoints', id, encoded);
-    await this.discard();
-    this.#ids.push(id);
+    await this.discard(manifest.items.size);
+    this.#stored.set(id, manifest.items.size);
   }
 
-  async discard(): Promise<void> {
-    for (const id of this.#ids.splice(0)) await this.#session.discard('checkpoints', id);
+  /** @param itemsMax spares those of earlier tries that came further */
+  async discard(itemsMax = Number.POSITIVE_INFINITY): Promise<void> {
+    for (const [id, items] of this.#stored) {
+      if (items > itemsMax) continue;
+      this.#stored.delete(id);
+      await this.#session.discard('checkpoints', id);
+    }
   }
 }

@@ -32,6 +32,8 @@ export class ManifestBuilder {
   readonly #copied = new ChunkIndex();
   readonly #buffer = new Uint8Array(LARGE_CHUNK_BYTES);
   readonly manifest: Manifest = { items: this.#items, chunks: this.#rows.table };
+  /** Of items with a version, which were read only to find that the storage has them. */
+  rereadBytes = 0;
 
   constructor(session: Session, keys: Keyring, reusable: Reusable, packer: Packer) {
     this.#session = session;
@@ -103,6 +105,7 @@ export class ManifestBuilder {
     let found = this.#find(hash);
     for (const epoch of this.#reusable.earlier)
       found ??= this.#find(await this.#session.hash(epoch, content));
+    if (found !== undefined && item.version !== undefined) this.rereadBytes += content.length;
     return found ?? this.#packer.add(hash, content, item);
   }
 

@@ -88,8 +88,13 @@ export class ChunkIndex {
   }
 
   find(hash: Uint8Array): Chunk | undefined {
-    const entry = this.#slots[this.#slotOf(hash)];
-    return entry ? this.table.get(entry - 1) : undefined;
+    const row = this.rowOf(hash);
+    return row < 0 ? undefined : this.table.get(row);
+  }
+
+  /** @returns -1 if there is none */
+  rowOf(hash: Uint8Array): number {
+    return (this.#slots[this.#slotOf(hash)] ?? 0) - 1;
   }
 
   /** Adds a chunk to the table, and makes it findable. */

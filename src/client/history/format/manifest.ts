@@ -56,10 +56,22 @@ export function withinLimit(what: keyof typeof LIMITS, count: number): number {
 
 const fits = (text: string, bytesMax: number): boolean => utf8(text).length <= bytesMax;
 
+const FORBIDDEN = /(?:^|\/)[. ]*(?:\/|$)|[\\\0]/;
+/** A shorter part fits whatever its letters are. To measure each part of a hostile manifest would take minutes. */
+const LONG_PARTS = new RegExp(`(?:^|/)([^/]{${PART_BYTES_MAX / 3},})`, 'g');
+
+function isName(name: string): boolean {
+  const bytes = utf8(name).length;
+  if (bytes > NAME_BYTES_MAX || FORBIDDEN.test(name)) return false;
+  return (
+    bytes <= PART_BYTES_MAX ||
+    [...name.matchAll(LONG_PARTS)].every(([, part = '']) => fits(part, PART_BYTES_MAX))
+  );
+}
+
 /** Writers and readers both check names, so that none leads out of a folder. @throws `malformed` */
 export function checkLabels(name: string, version: string | undefined): void {
-  const isPart = (part: string): boolean => !/^[. ]*$|[\\\0]/.test(part) && fits(part, PART_BYTES_MAX);
-  if (typeof name !== 'string' || !fits(name, NAME_BYTES_MAX) || !name.split('/').every(isPart))
+  if (typeof name !== 'string' || !isName(name))
     fail(
       'malformed',
       `an item's name is a relative path without ".", ".." or backslashes, of at most ${NAME_BYTES_MAX} bytes and ${PART_BYTES_MAX} in each part: ${JSON.stringify(name)}`,

@@ -1,6 +1,6 @@
 /** A storage in a folder. */
 import { randomUUID } from 'node:crypto';
-import { open, readdir, rm, stat } from 'node:fs/promises';
+import { constants, open, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Code, fail } from '#protocol/base';
 import { replaceFile, unlessAbsent } from '../../node/files.ts';
@@ -14,6 +14,9 @@ const CODES: Readonly<Record<string, Code>> = {
   ENOSPC: 'disk-full',
   EDQUOT: 'disk-full',
   EIO: 'storage-unfaithful',
+  // A folder or a named pipe is in the place of an object.
+  EISDIR: 'storage-unfaithful',
+  ESPIPE: 'storage-unfaithful',
 };
 
 /**
@@ -51,7 +54,8 @@ export function folderStorage(folder: string): HistoryStorage {
 }
 
 async function readRange(path: string, { offset, length }: ByteRange): Promise<Uint8Array> {
-  const file = await open(path);
+  // To open a named pipe would otherwise wait for ever.
+  const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
   try {
     const buffer = Buffer.allocUnsafeSlow(length);
     let filled = 0;
