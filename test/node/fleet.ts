@@ -195,6 +195,10 @@ export class TestFleet {
     return this.#live.get(node)!.service;
   }
 
+  core(node: number): JoinedNode['core'] {
+    return this.#live.get(node)!.core;
+  }
+
   token(node: number): Token {
     return this.#live.get(node)!.token;
   }

@@ -7,6 +7,7 @@ export { claimsWithin, isHaGroup, isUnknown } from '../pkcs11/claims.ts';
 export type { OpenConfig } from '../pkcs11/find.ts';
 export type { OpenCall } from '../pkcs11/share.ts';
 export { openSigner, openSigners, type Signers, withPin } from '../pkcs11/signers.ts';
+export { SnapshotCipher } from '../pkcs11/snapshot-cipher.ts';
 export { lookAtToken } from '../pkcs11/thread.ts';
 export {
   openToken,

@@ -53,7 +53,7 @@ export function drillSpare(
   });
 }
 
-function shareTrial(session: Session, suite: ShareSuite) {
+export function shareTrial(session: Session, suite: ShareSuite) {
   const [sealing, own] = [findKey(session, NODE_KEYS.sealing), publicKey(session, NODE_KEYS.sealing)];
   return (
     node: Id,
@@ -71,7 +71,7 @@ function shareTrial(session: Session, suite: ShareSuite) {
   };
 }
 
-async function withSession<T>(
+export async function withSession<T>(
   config: OpenConfig,
   hook: CallHook | undefined,
   use: (session: Session, suite: ShareSuite) => T | Promise<T>,

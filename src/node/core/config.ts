@@ -240,6 +240,11 @@ const config = v.strictObject({
     'A successor is not ready while it lacks more shares than this that an earlier token of its node had.',
     DENY,
   ),
+  snapshotSecretDigest: documented(
+    v.optional(v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/, 'expected 64 lower-case hex digits'))),
+    'SHA-256 of the secret that the commands for snapshots show at the metrics listener. Without it the node refuses them.',
+    'take snapshots, which only the spares open, and slow this node down',
+  ),
   public: publicListener,
   peer: peerListener,
   peers: documented(

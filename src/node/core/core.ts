@@ -16,6 +16,7 @@ import { MemberService } from './member.ts';
 import type { MemberParts } from './member-parts.ts';
 import type { CorePort, MemberHealth, ServerPort } from './ports.ts';
 import { type Readmission, recordReadmission } from './readmission.ts';
+import { SnapshotWriter } from './snapshot/writer.ts';
 import type { WayReport } from './support.ts';
 import { copiesTask } from './tasks/copies.ts';
 import { dueTask } from './tasks/due.ts';
@@ -57,6 +58,7 @@ const CURSORS_PER_MS = 16;
 
 export class Core implements CorePort {
   readonly member: MemberService;
+  readonly snapshots: SnapshotWriter;
   readonly opened: Promise<void>;
   readonly #parts: CoreParts;
   readonly #timing: Timing;
@@ -90,6 +92,7 @@ export class Core implements CorePort {
         });
       this.#forked.add(peer);
     });
+    this.snapshots = new SnapshotWriter(parts, this.#driver);
     const pull = (slot: Id) => parts.server.pull(slot);
     this.#lists = new CounterLists(parts, this.#driver, this.#timing.rejoinIntervalMs);
     this.#resync = parts.resync ? new Resync(parts, this.#driver, parts.random ?? systemRandom) : undefined;

@@ -13,19 +13,14 @@ import { HttpClient } from '#platform/http';
 import type { Answer } from '#platform/server';
 import { fail, type Id, idFromBytes, idToBytes } from '#protocol/base';
 import {
-  copiesIn,
   DRILL_FORMAT,
-  type DrillShare,
   decodeText,
   drillPage,
   drillShare,
+  drillShareOf,
   encodeText,
-  type Fleet,
   hash,
-  parseRegistration,
-  shareIndex,
 } from '#protocol/formats';
-import type { Proof } from '#protocol/member';
 import type { Config } from '../core/config.ts';
 import type { NodeNames } from '../core/log.ts';
 import type { ServicePort } from './http/ports.ts';
@@ -48,24 +43,8 @@ export function serveCopies(
     const node = fleet.nodes.find(({ id }) => names.get(id) === site)?.id;
     if (node === undefined) return { status: 404, text: '{}' };
     const { changes, next, head } = await member.changes(after, PAGE);
-    const shares = changes.flatMap(({ proof }) => shareIn(fleet, node, proof) ?? []);
+    const shares = changes.flatMap(({ proof }) => drillShareOf(fleet, node, proof) ?? []);
     return encodeText(drillPage.reply, { node, shares, ...(next > after && next < head && { next }) });
-  };
-}
-
-/** @returns undefined if the slot has no share of this member any more */
-function shareIn(fleet: Fleet, node: Id, { standing, copies }: Proof): DrillShare | undefined {
-  if (standing === undefined) return undefined;
-  const { digest, core, shares } = parseRegistration(standing.registration, fleet);
-  const position = shareIndex(fleet, node) - 1;
-  const [share, publicShare] = [shares[position], core.publicShares[position]];
-  if (share === undefined || publicShare === undefined || 'hash' in share) return undefined;
-  const own = copiesIn(copies).filter((copy) => copy.node === node);
-  return {
-    digest,
-    publicShare,
-    wrapped: share.wrapped,
-    copies: own.map(({ to, from, wrapped, byMember }) => ({ to, from, wrapped, byMember })),
   };
 }
 

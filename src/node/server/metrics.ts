@@ -7,13 +7,14 @@
  *   GET /ready     as the public listener answers it, with details, even while the HSM signs no handshake
  *   POST /account  what support may know of an account, for people whose keys the tenant names (core/support.ts)
  *   POST /copies   sealed shares for the drill of a spare, for the server's own user (copies-export.ts)
+ *   POST /snapshot/...  for whoever has the operator's secret (snapshot-routes.ts)
  *   GET /repairs   the steps of a repair that are under way, with their progress (JSON)
  *   GET /shares    how many slots have all shares, and how many have fewer (JSON); asks all nodes and takes a while
  */
 
 import { Counter, Gauge, type Registry } from 'prom-client';
 import type { Address, Listener } from '#platform/http';
-import { type Answer, HEALTH_PAGE, metricsPage, servePages } from '#platform/server';
+import { type Answer, HEALTH_PAGE, metricsPage, type Page, servePages } from '#platform/server';
 import type { SignedHttpMessage } from '#platform/system';
 import { HoldfastError, type Id, LruCache } from '#protocol/base';
 import { withStanding } from '#protocol/formats';
@@ -184,6 +185,7 @@ export function startMetricsListener(
   address: Address,
   support?: (received: SignedHttpMessage) => Promise<Answer>,
   dataDir?: string,
+  snapshotRoutes?: Readonly<Record<string, Page>>,
 ): Promise<Listener> {
   const { vault } = node;
   const type = 'application/json';
@@ -210,6 +212,7 @@ export function startMetricsListener(
       '/health': HEALTH_PAGE,
       '/ready': ready,
       '/shares': shares,
+      ...snapshotRoutes,
       '/repairs': { type, text: async () => JSON.stringify((await vault.health()).repairs ?? []) },
       ...(support && { '/account': { type, method: 'POST', text: support } }),
       ...(dataDir && { '/copies': { type, method: 'POST', text: serveCopies(vault, node.names, dataDir) } }),

@@ -32,6 +32,7 @@ import { leafCredentials } from './peers/credentials.ts';
 import { startPeerListener } from './peers/listener.ts';
 import { createMetrics } from './request-metrics.ts';
 import { NodeService } from './service.ts';
+import { snapshotRoutes } from './snapshot-routes.ts';
 import { KnownSpares, sparesTask } from './spares.ts';
 import type { Starting } from './starting.ts';
 import { startBundleTask } from './tasks/bundle.ts';
@@ -183,11 +184,12 @@ export async function startNetwork(server: OpenServer) {
       headers: Object.fromEntries(Object.entries(headers).map(([name, value]) => [name, String(value)])),
       body,
     });
+  const forSnapshots = snapshotRoutes({ call, spares, secretDigest: config.snapshotSecretDigest });
   await server.starting.close();
   const metrics =
     config.metrics &&
     parts.add(
-      await startMetricsListener(meter, node, config.metrics, support, config.dataDir),
+      await startMetricsListener(meter, node, config.metrics, support, config.dataDir, forSnapshots),
       closeListener,
     );
   // Last, because the core takes it as the sign that this server could start.

@@ -6,10 +6,19 @@ import { page } from './operator/page.ts';
 import { publishCommands } from './operator/publish.ts';
 import { roll } from './operator/roll.ts';
 import { shares } from './operator/shares.ts';
+import { snapshotCommands } from './operator/snapshot.ts';
 
 export function operatorCommands(): Command {
   const group = new Command('operator').description('Publish fleets, and look after their nodes');
-  for (const command of [...publishCommands(), evidence(), page(), shares(), account(), roll()])
+  for (const command of [
+    ...publishCommands(),
+    evidence(),
+    page(),
+    shares(),
+    ...snapshotCommands(),
+    account(),
+    roll(),
+  ])
     group.addCommand(command);
   return group.addHelpText(
     'after',

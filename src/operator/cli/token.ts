@@ -97,7 +97,7 @@ function drill(): Command {
     .description(
       "prove that a spare token opens its site's shares; it evaluates no guess and changes nothing",
     )
-    .argument('<file>', 'from "holdfast node export-copies"')
+    .argument('<file>', 'from "holdfast operator snapshot" or "holdfast node export-copies"')
     .requiredOption('--module <path>', 'the PKCS#11 module of the spare')
     .option('--init-string <text>', 'initialisation string, if the module needs one')
     .option('--label <label>', 'select the token by its label')
@@ -111,23 +111,29 @@ function drill(): Command {
       const records = await open(file);
       const config = await openConfigOf(options);
       const result = await drillSpare(config, records.readLines());
-      const { site, opened, failed, lacking } = result;
-      const all = opened + failed + lacking;
       if (options.json) printJson(result);
-      else {
-        print(`This token opens ${opened} of ${all} shares of ${site}.`);
-        if (failed > 0) print(`Copies that do not open: ${failed}. Do not rely on this spare.`);
-        if (lacking > 0) print(`Shares without a copy for this token: ${lacking}.`);
-        if (all === 0) print('The file has no shares, so this proves nothing.');
-        else if (lacking === all) print(`Is it the spare of ${site}?`);
-        print(`Now destroy ${file}: it keeps shares that nodes may erase.`);
-      }
-      if (opened < all || all === 0) process.exitCode = EXIT.failure;
+      else showDrill(result, file);
+      if (result.opened === 0 || result.failed + result.lacking > 0) process.exitCode = EXIT.failure;
     })
     .addHelpText(
       'after',
       '\nEnds with 1 unless all shares open.\n\nExample:\n  holdfast token drill copies.jsonl --module /usr/lib/softhsm/libsofthsm2.so --label node-1-spare',
     );
+}
+
+function showDrill(result: Awaited<ReturnType<typeof drillSpare>>, file: string): void {
+  const { site, opened, failed, lacking } = result;
+  const all = opened + failed + lacking;
+  print(`This token opens ${opened} of ${all} shares of ${site}.`);
+  if (failed > 0) print(`Copies that do not open: ${failed}. Do not rely on this spare.`);
+  if (lacking > 0) print(`Shares without a copy for this token: ${lacking}.`);
+  if (all === 0) print('The file has no shares, so this proves nothing.');
+  if ('snapshot' in result)
+    return print(
+      `It is the snapshot ${result.snapshot} of the fleet ${result.fleet}, taken at ${result.taken}.`,
+    );
+  if (all > 0 && lacking === all) print(`Is it the spare of ${site}?`);
+  print(`Now destroy ${file}: it keeps shares that nodes may erase.`);
 }
 
 /** The file holds no PIN and no key, but the token's serial number. */

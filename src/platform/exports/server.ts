@@ -7,7 +7,14 @@ export {
   spkiDigest,
 } from '../http/client-certificates.ts';
 export { createApp, type HttpsServerOptions, limitRate, serveHttps } from '../http/https-server.ts';
-export { type Answer, HEALTH_PAGE, metricsPage, processRegistry, servePages } from '../http/metrics.ts';
+export {
+  type Answer,
+  HEALTH_PAGE,
+  metricsPage,
+  type Page,
+  processRegistry,
+  servePages,
+} from '../http/metrics.ts';
 export { requestId, withRequestId, withTraceparent } from '../http/request-id.ts';
 export {
   type Diagnostics,

@@ -52,9 +52,11 @@ function addEventLoopLag(registry: Registry): void {
   });
 }
 
-interface Page {
+export interface Page {
   readonly type: string;
   readonly method?: 'POST';
+  /** Of the request's body. */
+  readonly bytesMax?: number;
   readonly text: (received: SignedHttpMessage) => Promise<Answer>;
 }
 
@@ -82,7 +84,10 @@ export function servePages(pages: Readonly<Record<string, Page>>, address: Addre
     if (known === undefined || request.method !== (known.method ?? 'GET'))
       return void response.writeHead(404).end();
     const answer = async () =>
-      known.text({ headers: request.headers, body: await readBody(request, BODY_BYTES_MAX) });
+      known.text({
+        headers: request.headers,
+        body: await readBody(request, known.bytesMax ?? BODY_BYTES_MAX),
+      });
     answer().then(
       (answer) => {
         const { status, text } = typeof answer === 'string' ? { status: 200, text: answer } : answer;

@@ -2,7 +2,13 @@
  * The file that takes one member's shares to its offline spare for a drill: lines of JSON, a header, one line
  * for each share, and the number of shares. It names no account or slot, and has no encrypted backup key.
  */
+
+import type { Id } from '../base/bytes.ts';
 import * as v from '../base/schema.ts';
+import { type Fleet, shareIndex } from '../fleet/fleet.ts';
+import { copiesIn } from '../quorum/copies.ts';
+import { registrationOf } from '../quorum/proofs.ts';
+import type { Proof } from '../quorum/record.ts';
 import { COPY_BYTES } from '../registration/copy.ts';
 import { WRAPPED_BYTES } from '../registration/sealed-share.ts';
 import { binary, id, point } from './values.ts';
@@ -30,3 +36,19 @@ export const drillPage = {
   request: v.strictObject({ secret: id, site: v.text(255), after: v.int(0) }),
   reply: v.strictObject({ node: id, shares: v.array(drillShare), next: v.exactOptional(v.int(0)) }),
 };
+
+/** @returns undefined if the slot has no share of this member any more */
+export function drillShareOf(fleet: Fleet, node: Id, { standing, copies }: Proof): DrillShare | undefined {
+  if (standing === undefined) return undefined;
+  const { digest, core, shares } = registrationOf(standing, fleet);
+  const position = shareIndex(fleet, node) - 1;
+  const [share, publicShare] = [shares[position], core.publicShares[position]];
+  if (share === undefined || publicShare === undefined || 'hash' in share) return undefined;
+  const own = copiesIn(copies).filter((copy) => copy.node === node);
+  return {
+    digest,
+    publicShare,
+    wrapped: share.wrapped,
+    copies: own.map(({ to, from, wrapped, byMember }) => ({ to, from, wrapped, byMember })),
+  };
+}

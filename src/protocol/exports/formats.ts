@@ -33,6 +33,7 @@ export {
   drillHeader,
   drillPage,
   drillShare,
+  drillShareOf,
 } from '../codec/drill.ts';
 export { history, parseEvents, slotEvent } from '../codec/events.ts';
 export { decodeJson, decodeText, encodeJson, encodeText } from '../codec/json.ts';

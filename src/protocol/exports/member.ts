@@ -9,6 +9,7 @@ export {
   peerOperations,
   summary,
 } from '../codec/peer-api.ts';
+export * from '../codec/snapshot.ts';
 export {
   type Arrival,
   type CoordinatorEffect,

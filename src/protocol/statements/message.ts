@@ -169,6 +169,19 @@ const shapes = {
   },
   /** A successor in TPM custody votes, and lacks this many shares that an earlier token of its node had. */
   'node/takeover': { incarnation: u32, lacking: u32 },
+  /**
+   * The member's part of a snapshot (codec/snapshot.ts), begun at `time` (seconds since 1970). `first` and `last` are
+   * the ends of its hash chain. Some spare cannot open `incomplete` registrations, and too few `unrestorable` ones.
+   */
+  'node/snapshot': {
+    time: u64,
+    first: id,
+    last: id,
+    pages: u32,
+    records: u32,
+    incomplete: u32,
+    unrestorable: u32,
+  },
   /** The last statement of a replaced token: this sealing key is destroyed. */
   'node/destroyed': { incarnation: u32, sealingKey: point },
   /** The member's copy of its share for its spare, the next incarnation (registration/copy.ts). */

@@ -1,6 +1,7 @@
 /** The other side of tools.ts, in the process that has the module. */
 import { serve } from '#platform/system';
 import { Secret } from '#protocol/base';
+import { SNAPSHOT_FORMAT } from '#protocol/member';
 import { asRefusal } from '../../pkcs11/failure.ts';
 import { findToken, type OpenConfig } from '../../pkcs11/find.ts';
 import { parentSocket } from '../../pkcs11/isolation/parent-socket.ts';
@@ -8,7 +9,8 @@ import { Module } from '../../pkcs11/pkcs11.ts';
 import { chooseProfile } from '../../pkcs11/probe.ts';
 import { checkHsm } from '../check/index.ts';
 import { inspectTestNode } from '../check/test-node.ts';
-import { drillSpare } from '../drill.ts';
+import { type DrillResult, drillSpare } from '../drill.ts';
+import { drillSnapshot, type SnapshotDrill } from '../drill-snapshot.ts';
 import { tryInspect } from '../inspect.ts';
 import { readSmartCard, writeSmartCard } from '../smart-card.ts';
 
@@ -40,12 +42,24 @@ async function* linesOfParent(): AsyncGenerator<string> {
   }
 }
 
+/** The first line tells a snapshot from a file of copies. */
+async function drillFile(config: OpenConfig): Promise<DrillResult | SnapshotDrill> {
+  const rest = linesOfParent();
+  const first = await rest.next();
+  async function* lines(): AsyncGenerator<string> {
+    if (!first.done) yield first.value;
+    yield* rest;
+  }
+  const isSnapshot = !first.done && first.value.startsWith(`{"format":"${SNAPSHOT_FORMAT}"`);
+  return isSnapshot ? drillSnapshot(config, lines()) : drillSpare(config, lines());
+}
+
 const api = {
   lookForToken,
   checkHsm: withPin(checkHsm),
   inspectTestNode: withPin(inspectTestNode),
   tryInspect: withPin(tryInspect),
-  drillSpare: withPin((config: OpenConfig) => drillSpare(config, linesOfParent())),
+  drillSpare: withPin(drillFile),
   takeLines: (lines: readonly string[]): void => nextLines.resolve(lines),
   readSmartCard: withPin((config: OpenConfig) => readSmartCard(config).map((text) => text.reveal())),
   writeSmartCard: withPin((config: OpenConfig, texts: readonly (readonly [string, string])[]) =>

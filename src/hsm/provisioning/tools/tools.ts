@@ -9,6 +9,7 @@ import { ModuleProcess, type ProcessOptions } from '../../pkcs11/isolation/modul
 import type { TokenConfig } from '../../pkcs11/token.ts';
 import type { CheckConfig, HsmReport } from '../check/index.ts';
 import type { DrillResult } from '../drill.ts';
+import type { SnapshotDrill } from '../drill-snapshot.ts';
 import type { Contents, Finding } from '../inspect.ts';
 import type { Revealed, ToolsApi } from './thread.ts';
 
@@ -18,7 +19,7 @@ interface ToolOptions extends Pick<ProcessOptions, 'environment'> {
   readonly onWantsLines?: (tools: Tools) => void;
 }
 
-const LINES_AT_ONCE = 256;
+const LINES_AT_ONCE = 32;
 
 async function withTools<T>(use: (tools: Tools) => Promise<T>, options: ToolOptions = {}): Promise<T> {
   const child = new ModuleProcess(new URL('./process.ts', import.meta.url), options);
@@ -46,7 +47,10 @@ export const inspectTestNode = (config: TokenConfig): Promise<Contents> =>
 export const tryInspect = (config: OpenConfig): Promise<Finding<Contents>> =>
   withTools((tools) => tools.call('tryInspect', revealed(config)));
 
-export function drillSpare(config: OpenConfig, lines: AsyncIterable<string>): Promise<DrillResult> {
+export function drillSpare(
+  config: OpenConfig,
+  lines: AsyncIterable<string>,
+): Promise<DrillResult | SnapshotDrill> {
   const iterator = lines[Symbol.asyncIterator]();
   const send = async (tools: Tools): Promise<void> => {
     const some: string[] = [];

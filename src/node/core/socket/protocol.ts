@@ -17,7 +17,14 @@ import {
   signedStatement,
   votes,
 } from '#protocol/formats';
-import { CHANGES_MAX, type EventKind, OBSTACLES, peerOperations, summary } from '#protocol/member';
+import {
+  CHANGES_MAX,
+  type EventKind,
+  OBSTACLES,
+  peerOperations,
+  snapshotOperations,
+  summary,
+} from '#protocol/member';
 import * as v from '#protocol/schema';
 import type { MemberHealth, NoticeMessage } from '../ports.ts';
 import type { Write } from '../store/tables.ts';
@@ -184,6 +191,8 @@ export const coreOperations = {
   sequences: operation(nothing, map(id, u64, 2 * NODES_MAX)),
   cursor: operation(id, count),
   keepCursor: operation(v.strictObject({ peer: id, cursor: count }), nothing),
+
+  ...snapshotOperations,
 
   /** The result is the served bundle if the offer replaced it. */
   offerBundle: operation(bundle, maybe(served)),

@@ -8,6 +8,7 @@ import { stackOf } from '#platform/output';
 import { oneAtATime } from '#platform/system';
 import { fail } from '#protocol/base';
 import type { Fleet } from '#protocol/formats';
+import type { snapshotOperations } from '#protocol/member';
 import type { Core } from '../core.ts';
 import type { Log } from '../log.ts';
 import type { Passes } from '../login/pass.ts';
@@ -104,6 +105,7 @@ function handlersOf(current: () => OpenCore): Omit<Handlers<CoreOperations>, 'wa
   // A page has up to a thousand records, so the core holds only one page of each kind at a time.
   const [feedTurn, inventoryTurn] = [oneAtATime(), oneAtATime()];
   return {
+    ...snapshotHandlers(() => current().core),
     healed: () => current().core.healed(),
     health: async () => ({ member: await current().core.health(), ...current().health() }),
     login: async ({ pass, way, clientKey }) => {
@@ -140,5 +142,12 @@ function handlersOf(current: () => OpenCore): Omit<Handlers<CoreOperations>, 'wa
     notices: ({ tenant, limit }) => current().notices.next(tenant, limit),
     removeNotices: ({ tenant, numbers, isLost }) => current().notices.remove(tenant, numbers, isLost),
     support: (request) => current().support(request),
+  };
+}
+
+export function snapshotHandlers(core: () => Core): Handlers<typeof snapshotOperations> {
+  return {
+    beginSnapshot: ({ spares }) => core().snapshots.begin(spares),
+    snapshotPage: ({ digest }) => core().snapshots.next(digest),
   };
 }

@@ -5,7 +5,7 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Id } from '#protocol/base';
 import { registrationOf } from '#protocol/formats';
-import { isBehindToken } from '#protocol/member';
+import { type Change, isBehindToken } from '#protocol/member';
 import type { Driver } from '../driver.ts';
 import type { MemberParts } from '../member-parts.ts';
 import { reservedSlots } from '../token-limits.ts';
@@ -33,19 +33,30 @@ export function lostRecordsTask(parts: MemberParts, driver: Driver, intervalMs: 
   };
 }
 
-/**
- * Follows the change feed, in which a slot that changes meanwhile comes again.
- * @param census a name that no other running count has
- */
+type FeedParts = Pick<MemberParts, 'fleet' | 'self' | 'store' | 'token'>;
+
+/** @param census a name that no other running count has */
 export async function countLostRecords(
-  { fleet, self, store, token: { counters } }: Pick<MemberParts, 'fleet' | 'self' | 'store' | 'token'>,
+  parts: FeedParts,
   stop: AbortSignal,
-  census: Id = self,
+  census: Id = parts.self,
 ): Promise<number> {
+  for await (const { lost } of checkedFeed(parts, census)) {
+    if (lost !== undefined) return lost;
+    if (stop.aborted) break;
+  }
+  return 0;
+}
+
+/** Follows the change feed, in which a slot that changes meanwhile comes again. The last page has the count. */
+export async function* checkedFeed(
+  { fleet, store, token: { counters } }: FeedParts,
+  census: Id,
+): AsyncGenerator<{ readonly changes: readonly Change[]; readonly lost: number | undefined }> {
   const behind = new Set<Id>();
   await counters.beginCensus(census);
   await counters.list(census, reservedSlots(fleet));
-  for (let cursor = 0; !stop.aborted; await setTimeout(PAGE_PAUSE_MS)) {
+  for (let cursor = 0; ; await setTimeout(PAGE_PAUSE_MS)) {
     const { changes, next, head } = await store.changesAfter(cursor, PAGE);
     const listed = await counters.list(
       census,
@@ -57,8 +68,8 @@ export async function countLostRecords(
       else behind.delete(slot);
     }
     const unlisted = next > cursor && next < head ? undefined : await counters.unlisted(census);
-    if (unlisted !== undefined) return behind.size + unlisted.active;
+    yield { changes, lost: unlisted && behind.size + unlisted.active };
+    if (unlisted !== undefined) return;
     cursor = next;
   }
-  return 0;
 }

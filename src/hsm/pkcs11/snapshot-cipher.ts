@@ -1,0 +1,119 @@
+/**
+ * Encrypts the pages of a snapshot for spare tokens (docs/spec/restore.md, "Format"). The secret has the form of a
+ * share k with a copy for each spare, so a token needs no call that it lacks today. The key comes from x(k*G).
+ */
+import {
+  createCipheriv,
+  createDecipheriv,
+  createECDH,
+  generateKeyPairSync,
+  hkdfSync,
+  randomBytes,
+} from 'node:crypto';
+import { deflateRawSync, inflateRawSync } from 'node:zlib';
+import { compress, GENERATOR } from '#platform/openssl';
+import { concatBytes, fail, type Id, Secret, utf8 } from '#protocol/base';
+import { copyScalar, decodeText, encodeText, hash, proof, type Spare } from '#protocol/formats';
+import type { Proof, SealedSnapshotKey } from '#protocol/member';
+import * as v from '#protocol/schema';
+import { CONTEXT_BYTES } from './key-agreement.ts';
+import { KWP_IV } from './readout.ts';
+import type { ShareCall } from './share.ts';
+
+const LABEL = 'holdfast/v1/snapshot-key';
+/**
+ * In place of a registration's digest. (Attack: somebody puts the sealed key into a registration of their own, and
+ * a successor evaluates it for them.)
+ */
+const DIGEST = hash(utf8(LABEL));
+const CURVE = 'prime256v1';
+const TAG_BYTES = 16;
+const PLAIN_BYTES_MAX = 16 << 20;
+const proofs: v.Schema<readonly Proof[]> = v.array(proof);
+
+type Evaluate = (call: ShareCall, element: Uint8Array) => Uint8Array | Promise<Uint8Array>;
+
+export class SnapshotCipher {
+  readonly #key: Secret<Uint8Array>;
+
+  private constructor(x: Uint8Array) {
+    this.#key = new Secret(new Uint8Array(hkdfSync('sha256', x, '', LABEL, 32)));
+  }
+
+  static create(spares: readonly Spare[]): { cipher: SnapshotCipher; key: SealedSnapshotKey } {
+    const { privateKey, publicKey } = generateKeyPairSync('ec', {
+      namedCurve: CURVE,
+      privateKeyEncoding: { format: 'der', type: 'pkcs8' },
+      publicKeyEncoding: { format: 'der', type: 'spki' },
+    });
+    const [ephemeral, kek] = [createECDH(CURVE), randomBytes(32)];
+    const from = compress(ephemeral.generateKeys());
+    const recipients = spares.map(({ signer: node, incarnation, spareSealingKey: to }) => {
+      const binding = createECDH(CURVE);
+      binding.setPrivateKey(copyScalar({ node, to, from, digest: DIGEST }));
+      // Both points with this x give the same result.
+      const transport = ephemeral.computeSecret(concatBytes(Uint8Array.of(2), binding.computeSecret(to)));
+      return { node, incarnation: incarnation + 1, to, wrapped: wrap(transport, kek) };
+    });
+    return {
+      cipher: new SnapshotCipher(publicKey.subarray(-64, -32)),
+      key: { from, wrapped: wrap(kek, privateKey), recipients },
+    };
+  }
+
+  /** @param evaluate in the spare of `node` @throws `share-refused` in any other token */
+  static async open(
+    { from, wrapped, recipients }: SealedSnapshotKey,
+    node: Id,
+    evaluate: Evaluate,
+  ): Promise<SnapshotCipher> {
+    const own =
+      recipients.find((one) => one.node === node) ??
+      fail('share-refused', 'the snapshot is not encrypted for a spare of this site');
+    const call: ShareCall = {
+      // With a copy, only the wrapped bytes matter.
+      sealed: { sealing: 'aes-cbc', ephemeralKey: from, wrapped },
+      context: new Uint8Array(CONTEXT_BYTES),
+      copy: { node, from, to: own.to, digest: DIGEST, wrapped: own.wrapped },
+    };
+    const base = compress(GENERATOR);
+    return new SnapshotCipher((await evaluate(call, concatBytes(base, base))).subarray(0, 32));
+  }
+
+  /** The index is the nonce, so use each one once. */
+  encrypt(index: number, content: readonly Proof[]): string {
+    const cipher = createCipheriv('aes-256-gcm', this.#key.reveal(), nonceOf(index));
+    const plain = deflateRawSync(encodeText(proofs, content));
+    return Buffer.concat([cipher.update(plain), cipher.final(), cipher.getAuthTag()]).toString('base64url');
+  }
+
+  /** @throws `malformed` */
+  decrypt(index: number, page: string): readonly Proof[] {
+    const bytes = Buffer.from(page, 'base64url');
+    try {
+      const cipher = createDecipheriv('aes-256-gcm', this.#key.reveal(), nonceOf(index), {
+        authTagLength: TAG_BYTES,
+      });
+      cipher.setAuthTag(bytes.subarray(-TAG_BYTES));
+      const plain = Buffer.concat([cipher.update(bytes.subarray(0, -TAG_BYTES)), cipher.final()]);
+      return decodeText(
+        proofs,
+        inflateRawSync(plain, { maxOutputLength: PLAIN_BYTES_MAX }).toString(),
+        'a page',
+      );
+    } catch (cause) {
+      return fail('malformed', 'the snapshot is damaged: a page does not decrypt', { page: index }, cause);
+    }
+  }
+}
+
+function wrap(key: Uint8Array, plain: Uint8Array): Uint8Array {
+  const cipher = createCipheriv('id-aes256-wrap-pad', key, KWP_IV);
+  return concatBytes(cipher.update(plain), cipher.final());
+}
+
+function nonceOf(index: number): Buffer {
+  const nonce = Buffer.alloc(12);
+  nonce.writeUInt32BE(index, 8);
+  return nonce;
+}

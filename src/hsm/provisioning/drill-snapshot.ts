@@ -1,0 +1,82 @@
+/** The drill against a snapshot: a spare opens every part, and tries each share of its site as drill.ts does. */
+import { fastVerify } from '#platform/openssl';
+import { equalBytes, fail, type Id, isoSeconds } from '#protocol/base';
+import { drillShareOf, tryVerify, verifyProvenRegistration } from '#protocol/formats';
+import { type Proof, readSnapshot, type SnapshotFile } from '#protocol/member';
+import type { OpenConfig } from '../pkcs11/find.ts';
+import { findKey, publicKey } from '../pkcs11/keys.ts';
+import { NODE_KEYS } from '../pkcs11/roles.ts';
+import { evaluate } from '../pkcs11/share.ts';
+import { SnapshotCipher } from '../pkcs11/snapshot-cipher.ts';
+import { type DrillResult, shareTrial, withSession } from './drill.ts';
+
+export interface SnapshotDrill extends DrillResult {
+  readonly fleet: Id;
+  readonly snapshot: Id;
+  readonly taken: string;
+}
+
+type Trial = ReturnType<typeof shareTrial>;
+/** In ascending order: if parts differ on one registration, the later outcome counts. */
+const OUTCOMES = ['lacking', 'failed', 'opened', 'unneeded'] as const;
+type Outcome = (typeof OUTCOMES)[number];
+
+/** @throws `share-refused` if the snapshot is for other tokens; the errors of `readSnapshot` and of the token */
+export function drillSnapshot(config: OpenConfig, lines: AsyncIterable<string>): Promise<SnapshotDrill> {
+  return withSession(config, undefined, async (session, suite) => {
+    const file = await readSnapshot(lines, fastVerify());
+    const [sealing, own] = [findKey(session, NODE_KEYS.sealing), publicKey(session, NODE_KEYS.sealing)];
+    const { node } =
+      file.recipients.find(({ to }) => equalBytes(to, own)) ??
+      fail('share-refused', 'this token was no spare of the fleet when the snapshot was taken');
+    async function* proofs(): AsyncGenerator<Proof> {
+      let cipher: SnapshotCipher | undefined;
+      for await (const { part, index, page } of file.pages) {
+        if (cipher === undefined || index === 0)
+          cipher = await SnapshotCipher.open(part.key, node, (call, element) =>
+            evaluate(session, sealing, suite, call, element),
+          );
+        yield* cipher.decrypt(index, page);
+      }
+    }
+    const { fleet, nodes } = file.entryFleet;
+    const counts = await tryShares(file, node, proofs(), shareTrial(session, suite));
+    return {
+      site: nodes.find(({ id }) => id === node)?.name ?? node,
+      ...counts,
+      fleet: fleet.id,
+      snapshot: file.digest,
+      taken: isoSeconds(file.takenMs),
+    };
+  });
+}
+
+/** Counts each slot once, with its latest registration in any part. */
+async function tryShares(
+  { entryFleet: { fleet } }: SnapshotFile,
+  node: Id,
+  proofs: AsyncIterable<Proof>,
+  tryShare: Trial,
+): Promise<Omit<DrillResult, 'site'>> {
+  const verifier = { fleet, verify: fastVerify() };
+  const slots = new Map<Id, { readonly generation: number; readonly outcome: Outcome }>();
+  const outcomeOf = (proof: Proof): Outcome => {
+    const share = drillShareOf(fleet, node, proof);
+    return share ? tryShare(node, share) : 'lacking';
+  };
+  for await (const proof of proofs) {
+    const registration = tryVerify(
+      () => proof.standing && verifyProvenRegistration(verifier, proof.standing),
+    );
+    if (registration === undefined) continue;
+    const { slot, generation, core } = registration;
+    const known = slots.get(slot) ?? { generation, outcome: 'lacking' };
+    const before = generation === known.generation ? known.outcome : 'lacking';
+    if (generation < known.generation || before === 'opened') continue;
+    const outcome = core.tombstone || proof.lock ? 'unneeded' : outcomeOf(proof);
+    if (OUTCOMES.indexOf(outcome) >= OUTCOMES.indexOf(before)) slots.set(slot, { generation, outcome });
+  }
+  const count = (wanted: Outcome): number =>
+    [...slots.values()].filter(({ outcome }) => outcome === wanted).length;
+  return { opened: count('opened'), failed: count('failed'), lacking: count('lacking') };
+}

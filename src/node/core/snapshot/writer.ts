@@ -1,0 +1,113 @@
+/** Writes this member's part of a snapshot, one page for each call (docs/spec/restore.md, "Taking a snapshot"). */
+import { SnapshotCipher } from '#hsm/token';
+import { oneAtATime } from '#platform/system';
+import { equalBytes, fail, type Id, utf8 } from '#protocol/base';
+import { drillShareOf, hash, mergeSpares, registrationOf, type Signed } from '#protocol/formats';
+import {
+  firstPartDigest,
+  nextPartDigest,
+  type Proof,
+  type SealedSnapshotKey,
+  type SnapshotReply,
+  signStatement,
+} from '#protocol/member';
+import type { Driver } from '../driver.ts';
+import type { MemberParts } from '../member-parts.ts';
+import { checkedFeed } from '../tasks/lost-records.ts';
+
+const CENSUS = hash(utf8('snapshot'));
+
+interface Job {
+  /** Of the part so far. */
+  readonly digest: Id;
+  readonly pages: AsyncGenerator<string, Signed>;
+}
+
+export class SnapshotWriter {
+  readonly #parts: MemberParts;
+  readonly #driver: Driver;
+  readonly #inTurn = oneAtATime();
+  #job: Job | undefined;
+
+  constructor(parts: MemberParts, driver: Driver) {
+    this.#parts = parts;
+    this.#driver = driver;
+  }
+
+  /** Ends any earlier job. @param statements `node/spare`, from anybody */
+  begin(statements: readonly Signed[] = []): Promise<SealedSnapshotKey> {
+    return this.#inTurn(async () => {
+      const { fleet, verify } = this.#parts;
+      this.#requireVoting();
+      const spares = [...mergeSpares(fleet, verify, statements).values()];
+      if (spares.length < fleet.quorum)
+        fail(
+          'not-allowed',
+          `a snapshot needs the spares of ${fleet.quorum} sites, and this node knows of ${spares.length}`,
+        );
+      const { cipher, key } = SnapshotCipher.create(spares);
+      this.#job = { digest: firstPartDigest(key), pages: this.#write(cipher, key) };
+      return key;
+    });
+  }
+
+  next(digest: Id): Promise<SnapshotReply<'snapshotPage'>> {
+    return this.#inTurn(async () => {
+      const job = this.#job;
+      if (job?.digest !== digest)
+        return fail('superseded', 'another snapshot has begun at this node, or it has restarted');
+      // A job that fails or ends is dropped, and its key with it.
+      this.#job = undefined;
+      const step = await job.pages.next();
+      if (step.done) return { signed: step.value };
+      this.#job = { ...job, digest: nextPartDigest(digest, step.value) };
+      return { page: step.value };
+    });
+  }
+
+  async *#write(cipher: SnapshotCipher, key: SealedSnapshotKey): AsyncGenerator<string, Signed> {
+    const { fleet, clock } = this.#parts;
+    const time = BigInt(Math.floor(clock() / 1000));
+    const first = firstPartDigest(key);
+    const written = { last: first, pages: 0, records: 0 };
+    /** For each slot that some spare cannot open: how many can. */
+    const incomplete = new Map<Id, number>();
+    for await (const { changes, lost = 0 } of checkedFeed(this.#parts, CENSUS)) {
+      // Attack: the server leaves a record out, and the restored account would look empty.
+      if (lost > 0) fail('store-unavailable', 'the store lacks records that the token counts', { lost });
+      for (const { slot, proof } of changes) {
+        const spares = this.#sparesFor(proof, key);
+        if (spares < key.recipients.length) incomplete.set(slot, spares);
+        else incomplete.delete(slot);
+      }
+      const page = cipher.encrypt(
+        written.pages,
+        changes.map(({ proof }) => proof),
+      );
+      written.last = nextPartDigest(written.last, page);
+      written.pages += 1;
+      written.records += changes.length;
+      yield page;
+    }
+    this.#requireVoting();
+    const unrestorable = [...incomplete.values()].filter((spares) => spares < fleet.threshold).length;
+    const fields = { ...written, time, first, incomplete: incomplete.size, unrestorable };
+    return await this.#driver.run([], (member) => signStatement(member, 'node/snapshot', fields));
+  }
+
+  /** How many of the recipients have all that they need of this slot. */
+  #sparesFor(proof: Proof, { recipients }: SealedSnapshotKey): number {
+    const { fleet } = this.#parts;
+    const { standing, lock } = proof;
+    if (standing === undefined || lock || registrationOf(standing, fleet).core.tombstone)
+      return recipients.length;
+    return recipients.filter(({ node, to }) =>
+      drillShareOf(fleet, node, proof)?.copies.some((copy) => equalBytes(copy.to, to)),
+    ).length;
+  }
+
+  #requireVoting(): void {
+    if (this.#driver.membership !== 'full')
+      fail('no-quorum', 'this node does not vote, so it cannot know that it has all its records');
+  }
+}

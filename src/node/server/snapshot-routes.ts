@@ -1,0 +1,50 @@
+/**
+ * POST /snapshot/OPERATION at the metrics listener (protocol/codec/snapshot.ts). A snapshot keeps shares that nodes
+ * erase later, so being able to read metrics is not enough: each request shows the operator's secret.
+ */
+import type { Page } from '#platform/server';
+import { toErrorData } from '#platform/system';
+import { codes, fail, HoldfastError, utf8 } from '#protocol/base';
+import { decodeText, encodeText, hash } from '#protocol/formats';
+import { SNAPSHOT_PAGE_LENGTH_MAX, type SnapshotOperation, snapshotOperations } from '#protocol/member';
+import type * as v from '#protocol/schema';
+import type { Call } from '../core/socket/channel.ts';
+import type { CoreOperations } from '../core/socket/protocol.ts';
+import type { KnownSpares } from './spares.ts';
+
+export interface SnapshotRouteParts {
+  readonly call: Call<CoreOperations>;
+  readonly spares: Pick<KnownSpares, 'statements'>;
+  readonly secretDigest: string | undefined;
+}
+
+export function snapshotRoutes({ call, spares, secretDigest }: SnapshotRouteParts): Record<string, Page> {
+  const routes: Record<string, Page> = {};
+  for (const op of Object.keys(snapshotOperations) as SnapshotOperation[])
+    routes[`/snapshot/${op}`] = guarded<unknown>(secretDigest, snapshotOperations[op], (body) =>
+      op === 'beginSnapshot' ? call(op, { spares: spares.statements }) : call(op, body as never),
+    );
+  return routes;
+}
+
+function guarded<T>(
+  secretDigest: string | undefined,
+  { request, reply }: { readonly request: v.Schema<T>; readonly reply: v.Schema },
+  handle: (body: T) => unknown,
+): Page {
+  const text: Page['text'] = async ({ headers, body }) => {
+    try {
+      const shown = hash(utf8(String(headers['authorization']).replace(/^Bearer /, '')));
+      if (shown !== secretDigest)
+        fail(
+          'not-allowed',
+          `this node does not accept the secret: its configuration needs "snapshotSecretDigest": "${shown}"`,
+        );
+      return encodeText(reply, await handle(decodeText(request, body, 'the body')));
+    } catch (error) {
+      if (!(error instanceof HoldfastError)) throw error;
+      return { status: codes[error.code].http, text: JSON.stringify({ error: toErrorData(error) }) };
+    }
+  };
+  return { type: 'application/json', method: 'POST', bytesMax: SNAPSHOT_PAGE_LENGTH_MAX + 1024, text };
+}

@@ -1,0 +1,81 @@
+/** Laws 1 and 2 of docs/spec/restore.md, and the drill. The tests build on each other. */
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import fc from 'fast-check';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { SnapshotCipher } from '../../../src/hsm/pkcs11/snapshot-cipher.ts';
+import { scanSnapshot } from '../../../src/operator/snapshot/file.ts';
+import { HoldfastError } from '../../../src/protocol/base/errors.ts';
+import { firstPartDigest } from '../../../src/protocol/codec/snapshot.ts';
+import { Person } from '../person.ts';
+import { SITES, SparedFleet } from './spared-fleet.ts';
+
+let fleet: SparedFleet;
+let ada: Person;
+beforeAll(async () => {
+  fleet = await SparedFleet.make();
+  ada = await Person.of(fleet.first, 'ada');
+  await ada.deposit('271828', new Uint8Array(32).fill(7));
+});
+afterAll(() => fleet?.first.close());
+
+test('without spares, or with too few nodes, there is no file', async () => {
+  await expect(fleet.take()).rejects.toThrow('needs the spares of 2 sites');
+  fleet.announceSpares();
+  await expect(fleet.take([0])).rejects.toThrow('needs the records of 2 nodes');
+  expect(existsSync(fleet.file)).toBe(false);
+});
+
+test.each(SITES)(
+  'the snapshot and the drill say which spares lack a share: site %i copies it',
+  async (site) => {
+    await fleet.take();
+    expect(await fleet.drill(`spare-${site}`)).toMatchObject({ opened: 0, lacking: 1 });
+    fleet.copying.add(site);
+    for (const other of SITES)
+      await expect
+        .poll(async () => (await fleet.first.store(other).load(ada.slot))?.copies?.length)
+        .toBe(site + 1);
+    const { isRestorable, warnings } = await fleet.take();
+    expect([isRestorable, warnings.length]).toEqual([site >= 1, 2 - site]);
+    expect(await fleet.drill(`spare-${site}`)).toMatchObject({ site: `node-${site}`, opened: 1, lacking: 0 });
+  },
+);
+
+test('not even the token of the node that wrote a part opens it', async () => {
+  const { parts } = await fleet.take();
+  const opening = SnapshotCipher.open(
+    parts[0]!.key,
+    fleet.first.idOf(0),
+    ({ sealed, context, copy }, element) => fleet.first.token(0).evaluate(sealed, context, element, copy),
+  );
+  await expect(opening).rejects.toMatchObject({ code: 'share-refused' });
+});
+
+test('any change to a part, and any cut, is found without a spare', async () => {
+  const text = readFileSync(fleet.file, 'utf8');
+  const places = fc.integer({ min: text.indexOf('"parts"'), max: text.length - 2 });
+  await fc.assert(
+    fc.asyncProperty(places, fc.boolean(), async (at, isCut) => {
+      const rest = isCut ? '' : (text[at] === 'A' ? 'Q' : 'A') + text.slice(at + 1);
+      writeFileSync(fleet.file, text.slice(0, at) + rest);
+      await expect(scanSnapshot(fleet.file)).rejects.toBeInstanceOf(HoldfastError);
+    }),
+  );
+});
+
+test('a core whose store hides a record signs no part', async () => {
+  const hiding = vi
+    .spyOn(fleet.first.store(1), 'changesAfter')
+    .mockResolvedValue({ changes: [], next: 0, head: 0 });
+  await expect(fleet.take([0, 1])).rejects.toThrow('lacks records that the token counts');
+  expect((await fleet.take()).parts).toHaveLength(2);
+  hiding.mockRestore();
+});
+
+test('of two snapshots at once, the earlier one fails', async () => {
+  const node = fleet.node(0);
+  const keys = [await node.call('beginSnapshot', {}), await node.call('beginSnapshot', {})];
+  const [earlier, later] = keys.map((key) => node.call('snapshotPage', { digest: firstPartDigest(key) }));
+  await expect(earlier).rejects.toMatchObject({ code: 'superseded' });
+  expect(await later).toHaveProperty('page');
+});

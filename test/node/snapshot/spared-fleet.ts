@@ -1,0 +1,122 @@
+/** Three real cores in one process, each with a spare. */
+import { rmSync } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { join } from 'node:path';
+import { vi } from 'vitest';
+import { openToken } from '../../../src/hsm/pkcs11/token.ts';
+import { certifySpare } from '../../../src/hsm/provisioning/certify-spare.ts';
+import { drillSnapshot, type SnapshotDrill } from '../../../src/hsm/provisioning/drill-snapshot.ts';
+import { snapshotHandlers } from '../../../src/node/core/socket/serve.ts';
+import { KnownSpares } from '../../../src/node/server/spares.ts';
+import type { SnapshotNode } from '../../../src/operator/snapshot/client.ts';
+import { type Taken, takeSnapshot } from '../../../src/operator/snapshot/take.ts';
+import { fastVerify } from '../../../src/platform/openssl/verify.ts';
+import { NO_ID, toBase64url } from '../../../src/protocol/base/bytes.ts';
+import { type Incarnation, verifySuccession } from '../../../src/protocol/codec/succession.ts';
+import { type FleetEntry, makeEntry } from '../../../src/protocol/fleet/entry.ts';
+import type { Fleet } from '../../../src/protocol/fleet/fleet.ts';
+import { TestFleet } from '../fleet.ts';
+
+export const SITES = [0, 1, 2];
+const TOKEN = { model: 'SoftHSM v2', class: 'host', simulated: true } as const;
+
+export async function untilVoting(at: TestFleet, sites: readonly number[]): Promise<void> {
+  for (const site of sites)
+    await vi.waitUntil(async () => (await at.service(site).health()).membership === 'voting', 60_000);
+}
+
+export class SparedFleet {
+  readonly first: TestFleet;
+  readonly entry: FleetEntry;
+  readonly file: string;
+  readonly spares: KnownSpares;
+  /** By site: its first token and its spare. */
+  readonly tokens: (readonly Incarnation[])[] = [];
+  /** The sites that copy their shares for their spares. */
+  readonly copying = new Set<number>();
+
+  private constructor(first: TestFleet) {
+    this.first = first;
+    this.entry = entryOf(first.fleet);
+    this.file = join(first.state.folder, 'snapshot');
+    this.spares = new KnownSpares(first.fleet, fastVerify(), first.state.folder);
+  }
+
+  static async make(): Promise<SparedFleet> {
+    const timing = { answerLingerMs: 200, recordLingerMs: 200 };
+    const first = await TestFleet.make({ timing, spares: SITES.map((site) => `spare-${site}`) });
+    const made = new SparedFleet(first);
+    first.partsOf = async (site) => ({
+      spares: made.spares,
+      spare: () => (made.copying.has(site) ? made.tokens[site]![0]!.spare : undefined),
+    });
+    for (const site of SITES) {
+      const { identityKey, sealingKey, close } = await openToken({
+        ...first.config(`spare-${site}`),
+        workers: 1,
+      });
+      await close();
+      const before = verifySuccession(first.fleet, first.idOf(site), [], fastVerify());
+      const own = { sign: first.token(site).sign, sealing: 'aes-cbc' } as const;
+      made.tokens.push(
+        (await certifySpare(before, own, { identityKey, sealingKey, token: TOKEN })).incarnations,
+      );
+      await first.stop(site);
+      await first.start(site);
+    }
+    await untilVoting(first, SITES);
+    return made;
+  }
+
+  /** From now on nodes and depositors know of the spares. */
+  announceSpares(): void {
+    this.spares.learn(this.tokens.map(([token]) => token!.spare!.signed));
+  }
+
+  node(site: number, at = this.first): SnapshotNode {
+    const handlers = snapshotHandlers(() => at.core(site));
+    return {
+      url: `node-${site}`,
+      call: async (op, body) => handlers[op]({ ...body, spares: this.spares.statements } as never) as never,
+    };
+  }
+
+  take(sites = SITES): Promise<Taken> {
+    rmSync(this.file, { force: true });
+    return takeSnapshot(
+      this.entry,
+      this.entry.fleets[0]!,
+      sites.map((site) => this.node(site)),
+      this.file,
+    );
+  }
+
+  async drill(label: string): Promise<SnapshotDrill> {
+    const file = await open(this.file);
+    return drillSnapshot(this.first.config(label), file.readLines()).finally(() => file.close());
+  }
+}
+
+function entryOf({ id, namespace, quorum, threshold, nodes }: Fleet): FleetEntry {
+  const since = '2026-01-01T00:00:00Z';
+  const listed = nodes.map((node, site) => ({
+    id: node.id,
+    name: `node-${site}`,
+    region: `region ${site}`,
+    operator: `operator ${site}`,
+    identityKey: toBase64url(node.identityKey),
+    sealingKey: toBase64url(node.sealingKey),
+    token: TOKEN,
+    url: `https://node-${site}.example`,
+  }));
+  return makeEntry({
+    namespace,
+    sequence: 1,
+    previous: NO_ID,
+    validFrom: since,
+    validUntil: '2027-01-01T00:00:00Z',
+    fleets: [
+      { state: 'active', since, id, quorum, threshold, nodes: listed, measurements: [], evidence: [] },
+    ],
+  });
+}
