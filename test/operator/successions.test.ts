@@ -1,7 +1,7 @@
 /** Entries follow spares and replacements, and nobody but a node's own tokens can name them. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { readmissionIn } from '../../src/node/core/readmission.ts';
-import { mergeSuccessions } from '../../src/operator/publish/draft.ts';
+import { mergeSuccessions, nextEntry } from '../../src/operator/publish/draft.ts';
 import { publish } from '../../src/operator/publish/publish.ts';
 import { type Id, NO_ID, toBase64url } from '../../src/protocol/base/bytes.ts';
 import {
@@ -12,8 +12,9 @@ import {
 } from '../../src/protocol/fleet/entry.ts';
 import { destroyedStatement } from '../../src/protocol/fleet/tokens.ts';
 import { linkStatement } from '../../src/protocol/statements/chain.ts';
+import { approvalIdsIn } from '../../src/protocol/trust/changes.ts';
 import { checkNodeSignatures } from '../../src/protocol/trust/entry-checks.ts';
-import { checkAbsent, checkSuccessions } from '../../src/protocol/trust/history-rules.ts';
+import { checkAbsent, checkRestored, checkSuccessions } from '../../src/protocol/trust/history-rules.ts';
 import { requireTrusted } from '../../src/protocol/trust/verdict.ts';
 import { verifyBundle } from '../../src/protocol/trust/verify.ts';
 import { auditBundle } from '../../src/transparency/audit/bundle.ts';
@@ -155,4 +156,24 @@ test('a replaced node must be absent for earlier releases', async () => {
   expect(() => parseEntry(trusted().entry.line.replace(/,"absent":\[.*?\]/, ''))).toThrow(
     /replaced node in absent/,
   );
+});
+
+test('a restore needs an approval when it begins, stays listed, and cannot begin twice', () => {
+  const fleets = [{ ...fleet, ...mergeSuccessions(fleet, [ceremony(0, 2)]) }];
+  const after = (last: FleetEntry, incarnation?: number): FleetEntry => {
+    const restore = incarnation
+      ? { fleet: fleet.id, snapshot: NO_ID, tokens: [{ node: idOf(0), incarnation }] }
+      : undefined;
+    return nextEntry(last, { namespace: last.namespace, fleets, validDays: 1, nowMs: at.nowMs, restore });
+  };
+  const first = trusted().entry;
+  const begun = after(first, 1);
+  expect([checkRestored(begun, first), approvalIdsIn(begun).length]).toEqual([undefined, 1]);
+  expect(begun.ignorable).toContain('fleets.restored');
+  for (const next of [after(begun), after(begun, 1)])
+    expect([checkRestored(next, begun), approvalIdsIn(next)]).toEqual([undefined, []]);
+  expect(checkRestored(after(first, 2), first)?.words).toContain('not in force');
+  const withoutIt = after(first);
+  for (const next of [after(withoutIt), after(withoutIt, 1)])
+    expect(checkRestored(next, begun)?.words).toContain('drops, changes or repeats');
 });

@@ -215,6 +215,8 @@ function makeCore(
   const { fleet, rejoinAnswers } = entryFleet;
   const { lockDelayMs, ...timing } = config.timing;
   const verify = fastVerify();
+  // With a transparency log, only a logged entry counts. Without one, the node has only its own file.
+  const approvedEntry = () => (config.transparency === undefined ? entry : publication.entry);
   return new Core({
     fleet,
     elsewhere: () =>
@@ -245,8 +247,8 @@ function makeCore(
     ),
     tokenClass,
     ...(rejoinAnswers !== undefined && { rejoinAnswers }),
-    // With a transparency log, only a logged entry counts. Without one, the node has only its own file.
-    readmission: () => readmissionIn(config.transparency === undefined ? entry : publication.entry, self),
+    readmission: () => readmissionIn(approvedEntry(), self),
+    restored: () => approvedEntry()?.fleets.find((one) => one.fleet.id === fleet.id)?.restored,
     syncToken: () => {
       try {
         syncTokens(process.env);

@@ -7,8 +7,8 @@
 
 import type { Loop } from '#platform/system';
 import { fail, type Id, NO_ID, type Random, systemRandom, toBase64url } from '#protocol/base';
-import { ALL_WAYS, type Message, nodeOf, onFork, slotId } from '#protocol/formats';
-import { answersToRejoin, startsId } from '#protocol/member';
+import { ALL_WAYS, incarnationOf, type Message, nodeOf, onFork, slotId } from '#protocol/formats';
+import { answersToRejoin, type SnapshotReply, startsId } from '#protocol/member';
 import { CounterLists } from './counter-lists.ts';
 import { Driver } from './driver.ts';
 import { permits, type RunningCode } from './measurement.ts';
@@ -16,6 +16,7 @@ import { MemberService } from './member.ts';
 import type { MemberParts } from './member-parts.ts';
 import type { CorePort, MemberHealth, ServerPort } from './ports.ts';
 import { type Readmission, recordReadmission } from './readmission.ts';
+import { SnapshotImporter } from './snapshot/importer.ts';
 import { SnapshotWriter } from './snapshot/writer.ts';
 import type { WayReport } from './support.ts';
 import { copiesTask } from './tasks/copies.ts';
@@ -59,6 +60,7 @@ const CURSORS_PER_MS = 16;
 export class Core implements CorePort {
   readonly member: MemberService;
   readonly snapshots: SnapshotWriter;
+  readonly importer: SnapshotImporter;
   readonly opened: Promise<void>;
   readonly #parts: CoreParts;
   readonly #timing: Timing;
@@ -93,6 +95,7 @@ export class Core implements CorePort {
       this.#forked.add(peer);
     });
     this.snapshots = new SnapshotWriter(parts, this.#driver);
+    this.importer = new SnapshotImporter(parts, this.#driver);
     const pull = (slot: Id) => parts.server.pull(slot);
     this.#lists = new CounterLists(parts, this.#driver, this.#timing.rejoinIntervalMs);
     this.#resync = parts.resync ? new Resync(parts, this.#driver, parts.random ?? systemRandom) : undefined;
@@ -120,12 +123,13 @@ export class Core implements CorePort {
     const readmit = async () => {
       const votes = driver.membership === 'full';
       const isDone = await recordReadmission(
-        parts.readmission?.(),
+        this.#readmission(),
         parts.token.counters,
         votes,
         parts.logEvent,
       );
-      return isDone ? dueIntervalMs : rejoinIntervalMs;
+      const isTicking = driver.restore.own === undefined || (await driver.restore.tick(votes));
+      return isDone && isTicking ? dueIntervalMs : rejoinIntervalMs;
     };
     const vary = jitter(parts.random ?? systemRandom);
     const due = dueTask(parts, driver, parts.server, {
@@ -164,7 +168,7 @@ export class Core implements CorePort {
       measurement: this.#code.measurement,
       answers: parts.rejoinAnswers ?? answersToRejoin(parts.fleet),
       syncToken: () => parts.syncToken?.(),
-      readmission: () => parts.readmission?.(),
+      readmission: () => this.#readmission(),
       resync: this.#resync,
       allowUnverified: parts.allowUnverified,
     });
@@ -173,6 +177,25 @@ export class Core implements CorePort {
       if (driver.isHealing) return intervalMs;
       if (pauseMs !== undefined) pauseMs = await turn(stop);
       return pauseMs;
+    };
+  }
+
+  /** The readmission that comes with a restore waits for the whole import. */
+  #readmission(): Readmission | undefined {
+    const [readmission, { own, isPending }] = [this.#parts.readmission?.(), this.#driver.restore];
+    return isPending && readmission?.entry === own?.entry ? undefined : readmission;
+  }
+
+  async restoreState(): Promise<SnapshotReply<'restoreState'>> {
+    const { restore, membership } = this.#driver;
+    await restore.load();
+    return {
+      node: this.#parts.self,
+      incarnation: incarnationOf(this.#parts),
+      votes: membership === 'full',
+      snapshot: this.#parts.restored?.()?.snapshot,
+      isPending: restore.isPending,
+      othersAbsent: (restore.own && this.#readmission()?.othersAbsent) ?? 0,
     };
   }
 

@@ -36,6 +36,7 @@ import type { MemberParts } from './member-parts.ts';
 import { noticeOf } from './notices.ts';
 import { evaluateShare, openShare } from './own-shares.ts';
 import { SlotLocks } from './slot-locks.ts';
+import { RestoreState } from './snapshot/restore-state.ts';
 import type { Notice } from './store/outbox.ts';
 import { reportWay, type WayReport } from './support.ts';
 import { momentsOf } from './time.ts';
@@ -49,6 +50,7 @@ type CountersRead = Map<Id, Counters>;
 export class Driver {
   readonly locks = new SlotLocks();
   readonly limits: TokenLimits;
+  readonly restore: RestoreState;
   /** While the store lacks records, the member does not vote. */
   isHealing = false;
   #membership: Membership = 'none';
@@ -92,6 +94,7 @@ export class Driver {
     this.#onDue = onDue;
     this.#now = parts.moment ?? momentsOf(parts.clock);
     this.#began = this.#now();
+    this.restore = new RestoreState(parts, this.#now);
     this.#counted = new LastCounted(
       Math.max(parts.lockDelayMs, ...parts.rulesOf().guessDelaysMs),
       parts.monotonicMs,
@@ -129,6 +132,7 @@ export class Driver {
         isProven: fastIsProven,
         now: this.#now(),
         began: this.#began,
+        restore: this.restore.forMember,
         ...rules,
       });
       if (slots.length > 1) await this.#prefetch(slots);

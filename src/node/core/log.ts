@@ -31,6 +31,8 @@ export type EventName =
   | 'readmission'
   /** This member was readmitted and votes again. */
   | 'readmitted'
+  /** This token has imported a whole snapshot (snapshot/importer.ts). */
+  | 'restored'
   /** This token was rolled back. It is in quarantine until it resynchronises, or an entry readmits it. */
   | 'rolled-back'
   /** This token resynchronises, and lacks the counters of a peer (tasks/resync.ts). */

@@ -2,7 +2,7 @@
 import type { Token, TokenCounters } from '#hsm/token';
 import type { Timer } from '#platform/system';
 import type { Clock, Id } from '#protocol/base';
-import type { Fleet, Spare, Verify } from '#protocol/formats';
+import type { Fleet, Restored, Spare, Verify } from '#protocol/formats';
 import type { Moment, TenantRules } from '#protocol/member';
 import type { LogEvent } from './log.ts';
 import type { Machines } from './machines.ts';
@@ -17,6 +17,8 @@ export interface MemberParts {
   readonly chain?: Uint8Array | undefined;
   /** Returns the spare that this very token certified, if it has one by now. Shares are copied to no other. */
   readonly spare?: () => Spare | undefined;
+  /** Returns the restore in the fleet entry in force, if any. */
+  readonly restored?: () => Restored | undefined;
   readonly token: Pick<Token, 'sign' | 'tag' | 'open' | 'evaluate'> &
     Partial<Pick<Token, 'copy' | 'waitMs'>> & { readonly counters: TokenCounters };
   /** How many calls the token serves at once. By default one. */

@@ -42,6 +42,7 @@ import type { Driver } from './driver.ts';
 import { MACHINES, type Machines } from './machines.ts';
 import type { MemberParts } from './member-parts.ts';
 import { completedProof, coversSummary, newParts, slotsOf, summaryOf } from './proof-diff.ts';
+import { refuseLateRecord } from './snapshot/late-records.ts';
 import { proofOf } from './store/row.ts';
 
 /** Requests that begin something. A member that refuses one has counted nothing. */
@@ -99,6 +100,20 @@ export class MemberService implements MemberPort {
     const tokenWaitMs = Math.round(this.#parts.token.waitMs ?? 0);
     if (BEGINNING.has(request.op) && tokenWaitMs > TOKEN_WAIT_MAX_MS)
       return refuse('overloaded', 'too many calls wait for the token', { secondsLeft: 2, tokenWaitMs });
+    const refusal = this.#parts.restored?.() && (await this.#checkRestore(request));
+    return refusal ?? this.#answer(request);
+  }
+
+  async #checkRestore(request: StatementRequest): Promise<Refusal | undefined> {
+    // Otherwise accounts would look empty.
+    if (request.op !== 'hello' && this.#driver.restore.isPending && this.#parts.token.counters.quarantined)
+      return refuse('no-quorum', 'this member is being restored from a snapshot', { starting: true });
+    return request.op === 'activate'
+      ? refuseLateRecord(this.#parts, this.#driver, request, 'client')
+      : undefined;
+  }
+
+  async #answer(request: StatementRequest): Promise<Reply> {
     const reply = await this.#reply(
       request,
       request.op === 'lock' ? await this.#beforeLock(slotId(request.place)) : 0,
@@ -159,6 +174,8 @@ export class MemberService implements MemberPort {
     const known = async () => completedProof(await this.#driver.load(slot));
     const unknown = newParts(await known(), proof);
     if (unknown === undefined) return false;
+    const standing = this.#parts.restored?.() && unknown.standing;
+    if (standing && (await refuseLateRecord(this.#parts, this.#driver, { standing }, 'peer'))) return false;
     await this.#driver.run(slotsOf(unknown, this.#slotOf), (member) => this.#machines.learn(member, unknown));
     return newParts(await known(), unknown) === undefined;
   }

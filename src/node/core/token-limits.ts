@@ -16,7 +16,16 @@ const FLOOR = NO_ID;
 const slotOf = (name: Id): Id => hash(concatBytes(RESERVED, idToBytes(name)));
 const namesIn = (fleet: Fleet): readonly Id[] => [FLOOR, ...fleet.nodes.map(({ id }) => id)];
 
-export const reservedSlots = (fleet: Fleet): readonly Id[] => namesIn(fleet).map(slotOf);
+/** See snapshot/restore-state.ts. */
+export const RESTORE_SLOTS = {
+  imported: slotOf(hash(utf8('restore imported'))),
+  clock: slotOf(hash(utf8('restore clock'))),
+};
+
+export const reservedSlots = (fleet: Fleet): readonly Id[] => [
+  ...namesIn(fleet).map(slotOf),
+  ...Object.values(RESTORE_SLOTS),
+];
 
 export class TokenLimits {
   /** Undefined if the token never took part in a resynchronisation. Valid only if `isLoaded`. */

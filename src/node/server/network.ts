@@ -91,6 +91,8 @@ export async function startNetwork(server: OpenServer) {
       logEvent,
       timing,
       healing: healer,
+      // Earlier cores lack the operation.
+      othersAbsent: async () => (await call('restoreState', {}).catch(() => undefined))?.othersAbsent ?? 0,
       tokenSessions: config.tokenSessions,
     }),
     (it) => it.close(),

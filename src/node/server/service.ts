@@ -36,6 +36,8 @@ export interface ServiceParts extends ServerParts {
   readonly spares?: KnownSpares;
   /** Present if this node lost its records. It then reads those of the others first. */
   readonly healing?: Healing | undefined;
+  /** After a restore: for how many other nodes healing does not wait. */
+  readonly othersAbsent?: () => Promise<number>;
   readonly timing?: Partial<Timing>;
   readonly random?: Random;
 }
@@ -94,8 +96,9 @@ export class NodeService implements ServicePort, ServerPort {
 
   /** Ends healing once enough feeds are read to their heads. One of them has every vote that was used. */
   async #heal(healing: Healing): Promise<number | undefined> {
+    const absent = this.#parts.othersAbsent ? await this.#parts.othersAbsent() : 0;
     const behind = [...this.#behind.values()].sort((a, b) => a - b);
-    const needed = answersToRejoin(this.fleet);
+    const needed = Math.min(answersToRejoin(this.fleet), this.members.others.length - absent);
     // While too few feeds have answered, nothing counts as done.
     this.#progress.update(behind[needed - 1] ?? 1);
     const read = behind.filter((changes) => changes === 0).length;

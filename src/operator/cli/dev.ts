@@ -9,7 +9,13 @@ import { memberOf, requireLayout } from '../ceremony/development/layout.ts';
 import type { ReportedEvent } from '../dev/accounts/notices.ts';
 import { createFleet } from '../dev/fleet/create.ts';
 import { type Stopped, stop } from '../dev/fleet/processes.ts';
-import { prepareSpares, publishTokens, type ReplaceOptions, replaceNode } from '../dev/fleet/replace.ts';
+import {
+  prepareSpares,
+  publishTokens,
+  type ReplaceOptions,
+  replaceNode,
+  startSpares,
+} from '../dev/fleet/replace.ts';
 import { startFleet, startMember, stopFleet } from '../dev/fleet/start.ts';
 import { type FleetStatus, fleetStatus, type MemberStatus } from '../dev/fleet/status.ts';
 import { runVm } from '../dev/fleet/vm.ts';
@@ -124,6 +130,16 @@ export function devCommands(): Command {
       refuseAppliances(dir, [name]);
       await replaceNode(resolve(dir), name, options, progress);
       showStatus(await publishTokens(resolve(dir), progress), json);
+    });
+  command(
+    'start-spare',
+    'destroy the tokens and stores of stopped nodes, and start their spares for a restore',
+  )
+    .argument('<node...>', 'node-1, node-2, ...')
+    .action(async (names: string[], { dir, json }: Common) => {
+      refuseAppliances(dir, names);
+      await startSpares(resolve(dir), names, progress);
+      showStatus(await fleetStatus(requireLayout(resolve(dir))), json);
     });
   return group.addHelpText(
     'after',

@@ -12,9 +12,11 @@ import {
   incarnationInForce,
   makeEntry,
   type PublishedSuccession,
+  type Restored,
   requireKnown,
 } from '#protocol/formats';
 import { forEarlierReleases, withTakeover } from '#protocol/publishing';
+import { isSameRestore } from '#protocol/trust';
 import { HOST_MEMBER } from '../ceremony/steps/fleet-entry.ts';
 
 const HOUR_MS = 3_600_000;
@@ -72,6 +74,8 @@ export interface DraftOptions {
    * it continues unchanged.
    */
   readonly readmit?: readonly Id[] | undefined;
+  /** A restore from a snapshot, which readmits all nodes of its fleet that are not absent. */
+  readonly restore?: (Omit<Restored, 'entry'> & { readonly fleet: Id }) | undefined;
   readonly validDays: number;
   readonly nowMs: number;
 }
@@ -107,7 +111,7 @@ export function nextEntry(last: FleetEntry | undefined, options: DraftOptions): 
       ...absence(fleet, lastFleet, last, options),
       ...absentSuccessors(fleet, lastFleet, options),
     };
-    return withReadmission(inOrder({ ...fleet, ...status, ...signing }), last, sequence, options);
+    return withRestore(inOrder({ ...fleet, ...status, ...signing }), last, sequence, options);
   });
   const retired = previous.filter(({ id }) => !fleets.some((fleet) => fleet.id === id));
   if (change !== undefined && !planned.some(({ id }) => id === change.fleet))
@@ -126,7 +130,7 @@ export function nextEntry(last: FleetEntry | undefined, options: DraftOptions): 
       : []),
     ...(all.some(({ nodes }) => nodes.some(({ host }) => host)) ? [HOST_MEMBER] : []),
     // A client that ignores these trusts the fleet no more than it would without them.
-    ...(['custody', 'waiting', 'proposed', 'policy'] as const).flatMap((name) =>
+    ...(['custody', 'waiting', 'proposed', 'policy', 'restored'] as const).flatMap((name) =>
       all.some((one) => one[name]) ? `fleets.${name}` : [],
     ),
   ];
@@ -195,6 +199,28 @@ function absentSuccessors(
   return successions
     ? { successions: successions.map((one) => (isAbsent(one) ? { ...one, absent: true } : one)) }
     : {};
+}
+
+/** A restore stays listed. Asking for the same one again changes nothing. */
+function withRestore(
+  fleet: FleetInput,
+  last: FleetEntry | undefined,
+  sequence: number,
+  options: DraftOptions,
+): FleetInput {
+  const before = last?.fleets.find((one) => one.fleet.id === fleet.id)?.restored;
+  const { restore } = options;
+  if (restore?.fleet !== fleet.id || isSameRestore(restore, before))
+    return { ...withReadmission(fleet, last, sequence, options), ...(before && { restored: before }) };
+  const isPresent = (id: Id): boolean => {
+    const successor = fleet.successions?.find((one) => one.node === id && incarnationInForce(one) > 0);
+    return !(successor ? successor.absent : fleet.absent?.some(({ node }) => node === id));
+  };
+  const readmit = fleet.nodes.map(({ id }) => id).filter(isPresent);
+  return {
+    ...withReadmission(fleet, last, sequence, { ...options, readmit }),
+    restored: { entry: sequence, snapshot: restore.snapshot, tokens: restore.tokens },
+  };
 }
 
 /** Successors are readmitted in their successions, because earlier releases take them for absent. */

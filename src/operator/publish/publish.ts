@@ -13,6 +13,7 @@ import {
   checkCustody,
   checkPresent,
   checkPrevious,
+  checkRestored,
   checkSequence,
   checkSpread,
   checkSuccessions,
@@ -33,7 +34,7 @@ import { type CheckedLog, checkLog } from './check-log.ts';
 import type { OperatorContext } from './context.ts';
 import { countersignAndBundle } from './countersign.ts';
 import { type DeliveryResult, deliver } from './deliver.ts';
-import { type Change, hasSameFleets, nextEntry } from './draft.ts';
+import { type Change, type DraftOptions, hasSameFleets, nextEntry } from './draft.ts';
 import { signEntry } from './sign-entry.ts';
 
 export interface PublishResult extends DeliveryResult {
@@ -60,6 +61,7 @@ export interface PublishOptions {
   readonly without?: readonly Id[] | undefined;
   readonly counting?: readonly Id[] | undefined;
   readonly readmit?: readonly Id[] | undefined;
+  readonly restore?: DraftOptions['restore'];
 }
 
 /** @throws errors of keys, nodes and witness; run it again to continue */
@@ -203,6 +205,7 @@ function requireAdmissible(entry: FleetEntry, last: FleetEntry | undefined, root
     checkValidity(entry, nowMs),
     checkSuccessions(entry, last),
     checkPolicies(entry, last),
+    checkRestored(entry, last),
     checkFirmwares(entry, last),
     ...entry.fleets.map((fleet) => checkChanges(fleet)),
     ...signingFleets(entry).map(checkPresent),

@@ -50,6 +50,8 @@ export const snapshotManifest = v.strictObject({
 
 const page = v.pipe(v.string(), v.maxLength(SNAPSHOT_PAGE_LENGTH_MAX), v.regex(/^[\w-]+$/));
 
+const empty = v.strictObject({});
+
 /** What the operator asks of a core, through the metrics listener of its server. */
 export const snapshotOperations = {
   /** The server adds the `node/spare` statements that it knows. */
@@ -62,6 +64,23 @@ export const snapshotOperations = {
     request: v.strictObject({ digest: id }),
     reply: v.strictObject({ page: v.exactOptional(page), signed: v.exactOptional(signedStatement) }),
   },
+  restoreState: {
+    request: empty,
+    reply: v.strictObject({
+      node: id,
+      incarnation: v.int(0),
+      votes: v.boolean(),
+      /** The one that the fleet entry approves, and whether this token has yet to import it. */
+      snapshot: v.optional(id),
+      isPending: v.boolean(),
+      /** After the import: for how many other nodes nobody waits. */
+      othersAbsent: v.int(0),
+    }),
+  },
+  beginRestore: { request: v.strictObject({ parts }), reply: empty },
+  /** `first` names the part. */
+  restorePage: { request: v.strictObject({ first: id, index: v.int(0), page }), reply: empty },
+  endRestore: { request: empty, reply: empty },
 } as const;
 
 type Operations = typeof snapshotOperations;

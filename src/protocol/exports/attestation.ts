@@ -11,6 +11,7 @@ export {
 } from '../fleet/entry-fields.ts';
 export type { Quote } from '../fleet/quote-format.ts';
 export {
+  approvalIdsIn,
   type Change,
   type CustodyPolicy,
   changeId,

@@ -40,6 +40,7 @@ export { erase, learnLock } from '../quorum/member/lock.ts';
 export { isBehindToken } from '../quorum/member/lost-record.ts';
 export { raiseForReadmission, skippedIn } from '../quorum/member/readmission.ts';
 export { restoreCounters } from '../quorum/member/restore-counters.ts';
+export { importProof, sideOfRestore } from '../quorum/member/restored.ts';
 export { mergeEvidence } from '../quorum/member/rollback.ts';
 export { signStatement } from '../quorum/member/sign.ts';
 export { reportEvents } from '../quorum/member/status.ts';

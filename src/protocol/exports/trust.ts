@@ -91,8 +91,10 @@ export {
   checkKeys,
   checkPrevious,
   checkReadmitted,
+  checkRestored,
   checkSequence,
   checkSuccessions,
+  isSameRestore,
 } from '../trust/history-rules.ts';
 export { FRESHNESS_MS } from '../trust/log-checks.ts';
 export { parseRoot, ROOT_BYTES_MAX, type Root, tufKeyId } from '../trust/root.ts';

@@ -106,6 +106,14 @@ export const succession = v.strictObject({
   takenOver: v.optional(v.strictObject(successionState)),
 });
 
+/** These tokens import this snapshot, by the entry with this number (docs/spec/restore.md). */
+export const restored = v.strictObject({
+  entry: v.int(1),
+  snapshot: id,
+  tokens: v.list(v.strictObject({ node: id, incarnation: v.int(1) }), 1, 7),
+});
+export type Restored = v.Output<typeof restored>;
+
 /**
  * How somebody may still use a token that an image has taken: with a PIN that could not be changed or is short, as
  * its security officer, or through a copy or clone.

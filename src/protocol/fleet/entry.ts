@@ -24,6 +24,7 @@ import {
   id,
   point,
   proposedChange,
+  restored,
   succession,
   time,
   tokenKind,
@@ -92,6 +93,8 @@ const fleet = v.strictObject({
   readmitted: v.optional(
     v.strictObject({ entry: v.int(1), nodes: v.pipe(v.array(id), v.minLength(1), v.maxLength(7)) }),
   ),
+  /** The latest restore from a snapshot. */
+  restored: v.optional(restored),
   /**
    * How many new accounts an active fleet takes, in proportion to the others (home.ts). By default 1. A fleet
    * with 0 is full: it serves the accounts that it has, and takes no new ones.

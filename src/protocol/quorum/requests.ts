@@ -5,6 +5,7 @@
 import type { Id } from '../base/bytes.ts';
 import type { Code, Evidence } from '../base/errors.ts';
 import type { Secret } from '../base/secret.ts';
+import type { Restored } from '../fleet/entry-fields.ts';
 import type { Fleet } from '../fleet/fleet.ts';
 import type { ProvenElement } from '../oprf/checked.ts';
 import type { Registration } from '../registration/registration.ts';
@@ -158,4 +159,6 @@ export interface Member extends TenantRules {
    */
   readonly lockDelayMs: number;
   readonly limits?: Limits | undefined;
+  /** For a token that a restore names. `passedMs` counts from its first vote (member/restored.ts). */
+  readonly restore?: (Pick<Restored, 'tokens'> & { readonly passedMs: number }) | undefined;
 }

@@ -6,7 +6,14 @@ import { canonicalize } from '@tufjs/canonical-json';
 import { type Id, toBase64url, utf8 } from '../base/bytes.ts';
 import * as v from '../base/schema.ts';
 import { custodyOf, type EntryFleet, type FleetEntry } from '../fleet/entry.ts';
-import { type custodyPolicy, firmwareChange, id, policyChange, spareChange } from '../fleet/entry-fields.ts';
+import {
+  type custodyPolicy,
+  firmwareChange,
+  id,
+  policyChange,
+  restored,
+  spareChange,
+} from '../fleet/entry-fields.ts';
 import { namedTokensOf, replacementsOf, tokensOf } from '../fleet/tokens.ts';
 import { hash } from '../statements/signed.ts';
 import { type RuleResult, violation } from './entry-rules.ts';
@@ -24,9 +31,11 @@ const changeSchema = v.variant('kind', [
     sealingKey: spareChange.entries.sealingKey,
     number: v.int(1),
   }),
+  // This does not wait either, and is for fleets in any custody (docs/spec/restore.md).
+  v.strictObject({ kind: v.literal('restore'), snapshot: id, tokens: restored.entries.tokens }),
 ]);
 export type Change = v.Output<typeof changeSchema>;
-type ListedChange = Exclude<Change, { kind: 'extra-start' }>;
+type ListedChange = Exclude<Change, { kind: 'extra-start' | 'restore' }>;
 export type FirmwareChange = v.Output<typeof firmwareChange>;
 export type SpareChange = v.Output<typeof spareChange>;
 export type CustodyPolicy = v.Output<typeof custodyPolicy>;
@@ -50,6 +59,16 @@ export function changesOf({
 
 export function changeIdsIn({ fleets }: Pick<FleetEntry, 'fleets'>): Id[] {
   return fleets.flatMap((one) => changesOf(one).map((change) => changeId(one.fleet.id, change)));
+}
+
+/** The ids of all that a person at the witness must have approved: the waiting changes, and a restore that begins. */
+export function approvalIdsIn(entry: FleetEntry): Id[] {
+  const restores = entry.fleets.flatMap(({ fleet, restored: begun }) =>
+    begun?.entry === entry.sequence
+      ? changeId(fleet.id, { kind: 'restore', snapshot: begun.snapshot, tokens: begun.tokens })
+      : [],
+  );
+  return [...changeIdsIn(entry), ...restores];
 }
 
 /** What a log's key signs before the text of its checkpoint. The second line is no number, so it is no checkpoint. */
@@ -191,6 +210,10 @@ const describePrograms = (programs: readonly Id[]): string =>
 /** For the people who approve or audit it. */
 export function describeChange(change: Change): string {
   if (change.kind === 'image') return `the image ${change.image}`;
+  if (change.kind === 'restore') {
+    const tokens = change.tokens.map(({ node, incarnation }) => `token ${incarnation} of the node ${node}`);
+    return `the restore of the snapshot ${change.snapshot} (by ${tokens.join(', ')})`;
+  }
   if (change.kind === 'extra-start')
     return `the extra start ${change.number} of the token ${change.sealingKey}`;
   if (change.kind === 'firmware') {

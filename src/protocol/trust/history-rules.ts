@@ -1,6 +1,7 @@
 /** How an entry must follow the earlier entries of its log. entry-rules.ts says who checks these rules. */
 import { type Id, NO_ID } from '../base/bytes.ts';
 import { type EntryFleet, type FleetEntry, nodeText } from '../fleet/entry.ts';
+import type { Restored } from '../fleet/entry-fields.ts';
 import { isAbsent, replacementsOf, successionOf, tokensOf } from '../fleet/tokens.ts';
 import { hash } from '../statements/signed.ts';
 import { type RuleResult, violation } from './entry-rules.ts';
@@ -153,6 +154,38 @@ export function checkReadmitted(entry: FleetEntry, previous: FleetEntry | undefi
       return violation('the entry continues a readmission that the previous entry does not state', {
         fleet: fleet.id,
         began: readmitted.entry,
+      });
+  }
+  return undefined;
+}
+
+export function isSameRestore(
+  { snapshot, tokens }: Omit<Restored, 'entry'>,
+  other: Restored | undefined,
+): boolean {
+  return snapshot === other?.snapshot && JSON.stringify(tokens) === JSON.stringify(other.tokens);
+}
+
+/**
+ * `nodes`: a restore continues as in the previous entry, or another begins, for tokens in force that this entry
+ * readmits. (Attacks: use one approval twice; drop the restore, and with it the wait of the restored owner keys.)
+ */
+export function checkRestored(entry: FleetEntry, previous: FleetEntry | undefined): RuleResult {
+  for (const listed of entry.fleets) {
+    const { fleet, state, restored, readmitted } = listed;
+    const before = previous?.fleets.find((one) => one.fleet.id === fleet.id)?.restored;
+    if (state === 'retired' || JSON.stringify(restored) === JSON.stringify(before)) continue;
+    if (restored?.entry !== entry.sequence || isSameRestore(restored, before))
+      return violation('the entry drops, changes or repeats a restore', { fleet: fleet.id });
+    const nodes = readmitted?.entry === entry.sequence ? readmitted.nodes : [];
+    if (
+      !restored.tokens.every(
+        ({ node, incarnation }) =>
+          nodes.includes(node) && replacementsOf(listed, { id: node }) === incarnation,
+      )
+    )
+      return violation('a restore names a token that is not in force, or not readmitted with it', {
+        fleet: fleet.id,
       });
   }
   return undefined;

@@ -70,6 +70,9 @@ function changed(old: EntryFleet, now: EntryFleet): readonly string[] {
     ...codes(old)
       .filter((one) => !codes(now).includes(one))
       .map((one) => `- ${name} may not run the code ${one} any more`),
+    ...(now.restored && now.restored.entry !== old.restored?.entry
+      ? [`+ ${name} is restored from the snapshot ${now.restored.snapshot}`]
+      : []),
     ...readmissionChange(name, old, now),
     ...now.nodes.flatMap((node) => absenceChange(name, old, now, node)),
     ...now.nodes.flatMap((node) => tokenChanges(`${name}, node ${node.name}`, old, now, node)),

@@ -17,6 +17,7 @@ import {
   checkPresent,
   checkPrevious,
   checkReadmitted,
+  checkRestored,
   checkSequence,
   checkSpread,
   checkSuccessions,
@@ -100,6 +101,7 @@ export class Replay {
       checkPolicies(entry, this.latest),
       checkFirmwares(entry, this.latest),
       checkReadmitted(entry, this.#entries.at(-1)),
+      checkRestored(entry, this.latest),
     ];
   }
 

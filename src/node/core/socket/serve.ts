@@ -146,8 +146,13 @@ function handlersOf(current: () => OpenCore): Omit<Handlers<CoreOperations>, 'wa
 }
 
 export function snapshotHandlers(core: () => Core): Handlers<typeof snapshotOperations> {
+  const empty = () => ({});
   return {
     beginSnapshot: ({ spares }) => core().snapshots.begin(spares),
     snapshotPage: ({ digest }) => core().snapshots.next(digest),
+    restoreState: () => core().restoreState(),
+    beginRestore: ({ parts }) => core().importer.begin(parts).then(empty),
+    restorePage: (page) => core().importer.add(page).then(empty),
+    endRestore: () => core().importer.end().then(empty),
   };
 }

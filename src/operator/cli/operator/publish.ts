@@ -7,11 +7,13 @@ import { Command, Option } from 'commander';
 import { useFilesBeside } from '#hsm/config';
 import { withFolderLock } from '#platform/deployment';
 import { print, printJson, say, stderrLogger } from '#platform/output';
+import { readConfiguration } from '#platform/system';
+import { proposalsSchema } from '#protocol/attestation';
 import { fail, type Id } from '#protocol/base';
 import { readOperatorConfig } from '../../config.ts';
 import type { OperatorContext, Progress } from '../../publish/context.ts';
 import { withContext } from '../../publish/open-context.ts';
-import { type PublishResult, publish, refresh } from '../../publish/publish.ts';
+import { type PublishOptions, type PublishResult, publish, refresh } from '../../publish/publish.ts';
 
 interface AbsenceOptions {
   readonly without?: readonly string[];
@@ -21,6 +23,7 @@ interface AbsenceOptions {
 interface ReadmissionOptions {
   readonly readmit?: readonly string[];
   readonly endReadmission?: true;
+  readonly restore?: string;
 }
 
 const without = (): Option =>
@@ -40,11 +43,19 @@ const absenceIn = (
 
 const readmission = (
   context: OperatorContext,
-  { readmit, endReadmission }: ReadmissionOptions,
-): { readmit?: Id[] } => {
+  { readmit, endReadmission, restore }: ReadmissionOptions,
+): PublishOptions => {
+  if (restore !== undefined) return { restore: restoreIn(context, restore) };
   if (endReadmission) return { readmit: [] };
   return readmit === undefined ? {} : { readmit: readmit.map((name) => nodeNamed(context, name)) };
 };
+
+function restoreIn(context: OperatorContext, file: string): PublishOptions['restore'] {
+  const [proposal] = readConfiguration(file, proposalsSchema).value;
+  return proposal?.change.kind === 'restore'
+    ? { ...proposal.change, fleet: fleetNamed(context, proposal.fleet) }
+    : fail('configuration', `--restore: ${file} is not from "holdfast operator propose-restore"`);
+}
 
 interface Options {
   readonly config: string;
@@ -73,6 +84,12 @@ export function publishCommands(): readonly Command[] {
         'let these nodes vote again, although they are in quarantine or too few vouch for them; allows up to three extra guesses at each passcode',
       )
       .option('--end-readmission', 'end the effect of an earlier --readmit')
+      .addOption(
+        new Option(
+          '--restore <file>',
+          'publish the restore from a snapshot that the witness has approved',
+        ).conflicts(['readmit', 'endReadmission']),
+      )
       .action((options: Options & AbsenceOptions & ReadmissionOptions & { renew?: true }) => {
         const renew = options.renew ?? (options.readmit !== undefined || options.endReadmission);
         return run(options, (context) =>

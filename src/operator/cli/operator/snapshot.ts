@@ -1,9 +1,13 @@
 /** The commands of docs/operate/restore.md. */
 import { Command } from 'commander';
 import { EXIT, print, say } from '#platform/output';
-import { readJsonLine } from '#platform/system';
+import { readJsonLine, writeAtomically } from '#platform/system';
+import { jsonText } from '#protocol/base';
 import { parseEntry } from '#protocol/formats';
 import { type NodeAccess, snapshotNodes } from '../../snapshot/client.ts';
+import { scanSnapshot } from '../../snapshot/file.ts';
+import { pinnedEntryFor, planRestore } from '../../snapshot/proposal.ts';
+import { restoreSnapshot } from '../../snapshot/restore.ts';
 import { takeSnapshot } from '../../snapshot/take.ts';
 import { selectFleet } from './select-fleet.ts';
 
@@ -11,7 +15,7 @@ const ACCESS =
   '--secret-file snapshot.secret --metrics http://10.0.1.5:9464 http://10.0.2.5:9464 http://10.0.3.5:9464';
 
 export function snapshotCommands(): Command[] {
-  return [snapshot()];
+  return [snapshot(), proposeRestore(), restore()];
 }
 
 function atNodes(name: string, description: string, example: string): Command {
@@ -45,5 +49,50 @@ function snapshot(): Command {
         'It would not restore every key, so keep the one before. Take another when "holdfast operator shares" calls the spares current.',
       );
       process.exitCode = EXIT.incomplete;
+    });
+}
+
+function proposeRestore(): Command {
+  return atNodes(
+    'propose-restore',
+    'once the spares run in place of the dead tokens: write what must be approved for a restore',
+    'monday.snapshot --out restore.json',
+  )
+    .argument('<file>', 'the newest snapshot')
+    .requiredOption('--out <file>', 'the proposal for the witness, or with --pinned the entry for the nodes')
+    .option('--pinned <entry>', 'for a fleet without a witness: the entry that its nodes have now')
+    .action(
+      async (file: string, { out, pinned, ...access }: NodeAccess & { out: string; pinned?: string }) => {
+        const scanned = await scanSnapshot(file);
+        const plan = await planRestore(scanned, snapshotNodes(access));
+        const absent = plan.absent.map(({ name }) => name).join(' ');
+        print(`The snapshot ${scanned.digest} was taken at ${new Date(scanned.takenMs).toISOString()}.`);
+        print(
+          `Tokens that will import it: ${plan.restore.tokens.length}. Absent nodes: ${absent || 'none'}.`,
+        );
+        if (pinned !== undefined) {
+          const { line } = pinnedEntryFor(parseEntry(readJsonLine(pinned, '--pinned')), plan);
+          writeAtomically(out, `${line}\n`, { isPublic: true });
+          return print(`Next: install ${out} as the entryFile of each node, and restart them.`);
+        }
+        writeAtomically(out, jsonText([{ fleet: plan.fleet, change: { kind: 'restore', ...plan.restore } }]));
+        print(`Next: send ${out} to the witness, for "holdfast witness approve". Then give it to:`);
+        print(
+          `  holdfast operator publish --restore FILE${absent && ` --without ${absent}`} --config operator.json`,
+        );
+      },
+    );
+}
+
+function restore(): Command {
+  return atNodes(
+    'restore',
+    'send an approved snapshot to the nodes, and wait until they vote',
+    'monday.snapshot',
+  )
+    .argument('<file>', 'the snapshot')
+    .action(async (file: string, access: NodeAccess) => {
+      await restoreSnapshot(file, snapshotNodes(access), say);
+      print('The fleet is restored. Take a new snapshot as soon as its new spares are current.');
     });
 }

@@ -25,6 +25,7 @@ import type { OperatorConfigFile } from '../../config.ts';
 import { logFile, logTail, pidOf, start, stop } from './processes.ts';
 import { runHoldfast, runOperator } from './publish.ts';
 import { Site } from './spare-ceremony.ts';
+import { startMember } from './start.ts';
 import { type FleetStatus, fleetStatus } from './status.ts';
 
 const POLL_MS = 500;
@@ -83,6 +84,21 @@ export function replaceNode(
     });
     await spareIsCurrent(layout, name, successor + 1, output);
     rmSync(begun);
+  });
+}
+
+/** As after the loss of most tokens: the spares start without waiting for voters, ready for a restore. */
+export function startSpares(folder: string, names: readonly string[], output: Output): Promise<void> {
+  const layout = requireLayout(folder);
+  return withFolderLock(folder, async () => {
+    for (const name of new Set(names)) {
+      const [site, member] = [siteOf(folder, name), memberOf(layout, name)];
+      if (site.spares === 0) fail('not-allowed', `${name} has no spare`);
+      if (pidOf(member) !== undefined)
+        fail('not-allowed', `${name} runs. To give up its token and store: holdfast dev stop ${name}`);
+      await holdCeremony(layout, site, false, output);
+      await startMember(layout, member);
+    }
   });
 }
 

@@ -19,9 +19,9 @@ import { learnLock } from './lock.ts';
 import { areFromLatestEpochs, recordVotes } from './rollback.ts';
 
 /** @throws `malformed`, `not-certified`, `not-signed`, `wrong-fleet` if the sender is faulty or lies */
-export function* learn(member: Member, proof: Proof): Machine<void> {
+export function* learn(member: Member, proof: Proof, mayLackShare = false): Machine<void> {
   // A proof does not say when its parts happened, so the history must not date them now.
-  const machine = learnParts(member, proof);
+  const machine = learnParts(member, proof, mayLackShare);
   let step = machine.next();
   while (!step.done) {
     const effect = step.value;
@@ -38,9 +38,9 @@ export function* learn(member: Member, proof: Proof): Machine<void> {
   }
 }
 
-function* learnParts(member: Member, proof: Proof): Machine<void> {
+function* learnParts(member: Member, proof: Proof, mayLackShare: boolean): Machine<void> {
   if (proof.standing !== undefined)
-    yield* activate(member, proof.standing, isLocked(member, proof), proof.copies);
+    yield* activate(member, proof.standing, mayLackShare || isLocked(member, proof), proof.copies);
   if (proof.confirmation !== undefined) yield* confirm(member, proof.confirmation);
   if (proof.attempt !== undefined) yield* learnAttempt(member, proof.attempt);
   if (proof.lock !== undefined) yield* learnLock(member, proof.lock);

@@ -32,6 +32,7 @@ import {
 } from './authority.ts';
 import { passedMs, startWaiting } from './cooling-off.ts';
 import { refuseVote } from './not-voting.ts';
+import { restoreLeftMs } from './restored.ts';
 import { signStatement, storedStatement } from './sign.ts';
 import { isFreed } from './tenant-reset.ts';
 import { verifyRequest } from './verify-request.ts';
@@ -163,6 +164,17 @@ function* checkAuthority(
   const open = checkOpenVotes(account, registration);
   if (open !== undefined || isEmpty) return open;
   if (!approved) return yield* checkCoolingOff(member, state, record, account, registration);
+  return yield* checkApprover(member, request, account);
+}
+
+/** @returns a refusal while the key that approves the registration must wait */
+function* checkApprover(
+  member: Member,
+  { registration, approval }: MemberRequest & { op: 'register-vote' },
+  account: Account,
+): Machine<Refusal | undefined> {
+  const heldMs = yield* restoreLeftMs(member, account);
+  if (heldMs > 0) return coolingOff(heldMs, 'the service was restored from a snapshot, so changes wait');
   const leftMs = handoverLeftMs(member, account, registration, approval);
   if (leftMs <= 0) return undefined;
   return coolingOff(

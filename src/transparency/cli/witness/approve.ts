@@ -17,6 +17,8 @@ const QUESTIONS: Readonly<Record<Change['kind'], string>> = {
     "It will be able to open all shares of its site. Have you seen a machine with the vendor's own firmware give these digests, and is each program the vendor's?",
   'extra-start':
     'It may hide three guesses at every passcode, and takes effect at once. Do you know that the power cuts were real?',
+  restore:
+    'It gives more guesses at every passcode, brings back keys that people have deleted, and takes effect at once. Do you know that the tokens are lost, and that this is the newest snapshot?',
   policy:
     'It will judge all later changes. Are these cosigners independent of the operator, and these vendors real?',
 };
@@ -31,7 +33,7 @@ function filesOfLog(file: string): Files {
 export function approvalCommands(): Command[] {
   const approving = new Command('approve')
     .description(
-      'approve a new image, firmware, spare or policy of a fleet in TPM custody, or an extra start',
+      'approve a new image, firmware, spare or policy of a fleet in TPM custody, an extra start, or a restore',
     )
     .argument('<proposals>', 'proposals.json from the operator')
     .option('--yes', 'do not ask for confirmation')

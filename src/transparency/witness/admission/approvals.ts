@@ -5,7 +5,7 @@
  *   approved/<change id>/since   the size of the log at the approval
  */
 import type { Files } from '#platform/system';
-import { changeIdsIn } from '#protocol/attestation';
+import { approvalIdsIn } from '#protocol/attestation';
 import type { Id } from '#protocol/base';
 import type { FleetEntry } from '#protocol/formats';
 import { parseDecimal } from '#protocol/trust';
@@ -37,6 +37,6 @@ export async function isApproved(
   const approval = await files.read(`${folderOf(change)}/since`);
   if (approval === undefined) return false;
   const newestThen = Math.max(0, parseDecimal(approval.toString(), 'an approval') - 1);
-  const listed = admitted.slice(newestThen).map((entry) => changeIdsIn(entry).includes(change));
+  const listed = admitted.slice(newestThen).map((entry) => approvalIdsIn(entry).includes(change));
   return !listed.some((isListed, i) => listed[i - 1] && !isListed);
 }

@@ -9,7 +9,13 @@
  */
 
 import { containsKey } from '#platform/deployment';
-import { changeIdsIn, checkChanges, checkFirmwares, checkPolicies, isPolicyOf } from '#protocol/attestation';
+import {
+  approvalIdsIn,
+  checkChanges,
+  checkFirmwares,
+  checkPolicies,
+  isPolicyOf,
+} from '#protocol/attestation';
 import { type Evidence, HoldfastError, type Id, toHex } from '#protocol/base';
 import {
   type EntryFleet,
@@ -28,6 +34,7 @@ import {
   checkPresent,
   checkPrevious,
   checkReadmitted,
+  checkRestored,
   checkSequence,
   checkSpread,
   checkSuccessions,
@@ -71,7 +78,7 @@ interface PolicyRule {
 const violation = (message: string, evidence: Evidence = {}): RuleResult => ({ words: message, evidence });
 
 export const NOT_APPROVED =
-  'the witness has not approved a waiting change: send it proposals.json, for "holdfast witness approve"';
+  'the witness has not approved a waiting change: send it proposals.json or the proposal of the restore, for "holdfast witness approve"';
 
 const items: readonly PolicyRule[] = [
   {
@@ -134,7 +141,7 @@ const items: readonly PolicyRule[] = [
   {
     item: 'nodes',
     words:
-      'Every node signed the entry with its own identity key, except in retired fleets. A node that is listed as absent instead signed an earlier entry of this log, for a fleet with the same keys. Its description is unchanged from the previous entry. In an active fleet, at least a quorum of nodes is present. A readmission either begins in this entry or is unchanged from the previous entry. Each later token of a node is certified by the one before, and signs in its place once it is in force. The list of these tokens only grows.',
+      'Every node signed the entry with its own identity key, except in retired fleets. A node that is listed as absent instead signed an earlier entry of this log, for a fleet with the same keys. Its description is unchanged from the previous entry. In an active fleet, at least a quorum of nodes is present. A readmission either begins in this entry or is unchanged from the previous entry. So is a restore from a snapshot, which stays listed, and begins with a readmission of its tokens. Each later token of a node is certified by the one before, and signs in its place once it is in force. The list of these tokens only grows.',
     check: (signed, { verify, admitted }) =>
       firstOf(nodesOf(signed.entry), ({ fleet, node }) =>
         isSignedByNode(signed, fleet, node, verify)
@@ -144,6 +151,7 @@ const items: readonly PolicyRule[] = [
       firstOf(signingFleets(signed.entry), checkPresent) ??
       checkAbsent(signed.entry, admitted) ??
       checkSuccessions(signed.entry, admitted.at(-1)) ??
+      checkRestored(signed.entry, admitted.at(-1)) ??
       checkReadmitted(signed.entry, admitted.at(-1)),
   },
   {
@@ -197,7 +205,7 @@ const items: readonly PolicyRule[] = [
   {
     item: 'changes',
     words:
-      'A person at the witness has approved each image, firmware, spare and policy that waits for hosts in TPM custody. An image is among the measurements, and its sources among the evidence. A spare is for a token in force that has none, and never waited for another site. A host’s new firmware has waited. Nothing waits in a retired fleet. A fleet’s first sealed policy names only this log and the third parties of the root, and a later one has waited.',
+      'A person at the witness has approved each restore from a snapshot, and each image, firmware, spare and policy that waits for hosts in TPM custody. An image is among the measurements, and its sources among the evidence. A spare is for a token in force that has none, and never waited for another site. A host’s new firmware has waited. Nothing waits in a retired fleet. A fleet’s first sealed policy names only this log and the third parties of the root, and a later one has waited.',
     check: ({ entry }, { approved, admitted, root }) =>
       firstOf(entry.fleets, (fleet) => checkChanges(fleet, admitted)) ??
       checkFirmwares(entry, admitted.at(-1)) ??
@@ -210,7 +218,7 @@ const items: readonly PolicyRule[] = [
             })
           : undefined;
       }) ??
-      firstOf(changeIdsIn(entry), (change) =>
+      firstOf(approvalIdsIn(entry), (change) =>
         approved?.has(change) ? undefined : violation(NOT_APPROVED, { change }),
       ),
   },

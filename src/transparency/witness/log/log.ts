@@ -10,7 +10,7 @@
  */
 
 import { type Files, oneAtATime } from '#platform/system';
-import { changeIdsIn, headPrefix } from '#protocol/attestation';
+import { approvalIdsIn, headPrefix } from '#protocol/attestation';
 import { alarm, type Clock, equalBytes, fail, HoldfastError, type Id, utf8 } from '#protocol/base';
 import { type FleetEntry, tryVerify, type Verify } from '#protocol/formats';
 import { cosignatureTime } from '#protocol/publishing';
@@ -232,7 +232,7 @@ export class TransparencyLog implements LogPort, SubmitPort {
 
   async #approvedIn(text: string): Promise<ReadonlySet<Id>> {
     const approved = new Set<Id>();
-    for (const change of tryVerify(() => changeIdsIn(parseSignedEntry(text).entry)) ?? [])
+    for (const change of tryVerify(() => approvalIdsIn(parseSignedEntry(text).entry)) ?? [])
       if (await isApproved(this.#options.files, change, this.#entries)) approved.add(change);
     return approved;
   }

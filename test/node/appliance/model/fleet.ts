@@ -217,7 +217,9 @@ export class ModelFleet {
   /** The next entry of the log, which lists these changes. */
   entry(changes: readonly Change[], more: object = {}): FleetEntry {
     const waiting = changes.flatMap((change) => (change.kind === 'image' ? change.image : []));
-    const proposed = changes.filter((change) => change.kind !== 'image' && change.kind !== 'extra-start');
+    const proposed = changes.filter(
+      (change) => change.kind !== 'image' && change.kind !== 'extra-start' && change.kind !== 'restore',
+    );
     const fleet: PlannedFleet = {
       ...this.#planned,
       measurements: [FIRST.measurement, ...waiting].map((digest) => ({

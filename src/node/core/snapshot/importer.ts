@@ -1,0 +1,131 @@
+/**
+ * Imports the approved snapshot, one page for each call (docs/spec/restore.md, "Restoring"). Counters only rise, so
+ * an import may end at any step and begin again.
+ */
+import { SnapshotCipher } from '#hsm/token';
+import { oneAtATime } from '#platform/system';
+import { type Code, fail, HoldfastError, type Id, utf8 } from '#protocol/base';
+import { hash, type Restored, registrationOf } from '#protocol/formats';
+import {
+  importProof,
+  nextPartDigest,
+  type Proof,
+  type ProvenRegistration,
+  type SnapshotPart,
+  type SnapshotRequest,
+  type VerifiedPart,
+  verifySnapshot,
+} from '#protocol/member';
+import type { Driver } from '../driver.ts';
+import type { MemberParts } from '../member-parts.ts';
+import { completedProof, newParts, slotsOf } from '../proof-diff.ts';
+import { countLostRecords } from '../tasks/lost-records.ts';
+import type { TakeoverPort } from '../tasks/takeover.ts';
+
+const CENSUS = hash(utf8('restore'));
+const INVALID_PROOF: readonly Code[] = [
+  'malformed',
+  'too-large',
+  'not-certified',
+  'not-signed',
+  'wrong-fleet',
+];
+
+interface ImporterParts extends MemberParts {
+  readonly syncToken?: () => void;
+  readonly takeover?: TakeoverPort | undefined;
+}
+
+/** A part that is being read. */
+interface Cursor {
+  readonly part: VerifiedPart;
+  readonly cipher: SnapshotCipher;
+  index: number;
+  digest: Id;
+}
+
+export class SnapshotImporter {
+  readonly #parts: ImporterParts;
+  readonly #driver: Driver;
+  readonly #inTurn = oneAtATime();
+  #job: { readonly snapshot: Id; readonly cursors: readonly Cursor[] } | undefined;
+
+  constructor(parts: ImporterParts, driver: Driver) {
+    this.#parts = parts;
+    this.#driver = driver;
+  }
+
+  begin(given: readonly SnapshotPart[]): Promise<void> {
+    return this.#inTurn(async () => {
+      const { fleet, self, token, verify } = this.#parts;
+      const { digest, parts } = verifySnapshot(fleet, given, verify);
+      await this.#requireApproved(digest);
+      const open = async (part: VerifiedPart): Promise<Cursor> => {
+        const cipher = await SnapshotCipher.open(part.key, self, ({ sealed, context, copy }, element) =>
+          token.evaluate(sealed, context, element, copy),
+        );
+        return { part, cipher, index: 0, digest: part.first };
+      };
+      this.#job = { snapshot: digest, cursors: await Promise.all(parts.map(open)) };
+    });
+  }
+
+  add({ first, index, page }: SnapshotRequest<'restorePage'>): Promise<void> {
+    return this.#inTurn(async () => {
+      const cursor =
+        this.#job?.cursors.find((one) => one.part.first === first && one.index === index) ??
+        fail(
+          'superseded',
+          'another import has begun at this node, or it has restarted: run the command again',
+        );
+      const proofs = cursor.cipher.decrypt(index, page);
+      await Promise.all(proofs.map((proof) => this.#learn(proof, cursor.part.signer)));
+      cursor.index += 1;
+      cursor.digest = nextPartDigest(cursor.digest, page);
+    });
+  }
+
+  end(): Promise<void> {
+    return this.#inTurn(async () => {
+      const job = this.#job;
+      if (!job?.cursors.every(({ part, digest }) => digest === part.last))
+        return fail('not-allowed', 'this node has not imported the whole snapshot');
+      const restored = await this.#requireApproved(job.snapshot);
+      const lost = await countLostRecords(this.#parts, new AbortController().signal, CENSUS);
+      if (lost > 0)
+        fail('store-unavailable', 'the store lacks records that the token counts: run the command again', {
+          lost,
+        });
+      // Otherwise a power cut could keep the mark, and lose counts.
+      this.#parts.syncToken?.();
+      await this.#driver.restore.markImported(restored);
+      this.#job = undefined;
+      this.#parts.logEvent('restored', { snapshot: job.snapshot, entry: restored.entry });
+    });
+  }
+
+  async #requireApproved(snapshot: Id): Promise<Restored> {
+    if (this.#parts.takeover) fail('not-allowed', 'a token in TPM custody restores no snapshot');
+    const { restore } = this.#driver;
+    await restore.load();
+    const { own, isPending } = restore;
+    if (own?.snapshot !== snapshot)
+      return fail('not-allowed', 'the fleet entry approves no restore of this snapshot by this token');
+    return isPending ? own : fail('not-allowed', 'this token has used the approval already');
+  }
+
+  /** Skips an invalid proof, or one lying node could spoil the whole snapshot. */
+  async #learn(proof: Proof, peer: Id): Promise<void> {
+    const { fleet, logEvent } = this.#parts;
+    const slotOf = (standing: ProvenRegistration): Id => registrationOf(standing, fleet).slot;
+    try {
+      const known = proof.standing && (await this.#driver.load(slotOf(proof.standing)));
+      // A known lock may be that of an earlier generation.
+      const unknown = proof.lock ? proof : newParts(completedProof(known), proof);
+      if (unknown) await this.#driver.run(slotsOf(unknown, slotOf), (member) => importProof(member, unknown));
+    } catch (error) {
+      if (!(error instanceof HoldfastError && INVALID_PROOF.includes(error.code))) throw error;
+      logEvent('proof-refused', { peer, code: error.code, why: error.message });
+    }
+  }
+}

@@ -1,0 +1,44 @@
+/** Judges registrations that the old tokens certified, and that arrive after a restore (docs/spec/restore.md). */
+import { registrationOf, type Signed, slotId, verifyProvenRegistration } from '#protocol/formats';
+import { accountSlots, type ProvenRegistration, type Refusal, refuse, sideOfRestore } from '#protocol/member';
+import type { Driver } from '../driver.ts';
+import type { MemberParts } from '../member-parts.ts';
+import { openShare } from '../own-shares.ts';
+
+interface Arrival {
+  readonly standing: ProvenRegistration;
+  readonly copies?: readonly Signed[] | undefined;
+}
+
+/** @returns undefined if the usual rules apply */
+export async function refuseLateRecord(
+  parts: MemberParts,
+  driver: Driver,
+  { standing, copies }: Arrival,
+  from: 'client' | 'peer',
+): Promise<Refusal | undefined> {
+  const [restored, { counters }] = [parts.restored?.(), parts.token];
+  // A token in quarantine must learn all that the others have, in any order.
+  if (restored === undefined || (counters.quarantined && from === 'peer')) return undefined;
+  if (sideOfRestore(restored, standing) !== 'before') return undefined;
+  const registration = registrationOf(standing, parts.fleet);
+  if (registration.generation <= (await counters.read(registration.slot)).active) return undefined;
+  verifyProvenRegistration(parts, standing);
+  // Attack: the owner rotates the key here. The thief writes higher generations in the old fleet, and sends them.
+  const records = await Promise.all(
+    accountSlots(registration.core.place).map((one) => driver.load(slotId(one))),
+  );
+  if (records.some((record) => record?.standing && sideOfRestore(restored, record.standing) === 'after'))
+    return refuse('stale-generation', 'the account has changed since the restore');
+  // Attack: with a login alone, send the record without its copies. Then neither passcode would work.
+  if (
+    from === 'client' &&
+    !registration.core.tombstone &&
+    !(await openShare(parts, { registration, copies }))
+  )
+    return refuse(
+      'share-refused',
+      'this registration is from before a restore, and has no copy for this token',
+    );
+  return undefined;
+}

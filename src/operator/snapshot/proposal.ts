@@ -1,0 +1,62 @@
+/** What an operator proposes for a restore: the snapshot, and the running tokens that open it. */
+import { fail, type Id } from '#protocol/base';
+import {
+  type FleetEntry,
+  type FleetInput,
+  fleetById,
+  makeEntry,
+  nodeOf,
+  type Restored,
+} from '#protocol/formats';
+import type { SnapshotFile } from '#protocol/member';
+import { fleetsOf } from '../publish/draft.ts';
+import type { SnapshotNode } from './client.ts';
+
+export interface RestorePlan {
+  readonly fleet: Id;
+  readonly restore: Omit<Restored, 'entry'>;
+  /** The nodes that were not asked. */
+  readonly absent: readonly { readonly id: Id; readonly name: string }[];
+}
+
+/** @throws unless a quorum runs, with at least one spare of this snapshot */
+export async function planRestore(
+  { entryFleet: { fleet, nodes: listed }, digest, parts, recipients }: Omit<SnapshotFile, 'pages'>,
+  nodes: readonly SnapshotNode[],
+): Promise<RestorePlan> {
+  if (parts.every(({ records }) => records === 0)) fail('not-found', 'this snapshot has no records');
+  const running = new Map<Id, number>();
+  for (const { url, call } of nodes) {
+    const { node, incarnation } = await call('restoreState', {});
+    if (nodeOf(fleet, node) === undefined) fail('wrong-fleet', `${url} is no node of the snapshot's fleet`);
+    running.set(node, incarnation);
+  }
+  if (running.size < fleet.quorum) fail('no-quorum', `a restore needs ${fleet.quorum} running nodes`);
+  const tokens = recipients
+    .filter(({ node, incarnation }) => running.get(node) === incarnation)
+    .map(({ node, incarnation }) => ({ node, incarnation }));
+  if (tokens.length === 0)
+    fail('not-allowed', 'no spare of this snapshot runs as a node: replace the dead tokens first');
+  return {
+    fleet: fleet.id,
+    restore: { snapshot: digest, tokens },
+    absent: listed.filter(({ id }) => !running.has(id)),
+  };
+}
+
+/** The entry for the nodes of a pinned fleet. @param entry the one that they have now */
+export function pinnedEntryFor(entry: FleetEntry, { fleet, restore, absent }: RestorePlan): FleetEntry {
+  const { readmitted, nodes } = fleetById(entry, fleet, { allowSimulated: true });
+  const number = Math.max(entry.sequence, readmitted?.entry ?? 0) + 1;
+  const present = nodes.map(({ id }) => id).filter((id) => !absent.some((one) => one.id === id));
+  const members: Partial<FleetInput> = {
+    absent: absent.length === 0 ? undefined : absent.map(({ id }) => ({ node: id, signed: entry.digest })),
+    readmitted: { entry: number, nodes: present },
+    restored: { entry: number, ...restore },
+  };
+  return makeEntry({
+    ...JSON.parse(entry.line),
+    fleets: fleetsOf(entry).map((one) => (one.id === fleet ? { ...one, ...members } : one)),
+    ignorable: [...new Set([...(entry.ignorable ?? []), 'fleets.restored'])],
+  });
+}

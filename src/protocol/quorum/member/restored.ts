@@ -1,0 +1,55 @@
+/** What members do differently after a restore from a snapshot (docs/spec/restore.md). */
+import type { Restored } from '../../fleet/entry-fields.ts';
+import { incarnationOf } from '../../statements/chain.ts';
+import { decodeMessage } from '../../statements/message.ts';
+import { afterCount } from '../counters.ts';
+import { type Machine, perform } from '../effects.ts';
+import { registrationOf, verifyLock } from '../proofs.ts';
+import type { Proof, ProvenRegistration } from '../record.ts';
+import type { Member } from '../requests.ts';
+import type { Account } from './authority.ts';
+import { learn } from './catch-up.ts';
+
+/** When a registration got its votes. That is unknown if no restored site voted for it. */
+export function sideOfRestore(
+  { tokens }: Pick<Restored, 'tokens'>,
+  { votes }: ProvenRegistration,
+): 'before' | 'after' | 'unknown' {
+  const areLater = votes.flatMap((vote) => {
+    const { signer } = decodeMessage('node/register-vote', vote.bytes);
+    const token = tokens.find(({ node }) => node === signer);
+    return token ? [incarnationOf(vote) >= token.incarnation] : [];
+  });
+  if (areLater.length === 0) return 'unknown';
+  return areLater.includes(true) ? 'after' : 'before';
+}
+
+/**
+ * Returns how long the account's owner keys still approve nothing. (Attack: the owner replaced a stolen key after the
+ * snapshot. The thief takes the account before a device brings that record back.)
+ */
+export function* restoreLeftMs(
+  { fleet, restore, coolingOff }: Member,
+  { current, others }: Account,
+): Machine<number> {
+  if (restore === undefined) return 0;
+  let seconds = 0;
+  for (const { slot } of current ? [current, ...others] : others) {
+    const standing = (yield* perform('load', { slot })).record?.standing;
+    if (standing && sideOfRestore(restore, standing) !== 'after')
+      seconds = Math.max(seconds, registrationOf(standing, fleet).core.policy.coolingOffSeconds);
+  }
+  return 1000 * Math.min(seconds, coolingOff.maxSeconds) - restore.passedMs;
+}
+
+/** Learns a proof of a snapshot. @throws as `learn` */
+export function* importProof(member: Member, proof: Proof): Machine<void> {
+  // Even without its own share, a member must know who owns the account.
+  yield* learn(member, proof, true);
+  if (proof.lock === undefined) return;
+  // Rule 2 of rollback.ts refuses the lock statements of replaced tokens, but their guesses stay used.
+  const { slot, generation, tried } = verifyLock(member, proof.lock);
+  const { counters } = yield* perform('load', { slot });
+  if (counters.active === generation && counters.tried < tried)
+    yield* perform('commit', { slot, counters: afterCount(counters, tried) });
+}

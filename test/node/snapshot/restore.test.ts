@@ -1,0 +1,191 @@
+/**
+ * Laws 3 to 6 of docs/spec/restore.md. Accounts live generated histories while nodes lag. Then all tokens die, and two
+ * spares restore the parts of two nodes, of which one is not their site's. The tests build on each other.
+ */
+import { mkdtempSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import fc from 'fast-check';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { enterEpoch } from '../../../src/node/core/incarnation.ts';
+import { RESTORE_SLOTS } from '../../../src/node/core/token-limits.ts';
+import type { SnapshotNode } from '../../../src/operator/snapshot/client.ts';
+import { scanSnapshot } from '../../../src/operator/snapshot/file.ts';
+import { planRestore } from '../../../src/operator/snapshot/proposal.ts';
+import { restoreSnapshot } from '../../../src/operator/snapshot/restore.ts';
+import { NO_ID } from '../../../src/protocol/base/bytes.ts';
+import type { Restored } from '../../../src/protocol/fleet/entry-fields.ts';
+import type { Proof } from '../../../src/protocol/quorum/record.ts';
+import { TestFleet } from '../fleet.ts';
+import { Person, POLICY } from '../person.ts';
+import { SITES, SparedFleet, untilVoting } from './spared-fleet.ts';
+
+const KEY = new Uint8Array(32).fill(7);
+const SPARES = [0, 2];
+const step = fc.record({
+  action: fc.constantFrom('deposit', 'open', 'guess'),
+  times: fc.integer({ min: 1, max: 9 }),
+  lagging: fc.constantFrom(1, 2),
+});
+const histories = fc.sample(
+  fc.array(step, { minLength: 1, maxLength: 3 }),
+  process.env['HOLDFAST_LONG'] === '1' ? 40 : 5,
+);
+histories.push([{ action: 'guess', times: 9, lagging: 1 }], [{ action: 'guess', times: 10, lagging: 2 }]);
+
+let fleet: SparedFleet;
+let next: TestFleet;
+let restored: Restored | undefined;
+const accounts: { name: string; passcode: string; left: number }[] = [];
+/** What the old fleet certified after the snapshot. */
+const later = new Map<string, Proof>();
+
+const nodes = (): SnapshotNode[] => SPARES.map((site) => fleet.node(site, next));
+const restore = (at = nodes()): Promise<void> => restoreSnapshot(fleet.file, at, () => undefined);
+const deposit = async (at: TestFleet, name: string, passcode: string) =>
+  (await Person.of(at, name)).deposit(passcode, KEY);
+const recover = async (name: string, passcode: string) => (await Person.of(next, name)).recover(passcode);
+
+async function live(name: string, history: (typeof histories)[number]): Promise<void> {
+  const account = { name, passcode: 'first', left: 10 };
+  const person = await Person.of(fleet.first, name);
+  await person.deposit(account.passcode, KEY);
+  for (const [i, { action, times, lagging }] of history.entries()) {
+    if (account.left === 0) break;
+    fleet.first.cut(lagging);
+    person.via = 0;
+    if (action === 'deposit') {
+      account.passcode = `passcode ${i}`;
+      expect(await person.deposit(account.passcode, KEY)).toMatchObject({ kind: 'deposited' });
+    }
+    if (action === 'open') expect(await person.recover(account.passcode)).toMatchObject({ kind: 'opened' });
+    const guesses = action === 'guess' ? Math.min(times, account.left) : 0;
+    for (let n = 0; n < guesses; n += 1) await person.recover(`wrong ${n}`);
+    account.left = guesses > 0 ? account.left - guesses : 10;
+    fleet.first.join(lagging);
+  }
+  accounts.push(account);
+}
+
+async function restart(): Promise<void> {
+  for (const site of SPARES) {
+    if (next.isUp(site)) await next.stop(site);
+    await next.start(site, { resync: true });
+  }
+}
+
+beforeAll(async () => {
+  fleet = await SparedFleet.make();
+  fleet.announceSpares();
+  const { first } = fleet;
+  for (const name of ['ada', 'bob']) await deposit(first, name, 'before');
+  for (const [i, history] of histories.entries()) await live(`user ${i}`, history);
+  expect(await fleet.take([1, 2])).toMatchObject({ isRestorable: true, warnings: [] });
+  for (const name of ['ada', 'bob', 'bob', 'cyd']) {
+    await deposit(first, name, 'later');
+    later.set(name, (await first.service(0).member.proofOf((await Person.of(first, name)).slot))!);
+  }
+  for (const site of SITES) await first.stop(site);
+  next = TestFleet.of({ ...first.state, folder: mkdtempSync(join(first.state.folder, 'next-')) });
+  next.labelOf = (site) => `spare-${site}`;
+  next.partsOf = async (site, token) => {
+    const own = fleet.tokens[site]![1]!;
+    await enterEpoch(token.counters, own);
+    return { chain: own.chain, spares: fleet.spares, restored: () => restored };
+  };
+  await restart();
+}, 600_000);
+
+afterAll(async () => {
+  for (const site of SPARES) if (next?.isUp(site)) await next.stop(site);
+  await fleet?.first.close();
+});
+
+test('a core imports only the approved snapshot, and only with the approved token', async () => {
+  const snapshot = await scanSnapshot(fleet.file);
+  const approved = { entry: 2, ...(await planRestore(snapshot, nodes())).restore };
+  const laterTokens = approved.tokens.map((one) => ({ ...one, incarnation: 2 }));
+  for (restored of [
+    undefined,
+    { ...approved, snapshot: NO_ID },
+    { ...approved, tokens: laterTokens },
+    { ...approved, tokens: approved.tokens.slice(1) },
+  ])
+    await expect(next.core(0).importer.begin(snapshot.parts)).rejects.toThrow('approves no restore');
+  restored = approved;
+  next.readmit(2, SPARES, [1]);
+});
+
+test('no token votes, or calls an account empty, while any page is missing', async () => {
+  const { parts } = await scanSnapshot(fleet.file);
+  for (const { first } of parts) {
+    const losing = nodes().map(
+      ({ url, call }): SnapshotNode => ({
+        url,
+        call: (op, body) =>
+          'first' in body && body.first === first ? Promise.resolve({} as never) : call(op, body),
+      }),
+    );
+    await expect(restore(losing)).rejects.toThrow('has not imported the whole snapshot');
+  }
+  await restart();
+  await sleep(500);
+  for (const { call } of nodes()) expect(await call('restoreState', {})).toMatchObject({ votes: false });
+  await expect((await Person.of(next, 'cyd')).status()).rejects.toMatchObject({ code: 'no-quorum' });
+});
+
+test('each key opens, with no more guesses than it had and at most three', async () => {
+  // The cooling-off time must not run before the first vote.
+  next.laterMs += 2000 * POLICY.coolingOffSeconds;
+  await restore();
+  for (const { name, passcode, left } of accounts) {
+    const { reports } = await (await Person.of(next, name)).status();
+    expect(
+      reports.map(({ tried, cleared }) => 10 + cleared - tried),
+      name,
+    ).toEqual(SPARES.map(() => Math.min(left, 3)));
+    const got = await recover(name, passcode);
+    expect(got.kind === 'opened' && got.opened.secret, name).toEqual(left > 0 && KEY);
+  }
+});
+
+test('the approval counts once', async () => {
+  await restore();
+  await expect(next.core(0).importer.begin((await scanSnapshot(fleet.file)).parts)).rejects.toThrow(
+    'used the approval',
+  );
+});
+
+test.each(['ada', 'cyd'])('the later record of %s wins, but not without its copies', async (name) => {
+  const [{ standing, copies }, { place }] = [later.get(name)!, await Person.of(next, name)];
+  expect((await next.service(0).clients.activate(standing!, place)).said).toEqual([]);
+  await next.service(0).clients.activate(standing!, place, copies);
+  expect(await recover(name, 'later')).toMatchObject({ kind: 'opened' });
+});
+
+test('a restored owner key waits out its cooling-off time, across a restart, and a new one does not wait', async () => {
+  for (const passcode of ['one', 'two'])
+    expect(await deposit(next, 'dan', passcode)).toMatchObject({ kind: 'deposited' });
+  next.laterMs += 500 * POLICY.coolingOffSeconds;
+  for (const site of SPARES)
+    await vi.waitUntil(
+      async () => (await next.token(site).counters.read(RESTORE_SLOTS.clock)).tried > 0,
+      30_000,
+    );
+  next.machines = 'restarted';
+  await restart();
+  await untilVoting(next, SPARES);
+  next.setAheadMs += 2000 * POLICY.coolingOffSeconds;
+  await expect
+    .poll(() => deposit(next, 'bob', 'after'))
+    .toMatchObject({ kind: 'waiting', secondsLeft: expect.closeTo(POLICY.coolingOffSeconds / 2, -3) });
+  next.laterMs += 500 * POLICY.coolingOffSeconds;
+  expect(await deposit(next, 'bob', 'after')).toMatchObject({ kind: 'deposited', generation: 2 });
+});
+
+test('a higher generation of the old fleet does not undo a change since the restore', async () => {
+  const [proof, { place }] = [later.get('bob')!, await Person.of(next, 'bob')];
+  await next.service(0).clients.activate(proof.standing!, place, proof.copies);
+  for (const site of SPARES) await next.service(site).member.teach(proof);
+  expect(await recover('bob', 'after')).toMatchObject({ kind: 'opened' });
+});
