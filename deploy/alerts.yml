@@ -161,3 +161,15 @@ groups:
         annotations:
           summary: 'The spare of {{ $labels.node }} lacks {{ $value }} shares. See "A spare is behind".'
           description: 'Run "holdfast operator shares". If the number does not fall, read the log of that core.'
+      - alert: HoldfastSnapshotOld
+        expr: time() - min(max by (node) (holdfast_snapshot_timestamp_seconds)) > 2 * 86400
+        for: 1h
+        annotations:
+          summary: 'If most tokens die together, recent keys are gone. See "The last snapshot is old".'
+          description: 'Run "holdfast operator snapshot". A timer should do that every day.'
+      - alert: HoldfastDrillDue
+        expr: time() - max by (node) (holdfast_drill_timestamp_seconds) > 180 * 86400
+        for: 1d
+        annotations:
+          summary: 'The spare of {{ $labels.node }} may be dead. See "A drill is due".'
+          description: 'Drill the spare with the newest snapshot, and give its receipt to "holdfast operator report-drill".'

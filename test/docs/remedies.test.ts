@@ -29,6 +29,8 @@ const HEADINGS: Partial<Record<Problem, string>> = {
   overloaded: 'The fleet is overloaded',
   'spare-missing': 'A spare is missing',
   'spare-behind': 'A spare is behind',
+  'snapshot-old': 'The last snapshot is old',
+  'drill-old': 'A drill is due',
 };
 const PROBLEMS = Object.keys(REMEDIES) as Problem[];
 const headingOf = (problem: Problem): string => HEADINGS[problem] ?? `\`${problem}\``;

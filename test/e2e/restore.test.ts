@@ -109,6 +109,21 @@ describe.each(['pinned', 'over-the-air'] as const)('a fleet that is %s', { timeo
     expect(await type(...drill('node-1-spare-1'))).toMatch(/opens (\d) of \1 shares of node-1/);
   });
 
+  test('knows the ages of the snapshot and of each drill', async () => {
+    await type(...drill('node-2-spare-1'), '--receipt', at('receipt.json'));
+    await type('operator', 'report-drill', at('receipt.json'), ...access(3));
+    const { out } = await holdfast('doctor', at('profile.json'), '--metrics', `node-1=${metrics()[0]}`);
+    for (const line of [
+      /^ok +last snapshot/m,
+      /^warning +last drill of node-1: none/m,
+      /^ok +last drill of node-2/m,
+    ])
+      expect(out).toMatch(line);
+    expect(await (await fetch(metrics()[0]!)).text()).toMatch(
+      /drill_timestamp_seconds\{node="node-2"\} [1-9]/,
+    );
+  });
+
   test('comes back from two spares, once that is approved', async () => {
     await fleet.kill(1, 2, 3);
     await type('dev', 'start-spare', 'node-1', 'node-2', '--dir', fleet.folder);

@@ -1,12 +1,20 @@
 /** The drill against a snapshot: a spare opens every part, and tries each share of its site as drill.ts does. */
 import { fastVerify } from '#platform/openssl';
 import { equalBytes, fail, type Id, isoSeconds } from '#protocol/base';
-import { drillShareOf, tryVerify, verifyProvenRegistration } from '#protocol/formats';
+import {
+  drillShareOf,
+  encodeText,
+  signedStatement,
+  signMessage,
+  tryVerify,
+  verifyProvenRegistration,
+} from '#protocol/formats';
 import { type Proof, readSnapshot, type SnapshotFile } from '#protocol/member';
 import type { OpenConfig } from '../pkcs11/find.ts';
 import { findKey, publicKey } from '../pkcs11/keys.ts';
 import { NODE_KEYS } from '../pkcs11/roles.ts';
 import { evaluate } from '../pkcs11/share.ts';
+import { sign } from '../pkcs11/sign.ts';
 import { SnapshotCipher } from '../pkcs11/snapshot-cipher.ts';
 import { type DrillResult, shareTrial, withSession } from './drill.ts';
 
@@ -14,6 +22,8 @@ export interface SnapshotDrill extends DrillResult {
   readonly fleet: Id;
   readonly snapshot: Id;
   readonly taken: string;
+  /** `node/drilled` as JSON, unless the drill has shown a fault of the spare. */
+  readonly receipt?: string;
 }
 
 type Trial = ReturnType<typeof shareTrial>;
@@ -41,12 +51,25 @@ export function drillSnapshot(config: OpenConfig, lines: AsyncIterable<string>):
     }
     const { fleet, nodes } = file.entryFleet;
     const counts = await tryShares(file, node, proofs(), shareTrial(session, suite));
+    const stated = {
+      fleet: fleet.id,
+      signer: node,
+      snapshot: file.digest,
+      time: BigInt(file.takenMs / 1000),
+      ...counts,
+    };
+    const signed = signMessage('node/drilled', stated, (bytes) =>
+      sign(session, findKey(session, NODE_KEYS.identity), NODE_KEYS.identity.kind, bytes),
+    );
+    // Any depositor can make one share lack its copy.
+    const hasPassed = counts.failed === 0 && (counts.opened > 0 || counts.lacking === 0);
     return {
       site: nodes.find(({ id }) => id === node)?.name ?? node,
       ...counts,
       fleet: fleet.id,
       snapshot: file.digest,
       taken: isoSeconds(file.takenMs),
+      ...(hasPassed && { receipt: encodeText(signedStatement, signed) }),
     };
   });
 }

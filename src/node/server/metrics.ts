@@ -8,13 +8,14 @@
  *   POST /account  what support may know of an account, for people whose keys the tenant names (core/support.ts)
  *   POST /copies   sealed shares for the drill of a spare, for the server's own user (copies-export.ts)
  *   POST /snapshot/...  for whoever has the operator's secret (snapshot-routes.ts)
+ *   GET /snapshots the times of the last snapshot and drills (JSON)
  *   GET /repairs   the steps of a repair that are under way, with their progress (JSON)
  *   GET /shares    how many slots have all shares, and how many have fewer (JSON); asks all nodes and takes a while
  */
 
 import { Counter, Gauge, type Registry } from 'prom-client';
 import type { Address, Listener } from '#platform/http';
-import { type Answer, HEALTH_PAGE, metricsPage, type Page, servePages } from '#platform/server';
+import { type Answer, HEALTH_PAGE, metricsPage, servePages } from '#platform/server';
 import type { SignedHttpMessage } from '#platform/system';
 import { HoldfastError, type Id, LruCache } from '#protocol/base';
 import { withStanding } from '#protocol/formats';
@@ -26,6 +27,8 @@ import type { Health } from './http/ports.ts';
 import { type NodeHealth, readinessOf, type TenantsHealth, troublesIn } from './http/readiness.ts';
 import { addOldNodeMetrics } from './old-metrics.ts';
 import type { RequestMetrics } from './request-metrics.ts';
+import { meterSnapshots } from './snapshot-ages.ts';
+import { type SnapshotRouteParts, snapshotRoutes } from './snapshot-routes.ts';
 
 const MEMBERSHIPS = ['voting', 'starting', 'quarantined', 'replaced'] as const;
 
@@ -185,11 +188,12 @@ export function startMetricsListener(
   address: Address,
   support?: (received: SignedHttpMessage) => Promise<Answer>,
   dataDir?: string,
-  snapshotRoutes?: Readonly<Record<string, Page>>,
+  snapshots?: SnapshotRouteParts,
 ): Promise<Listener> {
   const { vault } = node;
   const type = 'application/json';
   const durability = meterDurability(registry, vault, (id) => node.names.get(id) ?? id);
+  meterSnapshots(registry, () => snapshots?.ages.sites ?? []);
   const readHealth = meterHealth(registry, node);
   const readExpiries = meterExpiries(registry, node);
   const refresh = async () => {
@@ -212,7 +216,7 @@ export function startMetricsListener(
       '/health': HEALTH_PAGE,
       '/ready': ready,
       '/shares': shares,
-      ...snapshotRoutes,
+      ...(snapshots && snapshotRoutes(snapshots)),
       '/repairs': { type, text: async () => JSON.stringify((await vault.health()).repairs ?? []) },
       ...(support && { '/account': { type, method: 'POST', text: support } }),
       ...(dataDir && { '/copies': { type, method: 'POST', text: serveCopies(vault, node.names, dataDir) } }),

@@ -32,7 +32,7 @@ import { leafCredentials } from './peers/credentials.ts';
 import { startPeerListener } from './peers/listener.ts';
 import { createMetrics } from './request-metrics.ts';
 import { NodeService } from './service.ts';
-import { snapshotRoutes } from './snapshot-routes.ts';
+import { SnapshotAges } from './snapshot-ages.ts';
 import { KnownSpares, sparesTask } from './spares.ts';
 import type { Starting } from './starting.ts';
 import { startBundleTask } from './tasks/bundle.ts';
@@ -186,7 +186,8 @@ export async function startNetwork(server: OpenServer) {
       headers: Object.fromEntries(Object.entries(headers).map(([name, value]) => [name, String(value)])),
       body,
     });
-  const forSnapshots = snapshotRoutes({ call, spares, secretDigest: config.snapshotSecretDigest });
+  const ages = new SnapshotAges({ fleet, verify, spares, names, dataDir: config.dataDir });
+  const forSnapshots = { call, spares, ages, secretDigest: config.snapshotSecretDigest };
   await server.starting.close();
   const metrics =
     config.metrics &&

@@ -6,24 +6,37 @@ import type { Page } from '#platform/server';
 import { toErrorData } from '#platform/system';
 import { codes, fail, HoldfastError, utf8 } from '#protocol/base';
 import { decodeText, encodeText, hash } from '#protocol/formats';
-import { SNAPSHOT_PAGE_LENGTH_MAX, type SnapshotOperation, snapshotOperations } from '#protocol/member';
+import { SNAPSHOT_PAGE_LENGTH_MAX, snapshotApi, snapshotOperations } from '#protocol/member';
 import type * as v from '#protocol/schema';
 import type { Call } from '../core/socket/channel.ts';
 import type { CoreOperations } from '../core/socket/protocol.ts';
+import type { SnapshotAges } from './snapshot-ages.ts';
 import type { KnownSpares } from './spares.ts';
 
 export interface SnapshotRouteParts {
   readonly call: Call<CoreOperations>;
   readonly spares: Pick<KnownSpares, 'statements'>;
+  readonly ages: SnapshotAges;
   readonly secretDigest: string | undefined;
 }
 
-export function snapshotRoutes({ call, spares, secretDigest }: SnapshotRouteParts): Record<string, Page> {
+export function snapshotRoutes({
+  call,
+  spares,
+  ages,
+  secretDigest,
+}: SnapshotRouteParts): Record<string, Page> {
   const routes: Record<string, Page> = {};
-  for (const op of Object.keys(snapshotOperations) as SnapshotOperation[])
+  for (const op of Object.keys(snapshotOperations) as (keyof typeof snapshotOperations)[])
     routes[`/snapshot/${op}`] = guarded<unknown>(secretDigest, snapshotOperations[op], (body) =>
       op === 'beginSnapshot' ? call(op, { spares: spares.statements }) : call(op, body as never),
     );
+  routes['/snapshot/report'] = guarded(secretDigest, snapshotApi.report, ({ parts, receipt }) => {
+    if (parts) ages.noteSnapshot(parts);
+    if (receipt) ages.noteDrill(receipt);
+    return {};
+  });
+  routes['/snapshots'] = { type: 'application/json', text: async () => JSON.stringify(ages.sites) };
   return routes;
 }
 

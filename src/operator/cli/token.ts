@@ -21,6 +21,7 @@ import { readConfig } from '#node/config';
 import { type Cell, EXIT, jsonOf, print, printJson, printTable, say } from '#platform/output';
 import { askFor } from '#platform/prompts';
 import { Secret } from '#protocol/base';
+import { type DrillOptions, endDrill, receiptOption } from './drill-result.ts';
 
 interface Options {
   readonly config?: string;
@@ -106,34 +107,18 @@ function drill(): Command {
     .option('--pin-fd <n>', 'file descriptor to read the PIN from (default: ask for it)', Number)
     .option('--profile <name>', 'use this profile instead of detecting the HSM')
     .option('--json', 'print JSON')
-    .action(async (file: string, options: Options) => {
+    .addOption(receiptOption())
+    .action(async (file: string, options: Options & DrillOptions) => {
       warnOfSpy();
       const records = await open(file);
       const config = await openConfigOf(options);
       const result = await drillSpare(config, records.readLines());
-      if (options.json) printJson(result);
-      else showDrill(result, file);
-      if (result.opened === 0 || result.failed + result.lacking > 0) process.exitCode = EXIT.failure;
+      endDrill(result, file, options);
     })
     .addHelpText(
       'after',
       '\nEnds with 1 unless all shares open.\n\nExample:\n  holdfast token drill copies.jsonl --module /usr/lib/softhsm/libsofthsm2.so --label node-1-spare',
     );
-}
-
-function showDrill(result: Awaited<ReturnType<typeof drillSpare>>, file: string): void {
-  const { site, opened, failed, lacking } = result;
-  const all = opened + failed + lacking;
-  print(`This token opens ${opened} of ${all} shares of ${site}.`);
-  if (failed > 0) print(`Copies that do not open: ${failed}. Do not rely on this spare.`);
-  if (lacking > 0) print(`Shares without a copy for this token: ${lacking}.`);
-  if (all === 0) print('The file has no shares, so this proves nothing.');
-  if ('snapshot' in result)
-    return print(
-      `It is the snapshot ${result.snapshot} of the fleet ${result.fleet}, taken at ${result.taken}.`,
-    );
-  if (all > 0 && lacking === all) print(`Is it the spare of ${site}?`);
-  print(`Now destroy ${file}: it keeps shares that nodes may erase.`);
 }
 
 /** The file holds no PIN and no key, but the token's serial number. */

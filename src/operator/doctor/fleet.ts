@@ -18,6 +18,7 @@ import { parse } from '#protocol/schema';
 import { describeSpread } from '#protocol/trust';
 import { fetchCounts } from '../clients/shares.ts';
 import { fetchCertificate } from '../clients/tls-certificate.ts';
+import { snapshotDuties } from '../snapshot/duties.ts';
 import { FleetMonitor } from '../status-page/monitor.ts';
 import { certificateDuty, checkAuthorities } from './certificates.ts';
 import { checkClock, hostOf, isExample } from './network.ts';
@@ -186,6 +187,7 @@ async function checkSpares(report: Report, metrics: readonly string[]): Promise<
   if (counts.spares === undefined) spareDuty(report, 'SITE', 'none');
   for (const { name, hasSpare, lacking } of counts.spares ?? [])
     spareDuty(report, name, hasSpare ? lacking || 'current' : 'none');
+  report.duties.push(...(await snapshotDuties(metrics)));
 }
 
 /** Asks the node on this machine. @returns whether it runs */

@@ -8,7 +8,7 @@ import {
   type SnapshotOperation,
   type SnapshotReply,
   type SnapshotRequest,
-  snapshotOperations,
+  snapshotApi,
 } from '#protocol/member';
 import type * as v from '#protocol/schema';
 
@@ -37,7 +37,7 @@ export function snapshotNodes({ metrics, secretFile }: NodeAccess): SnapshotNode
   return [...new Set(metrics.map(originOf))].map((url) => ({
     url,
     call: async (op, body) => {
-      const { request, reply }: Record<'request' | 'reply', v.Schema> = snapshotOperations[op];
+      const { request, reply }: Record<'request' | 'reply', v.Schema> = snapshotApi[op];
       const headers = { authorization: `Bearer ${secret.reveal()}` };
       const answer = await client
         .read(`${url}/snapshot/${op}`, { method: 'POST', headers, body: encodeText(request, body) })

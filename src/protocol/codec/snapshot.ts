@@ -83,7 +83,20 @@ export const snapshotOperations = {
   endRestore: { request: empty, reply: empty },
 } as const;
 
-type Operations = typeof snapshotOperations;
+/** All routes. The server itself takes reports of a saved snapshot, and of a drill (`node/drilled`). */
+export const snapshotApi = {
+  ...snapshotOperations,
+  report: {
+    request: v.strictObject({ parts: v.optional(parts), receipt: v.optional(signedStatement) }),
+    reply: empty,
+  },
+} as const;
+
+/** GET /snapshots: for each site with a spare, in milliseconds since 1970; 0 for never. */
+export const siteAges = v.array(v.object({ name: v.text(255), snapshotMs: v.int(0), drilledMs: v.int(0) }));
+export type SiteAges = v.Output<typeof siteAges>;
+
+type Operations = typeof snapshotApi;
 export type SnapshotOperation = keyof Operations;
 export type SnapshotRequest<Op extends SnapshotOperation> = v.Output<Operations[Op]['request']>;
 export type SnapshotReply<Op extends SnapshotOperation> = v.Output<Operations[Op]['reply']>;

@@ -214,4 +214,5 @@ export {
   signMessage,
   tryVerify,
   type Verify,
+  verifySigned,
 } from '../statements/signed.ts';

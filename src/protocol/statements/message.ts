@@ -182,6 +182,8 @@ const shapes = {
     incomplete: u32,
     unrestorable: u32,
   },
+  /** The member's spare has opened this snapshot, taken at `time`. It signs with its own key, without a chain. */
+  'node/drilled': { snapshot: id, time: u64, opened: u32, lacking: u32 },
   /** The last statement of a replaced token: this sealing key is destroyed. */
   'node/destroyed': { incarnation: u32, sealingKey: point },
   /** The member's copy of its share for its spare, the next incarnation (registration/copy.ts). */

@@ -3,9 +3,13 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { SnapshotCipher } from '../../../src/hsm/pkcs11/snapshot-cipher.ts';
+import { SnapshotAges } from '../../../src/node/server/snapshot-ages.ts';
 import { scanSnapshot } from '../../../src/operator/snapshot/file.ts';
+import { fastVerify } from '../../../src/platform/openssl/verify.ts';
 import { HoldfastError } from '../../../src/protocol/base/errors.ts';
+import { decodeText } from '../../../src/protocol/codec/json.ts';
 import { firstPartDigest } from '../../../src/protocol/codec/snapshot.ts';
+import { signedStatement } from '../../../src/protocol/codec/values.ts';
 import { Person } from '../person.ts';
 import { SITES, SparedFleet } from './spared-fleet.ts';
 
@@ -78,4 +82,27 @@ test('of two snapshots at once, the earlier one fails', async () => {
   const [earlier, later] = keys.map((key) => node.call('snapshotPage', { digest: firstPartDigest(key) }));
   await expect(earlier).rejects.toMatchObject({ code: 'superseded' });
   expect(await later).toHaveProperty('page');
+});
+
+test("a drill has the age of its snapshot, and counts only with the spare's own signature", async () => {
+  const { first, spares } = fleet;
+  const start = () =>
+    new SnapshotAges({
+      fleet: first.fleet,
+      verify: fastVerify(),
+      spares,
+      names: new Map(),
+      dataDir: first.state.folder,
+    });
+  const old = await fleet.take();
+  const receipt = decodeText(signedStatement, (await fleet.drill('spare-0')).receipt!, 'the receipt');
+  first.laterMs += 86_400_000;
+  const newest = await fleet.take();
+  for (const { parts } of [newest, old]) start().noteSnapshot(parts);
+  start().noteDrill(receipt);
+  expect(start().sites).toMatchObject(
+    [old.takenMs, 0, 0].map((drilledMs) => ({ snapshotMs: newest.takenMs, drilledMs })),
+  );
+  const signature = await first.token(0).sign(receipt.bytes);
+  expect(() => start().noteDrill({ ...receipt, signature })).toThrow('does not verify');
 });

@@ -77,7 +77,8 @@ export class SparedFleet {
     const handlers = snapshotHandlers(() => at.core(site));
     return {
       url: `node-${site}`,
-      call: async (op, body) => handlers[op]({ ...body, spares: this.spares.statements } as never) as never,
+      call: async (op, body) =>
+        handlers[op as keyof typeof handlers]({ ...body, spares: this.spares.statements } as never) as never,
     };
   }
 

@@ -158,6 +158,12 @@ export const LAYOUTS: Record<MessageType, Layout> = {
     ['incomplete', 'u32'],
     ['unrestorable', 'u32'],
   ],
+  'node/drilled': [
+    ['snapshot', 'id'],
+    ['time', 'u64'],
+    ['opened', 'u32'],
+    ['lacking', 'u32'],
+  ],
   'node/destroyed': [
     ['incarnation', 'u32'],
     ['sealingKey', 'point'],
@@ -265,6 +271,7 @@ export const SAMPLES: { readonly [T in MessageType]: Message<T> } = {
     incomplete: 2,
     unrestorable: 1,
   },
+  'node/drilled': { ...head, snapshot: idNamed('snapshot'), time: 1_800_000_000n, opened: 68, lacking: 2 },
   'node/destroyed': { ...head, incarnation: 1, sealingKey: new Uint8Array(33).fill(3) },
   'node/copy': { ...slot, incarnation: 1, from, ...copy },
   'tenant/free': { ...head, slot: idNamed('slot'), owner: new Uint8Array(33).fill(2), until: 1_800_000_000n },

@@ -2,11 +2,12 @@
 import { Command } from 'commander';
 import { EXIT, print, say } from '#platform/output';
 import { readJsonLine, writeAtomically } from '#platform/system';
-import { jsonText } from '#protocol/base';
-import { parseEntry } from '#protocol/formats';
+import { fail, jsonText } from '#protocol/base';
+import { decodeText, parseEntry, signedStatement } from '#protocol/formats';
 import { type NodeAccess, snapshotNodes } from '../../snapshot/client.ts';
 import { scanSnapshot } from '../../snapshot/file.ts';
 import { pinnedEntryFor, planRestore } from '../../snapshot/proposal.ts';
+import { reportToNodes } from '../../snapshot/report.ts';
 import { restoreSnapshot } from '../../snapshot/restore.ts';
 import { takeSnapshot } from '../../snapshot/take.ts';
 import { selectFleet } from './select-fleet.ts';
@@ -15,7 +16,7 @@ const ACCESS =
   '--secret-file snapshot.secret --metrics http://10.0.1.5:9464 http://10.0.2.5:9464 http://10.0.3.5:9464';
 
 export function snapshotCommands(): Command[] {
-  return [snapshot(), proposeRestore(), restore()];
+  return [snapshot(), reportDrill(), proposeRestore(), restore()];
 }
 
 function atNodes(name: string, description: string, example: string): Command {
@@ -44,11 +45,33 @@ function snapshot(): Command {
       const taken = await takeSnapshot(entry, selectFleet(entry, options.fleet), nodes, file);
       for (const warning of taken.warnings) say(`warning: ${warning}`);
       print(`Saved ${taken.records} records from ${taken.parts.length} nodes: snapshot ${taken.digest}`);
-      if (taken.isRestorable) return;
+      if (taken.isRestorable) {
+        const parts = taken.parts.map(({ key, signed }) => ({ key, signed }));
+        for (const why of await reportToNodes(nodes, { parts })) say(`warning: not recorded: ${why}`);
+        return;
+      }
       say(
         'It would not restore every key, so keep the one before. Take another when "holdfast operator shares" calls the spares current.',
       );
       process.exitCode = EXIT.incomplete;
+    });
+}
+
+function reportDrill(): Command {
+  return atNodes(
+    'report-drill',
+    'tell the nodes that a spare has passed a drill, for doctor and the alerts',
+    'receipt.json',
+  )
+    .argument('<receipt>', 'from a drill with --receipt')
+    .action(async (file: string, access: NodeAccess) => {
+      const receipt = decodeText(signedStatement, readJsonLine(file, 'the receipt'), file);
+      const nodes = snapshotNodes(access);
+      const failures = await reportToNodes(nodes, { receipt });
+      if (failures.length === nodes.length)
+        fail('not-allowed', `no node takes the receipt: ${failures.join('; ')}`);
+      for (const why of failures) say(`warning: not recorded: ${why}`);
+      print('The drill is recorded.');
     });
 }
 

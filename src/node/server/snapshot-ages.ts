@@ -1,0 +1,111 @@
+/**
+ * When the operator last saved a snapshot, and drilled each spare. Both are dated by the snapshot's signed time, so
+ * repeating an old report gains nothing. They count only for the spares that the sites have now.
+ */
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Gauge, type Registry } from 'prom-client';
+import { writeAtomically } from '#platform/system';
+import { fail, type Id } from '#protocol/base';
+import {
+  decodeText,
+  type Fleet,
+  keyId,
+  type Signed,
+  tryVerify,
+  type Verify,
+  verifySigned,
+} from '#protocol/formats';
+import { type SiteAges, type SnapshotPart, verifySnapshot } from '#protocol/member';
+import * as v from '#protocol/schema';
+import type { NodeNames } from '../core/log.ts';
+import type { KnownSpares } from './spares.ts';
+
+/** By the id of a spare's sealing key. */
+const times = v.record(v.string(), v.int(0));
+const saved = v.object({ snapshotMs: times, drilledMs: times });
+
+interface AgesParts {
+  readonly fleet: Fleet;
+  readonly verify: Verify;
+  readonly spares: Pick<KnownSpares, 'all'>;
+  readonly names: NodeNames;
+  readonly dataDir: string;
+}
+
+export class SnapshotAges {
+  readonly #parts: AgesParts;
+  readonly #file: string;
+  readonly #times: v.Output<typeof saved>;
+
+  constructor(parts: AgesParts) {
+    this.#parts = parts;
+    this.#file = join(parts.dataDir, 'snapshots.json');
+    const text = existsSync(this.#file) ? readFileSync(this.#file, 'utf8') : '';
+    // The next reports replace a damaged file.
+    this.#times = tryVerify(() => decodeText(saved, text, this.#file)) ?? { snapshotMs: {}, drilledMs: {} };
+  }
+
+  get sites(): SiteAges {
+    const { spares, names } = this.#parts;
+    return [...spares.all].map(([node, { spareSealingKey }]) => ({
+      name: names.get(node) ?? node,
+      snapshotMs: this.#times.snapshotMs[keyId(spareSealingKey)] ?? 0,
+      drilledMs: this.#times.drilledMs[keyId(spareSealingKey)] ?? 0,
+    }));
+  }
+
+  /** @throws as `verifySnapshot` */
+  noteSnapshot(parts: readonly SnapshotPart[]): void {
+    const { takenMs, recipients } = verifySnapshot(this.#parts.fleet, parts, this.#parts.verify);
+    this.#note(
+      'snapshotMs',
+      recipients.map(({ to }) => to),
+      takenMs,
+    );
+  }
+
+  /** @throws `not-signed` unless a site's present spare signed it */
+  noteDrill(receipt: Signed): void {
+    const { fleet, spares, verify } = this.#parts;
+    const spareOf = (node: Id) =>
+      spares.all.get(node) ?? fail('not-signed', 'this node knows no spare of that site');
+    const { signer, time } = verifySigned(
+      'node/drilled',
+      receipt,
+      fleet.id,
+      (node) => spareOf(node).spareIdentityKey,
+      verify,
+    );
+    this.#note('drilledMs', [spareOf(signer).spareSealingKey], 1000 * Number(time));
+  }
+
+  #note(what: keyof v.Output<typeof saved>, keys: readonly Uint8Array[], atMs: number): void {
+    const known = this.#times[what];
+    for (const key of keys.map(keyId)) known[key] = Math.max(known[key] ?? 0, atMs);
+    writeAtomically(this.#file, JSON.stringify(this.#times));
+  }
+}
+
+export function meterSnapshots(registry: Registry, sites: () => SiteAges): void {
+  const gauge = (what: 'snapshotMs' | 'drilledMs', name: string, help: string): Gauge =>
+    new Gauge({
+      name: `holdfast_${name}_timestamp_seconds`,
+      help,
+      labelNames: ['node'],
+      registers: [registry],
+      collect() {
+        for (const site of sites()) this.set({ node: site.name }, site[what] / 1000);
+      },
+    });
+  gauge(
+    'snapshotMs',
+    'snapshot',
+    "Time of the newest saved snapshot for this site's spare; 0 if there is none",
+  );
+  gauge(
+    'drilledMs',
+    'drill',
+    "Time of the newest snapshot that this site's spare opened in a drill; 0 if there is none",
+  );
+}

@@ -1,0 +1,12 @@
+/** Tells the nodes of a saved snapshot or a passed drill, for `doctor` and the alerts. */
+import type { SnapshotRequest } from '#protocol/member';
+import type { SnapshotNode } from './client.ts';
+
+/** @returns the cause at each node that did not take it */
+export async function reportToNodes(
+  nodes: readonly SnapshotNode[],
+  report: SnapshotRequest<'report'>,
+): Promise<string[]> {
+  const results = await Promise.allSettled(nodes.map((node) => node.call('report', report)));
+  return results.flatMap((one) => (one.status === 'rejected' ? (one.reason as Error).message : []));
+}
