@@ -1,5 +1,5 @@
 /** Deposits and deletes one way in. `VaultClient` documents these operations. */
-import { fail, Secret } from '#protocol/base';
+import { fail, type Id, Secret } from '#protocol/base';
 import {
   type Client,
   type ClientMachine,
@@ -17,6 +17,7 @@ import {
   type SlotAddress,
   type WayIn,
 } from '#protocol/formats';
+import { loadKept, saveKept } from './kept-registration.ts';
 import { dealAgain, dealRegistration, dealTombstone } from './make-registration.ts';
 import { memoryMemos } from './memo-store.ts';
 import { type Input, ownerOf } from './open-secret.ts';
@@ -29,7 +30,7 @@ interface Account {
   holds(way: WayIn): Promise<'registration' | 'lost' | 'votes' | 'nothing'>;
   hasUnfinished(way: WayIn): Promise<boolean>;
   remove(way: WayIn, options: RemoveOptions): Promise<Deposited>;
-  slot(way: WayIn): string;
+  slot(way: WayIn): Id;
   status(way: WayIn): Promise<SlotStatus>;
 }
 
@@ -112,10 +113,16 @@ export class Depositor {
     return this.#send(overtaken, {}, false);
   }
 
-  #send(deal: Deal, permission: Permission = {}, mayDeal = true): Promise<Deposited> {
+  async #send(deal: Deal, permission: Permission = {}, mayDeal = true): Promise<Deposited> {
     // Whoever finished it later would not know what it was based on.
     const forgetful = permission.basedOn !== undefined && { memos: memoryMemos() };
-    return this.#run((client) => deposit(client, permission, mayDeal), { deal, ...forgetful });
+    const outcome = await this.#run((client) => deposit(client, permission, mayDeal), { deal, ...forgetful });
+    // A status shows no copies, and without them no spare opens the record after a restore.
+    const slot = this.#account.slot(this.#place.way);
+    const kept =
+      forgetful && outcome.kind === 'deposited' ? await loadKept(forgetful.memos, slot) : undefined;
+    if (kept?.copies) await saveKept(this.#session.memos, slot, kept);
+    return outcome;
   }
 
   /**

@@ -1,17 +1,27 @@
 /**
  * Keeps the latest proven registration that a device has made or seen, and brings it back if all nodes lose
- * it (docs/spec/protocol.md, "Lost records"). It has a memo of its own, which earlier releases never read.
+ * it (docs/spec/protocol.md, "Lost records") or are restored from before it (docs/spec/restore.md).
+ * It has a memo of its own, which earlier releases never read.
  */
 import { type Id, utf8 } from '#protocol/base';
 import {
   type Client,
   type ClientMachine,
   fetchStatus,
+  isAtMost,
   type PendingDeposit,
   type SlotStatus,
   sendActivation,
 } from '#protocol/client';
-import { decodeMessage, type Fleet, hash, slotId } from '#protocol/formats';
+import {
+  ALL_WAYS,
+  decodeMessage,
+  type Fleet,
+  hash,
+  KEY_HISTORY,
+  slotId,
+  type WayIn,
+} from '#protocol/formats';
 import type { MemoStore } from './memo-store.ts';
 
 const memoOf = (slot: Id): Id => hash(utf8(`registration ${slot}`));
@@ -37,22 +47,31 @@ export async function keepDeposited(memos: MemoStore, slot: Id, deposit?: Pendin
 
 /**
  * Reads the status. Brings a lost record back if this device has it, and keeps a newer one.
- * @param run runs a machine for the slot
+ * @param run runs a machine for a slot of the account
  */
 export async function statusWithRepair(
   memos: MemoStore,
   { fleet, place }: Pick<Client, 'fleet' | 'place'>,
-  run: <T>(start: (client: Client) => ClientMachine<T>) => Promise<T>,
+  run: <T>(way: WayIn, start: (client: Client) => ClientMachine<T>) => Promise<T>,
 ): Promise<SlotStatus> {
   const slot = slotId(place);
-  const status = await run(fetchStatus);
+  const status = await run(place.way, fetchStatus);
   await keepSeen(memos, fleet, status);
-  if (!status.lost) return status;
-  const kept = await loadKept(memos, slot);
-  if (kept === undefined || !status.reports.some((one) => one.generation === generationOf(kept)))
-    return status;
-  await run(() => sendActivation(kept));
-  return run(fetchStatus);
+  const { lost, reports } = status;
+  // Only successors restore a snapshot.
+  const kept = lost || reports.some(({ as }) => as.chain) ? await loadKept(memos, slot) : undefined;
+  if (kept === undefined) return status;
+  const isCounted = reports.some((one) => one.generation === generationOf(kept));
+  const isBehind = isAtMost({ fleet }, status, 'generation', generationOf(kept) - 1);
+  if (!(lost ? isCounted : isBehind)) return status;
+  // Any restored slot gives an old key its say. This one comes last, so that a cut leaves the sign to go on.
+  for (const way of lost ? [] : [...ALL_WAYS, KEY_HISTORY]) {
+    const other = slotId({ ...place, way });
+    const record = other !== slot && (await loadKept(memos, other));
+    if (record) await run(way, () => sendActivation(record));
+  }
+  await run(place.way, () => sendActivation(kept));
+  return run(place.way, fetchStatus);
 }
 
 /** Keeps the registration of a status, if it is newer. */

@@ -11,7 +11,7 @@ import {
   requireShown,
   type SlotStatus,
 } from '#protocol/client';
-import type { SlotAddress } from '#protocol/formats';
+import type { SlotAddress, WayIn } from '#protocol/formats';
 import { keepSeen, statusWithRepair } from './kept-registration.ts';
 import { emptyIfUnknown } from './old-names.ts';
 import type { Input } from './open-secret.ts';
@@ -24,15 +24,17 @@ export interface SlotClient {
   readonly session: Session;
   readonly place: SlotAddress;
   run<T>(start: (client: Client) => ClientMachine<T>, inputs?: Inputs): Promise<T>;
+  /** As `run`, for any slot of the account. */
+  runAt<T>(way: WayIn, start: (client: Client) => ClientMachine<T>): Promise<T>;
   push(): Promise<boolean>;
 }
 
 export async function readSlotStatus({
   session: { fleet, memos },
   place,
-  run,
+  runAt,
 }: SlotClient): Promise<SlotStatus> {
-  const asked = statusWithRepair(memos, { fleet, place }, run);
+  const asked = statusWithRepair(memos, { fleet, place }, runAt);
   return requireShown({ fleet }, await asked.catch(emptyIfUnknown(place.way)));
 }
 

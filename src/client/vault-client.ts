@@ -390,7 +390,8 @@ export class VaultClient {
 
   #at(way: WayIn): SlotClient {
     const slot = { id: this.slot(way), session: this.#session, place: this.#place(way) };
-    return { ...slot, run: (start, inputs) => this.run(way, start, inputs), push: () => this.push(way) };
+    const runAt = this.run.bind(this);
+    return { ...slot, runAt, run: (start, inputs) => runAt(way, start, inputs), push: () => this.push(way) };
   }
 
   #place(way: WayIn): SlotAddress {

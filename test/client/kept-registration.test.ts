@@ -1,11 +1,13 @@
 /** A device tells a lost record from a healthy one, and brings back what it has seen, whichever stores go back. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { statusWithRepair } from '../../src/client/kept-registration.ts';
+import { saveKept, statusWithRepair } from '../../src/client/kept-registration.ts';
 import { type MemoStore, memoryMemos } from '../../src/client/memo-store.ts';
 import { NO_ID } from '../../src/protocol/base/bytes.ts';
 import type { Client, ClientEffect, ClientMachine } from '../../src/protocol/quorum/client/effects.ts';
+import { fetchStatus } from '../../src/protocol/quorum/client/status.ts';
 import { isRefusal } from '../../src/protocol/quorum/requests.ts';
+import { ALL_WAYS, KEY_HISTORY, PASSCODE, slotId, type WayIn } from '../../src/protocol/registration/slot.ts';
 import { decodeMessage } from '../../src/protocol/statements/message.ts';
 import { accepted, Bench } from '../protocol/quorum/bench.ts';
 import type { Deal } from '../simulation/cryptography.ts';
@@ -27,7 +29,7 @@ function statusAt(bench: Bench, { registration }: Deal, memos: MemoStore) {
     });
     return { said, refused: [], standing: bench.members[via]!.records.get(registration.slot)?.standing };
   };
-  return statusWithRepair(memos, client, async <T>(start: (client: Client) => ClientMachine<T>) => {
+  return statusWithRepair(memos, client, async <T>(_: WayIn, start: (client: Client) => ClientMachine<T>) => {
     const machine = start(client);
     let step = machine.next();
     while (!step.done) step = machine.next(perform(step.value));
@@ -60,6 +62,32 @@ test('a key is called lost exactly if no store and not this device has its lates
       if (!lost && !backTo.includes(3))
         for (const member of bench.members)
           accepted(member.handle(bench.attempt('attempt-vote', last, 2, Uint8Array.of(2), shown)));
+    }),
+  );
+});
+
+test('a device sends all its records exactly if successors are behind it, and the one that shows that last', async () => {
+  const bench = new Bench();
+  const deal = bench.deal(1);
+  bench.activateEverywhere(deal);
+  const status = await statusAt(bench, deal, memoryMemos());
+  const { place } = deal.registration.core;
+  const others = fc.subarray([...ALL_WAYS.filter((way) => way !== PASSCODE), KEY_HISTORY]);
+  await fc.assert(
+    fc.asyncProperty(others, fc.nat(3), fc.boolean(), async (ways, behind, isReplaced) => {
+      const memos = memoryMemos();
+      for (const way of [PASSCODE, ...ways]) await saveKept(memos, slotId({ ...place, way }), status.proof);
+      const reports = status.reports.map((one, i) => ({
+        ...one,
+        generation: i < behind ? 0 : 1,
+        as: { ...one.as, ...(isReplaced && { chain: new Uint8Array(97) }) },
+      }));
+      const sent: WayIn[] = [];
+      await statusWithRepair(memos, { fleet: bench.fleet, place }, async (way, start: unknown) => {
+        if (start !== fetchStatus) sent.push(way);
+        return { reports, locked: false } as never;
+      });
+      expect(sent).toEqual(isReplaced && behind >= bench.fleet.quorum ? [...ways, PASSCODE] : []);
     }),
   );
 });

@@ -15,6 +15,7 @@ import { TestFleet } from './fleet.ts';
 
 const SECRET = 'a'.repeat(64);
 const WAIT_MS = 600_000;
+const ROTATED = '830947';
 const passcode = '271828';
 
 async function type(...args: string[]): Promise<string> {
@@ -125,6 +126,7 @@ describe.each(['pinned', 'over-the-air'] as const)('a fleet that is %s', { timeo
   });
 
   test('comes back from two spares, once that is approved', async () => {
+    await onDevice('laptop', ['rotate'], { passcode, 'new-passcode': ROTATED });
     await fleet.kill(1, 2, 3);
     await type('dev', 'start-spare', 'node-1', 'node-2', '--dir', fleet.folder);
     const restore = ['operator', 'restore', at('snapshot'), ...access(2)];
@@ -142,5 +144,14 @@ describe.each(['pinned', 'over-the-air'] as const)('a fleet that is %s', { timeo
     await setUp('phone');
     await onDevice('phone', ['restore', at('backup'), '--to', at('restored')], { passcode });
     expect(readFileSync(at('restored/a'), 'utf8')).toBe('hello');
+  });
+
+  test('gets a later rotation back from the device that made it', async () => {
+    await onDevice('laptop', ['status']);
+    await setUp('tablet');
+    const restore = ['restore', at('backup'), '--to', at('again')];
+    expect(await new Device(at('tablet')).run(restore, { passcode })).toMatchObject({ code: 3 });
+    await onDevice('tablet', restore, { passcode: ROTATED });
+    expect(readFileSync(at('again/a'), 'utf8')).toBe('hello');
   });
 });
