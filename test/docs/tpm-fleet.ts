@@ -103,10 +103,10 @@ export async function tpmFleet(kind: Hosts, timeout: number) {
       }
   }
 
-  async function tryPublish() {
+  async function tryPublish(command = PUBLISH) {
     const socket = 'operator/desk/custodians';
     let isOver = false;
-    const publishing = operator.try(PUBLISH).finally(() => {
+    const publishing = operator.try(command).finally(() => {
       isOver = true;
     });
     await expect.poll(() => isOver || existsSync(vault(socket)), PATIENT).toBe(true);
@@ -259,6 +259,7 @@ export async function tpmFleet(kind: Hosts, timeout: number) {
       room,
       hosts,
       serving,
+      sites,
       file,
       witnessPort,
       agent,

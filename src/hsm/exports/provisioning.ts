@@ -4,6 +4,7 @@ export { parseCertificateRequest, requestCertificate } from '../provisioning/cer
 export { certifySpare, type SpareToken } from '../provisioning/certify-spare.ts';
 export type { HsmReport } from '../provisioning/check/index.ts';
 export { PAGES_DEFAULT } from '../provisioning/creation.ts';
+export type { SnapshotDrill } from '../provisioning/drill-snapshot.ts';
 export type { Fact, Facts } from '../provisioning/facts.ts';
 export type { Contents, Finding } from '../provisioning/inspect.ts';
 export type { Targets } from '../provisioning/misuse.ts';

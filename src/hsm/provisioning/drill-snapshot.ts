@@ -1,4 +1,6 @@
 /** The drill against a snapshot: a spare opens every part, and tries each share of its site as drill.ts does. */
+import { once } from 'node:events';
+import { PassThrough } from 'node:stream';
 import { fastVerify } from '#platform/openssl';
 import { equalBytes, fail, type Id, isoSeconds } from '#protocol/base';
 import {
@@ -72,6 +74,23 @@ export function drillSnapshot(config: OpenConfig, lines: AsyncIterable<string>):
       ...(hasPassed && { receipt: encodeText(signedStatement, signed) }),
     };
   });
+}
+
+/** Takes the next lines of a snapshot. No lines mean the end, and only that gives the result. */
+export type DrillFeed = (lines: readonly string[]) => Promise<SnapshotDrill | undefined>;
+
+/** For an appliance, which has no room for the file. */
+export function beginDrill(config: OpenConfig): DrillFeed {
+  const pipe = new PassThrough({ objectMode: true });
+  const result = drillSnapshot(config, pipe);
+  // The next call reports it.
+  result.catch(() => undefined);
+  return async (lines) => {
+    for (const line of lines) if (!pipe.write(line)) await Promise.race([result, once(pipe, 'drain')]);
+    if (lines.length > 0) return undefined;
+    pipe.end();
+    return result;
+  };
 }
 
 /** Counts each slot once, with its latest registration in any part. */

@@ -20,6 +20,7 @@ import { adoptToken, changesPins } from './adopt.ts';
 import { changePin } from './change-pin.ts';
 import { type Creation, openCreation } from './creation.ts';
 import { drillSpare } from './drill.ts';
+import { beginDrill, type DrillFeed } from './drill-snapshot.ts';
 import type { Facts } from './facts.ts';
 import type { Targets } from './misuse.ts';
 import { initialiseToken, readSlotInfo, type SlotConfig } from './slot.ts';
@@ -34,6 +35,7 @@ export interface CreationSlot extends SlotConfig {
 export type Pin = { readonly pin: string } | { readonly file: string };
 
 let creation: Creation | undefined;
+let feed: DrillFeed | undefined;
 let claims: Claims | undefined;
 const calls: string[] = [];
 const hook: CallHook = (call, describeArgs) => {
@@ -49,6 +51,11 @@ function opened(): Creation {
 const api = {
   readSlot,
   drill,
+  beginDrill({ slot: _, ...token }: CreationSlot, pin: Pin): void {
+    feed = beginDrill({ ...token, pin: readPin(pin) });
+  },
+  feedDrill: (lines: readonly string[]) =>
+    feed?.(lines) ?? fail('superseded', 'the drill was interrupted: begin it again'),
   changesPins: (slot: CreationSlot, pin: Pin): boolean => changesPins({ ...slot, pin: readPin(pin) }, hook),
   initialise: (slot: CreationSlot, soPin: Pin, pin: Pin): void =>
     void initialiseToken(slot, readPin(soPin), readPin(pin), hook),

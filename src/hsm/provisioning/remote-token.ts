@@ -9,6 +9,7 @@ import type { Secret } from '#protocol/base';
 import type { PinId } from '../pin/shares.ts';
 import { ModuleProcess, type ProcessOptions } from '../pkcs11/isolation/module-process.ts';
 import type { KeySpec } from '../pkcs11/roles.ts';
+import type { SnapshotDrill } from './drill-snapshot.ts';
 import type { Facts } from './facts.ts';
 import type { CreationSlot, Pin, TokenApi } from './remote-token-thread.ts';
 
@@ -97,6 +98,20 @@ export class RemoteToken {
     // The drill logs in by itself.
     this.close();
     return this.#call('drill', this.#slot, pin, file).finally(() => this.close());
+  }
+
+  /** Drills with a snapshot, some lines at a time, as `DrillFeed`. */
+  async drillSnapshot(lines: readonly string[], isFirst: boolean): Promise<SnapshotDrill | undefined> {
+    if (isFirst) {
+      this.close();
+      await this.#call('beginDrill', this.#slot, await this.#options.pin());
+    }
+    const result = await this.#call('feedDrill', lines).catch((error: unknown) => {
+      this.close();
+      throw error;
+    });
+    if (result) this.close();
+    return result;
   }
 
   /** @returns the keys of the spare that the token has certified, if any */

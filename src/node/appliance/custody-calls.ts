@@ -44,6 +44,11 @@ export function custodyCalls(custody: Custody, anchor: Anchor) {
       await custody.apply({ kind: 'extra-start', ...given });
       await anchor.grant(given.number);
     }),
+    /** Only counts and the receipt leave the token's process. */
+    drill: callWith(
+      v.strictObject({ lines: v.array(v.string()), isFirst: v.boolean() }),
+      ({ lines, isFirst }) => custody.use((token) => token.drillSnapshot(lines, isFirst)),
+    ),
     proveTakeover: callWith(v.string(), (succession) => proveTakeover(custody, succession)),
     retire: callWith(v.strictObject({ succession: v.string(), takeover: takeoverSchema }), (given) =>
       retire(custody, given.succession, given.takeover),

@@ -84,6 +84,7 @@ export class ApplianceToken implements CeremonyToken {
   readonly writeSpareMark = async () =>
     fail('not-allowed', 'the spare of this token must be on an appliance too');
   readonly drill = async () => fail('not-allowed', 'an appliance opens no copies for a ceremony');
+  readonly drillSnapshot = this.drill;
 
   async readSpareMark(): Promise<Uint8Array | undefined> {
     const keys = await this.#call<string | undefined>('readSpareMark');

@@ -3,6 +3,7 @@ import { Command, Option } from 'commander';
 import { EXIT, print, say } from '#platform/output';
 import type { Signer } from '../ceremony/transcript/signature.ts';
 import { vendorsOf } from '../deployment/appliance.ts';
+import { drillHost } from '../deployment/custody/drill.ts';
 import { advanceFirmware, type FirmwareOptions, type FirmwareStep } from '../deployment/custody/firmware.ts';
 import { advancePolicy, type PolicyStep } from '../deployment/custody/policy.ts';
 import { readmitHosts } from '../deployment/custody/readmit.ts';
@@ -15,6 +16,7 @@ import { DEPLOYMENT_FILE, readDeployment } from '../deployment/read.ts';
 import { readRelease } from '../deployment/release.ts';
 import { LineReader } from './ceremony/line-reader.ts';
 import { openSigningKey } from './ceremony/signing-key.ts';
+import { type DrillOptions, endDrill, receiptOption } from './drill-result.ts';
 
 interface Options {
   readonly key: string;
@@ -113,5 +115,20 @@ export function custodyCommands(): Command[] {
     );
     process.exitCode = EXIT.waiting;
   });
-  return [policy, firmware, readmit, retire];
+  const drill = command(
+    'drill',
+    "under TPM custody: prove that a spare opens a snapshot, and its site's shares",
+  )
+    .argument('<token>', 'the spare, such as node-1-spare-1')
+    .argument('<snapshot>', 'from "holdfast operator snapshot"')
+    .addOption(receiptOption())
+    .action(async (token: string, snapshot: string, options: Options & DrillOptions) => {
+      const history = new History(readDeployment(options.file));
+      endDrill(
+        await drillHost(history, token, snapshot, await openOperatorKey(options.key)),
+        snapshot,
+        options,
+      );
+    });
+  return [policy, drill, firmware, readmit, retire];
 }

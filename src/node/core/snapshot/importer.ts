@@ -20,7 +20,6 @@ import type { Driver } from '../driver.ts';
 import type { MemberParts } from '../member-parts.ts';
 import { completedProof, newParts, slotsOf } from '../proof-diff.ts';
 import { countLostRecords } from '../tasks/lost-records.ts';
-import type { TakeoverPort } from '../tasks/takeover.ts';
 
 const CENSUS = hash(utf8('restore'));
 const INVALID_PROOF: readonly Code[] = [
@@ -33,7 +32,6 @@ const INVALID_PROOF: readonly Code[] = [
 
 interface ImporterParts extends MemberParts {
   readonly syncToken?: () => void;
-  readonly takeover?: TakeoverPort | undefined;
 }
 
 /** A part that is being read. */
@@ -105,7 +103,6 @@ export class SnapshotImporter {
   }
 
   async #requireApproved(snapshot: Id): Promise<Restored> {
-    if (this.#parts.takeover) fail('not-allowed', 'a token in TPM custody restores no snapshot');
     const { restore } = this.#driver;
     await restore.load();
     const { own, isPending } = restore;

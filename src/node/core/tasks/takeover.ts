@@ -45,7 +45,8 @@ export function takeoverTask(
     if (hasMore) return PAGE_PAUSE_MS;
     const lacking = lost.size + (await countLostRecords(parts, stop, parts.fleet.id));
     if (stop.aborted) return undefined;
-    await agent.tookOver(`${lacking}`);
+    // A restored token cannot know what came after its snapshot, and the old host may have the only shares of that.
+    await agent.tookOver(`${Math.max(lacking, driver.restore.own ? 1 : 0)}`);
     return lacking === 0 ? undefined : RETRY_MS;
   };
 }

@@ -49,7 +49,7 @@ export async function retireHost(
   if (takeover.lacking > 0 && !stop)
     fail(
       'not-allowed',
-      `${inForce} lacks ${takeover.lacking} shares that ${token} may have. Bring all other nodes up, and try again in ten minutes. With --stop, ${token} stops for good all the same, and keeps its keys`,
+      `${inForce} lacks ${takeover.lacking} shares that ${token} may have. Bring all other nodes up, and try again in ten minutes. After a restore from a snapshot, one always counts as lacking. With --stop, ${token} stops for good all the same, and keeps its keys`,
     );
   const signature =
     (await askHost<string | undefined>(old.access, 'retire', { succession: file, takeover })) ??

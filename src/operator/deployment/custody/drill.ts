@@ -1,0 +1,49 @@
+/** `holdfast appliance drill`: sends a snapshot to the host of a spare, whose agent drills it. */
+import { open } from 'node:fs/promises';
+import type { SnapshotDrill } from '#hsm/provisioning';
+import { fail } from '#protocol/base';
+import { askHost, reachHost } from '../../appliance/custody.ts';
+import type { Signer } from '../../ceremony/transcript/signature.ts';
+import { scanSnapshot } from '../../snapshot/file.ts';
+import type { History } from '../history.ts';
+
+const BATCH_LENGTH = 1 << 20;
+
+export async function drillHost(
+  history: History,
+  spare: string,
+  path: string,
+  signer: Signer,
+): Promise<SnapshotDrill> {
+  const host =
+    history.tpmCustodyOf(spare)?.published.host ??
+    fail('not-allowed', `${spare} is no token in TPM custody. For others, use "holdfast token drill"`);
+  // A damaged file must not look like a damaged spare.
+  await scanSnapshot(path);
+  const { access } = await reachHost(host, signer);
+  let isFirst = true;
+  for await (const lines of batchesOf(path)) {
+    await askHost(access, 'drill', { lines, isFirst });
+    isFirst = false;
+  }
+  return askHost(access, 'drill', { lines: [], isFirst });
+}
+
+async function* batchesOf(path: string): AsyncGenerator<readonly string[]> {
+  const file = await open(path);
+  const lines: string[] = [];
+  let length = 0;
+  try {
+    for await (const line of file.readLines()) {
+      if (length >= BATCH_LENGTH) {
+        yield lines.splice(0);
+        length = 0;
+      }
+      lines.push(line);
+      length += line.length;
+    }
+    yield lines;
+  } finally {
+    await file.close();
+  }
+}
