@@ -12,7 +12,8 @@ import type { Session } from './session.ts';
 const ALIGNMENT = 16 << 10;
 /** So much is downloaded together, while the window before is used. */
 export const WINDOW_BYTES = 2 << 20;
-const WINDOW_CHUNKS = 1024;
+/** Each has some objects, which live as long as its window and so burden the garbage collector. */
+const WINDOW_CHUNKS = 256;
 
 export const alignDown = (offset: number): number => offset - (offset % ALIGNMENT);
 

@@ -24,7 +24,7 @@ import type { FailedItem, ItemInfo, Restored } from '../types.ts';
 import { readPieces } from './file-item.ts';
 
 const STAGING = '.holdfast-partial';
-const WRITE_BYTES = 1 << 20;
+const WRITE_BYTES = 256 << 10;
 /** With these, a file system refuses one name or file, and may take the others. */
 const REFUSALS = ['ENAMETOOLONG', 'EINVAL', 'EILSEQ', 'EFBIG', 'ENOENT'];
 
