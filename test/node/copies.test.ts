@@ -8,11 +8,15 @@ import { certifySpare } from '../../src/hsm/provisioning/certify-spare.ts';
 import { drillSpare } from '../../src/hsm/provisioning/drill.ts';
 import { enterEpoch } from '../../src/node/core/incarnation.ts';
 import { takeoverTask } from '../../src/node/core/tasks/takeover.ts';
+import { TokenLimits } from '../../src/node/core/token-limits.ts';
 import { exportCopies, serveCopies } from '../../src/node/server/copies-export.ts';
 import { KnownSpares } from '../../src/node/server/spares.ts';
 import { servePages } from '../../src/platform/http/metrics.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
+import { NO_ID } from '../../src/protocol/base/bytes.ts';
 import { type Succession, verifySuccession } from '../../src/protocol/codec/succession.ts';
+import type { Restored } from '../../src/protocol/fleet/entry-fields.ts';
+import { LACKING_UNKNOWN } from '../../src/protocol/fleet/tokens.ts';
 import { copiesIn } from '../../src/protocol/quorum/copies.ts';
 import { TestFleet } from './fleet.ts';
 import { Person, POLICY } from './person.ts';
@@ -263,11 +267,36 @@ test('a successor that takes over without copies counts the shares that its pred
   expect(await lost(0)).toBeUndefined();
 });
 
-test('a record that the token counts and the server hides is a lacking share too', async () => {
-  const reported: string[] = [];
-  const agent = { lastTakeover: async () => ({}), tookOver: async (count: string) => reported.push(count) };
+/** What the successor of node 0, which has resynchronised, reports if its server hides all records. */
+async function reportsAfter(last: number | undefined, restored?: Restored): Promise<number[]> {
+  const reported: number[] = [];
+  const agent = {
+    lastTakeover: async () => ({ lacking: last }),
+    tookOver: async (count: string) => reported.push(Number(count)),
+  };
   const store = { changesAfter: async () => ({ changes: [], next: 0, head: 0 }) };
   const parts = { fleet: at.fleet, self: at.idOf(0), token: at.token(0), store };
-  await takeoverTask(parts as never, { membership: 'full' } as never, agent, 1)(new AbortController().signal);
-  expect(reported).toEqual([`${Object.keys(people).length}`]);
+  const limits = new TokenLimits(at.fleet, at.token(0).counters);
+  const driver = { membership: 'full', limits, restore: { own: restored } };
+  await takeoverTask(parts as never, driver as never, agent, 1)(new AbortController().signal);
+  return reported;
+}
+
+test('a record that the token counts and the server hides is a lacking share too', async () => {
+  expect(await reportsAfter(undefined)).toEqual([Object.keys(people).length]);
+});
+
+test('a resynchronisation after a readmission or a restore does not tell what is lacking', async () => {
+  expect(await reportsAfter(LACKING_UNKNOWN)).toEqual([]);
+  expect(await reportsAfter(undefined, { entry: 2, snapshot: NO_ID, tokens: [] })).toEqual([LACKING_UNKNOWN]);
+});
+
+test('a successor that is readmitted with an empty store does not report that it lacks nothing', async () => {
+  for (const node of [0, 1, 2]) await destroy(node);
+  lacking.clear();
+  at.readmit(2, [1, 2], [0]);
+  await at.start(1);
+  await startSuccessor(2);
+  await vi.waitUntil(() => lacking.has(2), WAIT);
+  expect(lacking.get(2)).toBe(LACKING_UNKNOWN);
 });

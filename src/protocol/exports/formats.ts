@@ -100,6 +100,7 @@ export type { Spare, Spares } from '../fleet/spares.ts';
 export {
   destroyedStatement,
   isAbsent,
+  LACKING_UNKNOWN,
   namedTokensOf,
   replacementsOf,
   successionOf,

@@ -44,6 +44,9 @@ export function isAbsent(fleet: EntryFleet, node: Pick<EntryNode, 'id'>): boolea
     : (fleet.absent ?? []).some((one) => one.node === node.id);
 }
 
+/** In `node/takeover`: the successor cannot know which shares an earlier token has. */
+export const LACKING_UNKNOWN = 0xffff_ffff;
+
 /** What an old token signs after its sealing key is destroyed. */
 export function destroyedStatement(
   fleet: Id,

@@ -3,7 +3,7 @@
  * none does the replaced host destroy its keys (docs/spec/custody.md).
  */
 import type { Id } from '#protocol/base';
-import { registrationOf } from '#protocol/formats';
+import { LACKING_UNKNOWN, registrationOf } from '#protocol/formats';
 import type { Driver } from '../driver.ts';
 import type { MemberParts } from '../member-parts.ts';
 import { openShare, wasHeldBefore } from '../own-shares.ts';
@@ -31,7 +31,11 @@ export function takeoverTask(
   let cursor = 0;
   return async (stop) => {
     if (driver.membership !== 'full' || driver.isHealing) return intervalMs;
-    if (cursor === 0 && (await agent.lastTakeover()).lacking === 0) return undefined;
+    if (cursor === 0 && isFinal((await agent.lastTakeover()).lacking)) return undefined;
+    if (!(await knowsAllSlots(parts, driver))) {
+      await agent.tookOver(`${LACKING_UNKNOWN}`);
+      return undefined;
+    }
     // A slot that changes, as by a new copy, comes again in the feed.
     const { changes, next, head } = await parts.store.changesAfter(cursor, PAGE);
     for (const { slot, proof } of changes) {
@@ -45,8 +49,17 @@ export function takeoverTask(
     if (hasMore) return PAGE_PAUSE_MS;
     const lacking = lost.size + (await countLostRecords(parts, stop, parts.fleet.id));
     if (stop.aborted) return undefined;
-    // A restored token cannot know what came after its snapshot, and the old host may have the only shares of that.
-    await agent.tookOver(`${Math.max(lacking, driver.restore.own ? 1 : 0)}`);
+    await agent.tookOver(`${lacking}`);
     return lacking === 0 ? undefined : RETRY_MS;
   };
+}
+
+/** A later resynchronisation proves nothing, because its reporters may have been readmitted with the same gaps. */
+const isFinal = (lacking: number | undefined): boolean => lacking === 0 || lacking === LACKING_UNKNOWN;
+
+/** A readmission lets a token vote with an empty store, and a snapshot lacks all that came after it. */
+async function knowsAllSlots({ self }: MemberParts, { limits, restore }: Driver): Promise<boolean> {
+  while (!limits.isLoaded) await limits.load();
+  // Only the last step of its own resynchronisation gives a token a fence against itself.
+  return limits.current?.fences.has(self) === true && restore.own === undefined;
 }

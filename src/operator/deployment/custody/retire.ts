@@ -1,7 +1,7 @@
 /** `holdfast appliance retire`: shows a replaced host its successor's takeover, and keeps its proof of destruction. */
 import type { Takeover } from '#node/appliance';
 import { fail, fromBase64url } from '#protocol/base';
-import { destroyedStatement, verifyP256 } from '#protocol/formats';
+import { destroyedStatement, LACKING_UNKNOWN, verifyP256 } from '#protocol/formats';
 import { askHost, reachHost } from '../../appliance/custody.ts';
 import { successionIn } from '../../ceremony/steps/existing-fleet.ts';
 import type { Signer } from '../../ceremony/transcript/signature.ts';
@@ -46,17 +46,21 @@ export async function retireHost(
     fail('not-allowed', `the host of ${token} runs release 0.4, which cannot retire`);
   const successor = await reachHost(hostOf(inForce), signer);
   const takeover = await askHost<Takeover>(successor.access, 'proveTakeover', file);
+  const isUnknown = takeover.lacking === LACKING_UNKNOWN;
+  const cause = isUnknown
+    ? `${inForce} began to vote by a readmission or a restore, so it cannot know which shares ${token} has`
+    : `${inForce} lacks ${takeover.lacking} shares that ${token} may have`;
+  const advice = isUnknown
+    ? 'Waiting does not help'
+    : 'Bring all other nodes up, and try again in ten minutes';
   if (takeover.lacking > 0 && !stop)
     fail(
       'not-allowed',
-      `${inForce} lacks ${takeover.lacking} shares that ${token} may have. Bring all other nodes up, and try again in ten minutes. After a restore from a snapshot, one always counts as lacking. With --stop, ${token} stops for good all the same, and keeps its keys`,
+      `${cause}. ${advice}. With --stop, ${token} stops for good all the same, and keeps its keys`,
     );
   const signature =
     (await askHost<string | undefined>(old.access, 'retire', { succession: file, takeover })) ??
-    fail(
-      'not-allowed',
-      `${token} has stopped for good, but keeps its keys, because ${inForce} lacks ${takeover.lacking} shares`,
-    );
+    fail('not-allowed', `${token} has stopped for good, but keeps its keys, because ${cause}`);
 
   // A false proof would keep every later entry out of the log.
   const { fleet, node, incarnations } = successionIn(history.entry, file).succession;
