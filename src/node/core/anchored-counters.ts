@@ -18,6 +18,7 @@ import {
   refuseGuess,
 } from './forgotten-votes.ts';
 import type { TakeoverPort } from './tasks/takeover.ts';
+import { RESTORE_SLOTS } from './token-limits.ts';
 
 /** What the agent keeps under the TPM's counter (appliance/anchor.ts). Sequences are decimal. */
 export interface AnchorPort extends AllowancePort {
@@ -95,7 +96,8 @@ export async function anchorCounters(
       if (phase === 'stopped' || (phase === 'starting' && votes)) refuseGuess();
       const counts =
         votes || (phase === 'voting' && next.tried > (next.active === before.active ? before.tried : 0));
-      if (!counts) return counters.commit(slot, next);
+      // The clock of a restore counts seconds, and losing some only makes owner keys wait longer.
+      if (!counts || slot === RESTORE_SLOTS.clock) return counters.commit(slot, next);
       // Before the commit, because a vote that is asked for again commits nothing.
       while (isDue(slot)) {
         raising ??= raiseSparingly();

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import type { TokenCounters } from '../../../src/hsm/pkcs11/token.ts';
 import { Anchor, type AnchorState, NO_ANCHOR } from '../../../src/node/appliance/anchor.ts';
 import { anchorCounters, limitDevice } from '../../../src/node/core/anchored-counters.ts';
+import { RESTORE_SLOTS } from '../../../src/node/core/token-limits.ts';
 import type { Id } from '../../../src/protocol/base/bytes.ts';
 import { type Counters, NEW_COUNTERS } from '../../../src/protocol/quorum/counters.ts';
 import { refused } from '../../refusal.ts';
@@ -97,6 +98,16 @@ test('guesses at different accounts write nothing to the TPM', async () => {
   await counters.vouch();
   it.writes = 0;
   for (let i = 0; i < 3000; i += 1) await guess(`${i % 1000}`.padStart(64, '0') as Id);
+  expect(it.writes).toBe(0);
+});
+
+test('the clock of a restore writes nothing to the TPM', async () => {
+  const { it, boot } = host();
+  const { counters } = await boot();
+  await counters.vouch();
+  it.writes = 0;
+  for (let tried = 900; tried <= 86_400; tried += 900)
+    await counters.commit(RESTORE_SLOTS.clock, { ...NEW_COUNTERS, voted: 2, active: 2, tried });
   expect(it.writes).toBe(0);
 });
 
