@@ -47,7 +47,11 @@ function guarded<T>(
 ): Page {
   const text: Page['text'] = async ({ headers, body }) => {
     try {
-      const shown = hash(utf8(String(headers['authorization']).replace(/^Bearer /, '')));
+      // Otherwise the next refusal would advise a digest that lets everybody in.
+      const secret =
+        /^Bearer ([!-~]{32,})$/.exec(String(headers['authorization']))?.[1] ??
+        fail('not-allowed', 'expected a bearer token of at least 32 characters');
+      const shown = hash(utf8(secret));
       if (shown !== secretDigest)
         fail(
           'not-allowed',

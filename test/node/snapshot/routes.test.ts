@@ -1,0 +1,27 @@
+/** The operator's secret guards each route that takes a request. */
+import { expect, test } from 'vitest';
+import { snapshotRoutes } from '../../../src/node/server/snapshot-routes.ts';
+import { utf8 } from '../../../src/protocol/base/bytes.ts';
+import { snapshotApi } from '../../../src/protocol/codec/snapshot.ts';
+import { hash } from '../../../src/protocol/statements/signed.ts';
+
+const SECRET = 'a'.repeat(64);
+
+async function post(op: string, secret: string | undefined, authorization?: string): Promise<string> {
+  const routes = snapshotRoutes({ secretDigest: secret && hash(utf8(secret)) } as never);
+  const request = { headers: { authorization }, body: 'no JSON' };
+  return JSON.stringify(await routes[`/snapshot/${op}`]!.text(request as never));
+}
+
+test.each(Object.keys(snapshotApi))('%s reads its body only for the configured secret', async (op) => {
+  expect(await post(op, SECRET, `Bearer ${SECRET}`)).toContain('expected JSON');
+  for (const configured of [undefined, 'b'.repeat(64)])
+    expect(await post(op, configured, `Bearer ${SECRET}`)).toContain('does not accept the secret');
+});
+
+test.each([undefined, '', 'Bearer ', 'Bearer short'])(
+  'no digest is advised for the header "%s"',
+  async (header) => {
+    expect(await post('beginSnapshot', undefined, header)).toContain('expected a bearer token');
+  },
+);
