@@ -173,6 +173,8 @@ test('a restore needs an approval when it begins, stays listed, and cannot begin
   for (const next of [after(begun), after(begun, 1)])
     expect([checkRestored(next, begun), approvalIdsIn(next)]).toEqual([undefined, []]);
   expect(checkRestored(after(first, 2), first)?.words).toContain('not in force');
+  const notReadmitted = { ...begun, fleets: begun.fleets.map(({ readmitted: _, ...rest }) => rest) };
+  expect(checkRestored(notReadmitted, first)?.words).toContain('not readmitted');
   const withoutIt = after(first);
   for (const next of [after(withoutIt), after(withoutIt, 1)])
     expect(checkRestored(next, begun)?.words).toContain('drops, changes or repeats');

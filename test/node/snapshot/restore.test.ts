@@ -81,6 +81,7 @@ beforeAll(async () => {
   for (const name of ['ada', 'bob']) await deposit(first, name, 'before');
   for (const [i, history] of histories.entries()) await live(`user ${i}`, history);
   expect(await fleet.take([1, 2])).toMatchObject({ isRestorable: true, warnings: [] });
+  first.cut(1);
   for (const name of ['ada', 'bob', 'bob', 'cyd']) {
     await deposit(first, name, 'later');
     later.set(name, (await first.service(0).member.proofOf((await Person.of(first, name)).slot))!);
@@ -132,6 +133,22 @@ test('no token votes, or calls an account empty, while any page is missing', asy
   await sleep(500);
   for (const { call } of nodes()) expect(await call('restoreState', {})).toMatchObject({ votes: false });
   await expect((await Person.of(next, 'cyd')).status()).rejects.toMatchObject({ code: 'no-quorum' });
+});
+
+test('an import does not end while the store hides a record', async () => {
+  const hiding = vi.spyOn(next.store(0), 'changesAfter').mockResolvedValue({ changes: [], next: 0, head: 0 });
+  const { importer } = next.core(0);
+  await importer.begin((await scanSnapshot(fleet.file)).parts);
+  await scanSnapshot(fleet.file, ({ part: { first }, index, page }) => importer.add({ first, index, page }));
+  await expect(importer.end()).rejects.toThrow('lacks records that the token counts');
+  hiding.mockRestore();
+});
+
+test('an import does not use the approval of another snapshot that came meanwhile', async () => {
+  const approved = restored!;
+  restored = { ...approved, snapshot: NO_ID };
+  await expect(next.core(0).importer.end()).rejects.toThrow('approves no restore');
+  restored = approved;
 });
 
 test('each key opens, with no more guesses than it had and at most three', async () => {
@@ -188,4 +205,15 @@ test('a higher generation of the old fleet does not undo a change since the rest
   await next.service(0).clients.activate(proof.standing!, place, proof.copies);
   for (const site of SPARES) await next.service(site).member.teach(proof);
   expect(await recover('bob', 'after')).toMatchObject({ kind: 'opened' });
+});
+
+test('a surviving token that missed a later record takes it only with copies for the restored ones', async () => {
+  const { first } = fleet;
+  first.partsOf = async () => ({ restored: () => restored });
+  await first.start(1);
+  const { standing, copies } = later.get('ada')!;
+  const { member } = first.core(1);
+  const request = { op: 'activate', standing: standing! } as const;
+  expect(await member.ask(request)).toMatchObject({ refused: 'share-refused' });
+  expect(await member.ask({ ...request, copies: copies! })).toHaveProperty('signature');
 });

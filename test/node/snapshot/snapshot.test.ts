@@ -1,14 +1,16 @@
 /** Laws 1 and 2 of docs/spec/restore.md, and the drill. The tests build on each other. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import fc from 'fast-check';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { SnapshotCipher } from '../../../src/hsm/pkcs11/snapshot-cipher.ts';
+import { openToken } from '../../../src/hsm/pkcs11/token.ts';
 import { SnapshotAges } from '../../../src/node/server/snapshot-ages.ts';
 import { scanSnapshot } from '../../../src/operator/snapshot/file.ts';
 import { fastVerify } from '../../../src/platform/openssl/verify.ts';
 import { HoldfastError } from '../../../src/protocol/base/errors.ts';
+import { drillShareOf } from '../../../src/protocol/codec/drill.ts';
 import { decodeText } from '../../../src/protocol/codec/json.ts';
-import { firstPartDigest } from '../../../src/protocol/codec/snapshot.ts';
+import { firstPartDigest, nextPartDigest, verifySnapshot } from '../../../src/protocol/codec/snapshot.ts';
 import { signedStatement } from '../../../src/protocol/codec/values.ts';
 import { Person } from '../person.ts';
 import { SITES, SparedFleet } from './spared-fleet.ts';
@@ -33,7 +35,9 @@ test.each(SITES)(
   'the snapshot and the drill say which spares lack a share: site %i copies it',
   async (site) => {
     await fleet.take();
-    expect(await fleet.drill(`spare-${site}`)).toMatchObject({ opened: 0, lacking: 1 });
+    const before = await fleet.drill(`spare-${site}`);
+    expect(before).toMatchObject({ opened: 0, lacking: 1 });
+    expect(before).not.toHaveProperty('receipt');
     fleet.copying.add(site);
     for (const other of SITES)
       await expect
@@ -53,6 +57,31 @@ test('not even the token of the node that wrote a part opens it', async () => {
     ({ sealed, context, copy }, element) => fleet.first.token(0).evaluate(sealed, context, element, copy),
   );
   await expect(opening).rejects.toMatchObject({ code: 'share-refused' });
+});
+
+test('two parts of one node are no snapshot', async () => {
+  const [part] = (await scanSnapshot(fleet.file)).parts;
+  expect(() => verifySnapshot(fleet.first.fleet, [part!, part!], fastVerify())).toThrow('2 different nodes');
+});
+
+test("a spare takes no share for a snapshot's key, and no such key for a share", async () => {
+  const { first } = fleet;
+  const node = first.idOf(0);
+  const share = drillShareOf(first.fleet, node, (await first.core(0).member.proofOf(ada.slot))!)!;
+  const { from, to, wrapped } = share.copies[0]!;
+  const shareAsKey = { from, wrapped: share.wrapped, recipients: [{ node, incarnation: 1, to, wrapped }] };
+  const { key } = (await scanSnapshot(fleet.file)).parts[0]!;
+  const spare = await openToken({ ...first.config('spare-0'), workers: 1 });
+  onTestFinished(() => spare.close());
+  const open = (given: typeof key, binding = {}): Promise<SnapshotCipher> =>
+    SnapshotCipher.open(given, node, ({ sealed, context, copy }, element) =>
+      spare.evaluate(sealed, context, element, { ...copy!, ...binding }),
+    );
+  const asInGuess = { digest: share.digest };
+  await open(key);
+  await open(shareAsKey, asInGuess);
+  await expect(open(shareAsKey)).rejects.toMatchObject({ code: 'share-refused' });
+  await expect(open(key, asInGuess)).rejects.toMatchObject({ code: 'share-refused' });
 });
 
 test('any change to a part, and any cut, is found without a spare', async () => {
@@ -105,4 +134,16 @@ test("a drill has the age of its snapshot, and counts only with the spare's own 
   );
   const signature = await first.token(0).sign(receipt.bytes);
   expect(() => start().noteDrill({ ...receipt, signature })).toThrow('does not verify');
+});
+
+test('a core that stops voting neither signs nor begins a part', async () => {
+  const [core, { call }] = [fleet.first.core(0), fleet.node(0)];
+  const digest = firstPartDigest(await call('beginSnapshot', {}));
+  const { page } = await call('snapshotPage', { digest });
+  await core.stop();
+  await core.start(true);
+  await expect(call('snapshotPage', { digest: nextPartDigest(digest, page!) })).rejects.toThrow(
+    'does not vote',
+  );
+  await expect(call('beginSnapshot', {})).rejects.toThrow('does not vote');
 });

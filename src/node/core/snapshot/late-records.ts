@@ -1,5 +1,13 @@
 /** Judges registrations that the old tokens certified, and that arrive after a restore (docs/spec/restore.md). */
-import { registrationOf, type Signed, slotId, verifyProvenRegistration } from '#protocol/formats';
+import {
+  drillShareOf,
+  type Fleet,
+  type Restored,
+  registrationOf,
+  type Signed,
+  slotId,
+  verifyProvenRegistration,
+} from '#protocol/formats';
 import { accountSlots, type ProvenRegistration, type Refusal, refuse, sideOfRestore } from '#protocol/member';
 import type { Driver } from '../driver.ts';
 import type { MemberParts } from '../member-parts.ts';
@@ -30,15 +38,21 @@ export async function refuseLateRecord(
   );
   if (records.some((record) => record?.standing && sideOfRestore(restored, record.standing) === 'after'))
     return refuse('stale-generation', 'the account has changed since the restore');
+  if (from === 'peer' || registration.core.tombstone) return undefined;
   // Attack: with a login alone, send the record without its copies. Then neither passcode would work.
-  if (
-    from === 'client' &&
-    !registration.core.tombstone &&
-    !(await openShare(parts, { registration, copies }))
-  )
-    return refuse(
-      'share-refused',
-      'this registration is from before a restore, and has no copy for this token',
-    );
-  return undefined;
+  const isUsable =
+    hasCopiesFor(restored, parts.fleet, { standing, copies }) &&
+    (await openShare(parts, { registration, copies }));
+  return isUsable
+    ? undefined
+    : refuse(
+        'share-refused',
+        'this registration is from before a restore, and lacks copies for the tokens in force',
+      );
+}
+
+/** A surviving token needs no copy itself, but the restored ones learn the record from it. */
+function hasCopiesFor({ tokens }: Restored, fleet: Fleet, { standing, copies = [] }: Arrival): boolean {
+  const served = tokens.filter(({ node }) => drillShareOf(fleet, node, { standing, copies })?.copies.length);
+  return served.length >= Math.min(tokens.length, fleet.threshold);
 }
