@@ -11,7 +11,7 @@ import { Operator, type Partner } from './model/operator.ts';
 
 const SEQUENCES = process.env['HOLDFAST_LONG'] === '1' ? 150 : 6;
 const STEPS = 50;
-const EVENTS = ['image', 'policy', 'spare', 'destroyed', 'firmware', 'extra start'];
+const EVENTS = ['image', 'policy', 'spare', 'destroyed', 'firmware', 'extra start', 'drill'];
 
 /** Plays up to ten times as many sequences, until each of `EVENTS` has happened. */
 async function play(partner: Partner, sequences: number): Promise<Set<string>> {

@@ -235,6 +235,8 @@ export class ModelHost {
         this.signed.push(bytes);
         return signWith(key, bytes);
       },
+      // It has no shares. ../../snapshot has the drill on real tokens.
+      drillSnapshot: async () => void keys(),
       readSpareMark: async () => this.#mark,
       writeSpareMark: async (mark) => {
         this.#mark = mark;

@@ -12,6 +12,7 @@ import type { Challenge } from '../../../../src/operator/appliance/wait-proof.ts
 import { Files } from '../../../../src/platform/files/atomic-write.ts';
 import { type Id, toBase64url } from '../../../../src/protocol/base/bytes.ts';
 import { fail, HoldfastError } from '../../../../src/protocol/base/errors.ts';
+import { LACKING_UNKNOWN } from '../../../../src/protocol/fleet/tokens.ts';
 import { verifyP256 } from '../../../../src/protocol/registration/unlock.ts';
 import { hash } from '../../../../src/protocol/statements/signed.ts';
 import { type Change, changeIdsIn, policyDigest } from '../../../../src/protocol/trust/changes.ts';
@@ -342,7 +343,7 @@ export class Operator {
 
   async #replace(site: Site): Promise<void> {
     const [old, successor] = [this.#chance.pick(site.hosts), site.hosts.at(-1)!];
-    const lacking = this.#chance.pick([0, 0, 3]);
+    const lacking = this.#chance.pick([0, 0, site.hosts.length % 2 ? 3 : LACKING_UNKNOWN]);
     await this.#install(site, successor);
     await successor.agent.takeover.tookOver(`${lacking}`);
     if (lacking === 0) this.observer.complete.add(successor);
@@ -377,6 +378,12 @@ export class Operator {
       ['certifySpare', { succession: site.succession, sealing: 'aes-cbc', token }],
     ]);
     if (before === undefined) return;
+    await this.#trying(async () => {
+      await host.agent.ask('drill', { lines: [], isFirst: true });
+      law(before.gate?.phase !== 'erased', 6);
+      law(JSON.stringify(host.held) === JSON.stringify(before), 3);
+      this.observer.seen.add('drill');
+    });
     await this.#trying(() => host.agent.ask('adopt', new ModelLog(KEYS[this.#partner]).root));
     await host.call(name, argument);
     law(JSON.stringify(host.held) === JSON.stringify(before), 3);
