@@ -67,6 +67,21 @@ async function live(name: string, history: (typeof histories)[number]): Promise<
   accounts.push(account);
 }
 
+/** As at a member that has learned the lock, but missed the guesses. */
+async function keepOnlyLock(site: number, name: string): Promise<void> {
+  const [store, { slot }] = [fleet.first.store(site), await Person.of(fleet.first, name)];
+  await vi.waitUntil(async () => (await store.load(slot))?.lock, 60_000);
+  const read = store.changesAfter.bind(store);
+  vi.spyOn(store, 'changesAfter').mockImplementation(async (cursor, limit) => {
+    const page = await read(cursor, limit);
+    const changes = page.changes.map((change) => {
+      const { attempt: _, ...proof } = change.proof;
+      return change.slot === slot ? { ...change, proof } : change;
+    });
+    return { ...page, changes };
+  });
+}
+
 async function restart(): Promise<void> {
   for (const site of SPARES) {
     if (next.isUp(site)) await next.stop(site);
@@ -80,6 +95,8 @@ beforeAll(async () => {
   const { first } = fleet;
   for (const name of ['ada', 'bob']) await deposit(first, name, 'before');
   for (const [i, history] of histories.entries()) await live(`user ${i}`, history);
+  await live('locked', [{ action: 'guess', times: 10, lagging: 2 }]);
+  for (const site of [1, 2]) await keepOnlyLock(site, 'locked');
   expect(await fleet.take([1, 2])).toMatchObject({ isRestorable: true, warnings: [] });
   first.cut(1);
   for (const name of ['ada', 'bob', 'bob', 'cyd']) {
