@@ -178,7 +178,10 @@ function emit(
   };
   writeFileSync(config, JSON.stringify({ extends: base, compilerOptions, include: [], files }));
   try {
-    execFileSync(join(BIN, 'tsc'), ['-p', config], { stdio: ['ignore', 'inherit', 'inherit'] });
+    // Threads meet types in varying order, and that becomes the order of a union in a declaration.
+    execFileSync(join(BIN, 'tsc'), ['--singleThreaded', '-p', config], {
+      stdio: ['ignore', 'inherit', 'inherit'],
+    });
   } finally {
     rmSync(config);
   }
