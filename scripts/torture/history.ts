@@ -10,6 +10,10 @@ export class History {
   readonly #file: number;
   readonly #startMs = performance.now();
   #numbers = 0;
+  /** By the kind of a fault: the outcomes since it last began. */
+  readonly #sinceFault = new Map<Line[string], Set<string>>();
+  /** Of operations that ended while a fault lasted. judge.py demands some. */
+  readonly outcomesDuringFaults = new Set<string>();
 
   constructor(file: string) {
     this.#file = openSync(file, 'w');
@@ -17,6 +21,10 @@ export class History {
 
   /** Lines are in the order of their times, which are milliseconds since the run began. */
   write(line: Line): void {
+    const { line: type, kind, happened = true } = line;
+    if (type === 'fault') this.#sinceFault.set(kind, new Set());
+    if (type === 'healed' && happened)
+      for (const outcome of this.#sinceFault.get(kind) ?? []) this.outcomesDuringFaults.add(outcome);
     writeSync(
       this.#file,
       `${JSON.stringify({ at: Math.round(performance.now() - this.#startMs), ...line })}\n`,
@@ -39,6 +47,9 @@ export class History {
     try {
       const result = await work();
       this.write({ line: 'end', number, outcome: result.kind, ...more(result) });
+      // Moves go to a fleet that gets no faults.
+      if (begun['act'] !== 'move')
+        for (const outcomes of this.#sinceFault.values()) outcomes.add(result.kind);
       return result;
     } catch (error) {
       const { code = 'unknown', message } = error as { code?: string; message: string };

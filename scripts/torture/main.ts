@@ -34,6 +34,7 @@ const HEALING_MS = 330_000;
  * A run of this length has every kind of fault. If one is still missing after twice its time, the run fails.
  */
 const LONG_MINUTES = 10;
+const OVERTIME_MS = 4 * 60_000;
 const POLL_MS = 1000;
 const WAITING = /^holdfast_notices_waiting\S* [1-9]/m;
 
@@ -115,7 +116,7 @@ async function run(
     injectFaults(table, { cluster, history, chance: new Chance(seed + 100 + i), schedule }, stop),
   );
   await Promise.all([
-    (replaces ? allReplaced(cluster) : timeIsUp(minutes, schedule)).then(() => ending.abort()),
+    (replaces ? allReplaced(cluster) : timeIsUp(minutes, schedule, history)).then(() => ending.abort()),
     ...injectors,
     operate(cluster, history, stop),
     ...people.map((person, i) => person.live(new Chance(seed + i + 1), stop)),
@@ -132,9 +133,14 @@ async function run(
   for (const told of cluster.events.told) history.write({ line: 'told', ...told });
 }
 
-async function timeIsUp(minutes: number, { missing }: Schedule): Promise<void> {
+async function timeIsUp(minutes: number, { missing }: Schedule, history: History): Promise<void> {
   // The timer does not keep the process alive if the run fails.
   await sleep(minutes * 60_000, undefined, { ref: false });
+  // On a busy machine, people do too little in one minute for the run to prove anything.
+  const isTelling = (): boolean =>
+    ['deposited', 'opened'].every((one) => history.outcomesDuringFaults.has(one));
+  for (let leftMs = OVERTIME_MS; leftMs > 0 && !isTelling(); leftMs -= POLL_MS)
+    await sleep(POLL_MS, undefined, { ref: false });
   if (minutes < LONG_MINUTES) return;
   for (let leftMs = minutes * 60_000; leftMs > 0 && missing.size > 0; leftMs -= POLL_MS) await sleep(POLL_MS);
 }
