@@ -17,10 +17,11 @@ export async function resume(account: Account): Promise<readonly Resumed[]> {
   // The passcode last. A new one has another owner, and then the others would have to wait again.
   for (const way of [...ALL_WAYS].reverse()) {
     try {
+      // First, because the app also hears of a change that fails here.
+      if (SINGLE_WAYS.includes(way)) await dropNote(account, way);
       await client.push(way);
       const outcome = await client.finish(way);
       if (outcome !== undefined) all.push({ way, outcome });
-      if (SINGLE_WAYS.includes(way)) await dropNote(account, way);
     } catch (error) {
       if (!(error instanceof HoldfastError) || error.code === 'alarm' || error.code === 'aborted')
         throw error;
