@@ -1,7 +1,8 @@
 /** When real cores vote to withdraw a spare, and what they do afterwards. The tests build on each other. */
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { KnownWithdrawals, withdrawalsFile } from '../../src/node/core/fleet/withdrawals.ts';
+import { KnownWithdrawals } from '../../src/node/core/fleet/withdrawals.ts';
+import { withdrawalsFile } from '../../src/node/core/fleet/withdrawals-file.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import { copiesIn } from '../../src/protocol/quorum/copies.ts';
 import { encodeMessage } from '../../src/protocol/statements/message.ts';
@@ -29,7 +30,7 @@ beforeAll(async () => {
 afterAll(() => at?.close());
 
 test('a core votes only once it has heard the others since its start', async () => {
-  const file = withdrawalsFile(join(at.state.folder, 'withdrawals.json'));
+  const file = withdrawalsFile(join(at.state.folder, 'withdrawals'), expect.unreachable);
   const withdrawals = new KnownWithdrawals(at.fleet, fastVerify(), file);
   at.partsOf = async () => ({ withdrawals, tokenClass: 'device' });
   await at.stop(2);

@@ -2,8 +2,6 @@
  * The withdrawals of spares that bind this member: those for which it has voted, and the certificates that it has seen
  * (docs/spec/spares.md). They are in a file of the core, where the server cannot hide them.
  */
-import { existsSync, readFileSync } from 'node:fs';
-import { writeAtomically } from '#platform/system';
 import {
   decodeText,
   encodeText,
@@ -18,19 +16,9 @@ import {
 } from '#protocol/formats';
 import { acceptWithdrawal } from '#protocol/member';
 import * as v from '#protocol/schema';
+import type { WithdrawalsFile } from './withdrawals-file.ts';
 
 const saved = v.strictObject({ certificates: withdrawals, requests: v.array(signedStatement) });
-
-export interface WithdrawalsFile {
-  read(): string | undefined;
-  /** Durable when it returns. */
-  write(text: string): void;
-}
-
-export const withdrawalsFile = (path: string): WithdrawalsFile => ({
-  read: () => (existsSync(path) ? readFileSync(path, 'utf8') : undefined),
-  write: (text) => writeAtomically(path, text),
-});
 
 export class KnownWithdrawals {
   readonly #fleet: Fleet;
@@ -44,8 +32,8 @@ export class KnownWithdrawals {
     this.#fleet = fleet;
     this.#verify = verify;
     this.#file = file;
-    // A damaged file counts as a lost one: peers send the certificates again.
-    const read = tryVerify(() => decodeText(saved, file.read() ?? '', 'the withdrawals'));
+    const text = file.read();
+    const read = text === undefined ? undefined : decodeText(saved, text, 'the withdrawals');
     this.#certificates = mergeWithdrawals(fleet, verify, read?.certificates ?? []);
     for (const request of read?.requests ?? [])
       this.#requests =

@@ -21,7 +21,8 @@ import type { PublicationPolicy } from '../fleet/bundle-check.ts';
 import { findOwnFleet, ownPartIn } from '../fleet/entry-check.ts';
 import { enterEpoch, OwnSuccession, pinMembers } from '../fleet/incarnation.ts';
 import { Publication, type PublicationParts } from '../fleet/publication.ts';
-import { KnownWithdrawals, withdrawalsFile } from '../fleet/withdrawals.ts';
+import { KnownWithdrawals } from '../fleet/withdrawals.ts';
+import { withdrawalsFile } from '../fleet/withdrawals-file.ts';
 import { type Log, type LogEvent, messageOf } from '../log.ts';
 import { accountServices } from '../login/account-services.ts';
 import type { OpenCore } from '../socket/serve.ts';
@@ -142,7 +143,9 @@ export async function assemble(
     writeAtomically(copy, publication.served.text);
   const pin = () => pinMembers(config, entryFleet, activeEntry(entry, publication.entry));
   pin();
-  const file = withdrawalsFile(join(config.core?.dataDir ?? config.dataDir, 'withdrawals.json'));
+  const file = withdrawalsFile(join(config.core?.dataDir ?? config.dataDir, 'withdrawals'), (why) =>
+    logEvent('store-not-believed', { what: 'withdrawals', why }),
+  );
   const withdrawals = new KnownWithdrawals(fleet, fastVerify(), file);
   // The chains that this node has seen come before any that a peer sends.
   verifyEvidence({ fleet, verify: fastVerify() }, await store.memory());
