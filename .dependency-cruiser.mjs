@@ -30,6 +30,8 @@ const LAYERS = {
     tlog: ['base'],
     registration: PRIMITIVES,
     quorum: [...PRIMITIVES, 'registration'],
+    device: [...PRIMITIVES, 'registration', 'quorum'],
+    v1: [...PRIMITIVES, 'registration', 'quorum'],
     codec: [...PRIMITIVES, 'registration', 'quorum'],
     trust: [...PRIMITIVES, 'tlog'],
   },
@@ -124,7 +126,7 @@ export default {
       'no-member-rules',
       'what members share with clients and coordinators belongs in src/protocol/quorum',
       {
-        path: folders(['client', 'protocol/quorum/client', 'protocol/quorum/coordinator']),
+        path: folders(['client', 'protocol/(device|v1)', 'protocol/quorum/(client|coordinator)']),
         pathNot: folders(['client/testing']),
       },
       { path: [folders(['protocol/quorum/member']), '^src/protocol/exports/member[.]ts$'] },

@@ -4,9 +4,9 @@
  */
 import { createCipheriv, createECDH, generateKeyPairSync, sign } from 'node:crypto';
 import { KDF_MIN, PASSCODE, Secret } from '../../src/client/index.ts';
-import { dealRegistration } from '../../src/client/make-registration.ts';
 import { compress } from '../../src/platform/openssl/curve.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
+import { dealRegistration } from '../../src/protocol/device/make-registration.ts';
 import type { ProvenRegistration } from '../../src/protocol/quorum/record.ts';
 import { deal } from '../../src/protocol/registration/deal.ts';
 import {

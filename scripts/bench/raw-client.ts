@@ -8,10 +8,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Dispatcher } from 'undici';
 import { KDF_MIN, PASSCODE, parseEntry, Secret } from '../../src/client/index.ts';
-import { dealRegistration } from '../../src/client/make-registration.ts';
-import { blindInput } from '../../src/client/open-secret.ts';
 import { type Id, NO_ID, toBase64url } from '../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
+import { dealRegistration } from '../../src/protocol/device/make-registration.ts';
+import { blindInput } from '../../src/protocol/device/open-secret.ts';
 import { activeFleet } from '../../src/protocol/fleet/entry.ts';
 import { clientKeyId } from '../../src/protocol/registration/client-key.ts';
 import { parseRegistration, type Registration } from '../../src/protocol/registration/registration.ts';

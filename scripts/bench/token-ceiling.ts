@@ -9,12 +9,12 @@
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { normalisePasscode, PASSCODE } from '../../src/client/index.ts';
-import { dealRegistration } from '../../src/client/make-registration.ts';
 import { nativeArgon2id } from '../../src/client/node/index.ts';
-import { blindInput } from '../../src/client/open-secret.ts';
 import { POOL_DEFAULTS } from '../../src/hsm/pkcs11/token.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
+import { dealRegistration } from '../../src/protocol/device/make-registration.ts';
+import { blindInput } from '../../src/protocol/device/open-secret.ts';
 import { KDF_MIN } from '../../src/protocol/registration/kdf.ts';
 import { coreOf, parseRegistration, shareContext } from '../../src/protocol/registration/registration.ts';
 import { accountId } from '../../src/protocol/registration/slot.ts';

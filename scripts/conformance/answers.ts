@@ -3,9 +3,9 @@
  * opened.
  */
 import { nativeArgon2id } from '../../src/client/node/index.ts';
-import { openRegistration } from '../../src/client/open-secret.ts';
 import { concatBytes } from '../../src/protocol/base/bytes.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
+import { openRegistration } from '../../src/protocol/device/open-secret.ts';
 import { addCheck } from '../../src/protocol/oprf/checked.ts';
 import { checkIn, elementIn } from '../../src/protocol/oprf/element.ts';
 import { evaluate, reblind } from '../../src/protocol/oprf/oprf.ts';

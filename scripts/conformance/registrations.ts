@@ -1,8 +1,8 @@
 /** A registration made with known random bytes, its parts, and registrations that are refused. */
 
-import { dealRegistration, dealTombstone } from '../../src/client/make-registration.ts';
 import { nativeArgon2id } from '../../src/client/node/index.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
+import { dealRegistration, dealTombstone } from '../../src/protocol/device/make-registration.ts';
 import { makeFleet } from '../../src/protocol/fleet/fleet.ts';
 import { encodeScalar, scalarFromSeed } from '../../src/protocol/oprf/scalar.ts';
 import { split } from '../../src/protocol/oprf/sharing.ts';

@@ -1,11 +1,11 @@
 /** What a client signs for each operation, and the complete HTTP body. */
 
-import { ownerOf } from '../../src/client/open-secret.ts';
 import { NO_ID } from '../../src/protocol/base/bytes.ts';
 import type { Schema } from '../../src/protocol/base/schema.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
 import { requests as bodies, type PublicOperation } from '../../src/protocol/codec/client-api.ts';
 import { encodeJson } from '../../src/protocol/codec/json.ts';
+import { ownerOf } from '../../src/protocol/device/open-secret.ts';
 import { addCheck } from '../../src/protocol/oprf/checked.ts';
 import { reblind } from '../../src/protocol/oprf/oprf.ts';
 import { clientKeyId } from '../../src/protocol/registration/client-key.ts';

@@ -22,6 +22,7 @@ const AREAS = {
   'client-state': {
     mutate: [
       'src/client/{memo-store,versioned-json,kept-registration}.ts',
+      'src/protocol/codec/memo.ts',
       'src/client/fleet-keys/{known-store,learn,compare-bundles}.ts',
     ],
     tests: ['test/client/{versioned-json,kept-registration,learn,saved-state}.test.ts'],

@@ -2,7 +2,7 @@
  * An invented overview for screenshots of the operator's page. A real fleet cannot have every problem at
  * once.
  */
-import type { Overview, Sample } from '../../src/protocol/codec/overview.ts';
+import type { Overview, Sample } from '../../src/operator/status-page/overview.ts';
 
 const SPAN_MS = 10 * 60_000;
 const DAY_MS = 24 * 3_600_000;

@@ -13,10 +13,10 @@ import {
   Secret,
   UNLIMITED_GUESSES,
 } from '../../src/client/index.ts';
-import { ownerOf } from '../../src/client/open-secret.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import { fail } from '../../src/protocol/base/errors.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
+import { ownerOf } from '../../src/protocol/device/open-secret.ts';
 import { SoftwareAuthenticator } from '../../test/client/authenticator.ts';
 import { QUICK, type TestFleet } from '../../test/e2e/fleet.ts';
 import type { Cluster } from './cluster.ts';

@@ -5,8 +5,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Fetch } from '../../src/client/fleet-http.ts';
 import { type MemoStore, PASSCODE, type PasskeyClient, type Recovered } from '../../src/client/index.ts';
-import { blindInput, type Input } from '../../src/client/open-secret.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
+import { blindInput, type Input } from '../../src/protocol/device/open-secret.ts';
 import { DELAYS_MS } from './cluster.ts';
 
 const HURRY_MS = 400;

@@ -2,9 +2,11 @@
  * Sends one call of a machine. If the nodes turn it away because they are overloaded, or because this device's
  * clock is wrong, it is sent again. Members count the same guess once, so that costs none.
  */
+
+import type { Envelope } from '#protocol/api';
 import { fail, HoldfastError, systemRandom } from '#protocol/base';
 import { type Call, mostCommonCause, REQUEST_LIFETIME_SECONDS } from '#protocol/client';
-import { decodeMessage, type Envelope, encodeMessage, type Fleet } from '#protocol/formats';
+import { decodeMessage, encodeMessage, type Fleet } from '#protocol/formats';
 import { abortable, sleep } from './abort.ts';
 import type { ClientKey } from './client-key.ts';
 

@@ -1,13 +1,8 @@
 /** The client key. It signs every request. In WebCrypto the private key can stay unreadable. */
-import { Secret, systemRandom } from '#protocol/base';
-import {
-  decodeUncompressed,
-  encodePoint,
-  encodeScalar,
-  publicKeyOf,
-  randomScalar,
-  signWithUnlock,
-} from '#protocol/formats';
+
+import { type Secret, systemRandom } from '#protocol/base';
+import { decodeUncompressed, encodePoint, randomSecretScalar } from '#protocol/curve';
+import { publicKeyOf, signWithUnlock } from '#protocol/formats';
 
 const ECDSA = { name: 'ECDSA', namedCurve: 'P-256' } as const;
 
@@ -65,8 +60,7 @@ export async function generateClientKey(): Promise<ClientKey> {
   return clientKeyOf(await generateClientKeyPair());
 }
 
-export const generateClientScalar = (): Secret<Uint8Array> =>
-  new Secret(encodeScalar(randomScalar(systemRandom)));
+export const generateClientScalar = (): Secret<Uint8Array> => randomSecretScalar(systemRandom);
 
 /** Makes a client key from its 32 private bytes, for platforms that cannot store a key of WebCrypto. */
 export function clientKeyFrom(scalar: Secret<Uint8Array>): ClientKey {

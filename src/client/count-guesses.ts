@@ -8,7 +8,8 @@ import {
   type SeenEvent,
   type SlotStatus,
 } from '#protocol/client';
-import { type EntryFleet, GUESSES_LEFT } from '#protocol/formats';
+import type { EntryFleet } from '#protocol/formats';
+import { GUESSES_LEFT } from '#protocol/votes';
 
 interface SkippedGuesses {
   readonly count: number;

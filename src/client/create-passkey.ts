@@ -1,18 +1,12 @@
 /** Makes a passkey, and proves that it will open the key: nodes accept its signature, and its value is stable. */
+
+import { decodeText } from '#protocol/api';
 import { fail, fromUtf8, Secret } from '#protocol/base';
 import { isSignedByPasskey, readPasskeyKey } from '#protocol/client';
 import { holdsEquation } from '#protocol/ed25519';
-import {
-  decodeCredential,
-  decodeText,
-  encodeCredential,
-  FLAGS_AT,
-  faultOfAssertion,
-  hash,
-  type PasskeyCredential,
-  USER_VERIFIED,
-} from '#protocol/formats';
+import { decodeCredential, encodeCredential, hash, type PasskeyCredential } from '#protocol/formats';
 import * as v from '#protocol/schema';
+import { FLAGS_AT, faultOfAssertion, USER_VERIFIED } from '#protocol/votes';
 import {
   type Authenticators,
   awaitCredential,

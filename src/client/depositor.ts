@@ -4,7 +4,12 @@ import {
   type Client,
   type ClientMachine,
   type Deposited,
+  dealAgain,
+  dealRegistration,
+  dealTombstone,
   deposit,
+  type Input,
+  ownerOf,
   type Permission,
   passcodeSalt,
   type SlotStatus,
@@ -18,9 +23,7 @@ import {
   type WayIn,
 } from '#protocol/formats';
 import { loadKept, saveKept } from './kept-registration.ts';
-import { dealAgain, dealRegistration, dealTombstone } from './make-registration.ts';
 import { memoryMemos } from './memo-store.ts';
-import { type Input, ownerOf } from './open-secret.ts';
 import { DEFAULT_POLICY, type DepositOptions, type RemoveOptions } from './options.ts';
 import type { Inputs, Session } from './session.ts';
 import { fleetForClosing, isRemoval } from './tombstones.ts';

@@ -5,16 +5,6 @@
  */
 
 import {
-  fail,
-  fromUtf8,
-  HoldfastError,
-  type Id,
-  readAtMost,
-  type Secret,
-  whyFetchFailed,
-} from '#protocol/base';
-import { mostCommonCause } from '#protocol/client';
-import {
   ACCEPTS_WITHDRAWALS,
   type Envelope,
   encodeJson,
@@ -25,8 +15,18 @@ import {
   REQUEST_ID_HEADER,
   requests,
   traceparentOf,
-  type WayIn,
-} from '#protocol/formats';
+} from '#protocol/api';
+import {
+  fail,
+  fromUtf8,
+  HoldfastError,
+  type Id,
+  readAtMost,
+  type Secret,
+  whyFetchFailed,
+} from '#protocol/base';
+import { mostCommonCause } from '#protocol/client';
+import type { WayIn } from '#protocol/formats';
 import * as v from '#protocol/schema';
 
 /** The parts of a `Response` that clients read. */

@@ -5,8 +5,10 @@
  * The one request is made here and not by oauth4webapi, which needs WebCrypto keys and the streams of a
  * `Response`. React Native has neither.
  */
+
+import { newRequestId } from '#protocol/api';
 import { fail, fromUtf8, idToBytes, readAtMost, toBase64url, utf8, whyFetchFailed } from '#protocol/base';
-import { clientKeyId, clientKeyJwk, newRequestId, nonceNamesKey } from '#protocol/formats';
+import { clientKeyId, clientKeyJwk, nonceNamesKey } from '#protocol/formats';
 import * as v from '#protocol/schema';
 import type { ClientKey } from './client-key.ts';
 import type { Fetch } from './fleet-http.ts';

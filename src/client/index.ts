@@ -20,6 +20,8 @@ export {
   normalisePasscode,
   type Objected,
   type Owner,
+  ownerFrom,
+  ownerOf,
   ownerScalar,
   passcodeInputs,
   type Recovered,
@@ -107,7 +109,6 @@ export type { Stores } from './front/stores.ts';
 export { generateKey, Vault } from './front/vault.ts';
 export { type JsonAuthenticators, jsonAuthenticators } from './json-authenticators.ts';
 export { type MemoStore, memoryMemos, parseMemo, spellMemo } from './memo-store.ts';
-export { ownerFrom, ownerOf } from './open-secret.ts';
 export {
   type ClientOptions,
   DEFAULT_POLICY,

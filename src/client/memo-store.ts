@@ -1,23 +1,8 @@
-/**
- * The store for what a client must not lose in a crash. There is one memo for each slot. Its JSON uses the
- * codecs of the API.
- */
+/** The store for what a client must not lose in a crash. There is one memo for each slot. */
 
 import type { Id } from '#protocol/base';
-import type { Memo, UnreportedOwner } from '#protocol/client';
-import {
-  binary,
-  CHECKED_BYTES,
-  confirmed,
-  copies,
-  id,
-  POINT,
-  REGISTRATION_BYTES_MAX,
-  signedStatement,
-  votes,
-  withdrawals,
-} from '#protocol/formats';
-import * as v from '#protocol/schema';
+import type { Memo } from '#protocol/client';
+import { memoSchema, unversionedMemoSchema } from '#protocol/client';
 import { memoryTexts, parseRecord, serialiseRecord, type TextStorage } from './versioned-json.ts';
 
 /** A store for what the client has begun and not finished. The application provides it. */
@@ -42,57 +27,6 @@ export interface MemoStore {
   save(slot: Id, memo: Memo): Promise<void>;
 }
 
-const deposit = v.strictObject({
-  registration: binary(REGISTRATION_BYTES_MAX),
-  activation: signedStatement,
-  approval: v.exactOptional(signedStatement),
-  freed: v.exactOptional(votes),
-  copies: v.exactOptional(copies),
-  votes: v.exactOptional(votes),
-  told: v.exactOptional(v.literal(true)),
-  note: v.exactOptional(v.string()),
-  announced: v.exactOptional(v.literal(true)),
-});
-
-/** Fleets of format version 1 take a plain point. */
-const element = v.pipe(
-  binary(CHECKED_BYTES),
-  v.check(({ length }) => length === CHECKED_BYTES || length === POINT, 'expected a blinded element'),
-);
-
-const owners: v.Schema<readonly UnreportedOwner[]> = v.array(
-  v.strictObject({ scalar: binary(32), generation: v.int() }),
-);
-
-const memo = v.strictObject({
-  deposit: v.exactOptional(deposit),
-  attempt: v.exactOptional(
-    v.strictObject({ generation: v.int(), digest: id, attempt: v.int(), element, blind: binary(32) }),
-  ),
-  confirmation: v.exactOptional(confirmed),
-  spares: v.exactOptional(votes),
-  withdrawals: v.exactOptional(withdrawals),
-  begun: v.exactOptional(
-    v.strictObject({
-      before: v.exactOptional(v.int()),
-      owners: v.exactOptional(owners),
-      blind: v.exactOptional(binary(32)),
-    }),
-  ),
-});
-
-/**
- * A memo of release 0.1. Its deposit cannot be continued. Without votes it was never activated, and is
- * dropped. With votes only the activation is left, which every operation sends.
- */
-const unversioned: v.Schema<Memo> = v.pipe(
-  v.strictObject({ ...memo.entries, deposit: v.exactOptional(v.object(deposit.entries)) }),
-  v.transform(
-    ({ deposit: begun, ...rest }): Memo =>
-      begun?.votes ? { ...rest, deposit: { ...begun, told: true } } : rest,
-  ),
-);
-
 /**
  * Parses a memo that a store kept.
  * @param text of `spellMemo`, from this release or an earlier one
@@ -103,7 +37,7 @@ const unversioned: v.Schema<Memo> = v.pipe(
  * const memo = text === undefined ? {} : parseMemo(text);
  */
 export function parseMemo(text: string): Memo {
-  return parseRecord<Memo>(memo, text, 'what a client keeps of a slot', unversioned);
+  return parseRecord<Memo>(memoSchema, text, 'what a client keeps of a slot', unversionedMemoSchema);
 }
 
 /**
@@ -116,7 +50,7 @@ export function parseMemo(text: string): Memo {
  * const save = (slot: Id, memo: Memo) => database.put(slot, spellMemo(memo));
  */
 export function spellMemo(value: Memo): string {
-  return serialiseRecord<Memo>(memo, value);
+  return serialiseRecord<Memo>(memoSchema, value);
 }
 
 /** @param prefix of the names, which end with the id of the slot */

@@ -3,10 +3,15 @@
  * without passkeys do not load this code.
  */
 import { equalBytes, fail, idToBytes, type Secret, utf8 } from '#protocol/base';
-import { type Deposited, fetchNonces, type RecoveredByPasskey, recoverWithAssertion } from '#protocol/client';
+import {
+  type Deposited,
+  fetchNonces,
+  ownerOf,
+  type RecoveredByPasskey,
+  recoverWithAssertion,
+} from '#protocol/client';
 import {
   ALL_WAYS,
-  challengeOf,
   clientKeyId,
   decodeCredential,
   NAME_BYTES_MAX,
@@ -19,8 +24,8 @@ import {
   UNLIMITED_GUESSES,
   type WayIn,
 } from '#protocol/formats';
+import { challengeOf } from '#protocol/votes';
 import type { ClientKey } from './client-key.ts';
-import { ownerOf } from './open-secret.ts';
 import { type ClientOptions, DEFAULT_POLICY, type DepositOptions } from './options.ts';
 import { VaultClient } from './vault-client.ts';
 import {

@@ -1,5 +1,6 @@
 /** Reads one slot, and makes guesses at it. `VaultClient` documents these operations. */
 import type { Id } from '#protocol/base';
+import type { Input } from '#protocol/client';
 import {
   type Client,
   type ClientMachine,
@@ -14,7 +15,6 @@ import {
 import type { SlotAddress, WayIn } from '#protocol/formats';
 import { keepSeen, statusWithRepair } from './kept-registration.ts';
 import { emptyIfUnknown } from './old-names.ts';
-import type { Input } from './open-secret.ts';
 import type { RecoverOptions } from './options.ts';
 import type { Inputs, Session } from './session.ts';
 

@@ -3,8 +3,10 @@
  * the fleet.
  */
 
+import { type Envelope, parseEvents } from '#protocol/api';
 import { fail, HoldfastError } from '#protocol/base';
 import {
+  blindInput,
   type Call,
   type CallResult,
   type Client,
@@ -12,25 +14,19 @@ import {
   type ClientMachine,
   type Feed,
   fetchOwners,
+  openRegistration,
+  tryElement,
 } from '#protocol/client';
-import {
-  clientKeyId,
-  type Envelope,
-  elementIn,
-  encodeMessage,
-  parseEvents,
-  type Signed,
-  slotId,
-} from '#protocol/formats';
+import { elementIn } from '#protocol/curve';
+import { clientKeyId, encodeMessage, type Signed, slotId } from '#protocol/formats';
+import { isVersion1 } from '#protocol/v1';
 import { expiryAt, sendPatiently } from './call-fleet.ts';
 import { keepDeposited } from './kept-registration.ts';
-import { blindInput, openRegistration, tryElement } from './open-secret.ts';
 import { keepSpares } from './seen-spares.ts';
 import type { Inputs, Session } from './session.ts';
-import type { Version1Fleet } from './v1/client.ts';
-import { isVersion1 } from './v1/format.ts';
+import type { Version1Fleet } from './version1-fleet.ts';
 
-const loadVersion1 = () => import('./v1/client.ts');
+const loadVersion1 = () => import('./version1-fleet.ts');
 const version1Fleets = new WeakMap<Session, Version1Fleet>();
 
 /** @returns undefined unless the session's fleet has proven a registration of format version 1 */

@@ -5,15 +5,8 @@
  */
 
 import { utf8 } from '#protocol/base';
-import {
-  type Fleet,
-  hash,
-  mergeSpares,
-  type Signed,
-  type Spares,
-  type Verify,
-  type WithdrawalVotes,
-} from '#protocol/formats';
+import { type Fleet, hash, type Signed, type Spares, type Verify } from '#protocol/formats';
+import { mergeSpares, type WithdrawalVotes } from '#protocol/votes';
 import type { MemoStore } from './memo-store.ts';
 
 interface Parts {

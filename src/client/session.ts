@@ -1,10 +1,9 @@
 /** What a client's machines run with (run-machine.ts). */
-import type { NewRegistration } from '#protocol/client';
+import type { ClientCrypto, Input, NewRegistration } from '#protocol/client';
 import type { Spares } from '#protocol/formats';
 import type { Sender } from './call-fleet.ts';
 import type { FleetHttp } from './fleet-http.ts';
 import type { MemoStore } from './memo-store.ts';
-import type { ClientCrypto, Input } from './open-secret.ts';
 import type { RenewedPass } from './pass.ts';
 
 export interface Session extends Sender {

@@ -4,6 +4,7 @@
  */
 
 import { fail, type Id, type Secret } from '#protocol/base';
+import type { Input } from '#protocol/client';
 import {
   type AccountEvents,
   type Announced,
@@ -36,7 +37,6 @@ import { abortable } from './abort.ts';
 import type { Depositor } from './depositor.ts';
 import type { LearnedFleet } from './fleet-keys/learn.ts';
 import { objectorOf, type WithOldNames, withOldNames } from './old-names.ts';
-import type { Input } from './open-secret.ts';
 import { openSession } from './open-session.ts';
 import type { ClientOptions, DepositOptions, RecoverOptions, RemoveOptions } from './options.ts';
 import { Recoveries, readContents, readSlotStatus, type SlotClient } from './recoveries.ts';

@@ -3,8 +3,9 @@
  * ones wrote, also the records without a version of release 0.1. An earlier release refuses what a later
  * one wrote. It must not treat it as missing, because it may hold an unfinished guess or deposit.
  */
+
+import { decodeJson, decodeText, encodeJson } from '#protocol/api';
 import { fail } from '#protocol/base';
-import { decodeJson, decodeText, encodeJson } from '#protocol/formats';
 import * as v from '#protocol/schema';
 
 const VERSION = 1;

@@ -7,7 +7,7 @@
  * credential. (Attack: `JSON.stringify(credential)` includes the value, and somebody sends that to a server.)
  */
 import { fail, HoldfastError, Secret, toBase64url, utf8 } from '#protocol/base';
-import type { Assertion } from '#protocol/formats';
+import type { Assertion } from '#protocol/votes';
 
 /**
  * `navigator.credentials`, or functions of a native application that take the same options and give the same

@@ -5,7 +5,7 @@
 import { createPrivateKey, createPublicKey, type KeyObject, sign, verify } from 'node:crypto';
 import { spkiOf } from '#platform/system';
 import { concatBytes, fail, fromBase64url, toBase64url } from '#protocol/base';
-import { decodeUncompressed, encodePoint } from '#protocol/formats';
+import { decodeUncompressed, encodePoint } from '#protocol/curve';
 
 /** The order of P-256's group. */
 const ORDER = BigInt('0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551');

@@ -1,6 +1,6 @@
 /** Finds a sealing key in a maker's attestation, whatever its format. The operator and the witness use this. */
 import { toHex } from '#protocol/base';
-import { decodePoint, encodeUncompressed } from '#protocol/formats';
+import { decodePoint, encodeUncompressed } from '#protocol/curve';
 
 /** Position of x and y (64 bytes) in an uncompressed point. DER, X.509 and PKCS#11 contain them like this. */
 const COORDINATES = { from: 1, to: 65 };

@@ -8,9 +8,9 @@ import type { Vault } from '../../src/backup/web/session.ts';
 import { openBrowserStores } from '../../src/client/browser/index.ts';
 import { parseKnown } from '../../src/client/fleet-keys/known-store.ts';
 import { parseMemo } from '../../src/client/memo-store.ts';
-import { ownerOf } from '../../src/client/open-secret.ts';
 import { type Id, toHex } from '../../src/protocol/base/bytes.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
+import { ownerOf } from '../../src/protocol/device/open-secret.ts';
 import { verifyP256 } from '../../src/protocol/registration/unlock.ts';
 
 const [FLEET, ENTRY, SLOT] = ['a', 'b', 'c'].map((digit) => digit.repeat(64)) as [Id, Id, Id];

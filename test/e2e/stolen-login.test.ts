@@ -13,8 +13,8 @@ import {
   Secret,
   UNLIMITED_GUESSES,
 } from '../../src/client/index.ts';
-import { ownerOf } from '../../src/client/open-secret.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
+import { ownerOf } from '../../src/protocol/device/open-secret.ts';
 import { TwoFleets } from '../backup/device/two-fleets.ts';
 import { Device } from '../cli/person.ts';
 import { QUICK, type TestFleet } from './fleet.ts';

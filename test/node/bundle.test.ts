@@ -3,8 +3,8 @@
  * (src/node/server/tasks/bundle.ts).
  */
 import { afterEach, expect, it } from 'vitest';
+import type { Loop } from '../../src/node/core/tasks/loop.ts';
 import { startBundleTask } from '../../src/node/server/tasks/bundle.ts';
-import type { Loop } from '../../src/platform/loop.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import { type Code, HoldfastError } from '../../src/protocol/base/errors.ts';
 

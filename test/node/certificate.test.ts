@@ -4,10 +4,10 @@
  */
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { blindInput } from '../../src/client/open-secret.ts';
 import { utf8 } from '../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
+import { blindInput } from '../../src/protocol/device/open-secret.ts';
 import { hash, type Signed } from '../../src/protocol/statements/signed.ts';
 import { TestFleet } from './fleet.ts';
 import { Person } from './person.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test, vi } from 'vitest';
+import { systemTimer } from '../../src/node/core/timers.ts';
 import { type MemberAccess, runConversation } from '../../src/node/server/conversation.ts';
-import { systemTimer } from '../../src/platform/timers.ts';
 import { type Id, utf8 } from '../../src/protocol/base/bytes.ts';
 import { HoldfastError } from '../../src/protocol/base/errors.ts';
 import { gather } from '../../src/protocol/quorum/coordinator/gather.ts';

@@ -4,10 +4,10 @@
  */
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { dealRegistration } from '../../src/client/make-registration.ts';
 import { NO_ID, utf8 } from '../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
+import { dealRegistration } from '../../src/protocol/device/make-registration.ts';
 import type { SlotRecord } from '../../src/protocol/quorum/record.ts';
 import { parseRegistration } from '../../src/protocol/registration/registration.ts';
 import { decodeMessage } from '../../src/protocol/statements/message.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { startLoop } from '../../src/platform/loop.ts';
+import { startLoop } from '../../src/node/core/tasks/loop.ts';
 
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 

@@ -5,9 +5,9 @@
 
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { blindInput } from '../../src/client/open-secret.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
+import { blindInput } from '../../src/protocol/device/open-secret.ts';
 import { UNLIMITED_GUESSES } from '../../src/protocol/registration/policy.ts';
 import { dropShares, parseRegistration } from '../../src/protocol/registration/registration.ts';
 import {

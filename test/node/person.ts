@@ -4,15 +4,15 @@
  */
 import { createHash } from 'node:crypto';
 import { type ClientKey, generateClientKey } from '../../src/client/client-key.ts';
-import { dealRegistration, dealTombstone } from '../../src/client/make-registration.ts';
 import { memoryMemos } from '../../src/client/memo-store.ts';
-import { blindInput, type ClientCrypto, openRegistration } from '../../src/client/open-secret.ts';
 import { multiplyWithOpenSsl } from '../../src/platform/openssl/multiply.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import { type Id, utf8 } from '../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
 import { parseEvents } from '../../src/protocol/codec/events.ts';
+import { dealRegistration, dealTombstone } from '../../src/protocol/device/make-registration.ts';
+import { blindInput, type ClientCrypto, openRegistration } from '../../src/protocol/device/open-secret.ts';
 import type { Spares } from '../../src/protocol/fleet/spares.ts';
 import { type Announced, cancel, type Objected } from '../../src/protocol/quorum/client/cancel.ts';
 import { type Authority, type Deposited, deposit } from '../../src/protocol/quorum/client/deposit.ts';

@@ -5,9 +5,9 @@
 
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { blindInput } from '../../src/client/open-secret.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
+import { blindInput } from '../../src/protocol/device/open-secret.ts';
 import { addCheck, verifiedAnswer } from '../../src/protocol/oprf/checked.ts';
 import { decodePoint, encodePoint, GENERATOR, negate } from '../../src/protocol/oprf/point.ts';
 import type { StatementRequest } from '../../src/protocol/quorum/member/handler.ts';

@@ -201,7 +201,7 @@ export class Vault {
     return this.#passcodes.get(toHex(element));
   }
 
-  /** As src/client/open-secret.ts does: each answer proves itself, and t right ones open the secret. */
+  /** As src/protocol/device/open-secret.ts does: each answer proves itself, and t right ones open the secret. */
   open(registration: Registration, element: Uint8Array, answers: readonly Answer[]): OpenResult {
     const deal = this.#deals.get(registration.digest);
     const right = (one: Answer) =>

@@ -2,7 +2,7 @@
  * A process. It runs in the world's time until it is killed, which can happen at any call of its token or its
  * store.
  */
-import type { Timer } from '../../src/platform/timers.ts';
+import type { Timer } from '../../src/node/core/timers.ts';
 import { HoldfastError } from '../../src/protocol/base/errors.ts';
 import type { Node } from './node.ts';
 import type { Simulation } from './simulation.ts';

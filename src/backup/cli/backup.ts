@@ -1,7 +1,7 @@
 /** `holdfast backup`. */
 
 import type { Command } from 'commander';
-import { EXIT, plainLine, plainPath, print, printJson, say } from '#platform/output';
+import { EXIT, plainLine, print, printJson, say } from '#platform/output';
 import { askForNew, confirmed, seconds } from '#platform/prompts';
 import { fail } from '#protocol/base';
 import { backUpWithKey64, recipientOfKey64 } from '../device/account/key64.ts';
@@ -10,6 +10,7 @@ import { backUp, recipientInFleet } from '../device/backups/backup.ts';
 import type { BackupOptions } from '../device/backups/preflight.ts';
 import { type BackupResult, dryRunBackup } from '../device/backups/run-backup.ts';
 import { describeGaps, formatBytes } from '../device/format.ts';
+import { plainPath } from '../files/plain-path.ts';
 import { type PackingOptions, patternsOf, withPacking } from './backup-options.ts';
 import { loadVariables } from './job-environment.ts';
 import {

@@ -2,12 +2,13 @@
 
 import type { Command } from 'commander';
 import { parseResetOrder } from '#client';
-import { plainLine, plainPath, print, printJson, say } from '#platform/output';
+import { plainLine, print, printJson, say } from '#platform/output';
 import { askFor } from '#platform/prompts';
 import { readText } from '#platform/system';
 import { deleteKey } from '../device/account/delete.ts';
 import { wayName } from '../device/format.ts';
 import type { BackupIndex, Profile } from '../device/state.ts';
+import { plainPath } from '../files/plain-path.ts';
 import { type ConfirmOptions, confirmLoss, yesOption } from './confirm.ts';
 import {
   askForRecoveryCode,

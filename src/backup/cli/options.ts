@@ -2,11 +2,13 @@
 
 import { Command, InvalidArgumentError, Option } from 'commander';
 import type { Policy } from '#client';
-import { plainPath, say } from '#platform/output';
-import { askFor, beginWaiting, type Prompt, seconds, stoppable, tellWaiting } from '#platform/prompts';
+import { say } from '#platform/output';
+import { askFor, beginWaiting, type Prompt, seconds, tellWaiting } from '#platform/prompts';
 import { formatBytes } from '../device/format.ts';
 import { DeviceHome } from '../device/home.ts';
 import type { Progress } from '../device/ui.ts';
+import { plainPath } from '../files/plain-path.ts';
+import { stoppable } from './stoppable.ts';
 
 export interface CommonOptions {
   readonly home?: string;

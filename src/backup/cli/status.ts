@@ -1,11 +1,12 @@
 /** `holdfast status`. */
 
 import type { Command } from 'commander';
-import { plainPath, print, printJson, say } from '#platform/output';
+import { print, printJson, say } from '#platform/output';
 import { systemClock } from '#protocol/base';
 import { type HistoryEntry, loadHistory } from '../device/backups/history.ts';
 import { describeGaps, describeSeconds, shortRecipient } from '../device/format.ts';
 import type { BackupIndex } from '../device/state.ts';
+import { plainPath } from '../files/plain-path.ts';
 import { type CommonOptions, command, homeOf } from './options.ts';
 
 export function status(): Command {

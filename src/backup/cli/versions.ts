@@ -1,10 +1,11 @@
 /** `holdfast backups`. */
 
 import type { Command } from 'commander';
-import { plainLine, plainPath, print, printJson, printTable, say } from '#platform/output';
+import { plainLine, print, printJson, printTable, say } from '#platform/output';
 import { type ListedVersion, listBackups } from '../device/backups/list.ts';
 import type { OpenedBackup } from '../device/backups/select-version.ts';
 import { describeGaps, formatBytes, formatDate, shortRecipient } from '../device/format.ts';
+import { plainPath } from '../files/plain-path.ts';
 import type { BackupKey } from '../format/key.ts';
 import { type CommonOptions, command, homeOf, type UnlockOptions, withUnlockOptions } from './options.ts';
 import { unlockOf } from './unlock.ts';

@@ -1,13 +1,11 @@
 import { HoldfastError } from '#protocol/base';
 import type { FleetEntry } from '#protocol/formats';
+import { type Algorithms, openCheckpointWith, parseProof } from '#protocol/tlog';
 import {
-  type Algorithms,
   type Check,
   isNewer,
-  openCheckpointWith,
   type Purpose,
   parseBundle,
-  parseProof,
   parseSignedEntry,
   type Rank,
   rankOf,

@@ -2,8 +2,9 @@
  * Fetches the fleet bundle from several nodes at once, with `GET /v1/bundle`. Returns for each node the text,
  * which has a limited size, or the reason why there is none. learn.ts verifies the texts.
  */
+
+import { refusalIn } from '#protocol/api';
 import { fromUtf8, HoldfastError, readAtMost, whyFetchFailed } from '#protocol/base';
-import { refusalIn } from '#protocol/formats';
 import { BUNDLE_BYTES_MAX } from '#protocol/trust';
 import type { Fetch } from '../fleet-http.ts';
 

@@ -4,7 +4,8 @@
  * one.
  */
 import { fail, HoldfastError } from '#protocol/base';
-import { mayHaveMlDsa, parseBundle, parseNote, parseProof, type VerifyBytes } from '#protocol/trust';
+import { mayHaveMlDsa, parseProof } from '#protocol/tlog';
+import { parseBundle, parseNote, type VerifyBytes } from '#protocol/trust';
 
 /** @returns what verifies the cosignatures with ML-DSA-44 in this bundle, which may come from anyone */
 export async function mlDsaFor(bundle: string): Promise<VerifyBytes> {

@@ -1,9 +1,8 @@
 /** What the calls of a `Vault` work with, and the checks that they share. */
 import { equalBytes, fail, HoldfastError, type Id, idToBytes, isId, Secret, toHex } from '#protocol/base';
-import { type Deposited, failWithCause } from '#protocol/client';
+import { type ClientCrypto, type Deposited, failWithCause, ownerOf } from '#protocol/client';
 import { type EntryFleet, type Fleet, PASSCODE, type Policy, type Registration } from '#protocol/formats';
 import type { MemoStore } from '../memo-store.ts';
-import { type ClientCrypto, ownerOf } from '../open-secret.ts';
 import type { PasskeyClient } from '../passkeys.ts';
 
 /** A backup key: 64 hex digits, or 32 bytes. */

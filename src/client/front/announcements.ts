@@ -1,6 +1,7 @@
 /** What waits for the owner's objection, in all fleets of the account. `Vault` documents these calls. */
 import { equalBytes, type Id } from '#protocol/base';
 import type { Owner } from '#protocol/client';
+import { ownerOf } from '#protocol/client';
 import { PASSCODE } from '#protocol/formats';
 import {
   type Cancellation,
@@ -9,7 +10,6 @@ import {
   type PendingChange,
   pendingChanges,
 } from '../announced.ts';
-import { ownerOf } from '../open-secret.ts';
 import {
   type Account,
   type BackupKey,

@@ -8,11 +8,12 @@ import {
   dealToContacts,
   generateRecoveryCode,
   openContactList,
+  ownerOf,
   type Recovered,
 } from '#protocol/client';
-import { CONTACTS, maxFaulty, type Policy, type Registration, UNLIMITED_GUESSES } from '#protocol/formats';
+import { CONTACTS, type Policy, type Registration, UNLIMITED_GUESSES } from '#protocol/formats';
+import { maxFaulty } from '#protocol/votes';
 import { generateClientScalar } from '../client-key.ts';
-import { ownerOf } from '../open-secret.ts';
 import { type Account, type BackupKey, keeps, requireKey } from './account.ts';
 import { loadNote, saveNote } from './interrupted.ts';
 import { type Held, read, rewrite } from './rewrite.ts';

@@ -1,6 +1,7 @@
 /** Deletes an account, or one of its recovery methods. `Vault` and `AccountManager` document these calls. */
 import { equalBytes, HoldfastError, type Id, unlessLost } from '#protocol/base';
 import type { Owner } from '#protocol/client';
+import { ownerOf } from '#protocol/client';
 import {
   ALL_WAYS,
   KEY_HISTORY,
@@ -10,7 +11,6 @@ import {
   SINGLE_WAYS,
   type WayIn,
 } from '#protocol/formats';
-import { ownerOf } from '../open-secret.ts';
 import type { RemoveOptions } from '../options.ts';
 import type { ActiveWay } from '../passkeys.ts';
 import { forgetPasskey } from '../webauthn.ts';

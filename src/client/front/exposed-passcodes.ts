@@ -1,10 +1,11 @@
 /** Whoever has a key tests the passcodes that it was stored under without a limit. So a rotation refuses them. */
+
 import { fail, type Id, toHex, utf8 } from '#protocol/base';
-import { canonicalPasscode, spellingsOf } from '#protocol/client';
+import { canonicalPasscode, isInputOf, spellingsOf } from '#protocol/client';
 import { dropShares, hash, PASSCODE, parseRegistration, type Registration } from '#protocol/formats';
 import { loadKept, saveKept } from '../kept-registration.ts';
 import type { Account, BackupKey } from './account.ts';
-import { inputFor, opens } from './guesses.ts';
+import { inputFor } from './guesses.ts';
 import { isMadeWith } from './slots.ts';
 
 /** People group the digits of a PIN in twos, threes or fours. */
@@ -73,7 +74,7 @@ export async function refuseExposed(
       const test = toHex(registration.core.unlockKey) + toHex(input.reveal());
       if (tested.has(test)) continue;
       tested.add(test);
-      if (await opens(account, registration, key, input)) refuseOldPasscode();
+      if (await isInputOf(registration, key, input, account.tools)) refuseOldPasscode();
     }
   }
 }

@@ -1,25 +1,20 @@
 /** The calls of a `Vault` that try a passcode or a code, or count the guesses. `Vault` documents them. */
-import { equalBytes, fail, fromUtf8, HoldfastError, requireRecord, utf8 } from '#protocol/base';
+
+import { fromUtf8, HoldfastError, requireRecord, utf8 } from '#protocol/base';
+import type { Input } from '#protocol/client';
 import {
-  blind,
-  evaluate,
-  finalize,
   guessesLeft,
-  harden,
   hasCode,
-  isShort,
-  openKept,
+  isInputOf,
   passcodeInputs,
   type Recovered,
   type RecoveredByPasskey,
   readRecoveryCode,
   refuseCode,
-  refuseShort,
-  shortestPinOf,
+  refuseTooShort,
 } from '#protocol/client';
 import { PASSCODE, parseRegistration, RECOVERY_CODE, type Registration } from '#protocol/formats';
 import { loadKept } from '../kept-registration.ts';
-import type { Input } from '../open-secret.ts';
 import type { RecoverOptions } from '../options.ts';
 import type { PasskeyOptions } from '../passkeys.ts';
 import { type Account, type BackupKey, ignoreFleetFailure, keeps, refuseKey } from './account.ts';
@@ -65,7 +60,7 @@ export async function guessPasscode(
   await refuseIfChanged(account, PASSCODE);
   const text = fromUtf8(input.reveal());
   await refuseRecoveryCode(account, text);
-  if (isText) await refuseTooShort(account, text);
+  if (isText) await refuseTooShort(text, () => client.registration(PASSCODE));
   return client.recover(PASSCODE, input, { confirmLater });
 }
 
@@ -76,14 +71,6 @@ async function refuseRecoveryCode(account: Account, text: string): Promise<void>
     (await guessCode(account, readRecoveryCode(text)).catch(ignoreFleetFailure))?.kind === 'opened'
   )
     refuseCode();
-}
-
-async function refuseTooShort({ client }: Account, text: string): Promise<void> {
-  // The low-level client stores any length, so only the registration can rule one out.
-  if (!isShort(text)) return;
-  const registration = await client.registration(PASSCODE);
-  const pinDigits = registration && shortestPinOf(registration);
-  if (pinDigits !== undefined) refuseShort(text, pinDigits);
 }
 
 /** A code may still be in a retiring fleet: a move was cut short, or the code opens an earlier key. */
@@ -122,7 +109,7 @@ export async function askPasskey(account: Account, options?: PasskeyOptions): Pr
 export async function checkPasscode(account: Account, passcode: string, key: BackupKey): Promise<boolean> {
   const registration = await knownRegistration(account, key);
   const input = await inputFor(registration, passcode);
-  return input !== undefined && opens(account, registration, key, input);
+  return input !== undefined && isInputOf(registration, key, input, account.tools);
 }
 
 /** Spells a passcode as `recover` would. @returns undefined if it cannot be the registered one */
@@ -146,20 +133,4 @@ async function knownRegistration(account: Account, key: BackupKey): Promise<Regi
 async function keptPasscode({ client, memos, fleet }: Account): Promise<Registration | undefined> {
   const kept = await loadKept(memos, client.slot(PASSCODE));
   return kept && parseRegistration(kept.registration, fleet);
-}
-
-/** The backup key opens the OPRF key of the registration (kept-keys.ts), so no node need answer. */
-export async function opens(
-  { tools }: Account,
-  { slot, core }: Registration,
-  key: BackupKey,
-  input: Input,
-): Promise<boolean> {
-  const { unlockKey, kdf, secret } = core;
-  const { oprfKey } =
-    openKept(key, { slot, unlockKey, salt: kdf.salt, secret }, core.kept) ??
-    fail('not-allowed', 'this passcode was stored without what a check needs: store it again');
-  const blinded = blind(input, tools.random);
-  const output = finalize(input, blinded.blind, evaluate(oprfKey, blinded.element));
-  return equalBytes((await harden(output, kdf.salt, kdf, tools.argon2id)).unlock.publicKey, unlockKey);
 }

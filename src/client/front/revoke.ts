@@ -1,10 +1,9 @@
 /** Takes all power from the old keys once a new one is in force: steps 4 to 8 of docs/spec/rotation.md. */
 import { fail } from '#protocol/base';
-import { type AppSecrets, type Deposited, hasOpenVote, isSettled } from '#protocol/client';
+import { type AppSecrets, type Deposited, hasOpenVote, isSettled, ownerOf } from '#protocol/client';
 import { isDataSlot, KEY_HISTORY, PASSCODE, SECRETS } from '#protocol/formats';
 import { sleep } from '../abort.ts';
 import { cancelChanges, pendingChanges } from '../announced.ts';
-import { ownerOf } from '../open-secret.ts';
 import { type Account, type BackupKey, keeps, requireDeposited } from './account.ts';
 import { requireConsent, unopenedAmong } from './consent.ts';
 import { addEarlierKeys } from './earlier-keys.ts';

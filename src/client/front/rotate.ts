@@ -17,14 +17,15 @@ import {
   EARLIER_KEYS_MAX,
   failWithCause,
   guessesLeft,
+  type Input,
   isSuccessorOf,
+  ownerOf,
   PIN_DIGITS_MIN,
   passcodeInputs,
   sealLatestKeys,
   withEarlierKeys,
 } from '#protocol/client';
 import { KEY_HISTORY, PASSCODE, type Policy, type Registration, SINGLE_WAYS } from '#protocol/formats';
-import { type Input, ownerOf } from '../open-secret.ts';
 import { DEFAULT_POLICY } from '../options.ts';
 import {
   type Account,

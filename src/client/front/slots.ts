@@ -1,6 +1,6 @@
 /** Reads and writes the slots of a whole account, for a move or a rotation. Each write is a compare-and-swap. */
 import { equalBytes, fail, type Id, RECORD_LOST, Secret, unlessLost } from '#protocol/base';
-import { type Deposited, isAtMost, openKept, type Status } from '#protocol/client';
+import { type Deposited, isAtMost, openKept, ownerOf, type Status } from '#protocol/client';
 import {
   ALL_WAYS,
   KEY_HISTORY,
@@ -12,7 +12,6 @@ import {
   type WayIn,
 } from '#protocol/formats';
 import { sleep } from '../abort.ts';
-import { ownerOf } from '../open-secret.ts';
 import { fleetForClosing, isRemoval } from '../tombstones.ts';
 import { type Account, type BackupKey, keeps } from './account.ts';
 import { forgetChange } from './interrupted.ts';

@@ -4,6 +4,8 @@ import {
   choosePasscode,
   credibleMax,
   type Owner,
+  ownerFrom,
+  ownerOf,
   ownerScalar,
   PIN_DIGITS_MIN,
   readRecoveryCode,
@@ -11,7 +13,6 @@ import {
   type UnreportedOwner,
 } from '#protocol/client';
 import { isFromRotation, PASSCODE, PASSKEYS, RECOVERY_CODE, UNLIMITED_GUESSES } from '#protocol/formats';
-import { ownerFrom, ownerOf } from '../open-secret.ts';
 import { DEFAULT_POLICY } from '../options.ts';
 import type { NewPasskey } from '../passkeys.ts';
 import {

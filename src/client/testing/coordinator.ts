@@ -2,6 +2,8 @@
  * Serves a client's request with nodes in memory, by the real conversations (protocol/quorum/coordinator).
  * A node that is up answers at once, and one that is down never.
  */
+
+import type { PublicOperation, RequestOf } from '#protocol/api';
 import { HoldfastError, type Id } from '#protocol/base';
 import {
   coordinateAttempt,
@@ -11,7 +13,7 @@ import {
   type QuorumRequest,
   replyMatcher,
 } from '#protocol/coordinator';
-import { type PublicOperation, parseRegistration, type RequestOf, slotId } from '#protocol/formats';
+import { parseRegistration, slotId } from '#protocol/formats';
 import {
   type Arrival,
   type Caller,

@@ -1,20 +1,23 @@
 /** Nodes in memory behind a `fetch`, with a login for everybody and a clock that tests move. */
+
+import {
+  decodeJson,
+  type Envelope,
+  encodeText,
+  envelope,
+  type PublicOperation,
+  requests,
+} from '#protocol/api';
 import { fail, HoldfastError, isoSeconds, NO_ID, Secret, toBase64url, toHex, utf8 } from '#protocol/base';
 import { portableArgon2id } from '#protocol/client';
 import {
   accountId,
   clientKeyId,
   DEFAULT_COOLING_OFF,
-  decodeJson,
-  type Envelope,
-  encodeText,
-  envelope,
   type Fleet,
   hash,
   makeEntry,
   makeFleet,
-  type PublicOperation,
-  requests,
   type Verify,
   verifyP256,
 } from '#protocol/formats';

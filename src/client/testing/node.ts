@@ -1,13 +1,11 @@
 /** A node in memory: the real rules of a member, with keys in plain variables in place of a token. */
 import { fail, type Id, systemRandom, toHex } from '#protocol/base';
 import { answerWithShare, isSignedByPasskey, unsealShare } from '#protocol/client';
+import { isProven } from '#protocol/curve';
 import { holdsEquation } from '#protocol/ed25519';
 import {
-  COUNTER_AT,
   coreOf,
   type FleetNode,
-  faultOfAssertion,
-  isProven,
   keyId,
   publicKeyOf,
   type Registration,
@@ -26,6 +24,7 @@ import {
   type ResultOf,
   type StatementRequest,
 } from '#protocol/member';
+import { COUNTER_AT, faultOfAssertion } from '#protocol/votes';
 import { generateClientScalar } from '../client-key.ts';
 import { MemoryMember, type TokenEffect } from './member.ts';
 

@@ -5,7 +5,7 @@
  * they are read again.
  */
 import { type Id, LruCache } from '#protocol/base';
-import type { Counters } from '#protocol/formats';
+import type { Counters } from '#protocol/votes';
 
 /** Maximum number of slots in the cache. */
 const CACHED_MAX = 16_384;

@@ -6,7 +6,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { alarm, assert, fail, HoldfastError, type Id, LruCache, toHex } from '#protocol/base';
-import type { Counters } from '#protocol/formats';
+import type { Counters } from '#protocol/votes';
 import { Census, type Unlisted } from './census.ts';
 import { decrease, encodeCounters, KEY_BYTES } from './entry.ts';
 import { ALL_VOUCHED } from './objects.ts';

@@ -9,7 +9,7 @@
  * identify no account.
  */
 import { fail } from '#protocol/base';
-import type { Counters } from '#protocol/formats';
+import type { Counters } from '#protocol/votes';
 
 export const TAG_BYTES = 12;
 export const KEY_BYTES = 4 + TAG_BYTES;

@@ -3,7 +3,7 @@ import 'reflect-metadata';
 import * as x509 from '@peculiar/x509';
 import { spkiOf } from '#platform/system';
 import { toBase64url } from '#protocol/base';
-import { decodeUncompressed, encodePoint } from '#protocol/formats';
+import { decodeUncompressed, encodePoint } from '#protocol/curve';
 
 const ECDSA_SHA256 = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 

@@ -16,11 +16,10 @@ import {
   type SuccessionStep,
   verifyP256,
   verifySuccession,
-  verifyWithdrawal,
   WITHDRAWALS_MAX,
-  type WithdrawalVotes,
   withChain,
 } from '#protocol/formats';
+import { verifyWithdrawal, type WithdrawalVotes } from '#protocol/votes';
 
 export interface CertifyingToken {
   /** Signs SHA-256(bytes) with the identity key. Returns r || s. */

@@ -2,16 +2,11 @@
 import { once } from 'node:events';
 import { PassThrough } from 'node:stream';
 import { fastVerify } from '#platform/openssl';
+import { encodeText, signedStatement } from '#protocol/api';
 import { equalBytes, fail, type Id, isoSeconds } from '#protocol/base';
-import {
-  drillShareOf,
-  encodeText,
-  signedStatement,
-  signMessage,
-  tryVerify,
-  verifyProvenRegistration,
-} from '#protocol/formats';
+import { drillShareOf, signMessage, tryVerify } from '#protocol/formats';
 import { type Proof, readSnapshot, type SnapshotFile } from '#protocol/member';
+import { verifyProvenRegistration } from '#protocol/votes';
 import type { OpenConfig } from '../pkcs11/binding/find.ts';
 import { findKey, publicKey } from '../pkcs11/keys/keys.ts';
 import { NODE_KEYS } from '../pkcs11/keys/roles.ts';

@@ -4,8 +4,9 @@
  * Calls block.
  */
 
+import { decodeText } from '#protocol/api';
 import { equalBytes, fail, type Id } from '#protocol/base';
-import { type DrillShare, decodeText, drillEnd, drillHeader, drillShare } from '#protocol/formats';
+import { type DrillShare, drillEnd, drillHeader, drillShare } from '#protocol/formats';
 import { asRefusal } from '../pkcs11/binding/failure.ts';
 import { findToken, type OpenConfig } from '../pkcs11/binding/find.ts';
 import { type CallHook, Module, type Session } from '../pkcs11/binding/pkcs11.ts';

@@ -4,9 +4,10 @@
  */
 import { type KeySpec, NODE_KEYS } from '#hsm/config';
 import { type CeremonyToken, certifySpare, requestWithdrawal } from '#hsm/provisioning';
+import { encodeJson, signedStatement, votes } from '#protocol/api';
 import { tokenKind } from '#protocol/attestation';
 import { fail, fromBase64url, idFromBytes, systemRandom, toBase64url } from '#protocol/base';
-import { encodeJson, encodeSuccession, SEALING_SUITES, signedStatement, votes } from '#protocol/formats';
+import { encodeSuccession, SEALING_SUITES } from '#protocol/formats';
 import * as v from '#protocol/schema';
 import { waitProofSchema } from './custody/gate.ts';
 import type { Event } from './custody/machine.ts';

@@ -5,17 +5,8 @@
  * It outlives its servers. So a new server resets no guess delay, rate limit or nonce.
  */
 
-import type { Loop } from '#platform/system';
 import { fail, type Id, NO_ID, type Random, systemRandom, toBase64url } from '#protocol/base';
-import {
-  ALL_WAYS,
-  type Message,
-  nodeOf,
-  onFork,
-  readWithdrawal,
-  type Signed,
-  slotId,
-} from '#protocol/formats';
+import { ALL_WAYS, type Message, nodeOf, onFork, type Signed, slotId } from '#protocol/formats';
 import {
   answersToRejoin,
   requireNoTakeover,
@@ -23,6 +14,7 @@ import {
   signStatement,
   startsId,
 } from '#protocol/member';
+import { readWithdrawal } from '#protocol/votes';
 import type { WayReport } from './accounts/support.ts';
 import { CounterLists } from './counters/counter-lists.ts';
 import { type Readmission, recordReadmission } from './counters/readmission.ts';
@@ -36,6 +28,7 @@ import { SnapshotWriter } from './snapshot/writer.ts';
 import { permits, type RunningCode } from './startup/measurement.ts';
 import { copiesTask } from './tasks/copies.ts';
 import { dueTask } from './tasks/due.ts';
+import type { Loop } from './tasks/loop.ts';
 import { lostRecordsTask } from './tasks/lost-records.ts';
 import { Pacer } from './tasks/pacer.ts';
 import { firstMembership, rejoinTask } from './tasks/rejoin.ts';

@@ -5,8 +5,9 @@
  * additive increase and multiplicative decrease. So it finds the capacity of the fleet wherever the
  * bottleneck is: in a token, a processor or a disk, here or at a peer. Others wait briefly for a place.
  */
-import { systemTimer, type Timer } from '#platform/system';
+
 import { HoldfastError, type Id } from '#protocol/base';
+import { systemTimer, type Timer } from '../core/timers.ts';
 
 /** What a request is for, the most urgent first. */
 export const STAGES = ['finishing', 'continuing', 'recovering', 'registering'] as const;

@@ -3,7 +3,6 @@
  * its refusal, and a member that cannot be reached as silent. All calls end soon after the conversation.
  */
 
-import { type Timer, withTimeout } from '#platform/system';
 import { assert, type Clock, HoldfastError, type Id } from '#protocol/base';
 import {
   type Arrival,
@@ -15,6 +14,7 @@ import {
   refuse,
   type StatementRequest,
 } from '#protocol/member';
+import { type Timer, withTimeout } from '../core/timers.ts';
 
 export interface MemberAccess {
   readonly clock: Clock;

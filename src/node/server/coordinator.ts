@@ -3,7 +3,6 @@
  * returns what they said. The client verifies and counts.
  */
 
-import { withTimeout } from '#platform/system';
 import { fail, HoldfastError, type Id, LruCache } from '#protocol/base';
 import {
   type AttemptOutcome,
@@ -21,7 +20,6 @@ import {
   type Signed,
   type SlotAddress,
   slotId,
-  verifyNodeStatement,
 } from '#protocol/formats';
 import {
   type Caller,
@@ -42,6 +40,8 @@ import {
   type StatusOutcome,
   type Timeouts,
 } from '#protocol/member';
+import { verifyNodeStatement } from '#protocol/votes';
+import { withTimeout } from '../core/timers.ts';
 import { type MemberAccess, runConversation } from './conversation.ts';
 import type { ServerParts } from './members.ts';
 

@@ -11,16 +11,9 @@ import { closeSync, existsSync, fsyncSync, openSync, rmSync, writeFileSync } fro
 import { join } from 'node:path';
 import { HttpClient } from '#platform/http';
 import type { Answer } from '#platform/server';
+import { decodeText, encodeText } from '#protocol/api';
 import { fail, type Id, idFromBytes, idToBytes } from '#protocol/base';
-import {
-  DRILL_FORMAT,
-  decodeText,
-  drillPage,
-  drillShare,
-  drillShareOf,
-  encodeText,
-  hash,
-} from '#protocol/formats';
+import { DRILL_FORMAT, drillPage, drillShare, drillShareOf, hash } from '#protocol/formats';
 import type { Config } from '../core/config/config.ts';
 import type { NodeNames } from '../core/log.ts';
 import type { ServicePort } from './http/ports.ts';

@@ -1,14 +1,14 @@
 /** The core as the rest of the server uses it: the operations of the socket behind their ports. */
 
-import { systemTimer } from '#platform/system';
+import type { ServedBundle } from '#protocol/api';
 import { fail, Secret } from '#protocol/base';
-import type { ServedBundle } from '#protocol/formats';
 import type { Passes } from '../core/login/pass.ts';
 import { encodeCaller, toPeerRequest } from '../core/login/request-codec.ts';
 import type { CorePort, MemberHealth, NoticesPort, OwnMember } from '../core/ports.ts';
 import type { Call, Result } from '../core/socket/channel.ts';
 import type { CoreOperations } from '../core/socket/protocol.ts';
 import type { Tables } from '../core/store/tables.ts';
+import { systemTimer } from '../core/timers.ts';
 import type { CoreChannel } from './core-socket.ts';
 import type { PublicationPort } from './http/ports.ts';
 import type { PeerParts } from './peers/routes.ts';

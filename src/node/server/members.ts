@@ -2,13 +2,13 @@
  * Access to all members of the fleet, including this one: who answered when, and what they know of a slot.
  */
 
-import { systemTimer, type Timer } from '#platform/system';
 import { type Clock, HoldfastError, type Id } from '#protocol/base';
 import type { coordinateAttempt, coordinateLock } from '#protocol/coordinator';
 import type { Fleet, Verify } from '#protocol/formats';
 import type { MemberPort, PeersPort } from '#protocol/member';
 import { type LogEvent, messageOf } from '../core/log.ts';
 import type { CorePort } from '../core/ports.ts';
+import { systemTimer, type Timer } from '../core/timers.ts';
 import type { MemberAccess } from './conversation.ts';
 
 export interface ServerParts {

@@ -3,12 +3,13 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Address, Listener } from '#platform/http';
 import { fastVerify } from '#platform/openssl';
-import { type LogOutput, tokenBucket } from '#platform/server';
+import type { LogOutput } from '#platform/server';
 import type { Closers, SignedHttpMessage } from '#platform/system';
 import { fileCredentials, tokenKey } from '#platform/tls';
 import { systemClock as clock, fail, type Id } from '#protocol/base';
-import type { EntryFleet, FleetEntry, Signed, WithdrawalVotes } from '#protocol/formats';
+import type { EntryFleet, FleetEntry, Signed } from '#protocol/formats';
 import { parseBundle, parseSignedEntry } from '#protocol/trust';
+import type { WithdrawalVotes } from '#protocol/votes';
 import type { Config } from '../core/config/config.ts';
 import { publicationPolicy } from '../core/fleet/bundle-check.ts';
 import { requirePeers } from '../core/fleet/entry-check.ts';
@@ -37,6 +38,7 @@ import { KnownSpares, sparesTask } from './spares.ts';
 import type { Starting } from './starting.ts';
 import { startBundleTask } from './tasks/bundle.ts';
 import { type SelfCheck, startSelfCheck } from './tasks/self-check.ts';
+import { tokenBucket } from './token-bucket.ts';
 
 /** `startNetwork` sets these, for the core's calls. */
 export interface Hooks {

@@ -7,11 +7,13 @@
  */
 
 import { HttpClient } from '#platform/http';
-import { readAuthorities, startLoop, systemTimer } from '#platform/system';
+import { readAuthorities } from '#platform/system';
 import type { Clock } from '#protocol/base';
 import type { TenantConfig } from '../core/config/tenants.ts';
 import { type LogEvent, messageOf } from '../core/log.ts';
 import type { NoticeMessage, NoticesPort } from '../core/ports.ts';
+import { startLoop } from '../core/tasks/loop.ts';
+import { systemTimer } from '../core/timers.ts';
 
 /** How long to wait after the first notice for more, so that they share one message. */
 const GATHER_MS = 500;

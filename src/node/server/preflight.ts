@@ -5,14 +5,10 @@
 import { createPrivateKey } from 'node:crypto';
 import { createServer } from 'node:http';
 import { type Address, type Listener, listen } from '#platform/http';
-import {
-  type Certificates,
-  readCertificates,
-  readConfiguredFile,
-  requireWritableFolder,
-} from '#platform/system';
+import { type Certificates, readCertificates, readConfiguredFile } from '#platform/system';
 import { fail } from '#protocol/base';
 import type { Config } from '../core/config/config.ts';
+import { requireWritableFolder } from '../core/startup/writable.ts';
 import { requireSafeSqlite } from './store/sqlite.ts';
 
 export function checkCertificate({ public: { tlsCertificateFile, tlsKeyFile } }: Config): Certificates {

@@ -2,7 +2,7 @@
 import type { RequestHandler } from 'express';
 import { Counter, Gauge, Histogram, type Registry } from 'prom-client';
 import { processRegistry } from '#platform/server';
-import { publicOperations } from '#protocol/formats';
+import { publicOperations } from '#protocol/api';
 import type { Admission } from './admission.ts';
 import type { TokenHealth } from './http/ports.ts';
 import { catchUpReadBytes, storeWrittenBytes } from './traffic.ts';

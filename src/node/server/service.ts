@@ -3,7 +3,6 @@
  * that the core asks for. main.ts builds it, and the listeners call it through `ServicePort`.
  */
 
-import { type Loop, withTimeout } from '#platform/system';
 import { HoldfastError, type Id, type Random, systemRandom } from '#protocol/base';
 import { coordinateLock } from '#protocol/coordinator';
 import { type Fleet, INCARNATION_SHIFT, type Signed, type SlotAddress } from '#protocol/formats';
@@ -19,9 +18,11 @@ import {
   startsId,
 } from '#protocol/member';
 import type { OwnMember, ServerPort } from '../core/ports.ts';
+import type { Loop } from '../core/tasks/loop.ts';
 import { RepairProgress } from '../core/tasks/repair-progress.ts';
 import { jitter, Tasks } from '../core/tasks/tasks.ts';
 import { DEFAULT_TIMING, type Timing } from '../core/time.ts';
+import { withTimeout } from '../core/timers.ts';
 import { runConversation } from './conversation.ts';
 import { Coordinator } from './coordinator.ts';
 import type { Healing } from './healing.ts';

@@ -6,16 +6,9 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Gauge, type Registry } from 'prom-client';
 import { writeAtomically } from '#platform/system';
+import { decodeText } from '#protocol/api';
 import { fail, type Id } from '#protocol/base';
-import {
-  decodeText,
-  type Fleet,
-  keyId,
-  type Signed,
-  tryVerify,
-  type Verify,
-  verifySigned,
-} from '#protocol/formats';
+import { type Fleet, keyId, type Signed, tryVerify, type Verify, verifySigned } from '#protocol/formats';
 import { type SiteAges, type SnapshotPart, verifySnapshot } from '#protocol/member';
 import * as v from '#protocol/schema';
 import type { NodeNames } from '../core/log.ts';

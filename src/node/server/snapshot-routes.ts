@@ -4,8 +4,9 @@
  */
 import type { Page } from '#platform/server';
 import { toErrorData } from '#platform/system';
+import { decodeText, encodeText } from '#protocol/api';
 import { codes, fail, HoldfastError, utf8 } from '#protocol/base';
-import { decodeText, encodeText, hash } from '#protocol/formats';
+import { hash } from '#protocol/formats';
 import { SNAPSHOT_PAGE_LENGTH_MAX, snapshotApi, snapshotOperations } from '#protocol/member';
 import type * as v from '#protocol/schema';
 import type { Call } from '../core/socket/channel.ts';

@@ -7,22 +7,10 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeAtomically } from '#platform/system';
+import { decodeText, encodeText, votes } from '#protocol/api';
 import { equalBytes, type Id } from '#protocol/base';
-import {
-  decodeText,
-  encodeText,
-  type Fleet,
-  keysIn,
-  mergeSpares,
-  mergeWithdrawals,
-  readWithdrawal,
-  type Signed,
-  type Spares,
-  tryVerify,
-  type Verify,
-  votes,
-  type WithdrawalVotes,
-} from '#protocol/formats';
+import { type Fleet, keysIn, type Signed, type Spares, tryVerify, type Verify } from '#protocol/formats';
+import { mergeSpares, mergeWithdrawals, readWithdrawal, type WithdrawalVotes } from '#protocol/votes';
 import type { Turn } from '../core/tasks/tasks.ts';
 import type { Peers } from './peers/client.ts';
 

@@ -1,7 +1,8 @@
 /** Answers `/health`, `/ready` and `/metrics` at the address of the metrics until the server has started. */
 
 import { HEALTH_PAGE, servePages } from '#platform/server';
-import { type FleetEntry, type Readiness, withStanding } from '#protocol/formats';
+import type { Readiness } from '#protocol/api';
+import { type FleetEntry, withStanding } from '#protocol/formats';
 import type { Config } from '../core/config/config.ts';
 import { ownMeasurement } from '../core/startup/measurement.ts';
 

@@ -3,20 +3,18 @@ import { type ApplianceLocation, type KeySpec, NODE_KEYS, type PinId, type Token
 import type { CeremonyToken, Facts, SpareToken } from '#hsm/provisioning';
 import { type Binding, hasVendorRoot, isEndorsed, type Slot, type TokenCall } from '#node/appliance';
 import { readSecret } from '#platform/system';
+import { encodeJson, signedStatement, votes } from '#protocol/api';
 import { type Attested, verifyQuote } from '#protocol/attestation';
 import { fail, fromBase64url, type Id, idFromBytes, type Secret, toBase64url } from '#protocol/base';
 import {
-  encodeJson,
   encodeSuccession,
   type SealingSuite,
   type Signed,
   type Succession,
-  signedStatement,
   verifyP256,
-  votes,
-  type WithdrawalVotes,
 } from '#protocol/formats';
 import * as v from '#protocol/schema';
+import type { WithdrawalVotes } from '#protocol/votes';
 import type { Signer } from '../signer.ts';
 import { type AgentAccess, callAgent, fetchQuote } from './client.ts';
 import { operatorAccess, waitProofFor } from './custody.ts';

@@ -10,11 +10,10 @@ import {
   MemoryTree,
   parseCheckpoint,
   parseEntries,
-  parseNote,
-  parseSignedEntry,
   TILE_WIDTH,
   tilePath,
-} from '#protocol/trust';
+} from '#protocol/tlog';
+import { parseNote, parseSignedEntry } from '#protocol/trust';
 import { Web } from '../clients/https.ts';
 
 export const logAccess = v.strictObject({

@@ -8,15 +8,8 @@ import { print } from '#platform/output';
 import { seconds } from '#platform/prompts';
 import { readJsonLine, readSecret, writeAtomically } from '#platform/system';
 import { fail, fromBase64url, Secret, systemClock, systemRandom, toBase64url } from '#protocol/base';
-import {
-  encodeScalar,
-  parseEntry,
-  publicKeyOf,
-  readClaim,
-  SCALAR_SEED_BYTES,
-  scalarFromSeed,
-  signReset,
-} from '#protocol/formats';
+import { randomSecretScalar } from '#protocol/curve';
+import { parseEntry, publicKeyOf, readClaim, signReset } from '#protocol/formats';
 
 const WEEK_SECONDS = 7 * 86_400;
 
@@ -43,7 +36,7 @@ export function tenantCommands(): Command {
     .addHelpText('after', '\nExample:\n  holdfast tenant key ada.key')
     .action((file: string) => {
       if (existsSync(file)) fail('path', `${file} is there already`);
-      const key = new Secret(encodeScalar(scalarFromSeed(systemRandom(SCALAR_SEED_BYTES))));
+      const key = randomSecretScalar(systemRandom);
       writeAtomically(file, `${toBase64url(key.reveal())}\n`);
       print(toBase64url(publicKeyOf(key)));
     });

@@ -6,8 +6,8 @@
  */
 import { HttpClient } from '#platform/http';
 import { connectorOver } from '#platform/tls';
+import { refusalIn } from '#protocol/api';
 import { fail } from '#protocol/base';
-import { refusalIn } from '#protocol/formats';
 
 export interface WebOptions {
   /** PEM. By default the system's authorities. */

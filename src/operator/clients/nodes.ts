@@ -1,7 +1,6 @@
 /** The nodes of the operator's fleets, at the addresses in the entry. They sign entries and take bundles. */
 
 import { readConfiguredFile } from '#platform/system';
-import { fail, fromUtf8 } from '#protocol/base';
 import {
   bundleReceipt,
   type Candidate,
@@ -9,8 +8,9 @@ import {
   decodeJson,
   encodeJson,
   nodeStatement,
-  type Signed,
-} from '#protocol/formats';
+} from '#protocol/api';
+import { fail, fromUtf8 } from '#protocol/base';
+import type { Signed } from '#protocol/formats';
 import type { OperatorConfig } from '../config.ts';
 import { Web } from './https.ts';
 

@@ -1,6 +1,6 @@
 /** Asks the programs of a fleet whether they are ready. */
 import { HttpClient } from '#platform/http';
-import { parseReadyJson } from '#protocol/formats';
+import { parseReadyJson } from '#protocol/api';
 import * as v from '#protocol/schema';
 
 /** Maximum time for an answer. A healthy program needs much less. */

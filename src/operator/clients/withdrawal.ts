@@ -1,19 +1,9 @@
 /** Asks the nodes of a fleet, at their addresses for clients, to vote for the withdrawal of a spare. */
+
+import { decodeText, encodeText, nodeStatement, signedStatement } from '#protocol/api';
 import { fail, fromUtf8, HoldfastError, type Id } from '#protocol/base';
-import {
-  decodeText,
-  type EntryFleet,
-  type EntryNode,
-  encodeText,
-  matches,
-  nodeStatement,
-  readWithdrawal,
-  type Signed,
-  signedStatement,
-  verifyNodeStatement,
-  verifyP256,
-  type WithdrawalVotes,
-} from '#protocol/formats';
+import { type EntryFleet, type EntryNode, matches, type Signed, verifyP256 } from '#protocol/formats';
+import { readWithdrawal, verifyNodeStatement, type WithdrawalVotes } from '#protocol/votes';
 import { Web } from './https.ts';
 
 const ROUTE = '/v1/withdrawal';

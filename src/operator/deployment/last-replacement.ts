@@ -4,8 +4,9 @@
  */
 import { open } from 'node:fs/promises';
 import { HttpClient } from '#platform/http';
+import { decodeText } from '#protocol/api';
 import { equalBytes } from '#protocol/base';
-import { decodeText, drillShare, type Succession } from '#protocol/formats';
+import { drillShare, type Succession } from '#protocol/formats';
 import { fetchCounts } from '../clients/shares.ts';
 
 const REACH_TIMEOUT_MS = 10_000;

@@ -4,16 +4,9 @@ import { fetchWith } from '#client/node';
 import { type Address, HttpClient } from '#platform/http';
 import { fastVerify } from '#platform/openssl';
 import { readAuthorities, readJsonLine } from '#platform/system';
+import { type NodeState, parseReadyJson, readiness, stateProblem } from '#protocol/api';
 import { REMEDIES, remedyFor, troubleName } from '#protocol/base';
-import {
-  type EntryFleet,
-  type FleetEntry,
-  isAbsent,
-  parseEntry,
-  parseReadyJson,
-  readiness,
-} from '#protocol/formats';
-import { type Expiry, type NodeState, stateProblem } from '#protocol/publishing';
+import { type EntryFleet, type FleetEntry, isAbsent, parseEntry } from '#protocol/formats';
 import { parse } from '#protocol/schema';
 import { describeSpread } from '#protocol/trust';
 import { hostOf } from '../clients/https.ts';
@@ -22,6 +15,7 @@ import { fetchCertificate } from '../clients/tls-certificate.ts';
 import type { Report } from '../report.ts';
 import { snapshotDuties } from '../snapshot/duties.ts';
 import { FleetMonitor } from '../status-page/monitor.ts';
+import type { Expiry } from '../status-page/overview.ts';
 import { certificateDuty, checkAuthorities } from './certificates.ts';
 import { checkClock, isExample } from './network.ts';
 

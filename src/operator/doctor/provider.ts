@@ -1,6 +1,5 @@
 /** Asks an OpenID provider for its metadata and its keys, as a node's core does. */
-import { fetcherFor, issuerKeys } from '#node/preflight';
-import type { FetchDocument } from '#platform/system';
+import { type FetchDocument, fetcherFor, issuerKeys } from '#node/preflight';
 import { fail } from '#protocol/base';
 import { hostOf } from '../clients/https.ts';
 import { describe, type Report } from '../report.ts';

@@ -8,7 +8,6 @@
 import { alarm, type Clock } from '#protocol/base';
 import {
   consistencyProof,
-  formatNote,
   type HashReader,
   inclusionProof,
   leafHash,
@@ -17,10 +16,10 @@ import {
   type SignedCheckpoint,
   TILE_WIDTH,
   tileReader,
-  type Vkey,
   verifyConsistency,
   verifyInclusion,
-} from '#protocol/trust';
+} from '#protocol/tlog';
+import { formatNote, type Vkey } from '#protocol/trust';
 import type { LogReader } from '../clients/witness.ts';
 import type { OperatorState } from './state.ts';
 

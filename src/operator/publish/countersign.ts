@@ -4,13 +4,11 @@
  * will make.
  */
 import { fail } from '#protocol/base';
-import { cosign, cosignatureTime } from '#protocol/publishing';
+import { cosign, cosignatureTime, formatProof, openCheckpoint } from '#protocol/tlog';
 import {
   type Bundle,
   FRESHNESS_MS,
-  formatProof,
   makeBundle,
-  openCheckpoint,
   parseSignedEntry,
   requireTrusted,
   type Vkey,

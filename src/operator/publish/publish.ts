@@ -9,6 +9,7 @@
 import { changeIdsIn, checkChanges, checkFirmwares, checkPolicies } from '#protocol/attestation';
 import { EXPIRIES, fail, HoldfastError, type Id, REMEDIES } from '#protocol/base';
 import type { EntryFleet, FleetEntry } from '#protocol/formats';
+import { parseProof } from '#protocol/tlog';
 import {
   checkCustody,
   checkPresent,
@@ -22,7 +23,6 @@ import {
   lastSignedBy,
   linesOf,
   type NoteSignature,
-  parseProof,
   parseSignedEntry,
   type Root,
   type SignedEntry,

@@ -1,13 +1,7 @@
 /** Puts a log together from the entries that the operator has submitted, for a standby witness. Pure. */
 import { equalBytes, fail, NO_ID } from '#protocol/base';
-import {
-  leafHash,
-  MemoryTree,
-  parseSignedEntry,
-  type SignedEntry,
-  type TreeHead,
-  treeRoot,
-} from '#protocol/trust';
+import { leafHash, MemoryTree, type TreeHead, treeRoot } from '#protocol/tlog';
+import { parseSignedEntry, type SignedEntry } from '#protocol/trust';
 
 /**
  * @param submitted in any order. The witness may have refused some, or got one entry with different signatures.

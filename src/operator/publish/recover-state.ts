@@ -4,24 +4,20 @@
  */
 import { alarm, fail, fromUtf8 } from '#protocol/base';
 import { tryVerify } from '#protocol/formats';
-import { cosignatureTime } from '#protocol/publishing';
 import {
   type Checkpoint,
   consistencyProof,
+  cosignatureTime,
   inclusionProof,
   leafHash,
   openCheckpoint,
-  parseBundle,
   parseCheckpoint,
-  parseNote,
   parseProof,
-  parseRoot,
-  parseSignedEntry,
-  type Root,
   tileReader,
   verifyConsistency,
   verifyInclusion,
-} from '#protocol/trust';
+} from '#protocol/tlog';
+import { parseBundle, parseNote, parseRoot, parseSignedEntry, type Root } from '#protocol/trust';
 import { leafAt } from './check-log.ts';
 import type { OperatorContext } from './context.ts';
 

@@ -16,7 +16,8 @@ import { join } from 'node:path';
 import { writeAtomically } from '#platform/system';
 import { toHex, utf8 } from '#protocol/base';
 import { hash } from '#protocol/formats';
-import { leafHash, parseNote, type Vkey } from '#protocol/trust';
+import { leafHash } from '#protocol/tlog';
+import { parseNote, type Vkey } from '#protocol/trust';
 
 export class OperatorState {
   readonly folder: string;

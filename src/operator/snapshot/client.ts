@@ -2,8 +2,9 @@
 import { refusal } from '#hsm/config';
 import { HttpClient } from '#platform/http';
 import { readSecret } from '#platform/system';
+import { decodeText, encodeText } from '#protocol/api';
 import { fail, Secret } from '#protocol/base';
-import { decodeText, encodeText, tryVerify } from '#protocol/formats';
+import { tryVerify } from '#protocol/formats';
 import {
   type SnapshotOperation,
   type SnapshotReply,

@@ -1,7 +1,7 @@
 /** For `doctor`: the ages of the last snapshot and of each spare's last drill. */
 import { HttpClient } from '#platform/http';
+import { decodeText } from '#protocol/api';
 import { isoSeconds, REMEDIES } from '#protocol/base';
-import { decodeText } from '#protocol/formats';
 import { siteAges } from '#protocol/member';
 import { DAY_MS, type Duty } from '../report.ts';
 

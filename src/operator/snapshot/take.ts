@@ -3,8 +3,9 @@ import { createReadStream, existsSync } from 'node:fs';
 import { appendFile, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { sync } from '#platform/system';
+import { encodeText } from '#protocol/api';
 import { fail, HoldfastError } from '#protocol/base';
-import { type EntryFleet, encodeText, type FleetEntry, incarnationOf, weakQuorum } from '#protocol/formats';
+import { type EntryFleet, type FleetEntry, incarnationOf } from '#protocol/formats';
 import {
   firstPartDigest,
   nextPartDigest,
@@ -13,6 +14,7 @@ import {
   type SnapshotPart,
   snapshotManifest,
 } from '#protocol/member';
+import { weakQuorum } from '#protocol/votes';
 import type { SnapshotNode } from './client.ts';
 import { scanSnapshot } from './file.ts';
 

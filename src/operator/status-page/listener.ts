@@ -3,7 +3,7 @@
  * keys can see the state of the nodes, and how many people use the vault and when. They can change nothing.
  *
  *   GET /                the page
- *   GET /overview.json   its data (codec/overview.ts); 503 until all nodes were asked once
+ *   GET /overview.json   its data (overview.ts); 503 until all nodes were asked once
  */
 import express, { type ErrorRequestHandler, type Response } from 'express';
 import type { Listener } from '#platform/http';
@@ -16,7 +16,7 @@ import {
   serveKnownClients,
 } from '#platform/server';
 import { fail, HoldfastError } from '#protocol/base';
-import type { Overview } from '#protocol/publishing';
+import type { Overview } from './overview.ts';
 
 export interface OverviewListenerOptions extends KnownClientsOptions {
   /** HTML. */

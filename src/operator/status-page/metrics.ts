@@ -2,7 +2,7 @@
  * Reads the numbers of a node from its metrics (Prometheus text format), and adds up the fleet's numbers over
  * time.
  */
-import type { Sample } from '#protocol/publishing';
+import type { Sample } from './overview.ts';
 
 const SPAN_MS = 10 * 60_000;
 const HOUR_MS = 3_600_000;

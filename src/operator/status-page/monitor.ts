@@ -5,20 +5,14 @@
  * Nodes do not serve this page themselves, because people need it most when a node is down.
  */
 
+import { parseReadyJson, readiness } from '#protocol/api';
 import type { Clock } from '#protocol/base';
-import {
-  type EntryFleet,
-  type EntryNode,
-  parseReadyJson,
-  readiness,
-  verifyP256,
-  withStanding,
-} from '#protocol/formats';
-import type { Expiry, NodeOverview, Overview } from '#protocol/publishing';
+import { type EntryFleet, type EntryNode, verifyP256, withStanding } from '#protocol/formats';
 import { parse } from '#protocol/schema';
 import { verifyBundle } from '#protocol/trust';
 import { fetchCertificate } from '../clients/tls-certificate.ts';
 import { History, type Metrics, parseMetrics, sumOf } from './metrics.ts';
+import type { Expiry, NodeOverview, Overview } from './overview.ts';
 
 export interface MonitorOptions {
   readonly fleet: EntryFleet;

@@ -1,7 +1,7 @@
 /** Makes the parts of the page from the overview. plots.ts makes the plots. */
 
 import { badge, card, disclosure, element, table, verdict } from '#platform/look';
-import type { NodeOverview, Overview } from '#protocol/publishing';
+import type { NodeOverview, Overview } from '../status-page/overview.ts';
 import { type Assessment, assess, daysUntil, expiryName, isVoting } from './health.ts';
 
 export function statusParts(overview: Overview, nowMs: number): readonly HTMLElement[] {

@@ -4,8 +4,9 @@
  */
 
 import type { Tone } from '#platform/look';
+import { stateProblem } from '#protocol/api';
 import { EXPIRIES, REMEDIES, remedyFor, troubleName } from '#protocol/base';
-import { type Expiry, type NodeOverview, type Overview, stateProblem } from '#protocol/publishing';
+import type { Expiry, NodeOverview, Overview } from '../status-page/overview.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 /** Older numbers do not describe the present: the page, or the process behind it, lost its connection. */

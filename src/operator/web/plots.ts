@@ -4,7 +4,7 @@
  */
 import uPlot from 'uplot';
 import { element } from '#platform/look';
-import type { Overview, Sample } from '#protocol/publishing';
+import type { Overview, Sample } from '../status-page/overview.ts';
 
 type Key = Exclude<keyof Sample, 'atMs'>;
 

@@ -1,6 +1,7 @@
 /** What commands print, and how they end. */
+
 export type { Commands } from '../terminal/command-list.ts';
-export { BUILD_ADDONS, NO_PKCS11JS, plain, plainLine, plainPath } from '../terminal/error-codes.ts';
+export { BUILD_ADDONS, NO_PKCS11JS, plain, plainLine } from '../terminal/error-codes.ts';
 export {
   type Cell,
   type Colour,

@@ -1,14 +1,7 @@
 /** Asking people at a terminal, and showing progress. */
 
 export { seconds } from '../terminal/arguments.ts';
-export {
-  beginWaiting,
-  endWaiting,
-  Stopped,
-  stoppable,
-  tellWaiting,
-  whileAsking,
-} from '../terminal/progress.ts';
+export { beginWaiting, endWaiting, Stopped, tellWaiting, whileAsking } from '../terminal/progress.ts';
 export {
   askFor,
   askForNew,

@@ -1,4 +1,5 @@
 /** HTTPS listeners with their limits, logs and metrics. */
+
 export { type LogOutput, openLogOutput } from '../files/log-output.ts';
 export {
   type KnownClientsOptions,
@@ -25,4 +26,3 @@ export {
   notFoundHandler,
   textBody,
 } from '../http/responses.ts';
-export { tokenBucket } from '../http/token-bucket.ts';

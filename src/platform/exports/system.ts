@@ -1,9 +1,8 @@
-/** Files, configuration, certificates and timers. */
+/** Files, configuration, certificates, and calls between threads and processes. */
 
 export { type Certificates, readAuthorities, readCertificates } from '../certificates.ts';
 export { Closers } from '../closers.ts';
-export { type FetchDocument, fetchTrusting } from '../fetch-trusting.ts';
-export { Files, sync, writeAtomically } from '../files/atomic-write.ts';
+export { sync, writeAtomically } from '../files/atomic-write.ts';
 export {
   count,
   daemonKeys,
@@ -28,7 +27,6 @@ export {
   withProxyCount,
 } from '../files/old-keys.ts';
 export { requireSafeNode } from '../files/runtime.ts';
-export { requireWritableFolder } from '../files/writable.ts';
 export {
   CHAIN_HEADER,
   type SignedHttpMessage,
@@ -36,10 +34,9 @@ export {
   signedHeaders,
   signerOf,
 } from '../http/message-signatures.ts';
-export { type Loop, startLoop } from '../loop.ts';
 export { type Mutex, oneAtATime } from '../one-at-a-time.ts';
-export type { Api } from '../rpc.ts';
 export {
+  type Api,
   type ErrorData,
   fromErrorData,
   PendingCalls,
@@ -49,6 +46,5 @@ export {
   toErrorData,
 } from '../rpc.ts';
 export { StreamPort } from '../stream-port.ts';
-export { systemTimer, type Timer, withTimeout } from '../timers.ts';
 export { listenAtPath } from '../unix-socket.ts';
 export { keyObject, NO_END_MS, spkiOf, writeCertificate } from '../x509.ts';

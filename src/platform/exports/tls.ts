@@ -9,5 +9,5 @@ export {
   type TlsKey,
 } from '../tls/credentials.ts';
 export { serveTls } from '../tls/serve.ts';
-export { type PlaintextSocket, tlsThread } from '../tls/thread.ts';
+export { PlaintextSocket, tlsThread } from '../tls/thread.ts';
 export { tokenKey } from '../tls/token-key.ts';

@@ -3,18 +3,8 @@
  * the folder. Readers see the old file or the new one. Only one process may write to a folder, and only one
  * write of a name may run at a time.
  */
-import {
-  closeSync,
-  existsSync,
-  fsyncSync,
-  mkdirSync,
-  openSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
-import { readFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { closeSync, fsyncSync, mkdirSync, openSync, renameSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 
 export interface WriteOptions {
   /** Others may read the file. By default only its owner may. */
@@ -58,43 +48,5 @@ export function sync(path: string): void {
     fsyncSync(handle);
   } finally {
     closeSync(handle);
-  }
-}
-
-/** The files of one folder, by name. Others may read them. */
-export class Files {
-  readonly folder: string;
-  readonly #step: (what: string) => void;
-
-  /** @param step called with each change before it is made, and the name */
-  constructor(folder: string, step: (what: string) => void = () => undefined) {
-    this.folder = folder;
-    this.#step = step;
-  }
-
-  /** Resolves when the file is on disk. */
-  async write(name: string, content: Uint8Array | string): Promise<void> {
-    writeAtomically(join(this.folder, name), content, {
-      isPublic: true,
-      step: (what) => this.#step(`${what} ${name}`),
-    });
-  }
-
-  /** Removes a folder with its contents, if it exists. */
-  async removeFolder(name: string): Promise<void> {
-    const folder = join(this.folder, name);
-    if (!existsSync(folder)) return;
-    this.#step(`remove ${name}`);
-    rmSync(folder, { recursive: true });
-    sync(dirname(folder));
-  }
-
-  async read(name: string): Promise<Buffer | undefined> {
-    try {
-      return await readFile(join(this.folder, name));
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-      throw error;
-    }
   }
 }

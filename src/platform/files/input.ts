@@ -4,6 +4,7 @@
  * the source and the cause. It stops reading at the limit, so an endless input is refused at once.
  * docs/reference/profile.md states the limits.
  */
+
 import {
   closeSync,
   constants,
@@ -19,10 +20,9 @@ import {
   asConfiguration,
   type Decoding,
   decodeText,
-  FILE_BYTES_MAX,
+  fail,
   jsonLineOf,
   parseJsonFile,
-  refuseSize,
   refuseUnreadable,
   secretLines,
 } from '#protocol/base';
@@ -30,8 +30,11 @@ import {
 /** A path, or an open file descriptor. */
 export type Source = string | number;
 
-export const SECRET_BYTES_MAX = 64 * 1024;
-const FIRST_READ_BYTES = 64 * 1024;
+const KIB = 1024;
+/** The transcript of a ceremony is the largest file that people give. */
+const FILE_BYTES_MAX = 16_777_216;
+export const SECRET_BYTES_MAX = 64 * KIB;
+const FIRST_READ_BYTES = 64 * KIB;
 const RETRY_MS = 20;
 
 export interface ReadOptions extends Decoding {
@@ -55,6 +58,11 @@ export function readBytes(source: Source, { key, bytesMax = FILE_BYTES_MAX }: Re
   if (bytes.length <= bytesMax) return bytes;
   bytes.fill(0);
   return refuseSize(nameOf(source, key), bytesMax);
+}
+
+function refuseSize(name: string, bytesMax: number): never {
+  const limit = bytesMax < KIB * KIB ? `${bytesMax / KIB} KiB` : `${bytesMax / KIB / KIB} MiB`;
+  return fail('configuration', `${name} is too large: the limit is ${limit}`);
 }
 
 function readFile(file: string, length: number): Buffer {

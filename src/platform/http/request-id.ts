@@ -3,7 +3,7 @@
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { IncomingMessage } from 'node:http';
-import { newRequestId, REQUEST_ID_HEADER, requestIdIn } from '#protocol/formats';
+import { newRequestId, REQUEST_ID_HEADER, requestIdIn } from '#protocol/api';
 
 const served = new AsyncLocalStorage<string>();
 

@@ -5,8 +5,8 @@
  */
 import type { IncomingMessage } from 'node:http';
 import express, { type ErrorRequestHandler, type RequestHandler } from 'express';
+import type { errorBody } from '#protocol/api';
 import { codes, fromUtf8, HoldfastError } from '#protocol/base';
-import type { errorBody } from '#protocol/formats';
 import type { Input } from '#protocol/schema';
 import { stackOf } from '../terminal/report.ts';
 

@@ -1,6 +1,6 @@
 /** Multiplies points of P-256 by secret scalars in OpenSSL. A deposit or a guess needs about ten products. */
 import { createECDH } from 'node:crypto';
-import { type Ecdh, multiplyByEcdh, setMultiply } from '#protocol/formats';
+import { type Ecdh, multiplyByEcdh, setMultiply } from '#protocol/curve';
 
 const openSslEcdh: Ecdh = (scalar) => {
   const ecdh = createECDH('prime256v1');

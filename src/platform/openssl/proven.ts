@@ -3,7 +3,7 @@
  * 7 ms to every guess at every node.
  */
 import { createRequire } from 'node:module';
-import { isProven, type ProvenElement } from '#protocol/formats';
+import { isProven, type ProvenElement } from '#protocol/curve';
 
 interface Native {
   /** Whether `checked` is valid. Then writes z*B + y*G - c*B' to `sum`, 33 bytes. */

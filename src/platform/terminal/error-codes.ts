@@ -75,11 +75,3 @@ export function plain(text: string): string {
 export function plainLine(text: string): string {
   return plain(text).replaceAll('\n', '\\n');
 }
-
-const SHOWN = 160;
-
-/** Shortens a path, which can have thousands of characters, and escapes control characters. */
-export function plainPath(path: string): string {
-  const shown = path.length <= SHOWN ? path : `${path.slice(0, SHOWN / 2)}...${path.slice(-SHOWN / 2)}`;
-  return plainLine(shown);
-}

@@ -2,10 +2,8 @@
  * Shows the progress of work that takes longer than a second: how far it is and how long it has run, on one
  * line that is overwritten. Every command for people starts it (backup/cli/options.ts). It is silent while a
  * question waits for an answer (secret-prompt.ts).
- *
- * Also stops such work: Ctrl-C or a signal ends it at its next step, so that temporary files are removed.
  */
-import { progressLine, say } from './report.ts';
+import { progressLine } from './report.ts';
 
 const TICK_MS = 1_000;
 const SHOW_MS = 100;
@@ -60,22 +58,4 @@ export class Stopped extends Error {
     super(signal);
     this.signal = signal;
   }
-}
-
-/**
- * @returns a function that throws `Stopped` after a signal. A second signal ends the process at once, as
- * usual.
- */
-export function stoppable(): () => void {
-  let stopped: NodeJS.Signals | undefined;
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-    process.once(signal, () => {
-      stopped = signal;
-      // After SIGHUP there is no terminal to read the message.
-      if (signal !== 'SIGHUP') say('stopping ...');
-    });
-  }
-  return () => {
-    if (stopped !== undefined) throw new Stopped(stopped);
-  };
 }

@@ -42,7 +42,25 @@ export {
   programsIn,
   standardBoot,
 } from '../trust/firmware.ts';
-export * from '../trust/quote.ts';
+export {
+  type Attested,
+  BOOT_PCR,
+  type Booted,
+  FIRMWARE_PCRS,
+  type HeldToken,
+  heldToken,
+  IMAGE_PCRS,
+  IMAGE_PROGRAMS,
+  isSignedByHost,
+  type LoginSettings,
+  NONCES_MAX,
+  parseQuote,
+  readPcrs,
+  STATEMENT_TYPE,
+  type Statement,
+  verifyHost,
+  verifyQuote,
+} from '../trust/quote.ts';
 export {
   pcrSelection,
   SHA256_DIGEST_SIZE,

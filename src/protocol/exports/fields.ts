@@ -1,14 +1,11 @@
 /** The binary encoding of signed statements, to define further ones. */
+
 export {
-  bytes,
-  choice,
   decode,
   type Field,
   flag,
   id,
-  list,
   nonce,
-  point,
   Reader,
   struct,
   text,

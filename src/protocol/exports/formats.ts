@@ -1,31 +1,5 @@
-/** What clients and nodes share: statements, fleet entries, registrations, curve points and JSON bodies. */
+/** What is signed or stored: statements, fleet entries, registrations, and the succession of HSM tokens. */
 
-export {
-  BUNDLE_BYTES_MAX,
-  BUNDLE_HEADER,
-  bundleReceipt,
-  CANDIDATE_BYTES_MAX,
-  type Candidate,
-  candidate,
-  nodeStatement,
-  type ServedBundle,
-} from '../codec/bundle-api.ts';
-export {
-  ACCEPTS_WITHDRAWALS,
-  type Envelope,
-  envelope,
-  errorBody,
-  PASS_LENGTH_MAX,
-  PUBLIC_BODY_BYTES_MAX,
-  type PublicOperation,
-  parseReadyJson,
-  publicOperations,
-  type Readiness,
-  type RequestOf,
-  readiness,
-  refusalIn,
-  requests,
-} from '../codec/client-api.ts';
 export {
   DRILL_FORMAT,
   type DrillShare,
@@ -35,10 +9,7 @@ export {
   drillShare,
   drillShareOf,
 } from '../codec/drill.ts';
-export { history, parseEvents, slotEvent } from '../codec/events.ts';
-export { decodeJson, decodeText, encodeJson, encodeText } from '../codec/json.ts';
 export { withStanding } from '../codec/old-names.ts';
-export { newRequestId, REQUEST_ID_HEADER, requestIdIn, traceparentOf } from '../codec/request-id.ts';
 export { claimOf, parseResetOrder, type ResetOrder, readClaim, signReset } from '../codec/reset-order.ts';
 export {
   encodeSuccession,
@@ -50,23 +21,6 @@ export {
   successionFileName,
   verifySuccession,
 } from '../codec/succession.ts';
-export {
-  binary,
-  confirmed,
-  copies,
-  helloReply,
-  id,
-  memory,
-  NODES_MAX,
-  place,
-  point,
-  proof,
-  proofParts,
-  REGISTRATION_BYTES_MAX,
-  signedStatement,
-  votes,
-  withdrawals,
-} from '../codec/values.ts';
 export {
   activeFleet,
   custodyOf,
@@ -109,41 +63,6 @@ export {
   withdrawnOf,
 } from '../fleet/tokens.ts';
 export { isShallow } from '../fleet/unknown-members.ts';
-export { addCheck, CHECKED_BYTES, isProven, type ProvenElement, verifiedAnswer } from '../oprf/checked.ts';
-export { type Ecdh, multiplyByEcdh } from '../oprf/ecdh.ts';
-export { checkIn, elementIn, POINT } from '../oprf/element.ts';
-export {
-  decodePoint,
-  decodeUncompressed,
-  encodePoint,
-  encodeUncompressed,
-  GENERATOR,
-  multiplyPublic,
-  setMultiply,
-} from '../oprf/point.ts';
-export { encodeScalar, randomScalar, SCALAR_SEED_BYTES, scalarFromSeed } from '../oprf/scalar.ts';
-export { type Assertion, challengeOf } from '../quorum/assertion.ts';
-export { COUNTER_AT, FLAGS_AT, faultOfAssertion, USER_VERIFIED } from '../quorum/assertion-checks.ts';
-export { maxFaulty, verifyNodeStatement, weakQuorum } from '../quorum/certificate.ts';
-export { copiesIn, selectCopies } from '../quorum/copies.ts';
-export {
-  afterActivation,
-  afterVote,
-  type Counters,
-  GUESSES_LEFT,
-  isExhausted,
-  NEW_COUNTERS,
-  UNPROVEN,
-  withVote,
-} from '../quorum/counters.ts';
-export { registrationOf, verifyProvenRegistration } from '../quorum/proofs.ts';
-export { mergeSpares } from '../quorum/spares.ts';
-export {
-  mergeWithdrawals,
-  readWithdrawal,
-  verifyWithdrawal,
-  type WithdrawalVotes,
-} from '../quorum/withdrawal.ts';
 export {
   clientKeyId,
   clientKeyJwk,
@@ -167,19 +86,14 @@ export {
   UNLIMITED_GUESSES,
 } from '../registration/policy.ts';
 export {
-  type Core,
   coreOf,
   dropShares,
-  encodeCore,
-  encodeRegistration,
   isFromRotation,
   parseRegistration,
   type Registration,
   shareContext,
-  withShares,
 } from '../registration/registration.ts';
 export { type SealedShare, WRAPPED_BYTES } from '../registration/sealed-share.ts';
-export { SALT_BYTES } from '../registration/sizes.ts';
 export {
   ALL_WAYS,
   accountId,
@@ -194,7 +108,6 @@ export {
   SECRETS,
   SINGLE_WAYS,
   type SlotAddress,
-  slotAddress,
   slotId,
   type WayIn,
   type WayKind,
@@ -216,7 +129,7 @@ export {
   WITHDRAWALS_MAX,
   withChain,
 } from '../statements/chain.ts';
-export { decodeMessage, encodeMessage, type Message, SUITE } from '../statements/message.ts';
+export { decodeMessage, encodeMessage, type Message } from '../statements/message.ts';
 export {
   hash,
   keyId,

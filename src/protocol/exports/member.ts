@@ -9,7 +9,28 @@ export {
   peerOperations,
   summary,
 } from '../codec/peer-api.ts';
-export * from '../codec/snapshot.ts';
+export {
+  firstPartDigest,
+  nextPartDigest,
+  readSnapshot,
+  type SealedSnapshotKey,
+  type SiteAges,
+  SNAPSHOT_FORMAT,
+  SNAPSHOT_PAGE_LENGTH_MAX,
+  type Snapshot,
+  type SnapshotFile,
+  type SnapshotOperation,
+  type SnapshotPage,
+  type SnapshotPart,
+  type SnapshotReply,
+  type SnapshotRequest,
+  siteAges,
+  snapshotApi,
+  snapshotManifest,
+  snapshotOperations,
+  type VerifiedPart,
+  verifySnapshot,
+} from '../codec/snapshot.ts';
 export {
   type Arrival,
   type CoordinatorEffect,

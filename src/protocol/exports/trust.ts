@@ -1,41 +1,7 @@
-/** Roots, bundles and transparency logs: why a client accepts the keys of a fleet. */
+/** Roots, bundles and signed notes: why a client accepts the keys of a fleet. */
 
-export {
-  type Checkpoint,
-  checkpointText,
-  openCheckpoint,
-  openCheckpointWith,
-  parseCheckpoint,
-  parseDecimal,
-  parseHash,
-  type SignedCheckpoint,
-  type TreeHead,
-} from '../tlog/checkpoint.ts';
-export {
-  type Algorithms,
-  type LogSubtree,
-  mayHaveMlDsa,
-  subtreeMessage,
-  u64,
-  wholeTree,
-} from '../tlog/cosignature-format.ts';
 export { setEd25519Equation, type VerifyBytes, verifyEd25519 } from '../tlog/ed25519.ts';
 export { isWellFormed } from '../tlog/ed25519-points.ts';
-export {
-  consistencyProof,
-  type HashReader,
-  inclusionProof,
-  isSubtree,
-  LEAF_BYTES_MAX,
-  leafHash,
-  MemoryTree,
-  nodeHash,
-  type Subtree,
-  treeRoot,
-  verifyConsistency,
-  verifyInclusion,
-  verifySubtree,
-} from '../tlog/merkle.ts';
 export {
   formatNote,
   formatSignatureLine,
@@ -48,19 +14,6 @@ export {
   signaturesOf,
   signNote,
 } from '../tlog/note.ts';
-export { formatProof, parseProof } from '../tlog/proof.ts';
-export {
-  encodeEntries,
-  narrowed,
-  newTiles,
-  parseEntries,
-  parseTilePath,
-  TILE_WIDTH,
-  type Tile,
-  tileBytes,
-  tilePath,
-  tileReader,
-} from '../tlog/tile.ts';
 export {
   COSIGNATURE_KEY,
   ML_DSA_COSIGNATURE_KEY,
@@ -76,13 +29,7 @@ export { BUNDLE_BYTES_MAX, type Bundle, makeBundle, parseBundle } from '../trust
 export { isNewer, type Rank, rankOf } from '../trust/bundle-rank.ts';
 export { type Check, Checklist, type CheckName, type CheckResult, checkNames } from '../trust/check.ts';
 export { CHECK_SUMMARIES } from '../trust/check-summaries.ts';
-export {
-  ALLOWANCES,
-  checkCustody,
-  checkTpmCustody,
-  custodiesOf,
-  WAIT_SECONDS,
-} from '../trust/custody.ts';
+export { ALLOWANCES, checkCustody, checkTpmCustody, custodiesOf, WAIT_SECONDS } from '../trust/custody.ts';
 export { checkFleetSpread, checkSimulated, type Purpose } from '../trust/entry-checks.ts';
 export { checkPresent, checkValidity, isoTime, type RuleResult } from '../trust/entry-rules.ts';
 export {

@@ -15,7 +15,7 @@ import { fail } from '../base/errors.ts';
 import type { Random } from '../base/ports.ts';
 import { Secret } from '../base/secret.ts';
 import { decodePoint, encodePoint, multiply } from './point.ts';
-import { decodeScalar, encodeScalar, invertSecret, randomScalar } from './scalar.ts';
+import { decodeScalar, invertSecret, randomSecretScalar } from './scalar.ts';
 
 /** RFC 9497, section 4.3: Nh of P256-SHA256. */
 export const OUTPUT_BYTES = 32;
@@ -42,7 +42,7 @@ export interface Blinded {
  * @throws `too-large` if the input has more than 65535 bytes
  */
 export function blind(input: Secret<Uint8Array>, random: Random): Blinded {
-  const blinding = new Secret(encodeScalar(randomScalar(random)));
+  const blinding = randomSecretScalar(random);
   return { blind: blinding, element: reblind(input, blinding) };
 }
 

@@ -5,10 +5,12 @@
  *
  * A scalar as `bigint` is a secret in clear. Only a client has one, and only during one call.
  */
+
 import { invert, invertCt, mod } from '@noble/curves/abstract/modular.js';
 import { bytesToNumberBE, numberToBytesBE } from '@noble/curves/utils.js';
 import { fail } from '../base/errors.ts';
 import type { Random } from '../base/ports.ts';
+import { Secret } from '../base/secret.ts';
 
 /** Written out, so that the threads of a token need not load the curve. */
 export const ORDER: bigint = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551n;
@@ -47,6 +49,11 @@ export function scalarFromSeed(seed: Uint8Array): bigint {
 
 export function randomScalar(random: Random): bigint {
   return scalarFromSeed(random(SCALAR_SEED_BYTES));
+}
+
+/** A private key, a blind or an OPRF key: a random scalar as 32 bytes. */
+export function randomSecretScalar(random: Random): Secret<Uint8Array> {
+  return new Secret(encodeScalar(randomScalar(random)));
 }
 
 export function addScalars(a: bigint, b: bigint): bigint {

@@ -7,10 +7,10 @@
 import { toHex } from '../base/bytes.ts';
 import { fail } from '../base/errors.ts';
 import type { Random } from '../base/ports.ts';
-import { Secret } from '../base/secret.ts';
+import type { Secret } from '../base/secret.ts';
 import type { SealingSuite } from '../fleet/fleet.ts';
 import { decodePoint, type Point } from '../oprf/point.ts';
-import { encodeScalar, randomScalar } from '../oprf/scalar.ts';
+import { randomSecretScalar } from '../oprf/scalar.ts';
 import { type Sharing, split } from '../oprf/sharing.ts';
 import { type Sealing, sealShare } from './seal.ts';
 import type { SealedShare } from './sealed-share.ts';
@@ -35,17 +35,13 @@ export function deal(
   t: number,
   sealingKeys: readonly Uint8Array[],
   random: Random,
-  key: Secret<Uint8Array> = newKey(random),
+  key: Secret<Uint8Array> = randomSecretScalar(random),
 ): DealtKey {
   // If two nodes had the same sealing key, they would count as one node with two shares.
   const different = new Set(sealingKeys.map(toHex));
   if (different.size !== sealingKeys.length)
     fail('malformed', 'two nodes have the same sealing key', { n: sealingKeys.length });
   return { key, sealingKeys: sealingKeys.map(decodePoint), ...split(key, t, sealingKeys.length, random) };
-}
-
-function newKey(random: Random): Secret<Uint8Array> {
-  return new Secret(encodeScalar(randomScalar(random)));
 }
 
 /**

@@ -13,7 +13,7 @@ import { fail, HoldfastError } from '../base/errors.ts';
 import type { Random } from '../base/ports.ts';
 import { Secret } from '../base/secret.ts';
 import { secretLines } from '../base/text/decode.ts';
-import { isPlain, normalisePasscode } from './passcode.ts';
+import { isPlain, isShort, normalisePasscode, refuseShort } from './passcode.ts';
 import { SPELLINGS, spellingsOf } from './passcode-spelling.ts';
 import { findCodes } from './recovery-code.ts';
 import type { Registration } from './registration.ts';
@@ -56,9 +56,19 @@ function tagOf(registration: Registration | undefined): { spelling: string; pinD
   return { spelling, pinDigits };
 }
 
-/** @returns the limit under which a passcode was chosen; undefined if it may have any length */
-export function shortestPinOf(registration: Registration): number | undefined {
-  return Number(tagOf(registration).pinDigits) || undefined;
+/**
+ * Saves a guess at a passcode that is shorter than the limit under which the registered one was chosen. The
+ * low-level client stores any length, so only the registration can rule one out.
+ * @param text normalised
+ * @throws `malformed`
+ */
+export async function refuseTooShort(
+  text: string,
+  registered: () => Promise<Registration | undefined>,
+): Promise<void> {
+  if (!isShort(text)) return;
+  const pinDigits = Number(tagOf(await registered()).pinDigits);
+  if (pinDigits > 0) refuseShort(text, pinDigits);
 }
 
 export const hasCode = (text: string): boolean => findCodes(text).length === 1;

@@ -79,6 +79,17 @@ export function subtreeMessage(
   );
 }
 
+/** Makes the signature line of a key of type 0x06. @param sign signs with ML-DSA-44 */
+export function cosignSubtree(
+  subtree: LogSubtree,
+  { name, keyId }: Vkey,
+  timeSeconds: number,
+  sign: (message: Uint8Array) => Uint8Array,
+): NoteSignature {
+  const signature = concatBytes(u64(timeSeconds), sign(subtreeMessage(subtree, timeSeconds, name)));
+  return { name, keyId, signature };
+}
+
 /** Big-endian, as all numbers of the C2SP formats. */
 export function u64(value: number): Uint8Array {
   const bytes = new Uint8Array(8);

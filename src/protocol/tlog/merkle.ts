@@ -207,4 +207,16 @@ export class MemoryTree {
     assert(hash !== undefined, 'a complete subtree of this tree');
     return hash;
   };
+
+  /** Reads this tree as it would be with one more leaf, without changing it. */
+  withLeaf(leaf: Uint8Array): HashReader {
+    const { size } = this;
+    const read: HashReader = async (level, index) => {
+      if ((index + 1) * 2 ** level <= size) return await this.read(level, index);
+      return level === 0
+        ? leaf
+        : nodeHash(await read(level - 1, 2 * index), await read(level - 1, 2 * index + 1));
+    };
+    return read;
+  }
 }

@@ -5,16 +5,8 @@
  */
 import type { Id } from '#protocol/base';
 import { tryVerify } from '#protocol/formats';
-import {
-  compareViews,
-  consistencyProof,
-  parseBundle,
-  type Seen,
-  signingFleets,
-  tilePath,
-  tileReader,
-  type VerifyOptions,
-} from '#protocol/trust';
+import { consistencyProof, tilePath, tileReader } from '#protocol/tlog';
+import { compareViews, parseBundle, type Seen, signingFleets, type VerifyOptions } from '#protocol/trust';
 import type { Files } from '../evidence/derived.ts';
 import { ABOUT_FILE, parseAbout } from '../evidence/publication.ts';
 import { auditBundle, type BundleAudit } from './bundle.ts';

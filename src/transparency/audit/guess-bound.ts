@@ -1,12 +1,12 @@
 /** The most guesses that an operator gets from a fleet in TPM custody (docs/spec/custody.md, "The bound on guesses"). */
 import {
   type EntryFleet,
-  GUESSES_LEFT,
   PASSCODE_GUESSES_MAX,
   possibleWithdrawalsOf,
   replacementsOf,
 } from '#protocol/formats';
 import { ALLOWANCES } from '#protocol/trust';
+import { GUESSES_LEFT } from '#protocol/votes';
 
 /** `now` and `ever` are for one success, and `ever` includes the tokens that are destroyed. */
 export function guessBound(fleet: EntryFleet): { now: number; ever: number; monthly: number } {

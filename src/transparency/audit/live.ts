@@ -4,6 +4,7 @@
  * permits. The nonce prevents the replay of an old answer.
  */
 
+import { nodeStatement } from '#protocol/api';
 import { equalBytes, HoldfastError, type Id, NO_ID, type Random, toHex } from '#protocol/base';
 import {
   type EntryFleet,
@@ -14,14 +15,13 @@ import {
   isAbsent,
   type Message,
   nodeOf,
-  nodeStatement,
   replacementsOf,
   tokensOf,
   type Verify,
-  verifyNodeStatement,
 } from '#protocol/formats';
 import * as v from '#protocol/schema';
 import { signingFleets } from '#protocol/trust';
+import { verifyNodeStatement } from '#protocol/votes';
 import { auditImage } from './attestation.ts';
 import { type Finding, finding } from './report.ts';
 

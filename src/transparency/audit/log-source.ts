@@ -4,14 +4,8 @@
  */
 
 import { fromUtf8, HoldfastError, sentence } from '#protocol/base';
-import {
-  openCheckpoint,
-  parseEntries,
-  type SignedCheckpoint,
-  TILE_WIDTH,
-  tilePath,
-  type Vkey,
-} from '#protocol/trust';
+import { openCheckpoint, parseEntries, type SignedCheckpoint, TILE_WIDTH, tilePath } from '#protocol/tlog';
+import type { Vkey } from '#protocol/trust';
 import { type Finding, finding } from './report.ts';
 
 /** Where a log's files are read from: an address or a folder. */

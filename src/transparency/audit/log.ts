@@ -7,20 +7,22 @@
 
 import { equalBytes, fromUtf8, idToBytes } from '#protocol/base';
 import type { Verify } from '#protocol/formats';
-import { cosignatureTime } from '#protocol/publishing';
 import {
-  FRESHNESS_MS,
-  isoTime,
+  cosignatureTime,
   leafHash,
   MemoryTree,
   newTiles,
-  openRoot,
-  type Root,
-  type Seen,
   type SignedCheckpoint,
   tileBytes,
   tilePath,
   treeRoot,
+} from '#protocol/tlog';
+import {
+  FRESHNESS_MS,
+  isoTime,
+  openRoot,
+  type Root,
+  type Seen,
   type Vkey,
   verifyNextRoot,
   viewOf,

@@ -2,7 +2,8 @@
  * Compares bundles from several places: whether they show one history of the log, and which is the newest.
  */
 
-import { findSplit, openCheckpoint, parseProof, type Seen, viewOf } from '#protocol/trust';
+import { openCheckpoint, parseProof } from '#protocol/tlog';
+import { findSplit, type Seen, viewOf } from '#protocol/trust';
 import type { BundleAudit } from './bundle.ts';
 import { type Finding, finding } from './report.ts';
 

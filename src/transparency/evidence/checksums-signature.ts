@@ -15,7 +15,7 @@
 
 import { fromUtf8, HoldfastError, type Id, sentence, utf8 } from '#protocol/base';
 import { hash } from '#protocol/formats';
-import { cosign, cosignatureTime } from '#protocol/publishing';
+import { cosign, cosignatureTime } from '#protocol/tlog';
 import { formatNote, isoTime, parseNote, type SignBytes, type Vkey } from '#protocol/trust';
 import { type Finding, finding } from '../audit/report.ts';
 import type { Files } from './derived.ts';

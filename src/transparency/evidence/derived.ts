@@ -10,7 +10,7 @@
  *   fleets/<8 digits>/<node>/  identity.pem  sealing.pem  entry.statement  entry.sig
  */
 import { utf8 } from '#protocol/base';
-import { cosignatureMessage, cosignatureTime } from '#protocol/publishing';
+import { cosignatureMessage, cosignatureTime, openCheckpoint, parseProof } from '#protocol/tlog';
 import {
   type Bundle,
   COSIGNATURE_KEY,
@@ -19,8 +19,6 @@ import {
   linesOf,
   type Note,
   nodeStatement,
-  openCheckpoint,
-  parseProof,
   parseSignedEntry,
   type Root,
   type SignedEntry,

@@ -4,7 +4,7 @@
  * 3279, section 2.2.3).
  */
 import { concatBytes, toBase64 } from '#protocol/base';
-import { decodePoint, encodeUncompressed } from '#protocol/formats';
+import { decodePoint, encodeUncompressed } from '#protocol/curve';
 
 const ED25519_HEAD = Uint8Array.from([
   0x30, 0x2a, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x03, 0x21, 0x00,

@@ -3,8 +3,9 @@
  * are generated from this. `publication.json` holds what does not follow from the bundle.
  */
 
+import { id } from '#protocol/api';
 import { fail, fromUtf8, type Id, jsonText } from '#protocol/base';
-import { type FleetEntry, id, simulatedNodes } from '#protocol/formats';
+import { type FleetEntry, simulatedNodes } from '#protocol/formats';
 import * as v from '#protocol/schema';
 import { type Bundle, type Root, signingFleets } from '#protocol/trust';
 import { type Derived, type Files, nodeFolder } from './derived.ts';

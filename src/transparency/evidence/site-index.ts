@@ -4,8 +4,9 @@
  * said about earlier publications.
  */
 
+import { id } from '#protocol/api';
 import { fail, type Id, jsonText, utf8 } from '#protocol/base';
-import { hash, id } from '#protocol/formats';
+import { hash } from '#protocol/formats';
 import * as v from '#protocol/schema';
 import { BRAND, htmlPage, lines, markup } from './html.ts';
 import { EVIDENCE_STYLE, warning } from './page.ts';

@@ -6,7 +6,7 @@
 import { dirname, join } from 'node:path';
 import type { PinOptions } from '#hsm/config';
 import type { Request, Takeover } from '#platform/deployment';
-import { Files, readJson, writeAtomically } from '#platform/system';
+import { readJson, writeAtomically } from '#platform/system';
 import { equalBytes, fail, jsonText, systemClock } from '#protocol/base';
 import { draftTakeover, hasWitness, signAsWitness, standbyOf, witnessIdOf } from '#protocol/publishing';
 import * as v from '#protocol/schema';
@@ -21,6 +21,7 @@ import {
   verifyNextRoot,
 } from '#protocol/trust';
 import { type Config, type ConfigFile, configSchema, type LogConfig, readConfig } from './config.ts';
+import { Files } from './files.ts';
 import { lockDataFolder } from './folder-lock.ts';
 import { withRootKey } from './keys/root.ts';
 import { isStandingBy, newestRootOf } from './log/roots.ts';

@@ -7,14 +7,16 @@
 import { type RestartReason, whenRestartNeeded } from '#hsm/config';
 import type { Address, Listener } from '#platform/http';
 import { openLogOutput } from '#platform/server';
-import { Closers, Files } from '#platform/system';
+import { Closers } from '#platform/system';
 import { fileCredentials, tlsThread } from '#platform/tls';
 import { type Clock, fail, HoldfastError, type Id, systemClock } from '#protocol/base';
-import { NOTE_KEY, parseVkey, type TreeHead } from '#protocol/trust';
+import type { TreeHead } from '#protocol/tlog';
+import { NOTE_KEY, parseVkey } from '#protocol/trust';
 import type { Config } from './config.ts';
 import type { WitnessedLog } from './cosigner/add-checkpoint.ts';
 import { Cosigner } from './cosigner/cosigner.ts';
 import { rollbackGuardIn } from './cosigner/rollback-guard.ts';
+import { Files } from './files.ts';
 import { lockDataFolder } from './folder-lock.ts';
 import { startWitnessMetrics } from './http/metrics.ts';
 import { startOperatorListener } from './http/operator-listener.ts';

@@ -17,11 +17,11 @@
 
 import type { PinOptions } from '#hsm/config';
 import { withPin } from '#hsm/token';
-import { Files } from '#platform/system';
 import { alarm, fail } from '#protocol/base';
 import * as v from '#protocol/schema';
 import type { Config } from './config.ts';
 import { EMPTY_TREE } from './cosigner/add-checkpoint.ts';
+import { Files } from './files.ts';
 import { withToken } from './keys/provision.ts';
 import { makeTlsKey } from './keys/tls.ts';
 import { logKey, makeKeys, mlDsaSecret, type WitnessKeys, witnessKey } from './keys/token.ts';

@@ -4,10 +4,10 @@
  */
 import { describe, expect, it } from 'vitest';
 import { memoryMemos, PASSCODE, Secret } from '../../../src/client/index.ts';
-import { dealRegistration } from '../../../src/client/make-registration.ts';
 import { nativeArgon2id } from '../../../src/client/node/index.ts';
 import { fromBase64url, type Id, toBase64url, toHex } from '../../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
+import { dealRegistration } from '../../../src/protocol/device/make-registration.ts';
 import {
   encodeCore,
   encodeRegistration,

@@ -1,9 +1,9 @@
 /** Makes valid requests about one account from steps, with the statements that members have signed so far. */
 
-import { blindInput } from '../../../src/client/open-secret.ts';
 import { type Id, NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
+import { blindInput } from '../../../src/protocol/device/open-secret.ts';
 import type { StatementRequest } from '../../../src/protocol/quorum/member/handler.ts';
 import type { Cancelled, Confirmed, Proof, ProvenRegistration } from '../../../src/protocol/quorum/record.ts';
 import type { Caller, SignedRequest } from '../../../src/protocol/quorum/requests.ts';

@@ -10,8 +10,8 @@ import { envelope, errorBody, readiness, requests } from '../../../src/protocol/
 import { parseEvents } from '../../../src/protocol/codec/events.ts';
 import { decodeJson, encodeJson } from '../../../src/protocol/codec/json.ts';
 import { peerOperations } from '../../../src/protocol/codec/peer-api.ts';
-import { admitted, notAdmitted } from '../../../src/protocol/codec/witness-api.ts';
 import { PASSCODE, type SlotAddress } from '../../../src/protocol/registration/slot.ts';
+import { admitted, notAdmitted } from '../../../src/transparency/witness/admission/responses.ts';
 import { ACCOUNT } from '../../protocol/statements/fixtures.ts';
 import { jsonOf, type Parser, textOf } from '../parser.ts';
 

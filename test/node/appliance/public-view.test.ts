@@ -3,7 +3,6 @@ import './model/faults.ts';
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { Files } from '../../../src/platform/files/atomic-write.ts';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../../src/protocol/exports/base.ts';
 import { type FleetEntry, parseEntry } from '../../../src/protocol/fleet/entry.ts';
@@ -18,6 +17,7 @@ import { auditCustody } from '../../../src/transparency/audit/custody.ts';
 import { guessBound } from '../../../src/transparency/audit/guess-bound.ts';
 import { approve, withdraw } from '../../../src/transparency/witness/admission/approvals.ts';
 import { evaluatePolicy } from '../../../src/transparency/witness/admission/policy.ts';
+import { Files } from '../../../src/transparency/witness/files.ts';
 import { goodFleet, World } from '../../protocol/trust/world.ts';
 import { bareEntry, beginSoftwareLog, openSoftwareLog } from '../../transparency/witness/software-log.ts';
 import {

@@ -5,9 +5,9 @@
 import { describe, expect, test } from 'vitest';
 import { exampleOverview } from '../../../scripts/pages/example-overview.ts';
 import { History, parseMetrics } from '../../../src/operator/status-page/metrics.ts';
+import type { NodeOverview, Overview } from '../../../src/operator/status-page/overview.ts';
 import { assess } from '../../../src/operator/web/health.ts';
 import { REMEDIES, TROUBLES } from '../../../src/protocol/base/remedies.ts';
-import type { NodeOverview, Overview } from '../../../src/protocol/codec/overview.ts';
 
 const NOW_MS = Date.UTC(2026, 0, 2, 3);
 const DAY_MS = 24 * 3_600_000;

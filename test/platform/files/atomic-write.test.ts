@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { Files } from '../../../src/platform/files/atomic-write.ts';
+import { Files } from '../../../src/transparency/witness/files.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-files-'));
 afterAll(() => rmSync(folder, { recursive: true }));

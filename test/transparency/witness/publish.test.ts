@@ -3,10 +3,10 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { Files } from '../../../src/platform/files/atomic-write.ts';
 import { utf8 } from '../../../src/protocol/base/bytes.ts';
 import { leafHash, MemoryTree } from '../../../src/protocol/tlog/merkle.ts';
 import { type Tile, tilePath } from '../../../src/protocol/tlog/tile.ts';
+import { Files } from '../../../src/transparency/witness/files.ts';
 import {
   PUBLIC,
   publishTiles,

@@ -1,11 +1,11 @@
 /** A log in this process, in a folder, with keys in software. Tests can stop it at any step, or damage it. */
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Files } from '../../../src/platform/files/atomic-write.ts';
 import { verifyP256 } from '../../../src/protocol/registration/unlock.ts';
 import { openRoot } from '../../../src/protocol/trust/root-chain.ts';
 import { EMPTY_TREE } from '../../../src/transparency/witness/cosigner/add-checkpoint.ts';
 import { Cosigner } from '../../../src/transparency/witness/cosigner/cosigner.ts';
+import { Files } from '../../../src/transparency/witness/files.ts';
 import { writeHead } from '../../../src/transparency/witness/log/head.ts';
 import { TransparencyLog } from '../../../src/transparency/witness/log/log.ts';
 import { ThirdParties } from '../../../src/transparency/witness/log/third-parties.ts';

@@ -1,6 +1,7 @@
 /** The small record whose presence says that a backup has finished (docs/spec/history.md). */
+
+import { id } from '#protocol/api';
 import { fromUtf8, type Id, utf8 } from '#protocol/base';
-import { id } from '#protocol/formats';
 import * as v from '#protocol/schema';
 import { parseRecord, serialiseRecord } from '../../versioned-json.ts';
 import { TAG_BYTES } from '../primitives.ts';

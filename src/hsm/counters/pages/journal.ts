@@ -8,7 +8,7 @@
  * All objects of a run belong to one start of the token. An object that records a quarantine or a readmission
  * is never part of a run.
  */
-import type { Counters } from '#protocol/formats';
+import type { Counters } from '#protocol/votes';
 import { decodeCounters, JOURNAL_ENTRY_BYTES, KEY_BYTES } from '../entry.ts';
 import { DIGEST_ENTRY_BYTES, type Fields, type VerifiedObject } from '../objects.ts';
 

@@ -10,7 +10,7 @@
  *                later the journal that no page needs
  */
 import { assert, concatBytes, fail, toHex } from '#protocol/base';
-import type { Counters } from '#protocol/formats';
+import type { Counters } from '#protocol/votes';
 import type { Handle } from '../../pkcs11/binding/pkcs11.ts';
 import type { Backend, NodeStatus, Write } from '../counter-store.ts';
 import { encodeCounters, JOURNAL_ENTRY_BYTES } from '../entry.ts';

@@ -3,7 +3,7 @@
  * tag. Once a slot has an entry, it keeps that place for ever: nobody frees it or gives it to another slot.
  */
 import { assert } from '#protocol/base';
-import { type Counters, NEW_COUNTERS } from '#protocol/formats';
+import { type Counters, NEW_COUNTERS } from '#protocol/votes';
 import {
   decodeCounters,
   ENTRY_BYTES,

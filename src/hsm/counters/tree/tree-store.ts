@@ -12,7 +12,7 @@
  * token and two reads.
  */
 import { concatBytes, type Id, toHex } from '#protocol/base';
-import { type Counters, NEW_COUNTERS } from '#protocol/formats';
+import { type Counters, NEW_COUNTERS } from '#protocol/votes';
 import type { Handle } from '../../pkcs11/binding/pkcs11.ts';
 import type { Backend, NodeStatus, Write } from '../counter-store.ts';
 import { encodeCounters, JOURNAL_ENTRY_BYTES, KEY_BYTES, TAG_BYTES } from '../entry.ts';

@@ -5,7 +5,7 @@
  * disk yet.
  */
 import { equalBytes, fail, HoldfastError, LruCache, toHex } from '#protocol/base';
-import type { Counters } from '#protocol/formats';
+import type { Counters } from '#protocol/votes';
 import { decodeCounters, JOURNAL_ENTRY_BYTES as ENTRY_BYTES, KEY_BYTES } from '../entry.ts';
 import {
   byNibble,

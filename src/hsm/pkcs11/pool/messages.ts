@@ -2,7 +2,8 @@
 
 import type { ErrorData } from '#platform/system';
 import type { Id } from '#protocol/base';
-import type { CopyBinding, Counters } from '#protocol/formats';
+import type { CopyBinding } from '#protocol/formats';
+import type { Counters } from '#protocol/votes';
 import type { Unlisted } from '../../counters/census.ts';
 import type { CounterState } from '../../counters/counter-store.ts';
 import type { CountersFolder } from '../../counters/open-counters.ts';

@@ -18,7 +18,8 @@
 
 import { GENERATOR, uncompress } from '#platform/openssl';
 import { concatBytes, equalBytes, fail, HoldfastError } from '#protocol/base';
-import { type Copy, checkIn, elementIn, type SealedShare, WRAPPED_BYTES } from '#protocol/formats';
+import { checkIn, elementIn } from '#protocol/curve';
+import { type Copy, type SealedShare, WRAPPED_BYTES } from '#protocol/formats';
 import { answerOf } from '../binding/failure.ts';
 import { type Handle, HsmError, P11, type Session, type Template } from '../binding/pkcs11.ts';
 import {

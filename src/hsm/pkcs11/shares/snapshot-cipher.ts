@@ -12,8 +12,9 @@ import {
 } from 'node:crypto';
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { compress, GENERATOR } from '#platform/openssl';
+import { decodeText, encodeText, proof } from '#protocol/api';
 import { concatBytes, fail, type Id, Secret, utf8 } from '#protocol/base';
-import { copyScalar, decodeText, encodeText, hash, proof, type Spare } from '#protocol/formats';
+import { copyScalar, hash, type Spare } from '#protocol/formats';
 import type { Proof, SealedSnapshotKey } from '#protocol/member';
 import * as v from '#protocol/schema';
 import { CONTEXT_BYTES } from './key-agreement.ts';

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { uncompress } from '#platform/openssl';
 import { fail, toHex, toId } from '#protocol/base';
-import { afterActivation, afterVote, type Counters, NEW_COUNTERS } from '#protocol/formats';
+import { afterActivation, afterVote, type Counters, NEW_COUNTERS } from '#protocol/votes';
 import { Module } from '../../pkcs11/binding/pkcs11.ts';
 import { requireSignature } from '../../pkcs11/keys/sign.ts';
 import { requireVector, TEST_ELEMENT, testCall } from '../../pkcs11/shares/test-share.ts';

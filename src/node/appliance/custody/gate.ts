@@ -11,23 +11,26 @@ import {
   withSuccessor,
 } from '#protocol/attestation';
 import { fromBase64url, type Id, toBase64url } from '#protocol/base';
-import { cosignatureTime, hasReplaced } from '#protocol/publishing';
+import { hasReplaced } from '#protocol/publishing';
 import * as v from '#protocol/schema';
 import {
   type Checkpoint,
-  isSignedBy,
+  cosignatureTime,
   leafHash,
-  type Note,
   parseCheckpoint,
+  type TreeHead,
+  verifyConsistency,
+  verifyInclusion,
+} from '#protocol/tlog';
+import {
+  isSignedBy,
+  type Note,
   parseNote,
   parseSignedEntry,
   parseVkey,
   type Root,
   signingFleets,
-  type TreeHead,
   type Vkey,
-  verifyConsistency,
-  verifyInclusion,
 } from '#protocol/trust';
 import { refuseUnless } from './refusals.ts';
 import { fleetOf, openWitnessedRoot, type Terms, witnessInForce } from './terms.ts';

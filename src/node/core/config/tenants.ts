@@ -2,7 +2,8 @@
 
 import { count, documented, word } from '#platform/system';
 import { fromBase64url } from '#protocol/base';
-import { DEFAULT_COOLING_OFF, decodePoint } from '#protocol/formats';
+import { decodePoint } from '#protocol/curve';
+import { DEFAULT_COOLING_OFF } from '#protocol/formats';
 import type { TenantRules } from '#protocol/member';
 import * as v from '#protocol/schema';
 

@@ -7,8 +7,8 @@ import { request } from 'node:http';
 import { json } from 'node:stream/consumers';
 import type { TokenCounters } from '#hsm/token';
 import { type Code, fail, type Id } from '#protocol/base';
-import { GUESSES_LEFT } from '#protocol/formats';
 import { epochOf } from '#protocol/member';
+import { GUESSES_LEFT } from '#protocol/votes';
 import type { TakeoverPort } from '../tasks/takeover.ts';
 import {
   type AllowancePort,

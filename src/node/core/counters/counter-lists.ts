@@ -4,7 +4,7 @@
  *
  * A list is made in the background and kept in memory, 48 bytes a slot.
  */
-import { systemTimer } from '#platform/system';
+
 import { assert, concatBytes, equalBytes, fail, type Id, idToBytes } from '#protocol/base';
 import { hash, type Message, type Signed } from '#protocol/formats';
 import {
@@ -24,6 +24,7 @@ import {
 import { messageOf } from '../log.ts';
 import type { Driver } from '../member/driver.ts';
 import type { MemberParts } from '../member/member-parts.ts';
+import { systemTimer } from '../timers.ts';
 import { reservedSlots } from './token-limits.ts';
 
 /** Slots in one call of the token. Commits wait meanwhile, and each slot may cost a MAC. */

@@ -5,7 +5,7 @@
  */
 import type { TokenCounters } from '#hsm/token';
 import { fail } from '#protocol/base';
-import { type Counters, UNPROVEN } from '#protocol/formats';
+import { type Counters, UNPROVEN } from '#protocol/votes';
 
 /** Each records a start. @throws `rate-limited` if the host has had its share */
 export interface AllowancePort {

@@ -5,10 +5,11 @@
 
 import { fastVerify, verifyMlDsa44 } from '#platform/openssl';
 import { readJsonLine } from '#platform/system';
+import type { ServedBundle } from '#protocol/api';
 import { fail, type Id } from '#protocol/base';
-import { type FleetEntry, requireKnown, type ServedBundle, type Verify } from '#protocol/formats';
+import { type FleetEntry, requireKnown, type Verify } from '#protocol/formats';
+import type { Algorithms } from '#protocol/tlog';
 import {
-  type Algorithms,
   type Check,
   type CheckName,
   openRoot,

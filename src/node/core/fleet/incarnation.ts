@@ -24,8 +24,8 @@ import {
   type Succession,
   successionFileName,
   tryVerify,
-  type WithdrawalVotes,
 } from '#protocol/formats';
+import type { WithdrawalVotes } from '#protocol/votes';
 import type { Config } from '../config/config.ts';
 
 export class OwnSuccession {

@@ -9,16 +9,9 @@
 
 import type { Token } from '#hsm/token';
 import { oneAtATime } from '#platform/system';
+import type { Candidate, ServedBundle } from '#protocol/api';
 import { type Clock, fail, type Id, NO_ID } from '#protocol/base';
-import {
-  type Candidate,
-  encodeMessage,
-  type FleetEntry,
-  requireKnown,
-  type ServedBundle,
-  type Signed,
-  withChain,
-} from '#protocol/formats';
+import { encodeMessage, type FleetEntry, requireKnown, type Signed, withChain } from '#protocol/formats';
 import { isNewer, nodeStatement, openRoots, parseSignedEntry, releaseSigners } from '#protocol/trust';
 import { messageOf } from '../log.ts';
 import type { Store } from '../store/store.ts';

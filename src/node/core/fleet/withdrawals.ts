@@ -2,20 +2,11 @@
  * The withdrawals of spares that bind this member: those for which it has voted, and the certificates that it has seen
  * (docs/spec/spares.md). They are in a file of the core, where the server cannot hide them.
  */
-import {
-  decodeText,
-  encodeText,
-  type Fleet,
-  mergeWithdrawals,
-  type Signed,
-  signedStatement,
-  tryVerify,
-  type Verify,
-  type WithdrawalVotes,
-  withdrawals,
-} from '#protocol/formats';
+import { decodeText, encodeText, signedStatement, withdrawals } from '#protocol/api';
+import { type Fleet, type Signed, tryVerify, type Verify } from '#protocol/formats';
 import { acceptWithdrawal } from '#protocol/member';
 import * as v from '#protocol/schema';
+import { mergeWithdrawals, type WithdrawalVotes } from '#protocol/votes';
 import type { WithdrawalsFile } from './withdrawals-file.ts';
 
 const saved = v.strictObject({ certificates: withdrawals, requests: v.array(signedStatement) });

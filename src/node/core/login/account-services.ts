@@ -2,20 +2,15 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import {
-  type FetchDocument,
-  fetchTrusting,
-  readAuthorities,
-  readConfiguredFile,
-  startLoop,
-  writeAtomically,
-} from '#platform/system';
+import { readAuthorities, readConfiguredFile, writeAtomically } from '#platform/system';
 import { type Clock, fail, fromUtf8, HoldfastError, utf8 } from '#protocol/base';
 import { hash } from '#protocol/formats';
 import type { TenantConfig } from '../config/tenants.ts';
 import type { LogEvent } from '../log.ts';
 import type { AccountServiceHealth } from '../ports.ts';
 import { Sealer, type Tag } from '../store/sealer.ts';
+import { startLoop } from '../tasks/loop.ts';
+import { type FetchDocument, fetchTrusting } from './fetch-trusting.ts';
 import { type IssuerKeys, type IssuerKeysOptions, issuerKeys, staticIssuerKeys } from './issuer-keys.ts';
 import { makePasses, type Passes } from './pass.ts';
 

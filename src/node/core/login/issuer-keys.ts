@@ -14,9 +14,9 @@ import {
   type JWTVerifyGetKey,
   jwksCache,
 } from 'jose';
-import type { FetchDocument } from '#platform/system';
 import { fail, whyFetchFailed } from '#protocol/base';
 import * as v from '#protocol/schema';
+import type { FetchDocument } from './fetch-trusting.ts';
 
 const ANSWER_MS = 3_000;
 /**

@@ -1,7 +1,8 @@
 /** Verifies a passkey's assertion (WebAuthn Level 3, section 7.2), with OpenSSL for its signature. */
 import { createPublicKey, verify } from 'node:crypto';
-import { type Assertion, COUNTER_AT, faultOfAssertion, type PasskeyCredential } from '#protocol/formats';
+import type { PasskeyCredential } from '#protocol/formats';
 import type { ResultOf } from '#protocol/member';
+import { type Assertion, COUNTER_AT, faultOfAssertion } from '#protocol/votes';
 
 const ALGORITHMS = {
   ES256: { type: 'ec', curve: 'prime256v1', digest: 'sha256' },

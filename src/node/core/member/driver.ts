@@ -6,7 +6,7 @@
 
 import { fastIsProven } from '#platform/openssl';
 import { HoldfastError, type Id } from '#protocol/base';
-import { type Counters, type Registration, verifyProvenRegistration, withVote } from '#protocol/formats';
+import type { Registration } from '#protocol/formats';
 import {
   appendEvent,
   countedHistory,
@@ -27,6 +27,7 @@ import {
   startWaiting,
   withProgress,
 } from '#protocol/member';
+import { type Counters, verifyProvenRegistration, withVote } from '#protocol/votes';
 import { noticeOf } from '../accounts/notices.ts';
 import { reportWay, type WayReport } from '../accounts/support.ts';
 import { TokenLimits } from '../counters/token-limits.ts';

@@ -4,7 +4,8 @@
  * waiting time. `forget`: delete the history of a deleted slot. This depends only on counts and clocks, never
  * on whether a guess was right.
  */
-import { type Counters, isExhausted, type Registration } from '#protocol/formats';
+
+import type { Registration } from '#protocol/formats';
 import {
   type Moment,
   passedMs,
@@ -12,6 +13,7 @@ import {
   type SlotRecord,
   type WaitProgress,
 } from '#protocol/member';
+import { type Counters, isExhausted } from '#protocol/votes';
 
 export interface DueAction {
   readonly what: 'lock' | 'erase' | 'note' | 'forget';

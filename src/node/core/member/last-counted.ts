@@ -4,7 +4,7 @@
  * start (member/guess-delay.ts).
  */
 import { type Id, LruCache } from '#protocol/base';
-import type { Counters } from '#protocol/formats';
+import type { Counters } from '#protocol/votes';
 
 /** Maximum number of slots whose failed commit is remembered. */
 const UNCERTAIN_MAX = 65_536;

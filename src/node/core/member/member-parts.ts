@@ -1,11 +1,11 @@
 /** What a member is made of. assemble.ts gives it the real parts, and the simulation its own. */
 import type { Token, TokenCounters } from '#hsm/token';
-import type { Timer } from '#platform/system';
 import type { Clock, Id } from '#protocol/base';
 import type { Fleet, Restored, Spare, Verify } from '#protocol/formats';
 import type { Moment, TenantRules } from '#protocol/member';
 import type { LogEvent } from '../log.ts';
 import type { Store } from '../store/store.ts';
+import type { Timer } from '../timers.ts';
 import type { Machines } from './machines.ts';
 
 export interface MemberParts {

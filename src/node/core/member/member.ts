@@ -5,14 +5,10 @@
 
 import { HoldfastError, type Id } from '#protocol/base';
 import {
-  type Counters,
-  copiesIn,
   decodeMessage,
   type Fleet,
-  isExhausted,
   isWithdrawn,
   type Message,
-  registrationOf,
   type SlotAddress,
   shareIndex,
   slotId,
@@ -38,6 +34,7 @@ import {
   type StatementRequest,
   type Summary,
 } from '#protocol/member';
+import { type Counters, copiesIn, isExhausted, registrationOf } from '#protocol/votes';
 import type { CounterLists } from '../counters/counter-lists.ts';
 import { refuseLateRecord } from '../snapshot/late-records.ts';
 import { proofOf } from '../store/row.ts';

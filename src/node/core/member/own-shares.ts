@@ -7,7 +7,6 @@ import type { OpenCall, Token } from '#hsm/token';
 import { HoldfastError, type Id } from '#protocol/base';
 import {
   type CopyBinding,
-  copiesIn,
   coreOf,
   decodeMessage,
   type Fleet,
@@ -20,6 +19,7 @@ import {
   shareIndex,
 } from '#protocol/formats';
 import type { Proof } from '#protocol/member';
+import { copiesIn } from '#protocol/votes';
 
 /** As in `MemberParts`. */
 interface ShareHolder {

@@ -5,7 +5,7 @@
  */
 import { hash } from 'node:crypto';
 import { equalBytes, type Id } from '#protocol/base';
-import { decodeMessage, type Signed, selectCopies } from '#protocol/formats';
+import { decodeMessage, type Signed } from '#protocol/formats';
 import type {
   Cancelled,
   Certified,
@@ -15,6 +15,7 @@ import type {
   SlotRecord,
   Summary,
 } from '#protocol/member';
+import { selectCopies } from '#protocol/votes';
 import { encodeProof } from '../store/row.ts';
 
 /** @returns the new parts; undefined if there are none @throws `malformed` */

@@ -5,7 +5,7 @@
 import { SnapshotCipher } from '#hsm/token';
 import { oneAtATime } from '#platform/system';
 import { type Code, fail, HoldfastError, type Id, utf8 } from '#protocol/base';
-import { hash, type Restored, registrationOf } from '#protocol/formats';
+import { hash, type Restored } from '#protocol/formats';
 import {
   importProof,
   nextPartDigest,
@@ -16,6 +16,7 @@ import {
   type VerifiedPart,
   verifySnapshot,
 } from '#protocol/member';
+import { registrationOf } from '#protocol/votes';
 import type { Driver } from '../member/driver.ts';
 import type { MemberParts } from '../member/member-parts.ts';
 import { completedProof, newParts, slotsOf } from '../member/proof-diff.ts';

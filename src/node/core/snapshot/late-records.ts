@@ -1,14 +1,7 @@
 /** Judges registrations that the old tokens certified, and that arrive after a restore (docs/spec/restore.md). */
-import {
-  drillShareOf,
-  type Fleet,
-  type Restored,
-  registrationOf,
-  type Signed,
-  slotId,
-  verifyProvenRegistration,
-} from '#protocol/formats';
+import { drillShareOf, type Fleet, type Restored, type Signed, slotId } from '#protocol/formats';
 import { accountSlots, type ProvenRegistration, type Refusal, refuse, sideOfRestore } from '#protocol/member';
+import { registrationOf, verifyProvenRegistration } from '#protocol/votes';
 import type { Driver } from '../member/driver.ts';
 import type { MemberParts } from '../member/member-parts.ts';
 import { openShare } from '../member/own-shares.ts';

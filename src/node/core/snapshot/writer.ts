@@ -2,7 +2,7 @@
 import { SnapshotCipher } from '#hsm/token';
 import { oneAtATime } from '#platform/system';
 import { equalBytes, fail, type Id, utf8 } from '#protocol/base';
-import { drillShareOf, hash, mergeSpares, registrationOf, type Signed } from '#protocol/formats';
+import { drillShareOf, hash, type Signed } from '#protocol/formats';
 import {
   firstPartDigest,
   nextPartDigest,
@@ -11,6 +11,7 @@ import {
   type SnapshotReply,
   signStatement,
 } from '#protocol/member';
+import { mergeSpares, registrationOf } from '#protocol/votes';
 import type { Driver } from '../member/driver.ts';
 import type { MemberParts } from '../member/member-parts.ts';
 import { checkedFeed } from '../tasks/lost-records.ts';

@@ -17,7 +17,7 @@ import {
   signedStatement,
   votes,
   withdrawals,
-} from '#protocol/formats';
+} from '#protocol/api';
 import {
   CHANGES_MAX,
   type EventKind,

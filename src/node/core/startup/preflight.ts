@@ -5,7 +5,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { lookAtToken } from '#hsm/token';
-import { keyObject, readCertificates, requireWritableFolder } from '#platform/system';
+import { keyObject, readCertificates } from '#platform/system';
 import { fail, HoldfastError, type Id } from '#protocol/base';
 import type { EntryFleet, FleetEntry } from '#protocol/formats';
 import type { Config } from '../config/config.ts';
@@ -14,6 +14,7 @@ import { requireListed, requirePeers } from '../fleet/entry-check.ts';
 import { OwnSuccession } from '../fleet/incarnation.ts';
 import { checkAccountService } from '../login/account-services.ts';
 import { activeEntry, ownCode } from './measurement.ts';
+import { requireWritableFolder } from './writable.ts';
 
 /** Several fleets may have a node of this name. Only the token says which one this is. */
 export function namedFleet(config: Config, { fleets }: FleetEntry): EntryFleet {

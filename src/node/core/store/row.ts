@@ -4,7 +4,6 @@
  * again if its proof did not change.
  */
 
-import { fail } from '#protocol/base';
 import {
   encodeJson,
   history,
@@ -13,11 +12,12 @@ import {
   point,
   proof,
   proofParts,
-  type SlotAddress,
   signedStatement,
   slotEvent,
   votes,
-} from '#protocol/formats';
+} from '#protocol/api';
+import { fail } from '#protocol/base';
+import type { SlotAddress } from '#protocol/formats';
 import type { Announcement, Proof, SlotRecord } from '#protocol/member';
 import * as v from '#protocol/schema';
 

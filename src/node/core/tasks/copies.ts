@@ -5,8 +5,9 @@
  */
 
 import { equalBytes, type Id } from '#protocol/base';
-import { copiesIn, isWithdrawn, registrationOf, type Spare } from '#protocol/formats';
+import { isWithdrawn, type Spare } from '#protocol/formats';
 import { keepOwnCopy, type Proof } from '#protocol/member';
+import { copiesIn, registrationOf } from '#protocol/votes';
 import type { Driver } from '../member/driver.ts';
 import type { MemberParts } from '../member/member-parts.ts';
 import { copyOwnShare, wasHeldBefore } from '../member/own-shares.ts';

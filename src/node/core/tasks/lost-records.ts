@@ -4,8 +4,8 @@
  */
 import { setTimeout } from 'node:timers/promises';
 import type { Id } from '#protocol/base';
-import { registrationOf } from '#protocol/formats';
 import { type Change, isBehindToken } from '#protocol/member';
+import { registrationOf } from '#protocol/votes';
 import { reservedSlots } from '../counters/token-limits.ts';
 import type { Driver } from '../member/driver.ts';
 import type { MemberParts } from '../member/member-parts.ts';

@@ -5,7 +5,7 @@
  */
 
 import type { Id, Random } from '#protocol/base';
-import { type Message, type Signed, weakQuorum } from '#protocol/formats';
+import type { Message, Signed } from '#protocol/formats';
 import {
   type Entry,
   epochOf,
@@ -22,6 +22,7 @@ import {
   verifyPage,
   withSupport,
 } from '#protocol/member';
+import { weakQuorum } from '#protocol/votes';
 import type { Driver } from '../member/driver.ts';
 import { MACHINES } from '../member/machines.ts';
 import type { MemberParts } from '../member/member-parts.ts';

@@ -3,7 +3,8 @@
  * none does the replaced host destroy its keys (docs/spec/custody.md).
  */
 import type { Id } from '#protocol/base';
-import { LACKING_UNKNOWN, registrationOf } from '#protocol/formats';
+import { LACKING_UNKNOWN } from '#protocol/formats';
+import { registrationOf } from '#protocol/votes';
 import type { Driver } from '../member/driver.ts';
 import type { MemberParts } from '../member/member-parts.ts';
 import { openShare, wasHeldBefore } from '../member/own-shares.ts';

@@ -1,7 +1,9 @@
 /** Runs the background tasks of a core or of a server, and logs their failures. */
-import { type Loop, startLoop, type Timer } from '#platform/system';
+
 import { HoldfastError, type Random } from '#protocol/base';
 import { type LogEvent, messageOf } from '../log.ts';
+import type { Timer } from '../timers.ts';
+import { type Loop, startLoop } from './loop.ts';
 
 /** One step of a task. @returns the milliseconds until the next one, or undefined to end the task */
 export type Turn = (stop: AbortSignal) => Promise<number | undefined>;

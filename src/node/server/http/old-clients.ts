@@ -2,7 +2,8 @@
  * Clients of release 0.2 refuse a whole response if one statement in it has a chain. To them a replaced
  * node must look like a dead one.
  */
-import type { Envelope, Signed } from '#protocol/formats';
+import type { Envelope } from '#protocol/api';
+import type { Signed } from '#protocol/formats';
 
 const isOriginal = (signed: Signed | undefined): boolean => signed?.chain === undefined;
 

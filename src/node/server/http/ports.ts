@@ -9,9 +9,11 @@
  * ends within the limits of the configuration.
  */
 
+import type { Candidate, ServedBundle } from '#protocol/api';
 import type { Id } from '#protocol/base';
-import type { Candidate, Fleet, ServedBundle, Signed, WithdrawalVotes } from '#protocol/formats';
+import type { Fleet, Signed } from '#protocol/formats';
 import type { CoordinatorPort, MemberPort, ShareCounts } from '#protocol/member';
+import type { WithdrawalVotes } from '#protocol/votes';
 import type { MemberHealth } from '../../core/ports.ts';
 
 export interface Health extends Omit<MemberHealth, 'peerMeasurements'> {

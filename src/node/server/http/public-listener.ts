@@ -17,7 +17,7 @@ import {
   notFoundHandler,
   serveHttps,
 } from '#platform/server';
-import { BUNDLE_HEADER, REQUEST_ID_HEADER } from '#protocol/formats';
+import { BUNDLE_HEADER, REQUEST_ID_HEADER } from '#protocol/api';
 import type { RequestMetrics } from '../request-metrics.ts';
 import { addPublicRoutes, type PublicParts } from './public-routes.ts';
 import { COSTLY_PER_MINUTE } from './publication-routes.ts';

@@ -5,8 +5,6 @@
 
 import type { Express, Request, RequestHandler, Response } from 'express';
 import { jsonBody } from '#platform/server';
-import { fail } from '#protocol/base';
-import { openApi } from '#protocol/coordinator';
 import {
   BUNDLE_HEADER,
   decodeJson,
@@ -18,16 +16,15 @@ import {
   PASS_LENGTH_MAX,
   PUBLIC_BODY_BYTES_MAX,
   type PublicOperation,
-  parseRegistration,
   publicOperations,
   REQUEST_ID_HEADER,
   type RequestOf,
   requests,
-  type Signed,
   signedStatement,
-  slotId,
-  withStanding,
-} from '#protocol/formats';
+} from '#protocol/api';
+import { fail } from '#protocol/base';
+import { openApi } from '#protocol/coordinator';
+import { parseRegistration, type Signed, slotId, withStanding } from '#protocol/formats';
 import type { Caller, CoordinatorPort } from '#protocol/member';
 import type { Passes } from '../../core/login/pass.ts';
 import type { Admission, Stage } from '../admission.ts';

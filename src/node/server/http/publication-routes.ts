@@ -6,7 +6,6 @@
 import type { IncomingMessage } from 'node:http';
 import express, { type Express, type RequestHandler } from 'express';
 import { isJson, jsonBody } from '#platform/server';
-import { fail, type Id, idToBytes, isId } from '#protocol/base';
 import {
   BUNDLE_BYTES_MAX,
   BUNDLE_HEADER,
@@ -16,7 +15,8 @@ import {
   decodeJson,
   encodeJson,
   nodeStatement,
-} from '#protocol/formats';
+} from '#protocol/api';
+import { fail, type Id, idToBytes, isId } from '#protocol/base';
 import type { PublicationPort } from './ports.ts';
 
 /** Requests of one address in a minute. An operator needs a few, and a person who verifies needs one. */

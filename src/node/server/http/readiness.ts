@@ -4,10 +4,11 @@
  */
 
 import type { Diagnostics } from '#platform/server';
+import type { Readiness } from '#protocol/api';
+import { stateProblem } from '#protocol/api';
 import { type Clock, EXPIRIES, remedyFor, type Trouble, troubleName } from '#protocol/base';
-import { type Readiness, weakQuorum } from '#protocol/formats';
 import type { Obstacle } from '#protocol/member';
-import { stateProblem } from '#protocol/publishing';
+import { weakQuorum } from '#protocol/votes';
 import type { AccountServiceHealth } from '../../core/ports.ts';
 import { describeProgress, type Repair } from '../../core/tasks/repair-progress.ts';
 import { medianSkewMs, type PeerClocks, SKEW_MAX_MS } from '../peers/clock-skew.ts';

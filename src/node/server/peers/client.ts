@@ -11,17 +11,9 @@
 import { type Address, HttpClient } from '#platform/http';
 import { requestId } from '#platform/server';
 import { connectorOver, type TlsCredentials } from '#platform/tls';
+import { decodeJson, encodeText, errorBody, REQUEST_ID_HEADER, traceparentOf } from '#protocol/api';
 import { fail, HoldfastError, type Id } from '#protocol/base';
-import {
-  decodeJson,
-  encodeText,
-  errorBody,
-  type Fleet,
-  REQUEST_ID_HEADER,
-  type Signed,
-  traceparentOf,
-  type WithdrawalVotes,
-} from '#protocol/formats';
+import type { Fleet, Signed } from '#protocol/formats';
 import {
   type MemberPort,
   PEER_REPLY_BYTES_MAX,
@@ -31,6 +23,7 @@ import {
   type StatementRequest,
 } from '#protocol/member';
 import type { Output } from '#protocol/schema';
+import type { WithdrawalVotes } from '#protocol/votes';
 import { encodeCaller, toPeerRequest } from '../../core/login/request-codec.ts';
 import { catchUpReadBytes } from '../traffic.ts';
 import type { PeerClocks } from './clock-skew.ts';

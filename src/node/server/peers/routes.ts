@@ -1,14 +1,16 @@
 /** What a node answers to the other nodes of its fleet, whether they ask by a request or in a stream. */
 
-import { type Diagnostics, errorResponse, tokenBucket } from '#platform/server';
+import { type Diagnostics, errorResponse } from '#platform/server';
+import { decodeText, encodeText } from '#protocol/api';
 import { fail, type Id } from '#protocol/base';
-import { decodeMessage, decodeText, encodeText } from '#protocol/formats';
+import { decodeMessage } from '#protocol/formats';
 import { type PeerOperation, peerOperations } from '#protocol/member';
 import { type Output, unknown } from '#protocol/schema';
 import type { Passes } from '../../core/login/pass.ts';
 import { authenticateCaller } from '../../core/login/request-codec.ts';
 import type { PublicationPort, ServicePort } from '../http/ports.ts';
 import { bundleFor } from '../http/publication-routes.ts';
+import { tokenBucket } from '../token-bucket.ts';
 import type { Answer } from './stream/client.ts';
 
 /** The frequent calls and the large replies. To decode and encode them here would add nothing. */

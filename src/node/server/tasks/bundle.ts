@@ -3,10 +3,10 @@
  * is verified like any other.
  */
 
-import { type Loop, startLoop } from '#platform/system';
 import { type Code, HoldfastError, type Id, NO_ID } from '#protocol/base';
 import type { Publication } from '../../core/fleet/publication.ts';
 import { type LogEvent, messageOf } from '../../core/log.ts';
+import { type Loop, startLoop } from '../../core/tasks/loop.ts';
 import type { Peers } from '../peers/client.ts';
 
 export interface BundleTask {

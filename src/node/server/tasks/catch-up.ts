@@ -7,10 +7,10 @@
  * valid, this reads it more and more slowly. (Attack: the feed of a compromised peer never ends.)
  */
 
-import { withTimeout } from '#platform/system';
 import { type Code, HoldfastError, type Id } from '#protocol/base';
 import type { Change, ChangePage, Proof } from '#protocol/member';
 import { Pacer } from '../../core/tasks/pacer.ts';
+import { withTimeout } from '../../core/timers.ts';
 import type { MemberAccess } from '../conversation.ts';
 import type { ServerParts } from '../members.ts';
 import { feedReader } from './feed.ts';

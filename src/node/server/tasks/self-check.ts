@@ -5,8 +5,8 @@
  */
 import { connect, createSecureContext, type SecureContext } from 'node:tls';
 import type { Address } from '#platform/http';
-import { startLoop } from '#platform/system';
 import { type LogEvent, messageOf } from '../../core/log.ts';
+import { startLoop } from '../../core/tasks/loop.ts';
 
 const [EVERY_MS, AGAIN_MS] = [30_000, 2_000];
 /** Long enough that a busy machine does not count as unreachable. */

@@ -5,19 +5,17 @@
 
 import { PAGES_DEFAULT } from '#hsm/provisioning';
 import { capitalised, idToBytes, isoSeconds, NO_ID, Secret, toBase64url, utf8 } from '#protocol/base';
+import { encodeScalar } from '#protocol/curve';
 import {
   type EntryFleet,
   type EntryNode,
-  encodePoint,
-  encodeScalar,
   encodeSuccession,
   type FleetEntry,
-  GENERATOR,
   hash,
   linkStatement,
   makeEntry,
   makeFleet,
-  multiplyPublic,
+  publicKeyOf,
   signMessage,
   signWithUnlock,
 } from '#protocol/formats';
@@ -267,7 +265,7 @@ function exampleSuccession({ fleets }: FleetEntry): string {
   return encodeSuccession({ fleet, node, steps: [step], incarnations: [] });
 }
 
-const exampleKey = (k: number): Uint8Array => encodePoint(multiplyPublic(GENERATOR, BigInt(k)));
+const exampleKey = (k: number): Uint8Array => publicKeyOf(new Secret(encodeScalar(BigInt(k))));
 
 /** An entry whose keys anybody can compute: k times the base point. */
 function exampleEntry(nodes: number, state: 'active' | 'retiring'): FleetEntry {

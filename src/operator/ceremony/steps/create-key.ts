@@ -7,7 +7,7 @@
 import type { KeyKind, KeySpec } from '#hsm/config';
 import type { CeremonyToken, Targets } from '#hsm/provisioning';
 import { fromBase64url, HoldfastError } from '#protocol/base';
-import { decodePoint } from '#protocol/formats';
+import { decodePoint } from '#protocol/curve';
 import * as v from '#protocol/schema';
 import { keyName } from '../lint.ts';
 import type { Condition, Facts, RecordedFacts, Step } from '../plan.ts';

@@ -15,8 +15,8 @@ import {
   type Succession,
   successionFileName,
   verifyP256,
-  type WithdrawalVotes,
 } from '#protocol/formats';
+import type { WithdrawalVotes } from '#protocol/votes';
 import { ApplianceToken, type Wait } from '../../appliance/token.ts';
 import type { Confirmation, RecordedFacts, Step } from '../plan.ts';
 import { requireToken, type TokenFolder, tokenStepId } from './create-key.ts';

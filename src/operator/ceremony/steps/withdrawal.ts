@@ -6,21 +6,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { NODE_KEYS } from '#hsm/config';
 import { requestWithdrawal } from '#hsm/provisioning';
+import { decodeText, encodeText, signedStatement, votes } from '#protocol/api';
 import { toBase64url } from '#protocol/base';
-import {
-  decodeText,
-  encodeText,
-  type FleetEntry,
-  fleetById,
-  type Incarnation,
-  matches,
-  readWithdrawal,
-  signedStatement,
-  verifyP256,
-  verifyWithdrawal,
-  votes,
-} from '#protocol/formats';
+import { type FleetEntry, fleetById, type Incarnation, matches, verifyP256 } from '#protocol/formats';
 import * as v from '#protocol/schema';
+import { readWithdrawal, verifyWithdrawal } from '#protocol/votes';
 import { ApplianceToken } from '../../appliance/token.ts';
 import { collectVotes, type Voters } from '../../clients/withdrawal.ts';
 import type { Facts, RecordedFacts, Step } from '../plan.ts';

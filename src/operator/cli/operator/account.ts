@@ -9,9 +9,9 @@ import type { WayReport } from '#node/config';
 import { HttpClient } from '#platform/http';
 import { print, printJson, printTable, say } from '#platform/output';
 import { readSecret, signedHeaders } from '#platform/system';
+import { refusalIn } from '#protocol/api';
 import { type Code, fail, fromBase64url, Secret, systemClock } from '#protocol/base';
 import { mostCommonCause } from '#protocol/client';
-import { refusalIn } from '#protocol/formats';
 import { requireLayout } from '../../ceremony/development/layout.ts';
 import { folderOption } from '../dev/options.ts';
 

@@ -2,8 +2,9 @@
 import { Command } from 'commander';
 import { EXIT, print, say } from '#platform/output';
 import { readJsonLine, writeAtomically } from '#platform/system';
+import { decodeText, signedStatement } from '#protocol/api';
 import { fail, jsonText } from '#protocol/base';
-import { decodeText, parseEntry, signedStatement } from '#protocol/formats';
+import { parseEntry } from '#protocol/formats';
 import type { Snapshot } from '#protocol/member';
 import { type NodeAccess, type SnapshotNode, snapshotNodes } from '../../snapshot/client.ts';
 import { scanSnapshot } from '../../snapshot/file.ts';

@@ -5,15 +5,6 @@
 import { fromUtf8 } from '../bytes.ts';
 import { fail, HoldfastError } from '../errors.ts';
 
-const KIB = 1024;
-/** The transcript of a ceremony is the largest file that people give. */
-export const FILE_BYTES_MAX = 16_777_216;
-
-export function refuseSize(name: string, bytesMax: number): never {
-  const limit = bytesMax < KIB * KIB ? `${bytesMax / KIB} KiB` : `${bytesMax / KIB / KIB} MiB`;
-  return fail('configuration', `${name} is too large: the limit is ${limit}`);
-}
-
 const REASONS: Readonly<Record<string, string>> = {
   ENOENT: 'there is no such file',
   ENOTDIR: 'there is no such file',

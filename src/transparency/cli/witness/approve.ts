@@ -2,11 +2,12 @@
 import { Command } from 'commander';
 import { print, say } from '#platform/output';
 import { confirmed } from '#platform/prompts';
-import { Files, readConfiguration } from '#platform/system';
+import { readConfiguration } from '#platform/system';
 import { type Change, changeId, describeChange, proposalsSchema } from '#protocol/attestation';
 import { fail, toId } from '#protocol/base';
 import { approve, withdraw } from '../../witness/admission/approvals.ts';
 import { readConfig } from '../../witness/config.ts';
+import { Files } from '../../witness/files.ts';
 import { configOption } from './partner.ts';
 
 const QUESTIONS: Readonly<Record<Change['kind'], string>> = {

@@ -1,7 +1,8 @@
 /** Claims about the log and the entry in it: who signed them, and with which keys of the root. */
 
 import { capitalised, toBase64 } from '#protocol/base';
-import { isoTime, openCheckpoint, parseProof } from '#protocol/trust';
+import { openCheckpoint, parseProof } from '#protocol/tlog';
+import { isoTime } from '#protocol/trust';
 import type { Signer } from '../derived.ts';
 import { BUNDLE_FILE, type Publication } from '../publication.ts';
 import type { Claim } from './claim.ts';

@@ -4,11 +4,12 @@
  *
  *   approved/<change id>/since   the size of the log at the approval
  */
-import type { Files } from '#platform/system';
+
 import { approvalIdsIn } from '#protocol/attestation';
 import type { Id } from '#protocol/base';
 import type { FleetEntry } from '#protocol/formats';
-import { parseDecimal } from '#protocol/trust';
+import { parseDecimal } from '#protocol/tlog';
+import type { Files } from '../files.ts';
 import { readHead } from '../log/head.ts';
 
 const folderOf = (change: Id): string => `approved/${change}`;

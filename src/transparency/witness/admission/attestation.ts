@@ -13,7 +13,7 @@ import 'reflect-metadata';
 import { X509Certificate } from 'node:crypto';
 import { X509Certificates } from '@peculiar/x509';
 import { equalBytes, fail } from '#protocol/base';
-import { decodePoint, encodeUncompressed } from '#protocol/formats';
+import { decodePoint, encodeUncompressed } from '#protocol/curve';
 
 /** The roots of makers, by the format that entries name. */
 export type AttestationRoots = ReadonlyMap<string, readonly X509Certificate[]>;

@@ -25,7 +25,7 @@ import {
   requireKnown,
   type Verify,
 } from '#protocol/formats';
-import { type AdmissionItem, hasWitness } from '#protocol/publishing';
+import { hasWitness } from '#protocol/publishing';
 import {
   checkAbsent,
   checkContinuity,
@@ -49,6 +49,7 @@ import {
 } from '#protocol/trust';
 import { type AttestationRoots, whyNotAttested } from './attestation.ts';
 import { type Fetched, filesOf } from './evidence.ts';
+import type { AdmissionItem } from './responses.ts';
 
 export interface PolicyContext {
   readonly nowMs: number;

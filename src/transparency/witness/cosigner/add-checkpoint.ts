@@ -10,7 +10,8 @@
  */
 import { equalBytes, fail, idToBytes } from '#protocol/base';
 import { hash } from '#protocol/formats';
-import { isSignedBy, parseDecimal, type TreeHead, type Vkey, verifyConsistency } from '#protocol/trust';
+import { parseDecimal, type TreeHead, verifyConsistency } from '#protocol/tlog';
+import { isSignedBy, type Vkey } from '#protocol/trust';
 import { formatRequest, parseRequest, signatureProblem, type WitnessRequest } from './request.ts';
 
 export interface AddCheckpoint extends WitnessRequest {

@@ -11,20 +11,13 @@
  *   cosigned/<SHA-256 of the origin, hex>/checkpoint    public: the checkpoint, signed by the log and cosigned by us
  */
 
-import { type Files, type Mutex, oneAtATime } from '#platform/system';
+import { type Mutex, oneAtATime } from '#platform/system';
 import { alarm, type Clock, fail, fromBase64, type Id, toBase64, utf8 } from '#protocol/base';
 import { hash } from '#protocol/formats';
-import { cosign } from '#protocol/publishing';
 import * as v from '#protocol/schema';
-import {
-  formatNote,
-  type NoteSignature,
-  type SignBytes,
-  signaturesOf,
-  type TreeHead,
-  type Vkey,
-  wholeTree,
-} from '#protocol/trust';
+import { cosign, type TreeHead, wholeTree } from '#protocol/tlog';
+import { formatNote, type NoteSignature, type SignBytes, signaturesOf, type Vkey } from '#protocol/trust';
+import type { Files } from '../files.ts';
 import type { MlDsaKey } from '../keys/ml-dsa.ts';
 import {
   type AddCheckpoint,

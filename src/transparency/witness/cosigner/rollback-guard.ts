@@ -10,7 +10,7 @@
 import type { Signers } from '#hsm/token';
 import { alarm, concatBytes, equalBytes, utf8 } from '#protocol/base';
 import { hash } from '#protocol/formats';
-import type { TreeHead } from '#protocol/trust';
+import type { TreeHead } from '#protocol/tlog';
 
 export interface RollbackGuard {
   latest(origin: string): Promise<TreeHead | undefined>;

@@ -8,17 +8,15 @@
  *   <proof and checkpoint>          as request.ts says; the checkpoint has a cosignature of this witness
  */
 import { fail } from '#protocol/base';
-import { cosignatureTime } from '#protocol/publishing';
 import {
+  cosignatureTime,
   isSubtree,
-  type Note,
   parseDecimal,
   parseHash,
   type Subtree,
-  signaturesOf,
-  type Vkey,
   verifySubtree,
-} from '#protocol/trust';
+} from '#protocol/tlog';
+import { type Note, signaturesOf, type Vkey } from '#protocol/trust';
 import type { Refusal } from './add-checkpoint.ts';
 import { parseRequest, signatureProblem, type WitnessRequest } from './request.ts';
 

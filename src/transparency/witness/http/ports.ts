@@ -1,8 +1,9 @@
 /** The interfaces of the witness behind its listeners. src/transparency/witness implements them. */
 
 import type { Id } from '#protocol/base';
-import type { AdmissionItem } from '#protocol/publishing';
-import type { NoteSignature, Tile } from '#protocol/trust';
+import type { Tile } from '#protocol/tlog';
+import type { NoteSignature } from '#protocol/trust';
+import type { AdmissionItem } from '../admission/responses.ts';
 import type { Refusal } from '../cosigner/add-checkpoint.ts';
 import type { SilenceReport } from '../standby/reports.ts';
 

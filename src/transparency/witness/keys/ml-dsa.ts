@@ -9,17 +9,12 @@
  * @noble/post-quantum: anybody may ask for signatures and measure their time, and JavaScript does not run in
  * constant time.
  */
+
 import { createPrivateKey, createPublicKey, sign } from 'node:crypto';
-import { concatBytes, fromBase64url, utf8 } from '#protocol/base';
-import {
-  type LogSubtree,
-  ML_DSA_COSIGNATURE_KEY,
-  makeVkey,
-  type NoteSignature,
-  subtreeMessage,
-  u64,
-  type Vkey,
-} from '#protocol/trust';
+import { fromBase64url, utf8 } from '#protocol/base';
+import type { LogSubtree } from '#protocol/tlog';
+import { cosignSubtree } from '#protocol/tlog';
+import { ML_DSA_COSIGNATURE_KEY, makeVkey, type NoteSignature, type Vkey } from '#protocol/trust';
 
 export const SEED_LABEL = utf8('holdfast/v1/token/ml-dsa-44');
 
@@ -44,12 +39,7 @@ export function mlDsaKey(name: string, seed: Uint8Array): MlDsaKey {
   const vkey = makeVkey(name, ML_DSA_COSIGNATURE_KEY, fromBase64url(pub));
   return {
     vkey,
-    cosign: (subtree, timeSeconds) => {
-      const signature = concatBytes(
-        u64(timeSeconds),
-        sign(null, subtreeMessage(subtree, timeSeconds, name), key),
-      );
-      return { name, keyId: vkey.keyId, signature };
-    },
+    cosign: (subtree, timeSeconds) =>
+      cosignSubtree(subtree, vkey, timeSeconds, (message) => sign(null, message, key)),
   };
 }

@@ -3,7 +3,7 @@
  * cosigner. A cosignature counts only if it covers exactly the text that the log signed.
  */
 import { fail } from '#protocol/base';
-import { cosignatureTime } from '#protocol/publishing';
+import { cosignatureTime } from '#protocol/tlog';
 import { type Note, type NoteSignature, parseNote, signaturesOf, type Vkey } from '#protocol/trust';
 
 /** Adds signature lines. A line replaces an earlier one of the same key; new ones come last. */

@@ -6,10 +6,10 @@
  *   log/decided.json   {"size", "root", "entry"?}: the tree with its last entry; the empty tree has no entry
  */
 
-import type { Files } from '#platform/system';
 import { alarm, fromBase64, toBase64 } from '#protocol/base';
 import * as v from '#protocol/schema';
-import type { TreeHead } from '#protocol/trust';
+import type { TreeHead } from '#protocol/tlog';
+import type { Files } from '../files.ts';
 
 const FILE = 'log/decided.json';
 const head = v.strictObject({ size: v.int(0), root: v.string(), entry: v.optional(v.string()) });

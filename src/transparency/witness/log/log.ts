@@ -9,29 +9,30 @@
  * no size two trees. The listeners call it through `LogPort` and `SubmitPort`.
  */
 
-import { type Files, oneAtATime } from '#platform/system';
+import { oneAtATime } from '#platform/system';
 import { approvalIdsIn, headPrefix } from '#protocol/attestation';
 import { alarm, type Clock, equalBytes, fail, HoldfastError, type Id, utf8 } from '#protocol/base';
 import { type FleetEntry, tryVerify, type Verify } from '#protocol/formats';
-import { cosignatureTime, heartbeatText } from '#protocol/publishing';
+import { heartbeatText } from '#protocol/publishing';
 import {
   checkpointText,
   consistencyProof,
-  formatNote,
-  type HashReader,
+  cosignatureTime,
   leafHash,
   type MemoryTree,
+  parseCheckpoint,
+  type Tile,
+  treeRoot,
+} from '#protocol/tlog';
+import {
+  formatNote,
   type Note,
   type NoteSignature,
-  nodeHash,
-  parseCheckpoint,
   parseSignedEntry,
   type SignBytes,
   type SignedEntry,
   signaturesOf,
   signNote,
-  type Tile,
-  treeRoot,
   type Vkey,
 } from '#protocol/trust';
 import { isApproved } from '../admission/approvals.ts';
@@ -48,6 +49,7 @@ import {
   publishedItems,
 } from '../admission/policy.ts';
 import type { Cosigner } from '../cosigner/cosigner.ts';
+import type { Files } from '../files.ts';
 import type { LogMetrics, LogPort, SubmitPort, Submitted } from '../http/ports.ts';
 import { countersignatureOf, withSignatures } from './checkpoint-file.ts';
 import { writeHead } from './head.ts';
@@ -252,7 +254,7 @@ export class TransparencyLog implements LogPort, SubmitPort {
     const hash = leafHash(leaf);
     await writeHead(this.#options.files, {
       size: size + 1,
-      root: await treeRoot(size + 1, withLeaf(this.#tree, hash)),
+      root: await treeRoot(size + 1, this.#tree.withLeaf(hash)),
       entry: text,
     });
     this.#tree.append(hash);
@@ -360,16 +362,4 @@ export class TransparencyLog implements LogPort, SubmitPort {
       }
     });
   }
-}
-
-/** Reads a tree with one more leaf, without changing it. */
-function withLeaf(tree: MemoryTree, leaf: Uint8Array): HashReader {
-  const { size } = tree;
-  const read: HashReader = async (level, index) => {
-    if ((index + 1) * 2 ** level <= size) return await tree.read(level, index);
-    return level === 0
-      ? leaf
-      : nodeHash(await read(level - 1, 2 * index), await read(level - 1, 2 * index + 1));
-  };
-  return read;
 }

@@ -1,12 +1,13 @@
 /** Makes a log from its section of the configuration, and keeps its cosignatures recent. main.ts calls it. */
 import type { Logger } from 'pino';
-import { type Closers, type Files, readConfiguredFile } from '#platform/system';
+import { type Closers, readConfiguredFile } from '#platform/system';
 import { type Clock, fail, HoldfastError, utf8 } from '#protocol/base';
 import { verifyP256 } from '#protocol/formats';
 import { NOTE_KEY, parseVkey } from '#protocol/trust';
 import { readCertificates } from '../admission/attestation.ts';
 import type { LogConfig } from '../config.ts';
 import type { Cosigner } from '../cosigner/cosigner.ts';
+import type { Files } from '../files.ts';
 import type { WitnessToken } from '../keys/token.ts';
 import { TransparencyLog } from './log.ts';
 import { LogRoots } from './roots.ts';

@@ -5,7 +5,6 @@
  * this witness sign a second tree.
  */
 
-import type { Files } from '#platform/system';
 import { alarm, type Evidence, equalBytes, fromUtf8, HoldfastError, toHex } from '#protocol/base';
 import type { FleetEntry } from '#protocol/formats';
 import {
@@ -14,17 +13,15 @@ import {
   newTiles,
   openCheckpoint,
   parseEntries,
-  parseNote,
-  parseSignedEntry,
   type SignedCheckpoint,
-  signaturesOf,
   type Tile,
   type TreeHead,
   tileBytes,
   tilePath,
   treeRoot,
-  type Vkey,
-} from '#protocol/trust';
+} from '#protocol/tlog';
+import { parseNote, parseSignedEntry, signaturesOf, type Vkey } from '#protocol/trust';
+import type { Files } from '../files.ts';
 import { readHead } from './head.ts';
 import { CHECKPOINT, PUBLIC } from './tiles.ts';
 

@@ -10,19 +10,19 @@ import { HttpClient } from '#platform/http';
 import type { Diagnostics } from '#platform/server';
 import { fromUtf8, HoldfastError } from '#protocol/base';
 import {
+  consistencyProof,
   cosignatureTime,
   formatAddEntries,
+  type HashReader,
   type MirrorInfo,
   nextPackage,
-  parseMirrorInfo,
-} from '#protocol/publishing';
-import {
-  consistencyProof,
-  formatNote,
-  type HashReader,
-  type NoteSignature,
   parseCheckpoint,
   parseDecimal,
+  parseMirrorInfo,
+} from '#protocol/tlog';
+import {
+  formatNote,
+  type NoteSignature,
   parseNote,
   parseSignatureLine,
   signaturesOf,

@@ -3,7 +3,6 @@
  * that needs them last.
  */
 
-import type { Files } from '#platform/system';
 import {
   encodeEntries,
   type MemoryTree,
@@ -13,7 +12,8 @@ import {
   type Tile,
   tileBytes,
   tilePath,
-} from '#protocol/trust';
+} from '#protocol/tlog';
+import type { Files } from '../files.ts';
 
 export const PUBLIC = 'log/public';
 export const CHECKPOINT = `${PUBLIC}/checkpoint`;

@@ -1,20 +1,18 @@
 /** The standby takes the log of a witness that the cosigners have replaced (docs/spec/standby.md, "Takeover"). */
 import type { Takeover } from '#platform/deployment';
-import type { Files } from '#platform/system';
 import { equalBytes, fail, utf8 } from '#protocol/base';
 import { tryVerify } from '#protocol/formats';
 import { hasReplaced, requireStandby, silenceFor } from '#protocol/publishing';
 import {
-  formatNote,
   leafHash,
   MemoryTree,
   openCheckpoint,
-  type Root,
   type SignedCheckpoint,
-  signaturesOf,
   type TreeHead,
   treeRoot,
-} from '#protocol/trust';
+} from '#protocol/tlog';
+import { formatNote, type Root, signaturesOf } from '#protocol/trust';
+import type { Files } from '../files.ts';
 import { writeHead } from '../log/head.ts';
 import { CHECKPOINT, publishTiles } from '../log/tiles.ts';
 import { type CosignerReport, statementsIn, summariseReports } from './reports.ts';

@@ -5,11 +5,9 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Diagnostics } from '#platform/server';
-import type { Files } from '#platform/system';
 import { alarm, type Clock, type Id, idFromBytes, jsonText, systemRandom, utf8 } from '#protocol/base';
 import { hash, tryVerify } from '#protocol/formats';
 import {
-  cosign,
   hasWitness,
   type Observation,
   observe,
@@ -21,8 +19,10 @@ import {
   witnessUrlOf,
 } from '#protocol/publishing';
 import * as v from '#protocol/schema';
+import { cosign } from '#protocol/tlog';
 import { formatNote, openRoot, type Root, type SignBytes, type Vkey } from '#protocol/trust';
 import type { Watched } from '../config.ts';
+import type { Files } from '../files.ts';
 import type { SilenceReport } from './reports.ts';
 
 export interface WatcherPorts {

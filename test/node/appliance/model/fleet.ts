@@ -16,12 +16,9 @@ import { nextEntry, type PlannedFleet } from '../../../../src/operator/publish/d
 import { fromBase64url, type Id, toBase64url } from '../../../../src/protocol/base/bytes.ts';
 import { parseSuccession } from '../../../../src/protocol/codec/succession.ts';
 import { signedStatement, votes } from '../../../../src/protocol/codec/values.ts';
-import {
-  decodeJson,
-  encodeJson,
-  encodeMessage,
-  readWithdrawal,
-} from '../../../../src/protocol/exports/formats.ts';
+import { decodeJson, encodeJson } from '../../../../src/protocol/exports/api.ts';
+import { encodeMessage } from '../../../../src/protocol/exports/formats.ts';
+import { readWithdrawal } from '../../../../src/protocol/exports/votes.ts';
 import type { FleetEntry, PublishedSuccession } from '../../../../src/protocol/fleet/entry.ts';
 import { type Fleet, makeFleet } from '../../../../src/protocol/fleet/fleet.ts';
 import { verifyP256 } from '../../../../src/protocol/registration/unlock.ts';

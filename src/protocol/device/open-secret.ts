@@ -2,31 +2,21 @@
  * The client's cryptography for a guess: blinds a passcode, and opens the secret with the answers of the
  * fleet. make-registration.ts makes registrations.
  */
-import { fail, type Random, Secret } from '#protocol/base';
-import {
-  type Answer,
-  type Argon2id,
-  blind,
-  combineElements,
-  finalize,
-  harden,
-  type Opened,
-  type OpenResult,
-  type Owner,
-  openSecret,
-  ownerScalar,
-  type PartialEvaluation,
-  reblind,
-  type WayInKeys,
-} from '#protocol/client';
-import {
-  addCheck,
-  type Fleet,
-  publicKeyOf,
-  type Registration,
-  signWithUnlock,
-  verifiedAnswer,
-} from '#protocol/formats';
+import { equalBytes } from '../base/bytes.ts';
+import { fail } from '../base/errors.ts';
+import type { Random } from '../base/ports.ts';
+import { Secret } from '../base/secret.ts';
+import type { Fleet } from '../fleet/fleet.ts';
+import { addCheck, verifiedAnswer } from '../oprf/checked.ts';
+import { blind, evaluate, finalize, reblind } from '../oprf/oprf.ts';
+import { combineElements, type PartialEvaluation } from '../oprf/sharing.ts';
+import type { Answer, Opened, OpenResult, Owner } from '../quorum/client/effects.ts';
+import { type Argon2id, harden, type WayInKeys } from '../registration/hardening.ts';
+import { openKept } from '../registration/kept-keys.ts';
+import { ownerScalar } from '../registration/owner-key.ts';
+import type { Registration } from '../registration/registration.ts';
+import { openSecret } from '../registration/secretbox.ts';
+import { publicKeyOf, signWithUnlock } from '../registration/unlock.ts';
 
 /** The passcode, the recovery code or the value of a passkey, as the OPRF takes it. */
 export type Input = Secret<Uint8Array>;
@@ -127,4 +117,23 @@ export async function tryElement(
 
 export function signerOf({ unlock }: WayInKeys): Opened['sign'] {
   return (bytes) => signWithUnlock(unlock.scalar, bytes);
+}
+
+/**
+ * Checks a passcode without a guess: the backup key opens the OPRF key of the registration (kept-keys.ts).
+ * @throws `not-allowed` if the registration does not keep that key
+ */
+export async function isInputOf(
+  { slot, core }: Registration,
+  key: Secret<Uint8Array>,
+  input: Input,
+  tools: ClientCrypto,
+): Promise<boolean> {
+  const { unlockKey, kdf, secret } = core;
+  const { oprfKey } =
+    openKept(key, { slot, unlockKey, salt: kdf.salt, secret }, core.kept) ??
+    fail('not-allowed', 'this passcode was stored without what a check needs: store it again');
+  const blinded = blind(input, tools.random);
+  const output = finalize(input, blinded.blind, evaluate(oprfKey, blinded.element));
+  return equalBytes((await harden(output, kdf.salt, kdf, tools.argon2id)).unlock.publicKey, unlockKey);
 }

@@ -1,17 +1,31 @@
 /**
- * The registration of format version 1. It is today's (protocol/registration/registration.ts) with another
+ * The registration of format version 1. It is today's (registration/registration.ts) with another
  * tag, and without the fields `ownerKey` and `kept`. Shares, digest, votes and activation are the same.
  */
-import { concatBytes, fail } from '#protocol/base';
-import { bytes, choice, decode, flag, id, list, point, Reader, struct, u8, u16, u32 } from '#protocol/fields';
+import { concatBytes } from '../base/bytes.ts';
+import { fail } from '../base/errors.ts';
+import type { Fleet } from '../fleet/fleet.ts';
 import {
   type Core,
   encodeRegistration,
-  type Fleet,
   type Registration,
-  slotAddress,
   withShares,
-} from '#protocol/formats';
+} from '../registration/registration.ts';
+import { slotAddress } from '../registration/slot.ts';
+import {
+  bytes,
+  choice,
+  decode,
+  flag,
+  id,
+  list,
+  point,
+  Reader,
+  struct,
+  u8,
+  u16,
+  u32,
+} from '../statements/field.ts';
 import { CORE_TAG } from './format.ts';
 
 const core = struct({

@@ -2,8 +2,9 @@
  * The JSON responses of a log to its operator, for an entry that it admitted or refused. They list each item
  * of the admission policy.
  */
-import * as v from '../base/schema.ts';
-import { errorBody } from './client-api.ts';
+
+import { errorBody } from '#protocol/api';
+import * as v from '#protocol/schema';
 
 export const admissionItem = v.object({
   item: v.string(),

@@ -1,43 +1,35 @@
 /**
- * Makes registrations and tombstones, with the client's cryptography. Only a deposit or a deletion needs
- * this, so pages load it when they make one.
+ * Makes registrations and tombstones. Only a deposit or a deletion needs this, so pages load it when they
+ * make one.
  */
-import { equalBytes, fail, type Id, idToBytes, type Random, Secret } from '#protocol/base';
-import {
-  blind,
-  copyForSpares,
-  type DealtKey,
-  deal,
-  evaluate,
-  finalize,
-  harden,
-  type NewRegistration,
-  openKept,
-  sealAll,
-  sealKept,
-  sealSecret,
-} from '#protocol/client';
+import { equalBytes, type Id, idToBytes } from '../base/bytes.ts';
+import { fail } from '../base/errors.ts';
+import type { Random } from '../base/ports.ts';
+import { Secret } from '../base/secret.ts';
+import type { Fleet, FleetNode } from '../fleet/fleet.ts';
+import type { Spares } from '../fleet/spares.ts';
+import { blind, evaluate, finalize } from '../oprf/oprf.ts';
+import { decodePoint } from '../oprf/point.ts';
+import type { NewRegistration } from '../quorum/client/effects.ts';
+import { type DealtKey, deal, sealAll } from '../registration/deal.ts';
+import { copyForSpares } from '../registration/depositor-copies.ts';
+import { harden } from '../registration/hardening.ts';
+import type { KdfParameters } from '../registration/kdf.ts';
+import { openKept, sealKept } from '../registration/kept-keys.ts';
+import type { Policy } from '../registration/policy.ts';
 import {
   type Core,
-  decodePoint,
   encodeCore,
   encodeRegistration,
-  type Fleet,
-  type FleetNode,
-  type KdfParameters,
-  type Policy,
   parseRegistration,
-  publicKeyOf,
   type Registration,
-  SALT_BYTES,
-  type Sign,
-  type SlotAddress,
-  type Spares,
   shareContext,
-  signWithUnlock,
-  slotId,
-  tryVerify,
-} from '#protocol/formats';
+} from '../registration/registration.ts';
+import { sealSecret } from '../registration/secretbox.ts';
+import { SALT_BYTES } from '../registration/sizes.ts';
+import { type SlotAddress, slotId } from '../registration/slot.ts';
+import { publicKeyOf, signWithUnlock } from '../registration/unlock.ts';
+import { type Sign, tryVerify } from '../statements/signed.ts';
 import { type ClientCrypto, type Input, ownerOf, signerOf } from './open-secret.ts';
 
 export interface Deposit {

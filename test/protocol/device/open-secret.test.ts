@@ -1,25 +1,25 @@
 import { createCipheriv, createDecipheriv, createECDH } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { dealRegistration } from '../../src/client/make-registration.ts';
-import { nativeArgon2id } from '../../src/client/node/index.ts';
-import { blindInput, openRegistration } from '../../src/client/open-secret.ts';
-import { concatBytes } from '../../src/protocol/base/bytes.ts';
-import { systemRandom } from '../../src/protocol/base/ports.ts';
-import { Secret } from '../../src/protocol/base/secret.ts';
-import { type Fleet, makeFleet } from '../../src/protocol/fleet/fleet.ts';
-import { checkIn, elementIn } from '../../src/protocol/oprf/element.ts';
-import { evaluate } from '../../src/protocol/oprf/oprf.ts';
-import { KDF_MIN } from '../../src/protocol/registration/kdf.ts';
-import { normalisePasscode } from '../../src/protocol/registration/passcode.ts';
+import { nativeArgon2id } from '../../../src/client/node/index.ts';
+import { concatBytes } from '../../../src/protocol/base/bytes.ts';
+import { systemRandom } from '../../../src/protocol/base/ports.ts';
+import { Secret } from '../../../src/protocol/base/secret.ts';
+import { dealRegistration } from '../../../src/protocol/device/make-registration.ts';
+import { blindInput, openRegistration } from '../../../src/protocol/device/open-secret.ts';
+import { type Fleet, makeFleet } from '../../../src/protocol/fleet/fleet.ts';
+import { checkIn, elementIn } from '../../../src/protocol/oprf/element.ts';
+import { evaluate } from '../../../src/protocol/oprf/oprf.ts';
+import { KDF_MIN } from '../../../src/protocol/registration/kdf.ts';
+import { normalisePasscode } from '../../../src/protocol/registration/passcode.ts';
 import {
   coreOf,
   parseRegistration,
   type Registration,
   shareContext,
-} from '../../src/protocol/registration/registration.ts';
-import { PASSCODE } from '../../src/protocol/registration/slot.ts';
-import { publicKeyOf } from '../../src/protocol/registration/unlock.ts';
-import { hash } from '../../src/protocol/statements/signed.ts';
+} from '../../../src/protocol/registration/registration.ts';
+import { PASSCODE } from '../../../src/protocol/registration/slot.ts';
+import { publicKeyOf } from '../../../src/protocol/registration/unlock.ts';
+import { hash } from '../../../src/protocol/statements/signed.ts';
 
 const tools = { random: systemRandom, argon2id: nativeArgon2id };
 const POLICY = { guesses: 10, coolingOffSeconds: 0, graceSeconds: 0 };

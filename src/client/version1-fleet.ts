@@ -1,9 +1,11 @@
 /**
  * Lets today's client use a fleet that still runs release 0.1, far enough to leave it: status, recovery,
  * objection and deletion. The client's protocol machines are today's; this file translates where the formats
- * differ. client/run-machine.ts loads it when a node shows a registration of that version. Nobody can make a client
+ * differ. run-machine.ts loads it when a node shows a registration of that version. Nobody can make a client
  * fall back to it in a newer fleet, because that registration needs the votes of a quorum.
  */
+
+import { decodeText, parseEvents, point, requests, signedStatement } from '#protocol/api';
 import { fail, type HoldfastError, type Id } from '#protocol/base';
 import {
   type Answer,
@@ -17,23 +19,10 @@ import {
   type Opened,
   type OpenResult,
 } from '#protocol/client';
-import {
-  decodeText,
-  parseEvents,
-  point,
-  type Registration,
-  requests,
-  type Sign,
-  signedStatement,
-  slotId,
-  tryVerify,
-  verifyProvenRegistration,
-} from '#protocol/formats';
+import { type Registration, type Sign, slotId, tryVerify } from '#protocol/formats';
 import * as v from '#protocol/schema';
-import { isVersion1 } from './format.ts';
-import { openAnswers } from './open-secret.ts';
-import { parseRegistration } from './registration.ts';
-import { remove } from './remove.ts';
+import { isVersion1, openAnswers, parseRegistration, remove } from '#protocol/v1';
+import { verifyProvenRegistration } from '#protocol/votes';
 
 const attemptBody = v.strictObject({ ...requests.status.entries, element: point });
 const registerBody = v.strictObject({ ...requests.register.entries, replace: signedStatement });

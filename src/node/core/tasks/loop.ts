@@ -1,6 +1,6 @@
 /** Repeats a task, one turn at a time. The pause can be cut short, and `stop` waits for the running turn. */
 
-import { systemTimer } from './timers.ts';
+import { systemTimer } from '../timers.ts';
 
 export interface Loop {
   /** Starts the next turn at once, or right after the running one. */

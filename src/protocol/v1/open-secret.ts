@@ -2,8 +2,11 @@
  * Opens a secret with the answers of version 1 nodes. These are plain points without a proof, so a wrong
  * answer shows only where it disagrees with the others.
  */
-import { HoldfastError, toHex } from '#protocol/base';
-import { type Answer, combineElements, type Opened, type OpenResult } from '#protocol/client';
+
+import { toHex } from '../base/bytes.ts';
+import { HoldfastError } from '../base/errors.ts';
+import { combineElements } from '../oprf/sharing.ts';
+import type { Answer, Opened, OpenResult } from '../quorum/client/effects.ts';
 
 /** The result of the OPRF, and the shares of all subsets that give it. */
 interface Candidate {

@@ -1,16 +1,13 @@
-import { concatBytes, utf8 } from '#protocol/base';
-import {
-  type Client,
-  type ClientMachine,
-  type Deposited,
-  explainRefusals,
-  fetchStatus,
-  nextNumber,
-  perform,
-  verifiedStatements,
-} from '#protocol/client';
-import { id, struct, u16, u32 } from '#protocol/fields';
-import { keyId, type Registration, type Sign, SUITE, signMessage } from '#protocol/formats';
+import { concatBytes, utf8 } from '../base/bytes.ts';
+import { verifiedStatements } from '../quorum/client/calls.ts';
+import type { Deposited } from '../quorum/client/deposit.ts';
+import { type Client, type ClientMachine, perform } from '../quorum/client/effects.ts';
+import { explainRefusals } from '../quorum/client/refusals.ts';
+import { fetchStatus, nextNumber } from '../quorum/client/status.ts';
+import type { Registration } from '../registration/registration.ts';
+import { id, struct, u16, u32 } from '../statements/field.ts';
+import { SUITE } from '../statements/message.ts';
+import { keyId, type Sign, signMessage } from '../statements/signed.ts';
 import { encodeTombstone, parseRegistration } from './registration.ts';
 
 const REPLACE_TAG = utf8('\x1aholdfast/v1/unlock/replace');

@@ -1,0 +1,66 @@
+/** The JSON of a memo: what a client must not lose in a crash, for one slot. */
+import * as v from '../base/schema.ts';
+import { CHECKED_BYTES } from '../oprf/checked.ts';
+import { POINT } from '../oprf/element.ts';
+import type { Memo, UnreportedOwner } from '../quorum/client/effects.ts';
+import {
+  binary,
+  confirmed,
+  copies,
+  id,
+  REGISTRATION_BYTES_MAX,
+  signedStatement,
+  votes,
+  withdrawals,
+} from './values.ts';
+
+const deposit = v.strictObject({
+  registration: binary(REGISTRATION_BYTES_MAX),
+  activation: signedStatement,
+  approval: v.exactOptional(signedStatement),
+  freed: v.exactOptional(votes),
+  copies: v.exactOptional(copies),
+  votes: v.exactOptional(votes),
+  told: v.exactOptional(v.literal(true)),
+  note: v.exactOptional(v.string()),
+  announced: v.exactOptional(v.literal(true)),
+});
+
+/** Fleets of format version 1 take a plain point. */
+const element = v.pipe(
+  binary(CHECKED_BYTES),
+  v.check(({ length }) => length === CHECKED_BYTES || length === POINT, 'expected a blinded element'),
+);
+
+const owners: v.Schema<readonly UnreportedOwner[]> = v.array(
+  v.strictObject({ scalar: binary(32), generation: v.int() }),
+);
+
+export const memoSchema = v.strictObject({
+  deposit: v.exactOptional(deposit),
+  attempt: v.exactOptional(
+    v.strictObject({ generation: v.int(), digest: id, attempt: v.int(), element, blind: binary(32) }),
+  ),
+  confirmation: v.exactOptional(confirmed),
+  spares: v.exactOptional(votes),
+  withdrawals: v.exactOptional(withdrawals),
+  begun: v.exactOptional(
+    v.strictObject({
+      before: v.exactOptional(v.int()),
+      owners: v.exactOptional(owners),
+      blind: v.exactOptional(binary(32)),
+    }),
+  ),
+});
+
+/**
+ * A memo of release 0.1. Its deposit cannot be continued. Without votes it was never activated, and is
+ * dropped. With votes only the activation is left, which every operation sends.
+ */
+export const unversionedMemoSchema: v.Schema<Memo> = v.pipe(
+  v.strictObject({ ...memoSchema.entries, deposit: v.exactOptional(v.object(deposit.entries)) }),
+  v.transform(
+    ({ deposit: begun, ...rest }): Memo =>
+      begun?.votes ? { ...rest, deposit: { ...begun, told: true } } : rest,
+  ),
+);

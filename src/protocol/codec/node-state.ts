@@ -1,0 +1,48 @@
+/** Names the worst problem of a node, for its `/ready`, the operator's page and `holdfast doctor`. */
+import { type Problem, troubleName } from '../base/remedies.ts';
+
+export interface NodeState {
+  /** Why the node did not answer. Its numbers are then missing. */
+  readonly silent?: string | undefined;
+  readonly ready: boolean;
+  readonly membership?: 'voting' | 'starting' | 'quarantined' | 'replaced' | undefined;
+  /** Whether its security module answers. */
+  readonly token?: boolean | undefined;
+  /** Only there while its store does not answer, or its disk is full. */
+  readonly store?: false | undefined;
+  readonly inReach?: number | undefined;
+  /** What needs the operator, as `/ready` says it. */
+  readonly troubles?: readonly string[] | undefined;
+  /** Why its metrics could not be read. Its numbers are then missing. */
+  readonly metricsFault?: string | undefined;
+  /** Whether its token takes new accounts. */
+  readonly hasRoom?: boolean | undefined;
+  /** Number of changes at other nodes that it has not learnt yet. */
+  readonly behind?: number | undefined;
+}
+
+/** These troubles say themselves why a node is not ready. */
+const explainsOutage = (name: string): boolean =>
+  ['deaf', 'disk-full', 'certificate-expired', 'shares-lost'].includes(name) || name.startsWith('waits-for-');
+
+/** Returns the worst problem that the state of a node shows beside its `troubles`. */
+export function stateProblem(node: NodeState) {
+  const names = (node.troubles ?? []).map(troubleName);
+  const isExplained = !node.ready && names.some(explainsOutage);
+  // A server that has not started yet knows nothing of its token.
+  const isStarted = !names.some((name) => name.startsWith('waits-for-'));
+  const checks = [
+    ['node-silent', node.silent !== undefined],
+    ['token-unavailable', node.token === false && isStarted],
+    [undefined, isExplained],
+    ['store-unavailable', node.store === false],
+    ['quarantined', node.membership === 'quarantined'],
+    ['replaced', node.membership === 'replaced'],
+    ['starting', node.membership === 'starting'],
+    ['too-few-peers', !node.ready],
+    ['metrics-unreadable', node.metricsFault !== undefined],
+    ['token-full', node.hasRoom === false],
+    ['catching-up', (node.behind ?? 0) > 0],
+  ] as const satisfies readonly (readonly [Problem | undefined, boolean])[];
+  return checks.find(([, applies]) => applies)?.[0];
+}

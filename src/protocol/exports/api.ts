@@ -1,0 +1,46 @@
+/** The JSON bodies, headers and limits of a node's HTTP API. */
+
+export {
+  BUNDLE_BYTES_MAX,
+  BUNDLE_HEADER,
+  bundleReceipt,
+  CANDIDATE_BYTES_MAX,
+  type Candidate,
+  candidate,
+  nodeStatement,
+  type ServedBundle,
+} from '../codec/bundle-api.ts';
+export {
+  ACCEPTS_WITHDRAWALS,
+  type Envelope,
+  envelope,
+  errorBody,
+  PASS_LENGTH_MAX,
+  PUBLIC_BODY_BYTES_MAX,
+  type PublicOperation,
+  parseReadyJson,
+  publicOperations,
+  type Readiness,
+  type RequestOf,
+  readiness,
+  refusalIn,
+  requests,
+} from '../codec/client-api.ts';
+export { history, parseEvents, slotEvent } from '../codec/events.ts';
+export { decodeJson, decodeText, encodeJson, encodeText } from '../codec/json.ts';
+export { type NodeState, stateProblem } from '../codec/node-state.ts';
+export { newRequestId, REQUEST_ID_HEADER, requestIdIn, traceparentOf } from '../codec/request-id.ts';
+export {
+  binary,
+  helloReply,
+  id,
+  memory,
+  NODES_MAX,
+  place,
+  point,
+  proof,
+  proofParts,
+  signedStatement,
+  votes,
+  withdrawals,
+} from '../codec/values.ts';

@@ -1,0 +1,24 @@
+/** What clients and nodes both verify: the votes of a quorum, guess counters, and passkey assertions. */
+
+export { type Assertion, challengeOf } from '../quorum/assertion.ts';
+export { COUNTER_AT, FLAGS_AT, faultOfAssertion, USER_VERIFIED } from '../quorum/assertion-checks.ts';
+export { maxFaulty, verifyNodeStatement, weakQuorum } from '../quorum/certificate.ts';
+export { copiesIn, selectCopies } from '../quorum/copies.ts';
+export {
+  afterActivation,
+  afterVote,
+  type Counters,
+  GUESSES_LEFT,
+  isExhausted,
+  NEW_COUNTERS,
+  UNPROVEN,
+  withVote,
+} from '../quorum/counters.ts';
+export { registrationOf, verifyProvenRegistration } from '../quorum/proofs.ts';
+export { mergeSpares } from '../quorum/spares.ts';
+export {
+  mergeWithdrawals,
+  readWithdrawal,
+  verifyWithdrawal,
+  type WithdrawalVotes,
+} from '../quorum/withdrawal.ts';
