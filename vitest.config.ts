@@ -2,12 +2,14 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
+import { commitSeed } from './scripts/commit-seed.ts';
 import { bundledProgram } from './test/build-program.ts';
 import { QUICK_START } from './test/quick-start.ts';
-import { ALL_TESTS, filesOf, lengthOf } from './test/suites.ts';
+import { ALL_TESTS, byPriority, filesOf, lengthOf } from './test/suites.ts';
 
 const long = process.env['HOLDFAST_LONG'] === '1';
 const suite = process.env['HOLDFAST_SUITE'];
+const hasDeadline = process.env['HOLDFAST_DEADLINE'] !== undefined;
 
 // Tests start hundreds of programs, which would spend half of their start compiling.
 process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, 'node_modules/.cache/node');
@@ -17,6 +19,14 @@ class SlowFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const sorted = await super.sort(files);
     return sorted.sort((a, b) => lengthOf(b.moduleId) - lengthOf(a.moduleId));
+  }
+}
+
+class PriorityFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const paths = files.map(({ moduleId }) => moduleId);
+    const order = byPriority(paths, commitSeed());
+    return files.toSorted((a, b) => order.indexOf(a.moduleId) - order.indexOf(b.moduleId));
   }
 }
 
@@ -40,6 +50,7 @@ export default defineConfig({
     hookTimeout: 300_000,
     // Most polls ask a fleet. At the default of 50 ms they would keep a core busy while they wait.
     expect: { poll: { timeout: 60_000, interval: 250 } },
-    sequence: { sequencer: SlowFirst },
+    sequence: { sequencer: hasDeadline ? PriorityFirst : SlowFirst },
+    ...(hasDeadline && { runner: 'test/deadline-runner.ts' }),
   },
 });

@@ -12,8 +12,9 @@
  *
  * `node test/suites.ts FILE...` prints the flags of scripts/setup.sh that these files need.
  */
+import { hash } from 'node:crypto';
 import { globSync, readFileSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { dirname, join, relative, resolve } from 'node:path';
 import { linker } from '../scripts/packages/link.ts';
 
 const ROOT = join(import.meta.dirname, '..');
@@ -70,6 +71,30 @@ export function lengthOf(file: string): number {
   return Number(hasFleet || /test\/(e2e|model|compat|simulation)\//.test(file));
 }
 
+/**
+ * The order for a run that may meet its deadline. First come the promises to users, and a file for each real tool. Then
+ * come the short files, and last the long ones. The seed shuffles each group, so that no file is always left out.
+ */
+export function byPriority(files: readonly string[], seed: number): string[] {
+  const keyOf = (file: string) => hash('sha256', `${seed} ${relative(ROOT, resolve(ROOT, file))}`);
+  const shortFirst = files
+    .map((file) => ({ file, isLong: lengthOf(file) > 0, key: keyOf(file) }))
+    .sort((one, other) => Number(one.isLong) - Number(other.isLong) || one.key.localeCompare(other.key))
+    .map(({ file }) => file);
+  const first = new Set(shortFirst.filter((file) => file.includes('test/compat/')));
+  const tools = new Set([...first].flatMap(toolsOf));
+  for (const file of shortFirst)
+    for (const tool of toolsOf(file).filter((one) => !tools.has(one))) {
+      first.add(file);
+      tools.add(tool);
+    }
+  return [...new Set([...first, ...shortFirst])];
+}
+
+export function toolsOf(file: string): string[] {
+  return sourcesOf(file).flatMap(({ needs }) => needs);
+}
+
 export function filesOf(suite: string): string[] {
   return globSync(ALL_TESTS, { cwd: ROOT })
     .filter((file) => suiteOf(file).replace('costly', 'full') === suite)
@@ -77,11 +102,6 @@ export function filesOf(suite: string): string[] {
 }
 
 if (import.meta.main) {
-  const tools = new Set(
-    process.argv
-      .slice(2)
-      .flatMap(sourcesOf)
-      .flatMap(({ needs }) => needs),
-  );
+  const tools = new Set(process.argv.slice(2).flatMap(toolsOf));
   for (const name of tools) process.stdout.write(`--${name}\n`);
 }
