@@ -2,7 +2,7 @@
 import { cpSync, existsSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fail, HoldfastError, toId } from '#protocol/base';
-import { fetchStatus } from '../appliance/client.ts';
+import { fetchStatus, isSwitchedOff } from '../appliance/client.ts';
 import { reachHost } from '../appliance/custody.ts';
 import {
   admitImage,
@@ -17,12 +17,36 @@ import { probeClient } from '../clients/readiness.ts';
 import { readLogAccess } from '../publish/log-access.ts';
 import { rollingRestart } from '../rolling-restart.ts';
 import type { Signer } from '../signer.ts';
+import type { Deployment } from './deployment.ts';
 import type { Context } from './later-ceremonies.ts';
 import { HOSTS, OPERATOR_CONFIG, readAuthority, SETTINGS } from './layout.ts';
 
 /** A host gives up a new image after 20 minutes. */
 const READY_MS = 25 * 60_000;
 const POLL_MS = 1_000;
+
+/** Adds the operator's own files to the settings of a host. They replace files of the same name. */
+export function copySettings(at: Deployment['at'], node: string): void {
+  const own = at(`${SETTINGS}/${node}`);
+  if (existsSync(own)) cpSync(own, at(`${HOSTS}/${node}/etc`), { recursive: true, dereference: true });
+}
+
+/**
+ * A spare that is left out is lost, so only silence may suggest that.
+ * @param agents the addresses of spares, by name
+ * @throws the error of a spare that fails in another way, with its name
+ */
+export async function sparesObstacle(agents: ReadonlyMap<string, string>): Promise<string | undefined> {
+  const answers = [...agents].map(([name, url]) =>
+    fetchStatus(url).then(
+      () => [],
+      (error: HoldfastError) =>
+        isSwitchedOff(error) ? [name] : fail(error.code, `${name}: ${error.message}`, error.evidence, error),
+    ),
+  );
+  const off = (await Promise.all(answers)).flat();
+  return off.length > 0 ? `Switch on ${off.join(', ')}. Name a dead spare in --without.` : undefined;
+}
 
 export class Rollout {
   readonly #context: Context;
@@ -48,9 +72,7 @@ export class Rollout {
     const { at } = this.#context.deployment;
     const idle: string[] = [];
     for (const name of this.sites) {
-      const own = at(`${SETTINGS}/${name}`);
-      if (existsSync(own))
-        cpSync(own, at(`${HOSTS}/${name}/etc`), { recursive: true, force: false, dereference: true });
+      copySettings(at, name);
       const { state, settled } = await fetchStatus(this.#host(name).settings.url);
       if (state !== 'running' || !settled) idle.push(name);
     }
@@ -93,16 +115,17 @@ export class Rollout {
     }
   }
 
-  /** @returns those of these hosts that do not answer */
-  async silent(names: readonly string[]): Promise<string[]> {
-    const answers = await Promise.allSettled(names.map((name) => fetchStatus(this.#host(name).settings.url)));
-    return names.filter((_, i) => answers[i]?.status === 'rejected');
+  /** @returns what keeps the spares from an upgrade, if anything */
+  sparesObstacle(without: readonly string[]): Promise<string | undefined> {
+    const wanted = this.spares.filter((name) => !without.includes(name));
+    return sparesObstacle(new Map(wanted.map((name) => [name, this.#host(name).settings.url])));
   }
 
   /** Spares come last: they run no node, and so would keep an image whose node does not start. */
-  async upgrade(spares: readonly string[]): Promise<void> {
+  async upgrade(without: readonly string[]): Promise<void> {
     await this.#oneAtATime((name) => this.#upgradeHost(name));
-    for (const name of spares) await this.#upgradeHost(name);
+    for (const name of this.spares) if (!without.includes(name)) await this.#upgradeHost(name);
+    this.#context.history.records.saveLeftOut(without);
   }
 
   async #upgradeHost(name: string): Promise<void> {

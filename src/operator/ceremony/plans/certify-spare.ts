@@ -5,7 +5,6 @@ import { parseEntry } from '#protocol/formats';
 import * as v from '#protocol/schema';
 import { logAccess } from '../../appliance/wait-proof.ts';
 import { attendedParameters, DISTINCT_PARTICIPANTS, hasDistinctParticipants } from '../participants.ts';
-import { closingStep, identifyTokenStep, openingStep, unlockStep } from '../steps/common.ts';
 import {
   entryLine,
   existingToken,
@@ -13,12 +12,12 @@ import {
   identifyNodeStep,
   successionIn,
 } from '../steps/existing-fleet.ts';
-import { certifiedOutcome } from '../steps/replacement.ts';
-import { CERTIFIED, waitedSpareSteps } from '../steps/spare.ts';
-import { custodyOutcome, custodySteps } from '../steps/tpm-custody.ts';
+import { waitedSpareSteps } from '../steps/spare.ts';
+import { custodySteps } from '../steps/tpm-custody.ts';
 import { withdrawalParameters, withdrawalPlanOf, withdrawalSteps } from '../steps/withdrawal.ts';
-import { type CeremonyKind, cardsOf, locationsOf, namesIn } from './kind.ts';
-import { asFacts, parametersParser } from './parameters.ts';
+import { type Certifying, certifyingKind } from './certifying.ts';
+import type { CeremonyKind } from './kind.ts';
+import { parametersParser } from './parameters.ts';
 
 export const CERTIFY_SPARE = 'certify-spare';
 
@@ -40,9 +39,8 @@ const parse = parametersParser(
   ),
 );
 
-function read(value: unknown) {
-  const params = parse(value);
-  const { succession, certifier, spare, change } = params;
+function read(params: ReturnType<typeof parse>): Certifying {
+  const { succession, certifier, spare, change, log, withdrawal } = params;
   const entry = parseEntry(params.entry);
   const member =
     succession === undefined ? firstSuccessionIn(entry, certifier.name) : successionIn(entry, succession);
@@ -50,52 +48,25 @@ function read(value: unknown) {
     identityKey: fromBase64url(change.identityKey),
     sealingKey: fromBase64url(change.sealingKey),
   };
+  const plan = { ...member, certifier: certifier.name, spare: spare.name };
+  const wait = { log, change: changeId(plan.succession.fleet.id, change), replaces: change.replaces };
+  const identifying = [
+    identifyNodeStep(plan.spare, keys, 'the proposal'),
+    ...custodySteps([spare], () => ({ entry, keys })),
+  ];
   return {
-    params,
+    title: `${plan.spare} becomes the spare of ${plan.node.name}`,
     entry,
-    keys,
-    tokens: [certifier, spare],
-    plan: { ...member, certifier: certifier.name, spare: spare.name },
+    plan,
+    existing: [certifier, spare],
+    steps: withdrawal
+      ? withdrawalSteps(withdrawalPlanOf({ ...plan, keys, wait }, entry, withdrawal), identifying)
+      : waitedSpareSteps(plan, identifying, { keys, wait }),
   };
 }
 
-export const certifySpareKind: CeremonyKind = {
-  name: CERTIFY_SPARE,
-  description: 'certify a spare in TPM custody that has waited in the log',
-  plan: (value) => {
-    const { params, entry, keys, tokens, plan } = read(value);
-    const wait = {
-      log: params.log,
-      change: changeId(plan.succession.fleet.id, params.change),
-      replaces: params.change.replaces,
-    };
-    const identifying = [
-      identifyNodeStep(plan.spare, keys, 'the proposal'),
-      ...custodySteps([params.spare], () => ({ entry, keys })),
-    ];
-    return {
-      name: CERTIFY_SPARE,
-      title: `${plan.spare} becomes the spare of ${plan.node.name}: ${params.ceremony}`,
-      participants: { ...params.people, custodians: params.custody.custodians },
-      parameters: asFacts(params),
-      steps: [
-        openingStep(params),
-        unlockStep(params, namesIn(tokens)),
-        ...namesIn(tokens).map(identifyTokenStep),
-        ...(params.withdrawal
-          ? withdrawalSteps(withdrawalPlanOf({ ...plan, keys, wait }, entry, params.withdrawal), identifying)
-          : waitedSpareSteps(plan, identifying, { keys, wait })),
-        closingStep([CERTIFIED]),
-      ],
-    };
-  },
-  derive: (value, recorded) => {
-    const { params, entry, plan } = read(value);
-    return { ...certifiedOutcome(plan, recorded), ...custodyOutcome([params.spare], { entry }, recorded) };
-  },
-  attended: {
-    parse,
-    locations: (params) => locationsOf(read(params).tokens),
-    cards: (params) => cardsOf(read(params).tokens),
-  },
-};
+export const certifySpareKind: CeremonyKind = certifyingKind(
+  { name: CERTIFY_SPARE, description: 'certify a spare in TPM custody that has waited in the log' },
+  parse,
+  read,
+);

@@ -5,15 +5,14 @@
 import { parseEntry } from '#protocol/formats';
 import * as v from '#protocol/schema';
 import { DISTINCT_PARTICIPANTS, hasDistinctParticipants } from '../participants.ts';
-import { closingStep, identifyTokenStep, openingStep, unlockStep } from '../steps/common.ts';
 import { existingToken, successionIn } from '../steps/existing-fleet.ts';
 import { nodeTokenSteps } from '../steps/node-token.ts';
-import { certifiedOutcome } from '../steps/replacement.ts';
-import { CERTIFIED, copiesStep } from '../steps/spare.ts';
-import { custodyOutcome, custodySteps } from '../steps/tpm-custody.ts';
+import { copiesStep } from '../steps/spare.ts';
+import { custodySteps } from '../steps/tpm-custody.ts';
 import { withdrawalParameters, withdrawalPlanOf, withdrawalSteps } from '../steps/withdrawal.ts';
-import { type CeremonyKind, cardsOf, locationsOf } from './kind.ts';
-import { asFacts, parametersParser } from './parameters.ts';
+import { type Certifying, certifyingKind } from './certifying.ts';
+import type { CeremonyKind } from './kind.ts';
+import { parametersParser } from './parameters.ts';
 import { newTokenSteps, spareParameters } from './prepare-spare.ts';
 
 export const REPLACE_SPARE = 'replace-spare';
@@ -30,49 +29,27 @@ const parse = parametersParser(
   ),
 );
 
-function read(value: unknown) {
-  const params = parse(value);
+function read(params: ReturnType<typeof parse>): Certifying {
   const entry = parseEntry(params.entry);
   const names = { certifier: params.certifier.name, spare: params.spare.name };
-  const plan = withdrawalPlanOf(
-    { ...successionIn(entry, params.succession), ...names },
+  const member = successionIn(entry, params.succession);
+  const plan = withdrawalPlanOf({ ...member, ...names }, entry, params.withdrawal);
+  const filling = [
+    copiesStep(plan.spare),
+    ...nodeTokenSteps(plan.spare, params.pages),
+    ...custodySteps([params.spare], () => ({ entry })),
+  ];
+  return {
+    title: `${plan.spare} replaces the spare ${plan.withdrawn}`,
     entry,
-    params.withdrawal,
-  );
-  return { params, entry, plan };
+    plan,
+    existing: [params.certifier],
+    steps: withdrawalSteps(plan, newTokenSteps(params, filling)),
+  };
 }
 
-export const replaceSpareKind: CeremonyKind = {
-  name: REPLACE_SPARE,
-  description: 'withdraw the spare of a running node, and make and certify another',
-  plan: (value) => {
-    const { params, entry, plan } = read(value);
-    const filling = [
-      copiesStep(plan.spare),
-      ...nodeTokenSteps(plan.spare, params.pages),
-      ...custodySteps([params.spare], () => ({ entry })),
-    ];
-    return {
-      name: REPLACE_SPARE,
-      title: `${plan.spare} replaces the spare ${plan.withdrawn}: ${params.ceremony}`,
-      participants: { ...params.people, custodians: params.custody.custodians },
-      parameters: asFacts(params),
-      steps: [
-        openingStep(params),
-        unlockStep(params, [plan.certifier]),
-        identifyTokenStep(plan.certifier),
-        ...withdrawalSteps(plan, newTokenSteps(params, filling)),
-        closingStep([CERTIFIED]),
-      ],
-    };
-  },
-  derive: (value, recorded) => {
-    const { params, entry, plan } = read(value);
-    return { ...certifiedOutcome(plan, recorded), ...custodyOutcome([params.spare], { entry }, recorded) };
-  },
-  attended: {
-    parse,
-    locations: (params) => locationsOf([parse(params).certifier, parse(params).spare]),
-    cards: (params) => cardsOf([parse(params).certifier]),
-  },
-};
+export const replaceSpareKind: CeremonyKind = certifyingKind(
+  { name: REPLACE_SPARE, description: 'withdraw the spare of a running node, and make and certify another' },
+  parse,
+  read,
+);

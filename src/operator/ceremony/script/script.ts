@@ -57,7 +57,7 @@ const coverPage = (plan: Plan<never>, participants: Participants, tasks: number)
     { command: `run ${planArguments(plan)} --dir FOLDER` },
     { list: RULES },
     { heading: 'How long it takes' },
-    ...durationAdvice(plan, participants),
+    durationAdvice(plan, participants),
   ],
 });
 
@@ -155,10 +155,8 @@ const cardsHeld = ({ parameters }: Plan<never>): string =>
   'roles' in Object(parameters['custody']) ? 'one card for each role' : 'two cards for each token';
 
 /** Returns the script's advice on how much time to allow, and how reliable the estimate is. */
-const durationAdvice = (plan: Plan<never>, participants: Participants): string[] => [
-  `Allow ${minutesFor(plan, participants)} minutes in the room, and ${SECONDS.cardTyped / 60} more for each card that is typed by hand. A custodian has ${cardsHeld(plan)}. This is an estimate: ${SECONDS.statement} seconds for each answer, ${SECONDS.words} for reading 24 words, and ${SECONDS.cardsTaken} for each custodian who takes cards. Nobody has timed people or HSMs yet.`,
-  'We timed one rehearsal by the script: a first fleet of three nodes on SoftHSM, with software typing for everyone. The part in the room took 2 minutes.',
-];
+const durationAdvice = (plan: Plan<never>, participants: Participants): string =>
+  `Allow ${minutesFor(plan, participants)} minutes in the room, and ${SECONDS.cardTyped / 60} more for each card that is typed by hand. A custodian has ${cardsHeld(plan)}. This is an estimate: ${SECONDS.statement} seconds for each answer, ${SECONDS.words} for reading 24 words, and ${SECONDS.cardsTaken} for each custodian who takes cards. It is not based on measurements.`;
 
 function minutesFor({ steps }: Plan<never>, participants: Participants): number {
   const signing = SECONDS.signature * signersOf(participants).length;

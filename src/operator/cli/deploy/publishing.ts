@@ -39,11 +39,11 @@ export async function partnersObstacle(context: Context): Promise<string | undef
   for (const { change } of proposalsOf(deployment, history, release))
     if (!(await isApproved(context, change))) return APPROVE;
   const answers = readPartners(deployment).thirdParties.map(({ url, authority }) => {
-    const web = new Web({ authority, who: 'the third party' });
+    const web = new Web({ authority, who: 'the cosigner' });
     return web.get(`${url}/ready`).finally(() => web.close());
   });
   await Promise.any(answers).catch(({ errors: [first] }: AggregateError) =>
-    fail('unreachable', `a third party must join and start: ${first.message}`),
+    fail('unreachable', `a cosigner must join and start: ${first.message}`),
   );
   return undefined;
 }

@@ -53,7 +53,6 @@ async function upgradeFleet(options: Options, attendance: Attendance): Promise<v
       : fail('not-allowed', `${file} names another image now, so the upgrade to image ${serial} ends`);
   };
   const rollout = async (): Promise<Rollout> => new Rollout(await current(), signer, say);
-  const sparesOf = ({ spares }: Rollout): string[] => spares.filter((name) => !without.includes(name));
   const publish = async (): Promise<void> => {
     await writeFiles(await current());
     await wait(async () => partnersObstacle(await current()));
@@ -63,19 +62,16 @@ async function upgradeFleet(options: Options, attendance: Attendance): Promise<v
   if (loggedOf((await current()).deployment).measurements.length > 0) {
     await publish();
     await wait(async () => (await rollout()).gateObstacle());
-    await wait(async () => {
-      const hosts = await rollout();
-      const off = await hosts.silent(sparesOf(hosts));
-      return off.length > 0 ? `Switch on ${off.join(', ')}. Name a dead spare in --without.` : undefined;
-    });
-    const hosts = await rollout();
-    await hosts.upgrade(sparesOf(hosts));
+    await wait(async () => (await rollout()).sparesObstacle(without));
+    await (await rollout()).upgrade(without);
     await current();
     writeKeys(file, { 'logged.measurements': [] });
   }
   await publish();
+  const { spares } = await rollout();
+  const leftOut = (await current()).history.records.leftOutAmong(spares);
   showNext(`The fleet runs image ${serial}, and the log permits no other.`, [
-    ...without.map((name) => `${name} was left out: replace it.`),
+    ...leftOut.map((name) => `${name} was left out: replace it.`),
     'Drill each spare with "holdfast appliance drill", and then switch it off.',
   ]);
 }

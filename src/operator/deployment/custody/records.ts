@@ -3,6 +3,7 @@
  *
  *   custody/policy.json                  the sealed policy, if it is not that of the first ceremony
  *   custody/next-policy.json             one that waits in the log
+ *   custody/left-out.json                the spares that did not get the last upgrade
  *   custody/<token>.firmware.json        the firmware of its host, if it is not the enrolled one
  *   custody/<token>.next-firmware.json   one that waits in the log
  *   custody/<token>.drilled.json         the image with which a spare was last drilled
@@ -18,6 +19,7 @@ import { type DestroyedToken, destroyedToken } from '../../config.ts';
 
 const POLICY = 'custody/policy.json';
 const NEXT_POLICY = 'custody/next-policy.json';
+const LEFT_OUT = 'custody/left-out.json';
 const firmwareFile = (token: string): string => `custody/${token}.firmware.json`;
 const nextFirmwareFile = (token: string): string => `custody/${token}.next-firmware.json`;
 const drilledFile = (token: string): string => `custody/${token}.drilled.json`;
@@ -69,6 +71,15 @@ export class CustodyRecords {
 
   saveDrilledImage(token: string, image: string): void {
     this.#write(drilledFile(token), { image });
+  }
+
+  /** @param spares the present ones, because one that was replaced needs nothing more */
+  leftOutAmong(spares: readonly string[]): string[] {
+    return this.#read(LEFT_OUT, v.array(v.string()))?.filter((name) => spares.includes(name)) ?? [];
+  }
+
+  saveLeftOut(spares: readonly string[]): void {
+    this.#write(LEFT_OUT, spares);
   }
 
   savePolicy(policy: CustodyPolicy): void {
