@@ -41,7 +41,7 @@ const LAYERS = {
 /** The folders of src/operator, from the lowest up. Each may import those before it. */
 const OPERATOR_ORDER = [
   ...['clients', 'status-page', 'appliance', 'ceremony', 'publish', 'snapshot'],
-  ...['deployment', 'evidence', 'doctor', 'dev', 'cli', 'exports'],
+  ...['deployment', 'evidence', 'doctor', 'local', 'dev', 'cli', 'exports'],
 ].map((name) => `operator/${name}`);
 
 /** npm packages that only these folders may import. */
@@ -103,8 +103,7 @@ export default {
       rule(
         `imports-of-${layer.replace('/', '-')}`,
         `src/${layer} may import only the folders before it in OPERATOR_ORDER`,
-        // The ceremony of a development fleet also writes the configurations.
-        { path: folders([layer]), pathNot: folders(['operator/ceremony/development']) },
+        { path: folders([layer]) },
         { path: folders(OPERATOR_ORDER.slice(at + 1)) },
       ),
     ),

@@ -5,10 +5,10 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, globSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { requireParameters } from '../src/operator/ceremony/development/layout.ts';
-import { takePort } from '../src/operator/ceremony/development/ports.ts';
-import type { Mode } from '../src/operator/ceremony/development/run.ts';
 import { createFleet } from '../src/operator/dev/fleet/create.ts';
+import { requireParameters } from '../src/operator/local/layout.ts';
+import { takePort } from '../src/operator/local/ports.ts';
+import type { Mode } from '../src/operator/local/run.ts';
 
 const FINISHED = 'finished';
 

@@ -1,4 +1,4 @@
-/** Gives each worker ports of its own, for the fleets that its tests make (src/operator/ceremony/development/ports.ts). */
+/** Gives each worker ports of its own, for the fleets that its tests make (src/operator/local/ports.ts). */
 import { availableParallelism } from 'node:os';
 
 const [LOWEST = 0, BEYOND = 0] = (process.env['HOLDFAST_PORTS'] ?? '20000-32768').split('-').map(Number);

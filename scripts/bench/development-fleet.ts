@@ -5,14 +5,10 @@
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, watch, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import {
-  type FleetLayout,
-  type Member,
-  requireLayout,
-} from '../../src/operator/ceremony/development/layout.ts';
 import { createFleet } from '../../src/operator/dev/fleet/create.ts';
 import { pidOf, start, stop } from '../../src/operator/dev/fleet/processes.ts';
 import { startFleet, startMember, stopFleet } from '../../src/operator/dev/fleet/start.ts';
+import { type FleetLayout, type Member, requireLayout } from '../../src/operator/local/layout.ts';
 import { activeFleet, type EntryFleet, parseEntry } from '../../src/protocol/fleet/entry.ts';
 import { closing, temporaryFolder } from './cleanup.ts';
 import { sumOf } from './interleave.ts';

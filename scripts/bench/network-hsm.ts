@@ -6,7 +6,7 @@ import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { HsmReport } from '../../src/hsm/provisioning/check/index.ts';
-import { MAIN } from '../../src/operator/ceremony/development/layout.ts';
+import { MAIN } from '../../src/operator/local/layout.ts';
 import { temporaryFolder } from './cleanup.ts';
 import { type FleetLoad, fleetRecoveries } from './fleet-recoveries.ts';
 import { logProgress, report, round } from './report.ts';

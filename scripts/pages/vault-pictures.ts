@@ -2,7 +2,7 @@
 import type { Page } from 'playwright-core';
 import { expectAnswer, formatHandoff } from '../../src/backup/device/account/browser-handoff.ts';
 import { texts } from '../../src/backup/web/texts.ts';
-import { requireLayout } from '../../src/operator/ceremony/development/layout.ts';
+import { requireLayout } from '../../src/operator/local/layout.ts';
 import { giveFolders, heading, press, type } from '../../test/e2e/devices.ts';
 import { choosePasscode, protect, signIn, writeDown } from './vault-steps.ts';
 

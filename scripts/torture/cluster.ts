@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type FleetEntry, parseEntry } from '../../src/client/index.ts';
 import { fetchWith, type Web } from '../../src/client/node/index.ts';
-import { requireLayout } from '../../src/operator/ceremony/development/layout.ts';
+import { requireLayout } from '../../src/operator/local/layout.ts';
 import { newerThan, nextEntry } from '../../test/backup/device/two-fleets.ts';
 import { checkOut, INTEROPERABLE, isCommit } from '../../test/e2e/earlier-releases.ts';
 import { type Config, TestFleet, withTenant } from '../../test/e2e/fleet.ts';

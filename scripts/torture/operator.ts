@@ -11,7 +11,7 @@ import {
   MAIN,
   TRANSPARENCY_FILES,
   tokenEnvironment,
-} from '../../src/operator/ceremony/development/layout.ts';
+} from '../../src/operator/local/layout.ts';
 import type { Cluster } from './cluster.ts';
 import type { History } from './history.ts';
 

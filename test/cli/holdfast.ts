@@ -1,6 +1,6 @@
 /** Runs the command line as a person does. */
 import { execFile } from 'node:child_process';
-import { MAIN } from '../../src/operator/ceremony/development/layout.ts';
+import { MAIN } from '../../src/operator/local/layout.ts';
 import { QUICK_START } from '../quick-start.ts';
 import { canReuseProcess, type Ran, runInReusedProcess } from './runner.ts';
 

@@ -8,7 +8,7 @@ import { type AddressInfo, connect } from 'node:net';
 import { pipeline } from 'node:stream';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { fetchWith } from '../../src/client/node/fetch.ts';
-import { makeTlsCertificates } from '../../src/operator/ceremony/development/certificates.ts';
+import { makeTlsCertificates } from '../../src/operator/local/certificates.ts';
 
 const asked: string[] = [];
 const target = createServer((_, response) => response.end('reached'));

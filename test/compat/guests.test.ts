@@ -10,7 +10,7 @@ import { passFor } from '../../src/client/id-token.ts';
 import { generateClientKey, generateKey, PASSCODE, type Vault } from '../../src/client/index.ts';
 import { connect, fileStorage } from '../../src/client/node/index.ts';
 import type * as Login from '../../src/node/core/login/pass.ts';
-import { freePorts } from '../../src/operator/ceremony/development/ports.ts';
+import { freePorts } from '../../src/operator/local/ports.ts';
 import { MAIN } from '../cli/holdfast.ts';
 import { checkOut, isCommit } from '../e2e/earlier-releases.ts';
 import { TestFleet, withTenant } from '../e2e/fleet.ts';

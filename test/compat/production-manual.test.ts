@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
-import { freePorts } from '../../src/operator/ceremony/development/ports.ts';
+import { freePorts } from '../../src/operator/local/ports.ts';
 import { Host } from '../docs/host.ts';
 import { Machine, Room, user } from '../docs/machines.ts';
 import { codeBlocks, commandsUnder, inlineCommand, ROOT } from '../docs/pages.ts';

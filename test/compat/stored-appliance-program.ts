@@ -11,8 +11,6 @@ import { promisify } from 'node:util';
 import { parse } from 'yaml';
 import { NODE_KEYS } from '../../src/hsm/exports/config.ts';
 import { withoutHosts } from '../../src/node/appliance/settings.ts';
-import { MAIN } from '../../src/operator/ceremony/development/layout.ts';
-import { freePorts } from '../../src/operator/ceremony/development/ports.ts';
 import { runCeremony } from '../../src/operator/ceremony/run/run.ts';
 import { firstParameters } from '../../src/operator/deployment/first-ceremony.ts';
 import { History } from '../../src/operator/deployment/history.ts';
@@ -20,6 +18,8 @@ import { signParameters } from '../../src/operator/deployment/later-ceremonies.t
 import { readDeployment } from '../../src/operator/deployment/read.ts';
 import { readRelease } from '../../src/operator/deployment/release.ts';
 import { template } from '../../src/operator/deployment/template.ts';
+import { MAIN } from '../../src/operator/local/layout.ts';
+import { freePorts } from '../../src/operator/local/ports.ts';
 import { makersIn, SoftwareHost, smallImage } from '../node/appliance/software-host.ts';
 import { ScriptedPrompter } from '../operator/ceremony/prompter.ts';
 import { example, save } from '../operator/deployment/example.ts';

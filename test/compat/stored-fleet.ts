@@ -8,13 +8,8 @@ import { once } from 'node:events';
 import { globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, vi } from 'vitest';
-import {
-  inheritedEnvironment,
-  MAIN,
-  memberOf,
-  requireLayout,
-} from '../../src/operator/ceremony/development/layout.ts';
-import { freePorts } from '../../src/operator/ceremony/development/ports.ts';
+import { inheritedEnvironment, MAIN, memberOf, requireLayout } from '../../src/operator/local/layout.ts';
+import { freePorts } from '../../src/operator/local/ports.ts';
 import type { Ran } from '../cli/holdfast.ts';
 import { canReuseProcess, runInReusedProcess } from '../cli/runner.ts';
 import { ownClock } from '../e2e/clock.ts';

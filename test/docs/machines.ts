@@ -8,7 +8,7 @@ import { once } from 'node:events';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { MAIN } from '../../src/operator/ceremony/development/layout.ts';
+import { MAIN } from '../../src/operator/local/layout.ts';
 import { visit } from '../e2e/web/provider.ts';
 import { QUICK_START } from '../quick-start.ts';
 

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
-import { freePorts } from '../../src/operator/ceremony/development/ports.ts';
+import { freePorts } from '../../src/operator/local/ports.ts';
 import { startProvider, WITH_DPOP } from '../e2e/web/provider.ts';
 import { Host } from './host.ts';
 import { Machine, pathWithCommand, Room, user } from './machines.ts';

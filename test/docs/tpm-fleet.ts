@@ -12,7 +12,7 @@ import { afterAll, beforeAll, beforeEach, expect } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { readImage } from '../../src/operator/appliance/build.ts';
 import { agentStatus, callAgent } from '../../src/operator/appliance/client.ts';
-import { freePorts } from '../../src/operator/ceremony/development/ports.ts';
+import { freePorts } from '../../src/operator/local/ports.ts';
 import { startProvider, WITH_DPOP } from '../e2e/web/provider.ts';
 import { makersIn } from '../node/appliance/software-host.ts';
 import { Machine, type Person, pathWithCommand, Room, user } from './machines.ts';

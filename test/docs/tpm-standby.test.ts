@@ -6,7 +6,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { freePorts } from '../../src/operator/ceremony/development/ports.ts';
+import { freePorts } from '../../src/operator/local/ports.ts';
 import { noteKey } from '../protocol/tlog/keys.ts';
 import { commandsAfterLosing } from './disaster-rows.ts';
 import { commandsUnder } from './pages.ts';

@@ -12,7 +12,7 @@ import { agentStatus, callAgent, fetchFirmware } from '../../src/operator/applia
 import { reachHost } from '../../src/operator/appliance/custody.ts';
 import { efiPartitionOf } from '../../src/operator/appliance/disk.ts';
 import { enrol } from '../../src/operator/appliance/enrol.ts';
-import { freePorts } from '../../src/operator/ceremony/development/ports.ts';
+import { freePorts } from '../../src/operator/local/ports.ts';
 import { signerFromPem } from '../../src/operator/signer.ts';
 import * as v from '../../src/protocol/base/schema.ts';
 import { VIRTUAL_MACHINES } from '../docs/tpm-hosts.ts';

@@ -8,11 +8,11 @@ import { describe, expect, test } from 'vitest';
 import { CURRENT_KERNEL } from '../../src/node/appliance/boot-slots.ts';
 import { readImage } from '../../src/operator/appliance/build.ts';
 import { efiPartitionOf } from '../../src/operator/appliance/disk.ts';
-import { memberOf, requireLayout } from '../../src/operator/ceremony/development/layout.ts';
 import { signImage } from '../../src/operator/dev/fleet/appliance.ts';
 import { start } from '../../src/operator/dev/fleet/processes.ts';
 import { runOperator } from '../../src/operator/dev/fleet/publish.ts';
 import { manufactureTpm } from '../../src/operator/dev/fleet/vm.ts';
+import { memberOf, requireLayout } from '../../src/operator/local/layout.ts';
 import { NO_ID } from '../../src/protocol/base/bytes.ts';
 import {
   at,

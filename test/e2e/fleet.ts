@@ -21,15 +21,10 @@ import {
 } from '../../src/client/index.ts';
 import { fetchWith, nativeArgon2id } from '../../src/client/node/index.ts';
 import type { ConfigFile } from '../../src/node/core/config/config.ts';
-import {
-  type FleetLayout,
-  type Member,
-  memberOf,
-  requireLayout,
-} from '../../src/operator/ceremony/development/layout.ts';
 import { logTail, pidOf, stop } from '../../src/operator/dev/fleet/processes.ts';
 import { startFleet, startMember, stopFleet } from '../../src/operator/dev/fleet/start.ts';
 import { type FleetStatus, fleetStatus } from '../../src/operator/dev/fleet/status.ts';
+import { type FleetLayout, type Member, memberOf, requireLayout } from '../../src/operator/local/layout.ts';
 import { verifyEd25519WithOpenSsl } from '../../src/platform/openssl/ed25519.ts';
 import { multiplyWithOpenSsl } from '../../src/platform/openssl/multiply.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { normalisePasscode, PASSCODE, Secret } from '../../src/client/index.ts';
-import { inheritedEnvironment, MAIN, requireLayout } from '../../src/operator/ceremony/development/layout.ts';
+import { inheritedEnvironment, MAIN, requireLayout } from '../../src/operator/local/layout.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { holdfast } from '../cli/holdfast.ts';
 import { end } from '../end.ts';

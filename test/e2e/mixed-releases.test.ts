@@ -21,9 +21,9 @@ import {
   VaultClient,
 } from '../../src/client/index.ts';
 import { connect, fetchWith, fileStorage, nativeArgon2id, type Web } from '../../src/client/node/index.ts';
-import { memberOf, requireLayout } from '../../src/operator/ceremony/development/layout.ts';
 import { stop as stopMember } from '../../src/operator/dev/fleet/processes.ts';
 import { startMember, stopFleet } from '../../src/operator/dev/fleet/start.ts';
+import { memberOf, requireLayout } from '../../src/operator/local/layout.ts';
 import { ran } from '../cli/holdfast.ts';
 import { Device, type Secrets } from '../cli/person.ts';
 import { bindConsumer, runConsumer, STEPS } from '../compat/consumers.ts';

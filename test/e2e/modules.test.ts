@@ -8,7 +8,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, vi } from 'vitest';
-import { developmentModule } from '../../src/operator/ceremony/development/modules.ts';
+import { developmentModule } from '../../src/operator/local/modules.ts';
 import { activeFleet, parseEntry } from '../../src/protocol/fleet/entry.ts';
 import { holdfast, holdfastJson, MAIN, type Ran } from '../cli/holdfast.ts';
 

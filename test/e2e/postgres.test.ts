@@ -6,7 +6,7 @@ import { execFile, spawn } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { normalisePasscode, PASSCODE, Secret } from '../../src/client/index.ts';
-import { inheritedEnvironment, MAIN, requireLayout } from '../../src/operator/ceremony/development/layout.ts';
+import { inheritedEnvironment, MAIN, requireLayout } from '../../src/operator/local/layout.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { end } from '../end.ts';
 import { PostgresServer } from '../node/server/store/postgres-server.ts';

@@ -6,7 +6,7 @@ import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { SOFTHSM_MODULE } from '../../src/hsm/provisioning/locations.ts';
-import { requireLayout } from '../../src/operator/ceremony/development/layout.ts';
+import { requireLayout } from '../../src/operator/local/layout.ts';
 import { utf8 } from '../../src/protocol/base/bytes.ts';
 import { hash } from '../../src/protocol/statements/signed.ts';
 import { holdfast } from '../cli/holdfast.ts';

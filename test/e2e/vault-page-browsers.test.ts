@@ -13,7 +13,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { buildVaultPage } from '../../scripts/pages/vault.ts';
 import { type DrivenBrowser, launchFirefox, launchWebKit } from '../../scripts/pages/webdriver.ts';
 import { texts } from '../../src/backup/web/texts.ts';
-import { freePorts } from '../../src/operator/ceremony/development/ports.ts';
+import { freePorts } from '../../src/operator/local/ports.ts';
 import { Device } from '../cli/person.ts';
 import { TestFleet } from './fleet.ts';
 

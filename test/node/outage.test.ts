@@ -8,11 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import type { ConfigFile } from '../../src/node/core/config/config.ts';
-import {
-  type FleetLayout,
-  type Member,
-  requireLayout,
-} from '../../src/operator/ceremony/development/layout.ts';
+import { type FleetLayout, type Member, requireLayout } from '../../src/operator/local/layout.ts';
 import { newFleet } from '../ceremonies.ts';
 import { modulePidOf } from '../children.ts';
 import { Shim, SILENCE } from '../hsm/pkcs11/faults/shim.ts';

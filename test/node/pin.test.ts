@@ -25,12 +25,7 @@ import type { ConfigFile } from '../../src/node/core/config/config.ts';
 import { cardOf } from '../../src/operator/ceremony/cards/print.ts';
 import { splitPin } from '../../src/operator/ceremony/cards/split.ts';
 import { readUnlockState } from '../../src/operator/ceremony/cards/unlock-client.ts';
-import {
-  type FleetLayout,
-  MAIN,
-  type Member,
-  requireLayout,
-} from '../../src/operator/ceremony/development/layout.ts';
+import { type FleetLayout, MAIN, type Member, requireLayout } from '../../src/operator/local/layout.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
 import { newFleet } from '../ceremonies.ts';

@@ -1,7 +1,7 @@
 /** A node as a process, as a service manager runs it. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
-import { inheritedEnvironment, MAIN, type Member } from '../../src/operator/ceremony/development/layout.ts';
+import { inheritedEnvironment, MAIN, type Member } from '../../src/operator/local/layout.ts';
 import { serverPidOf } from '../children.ts';
 import { QUICK_START } from '../quick-start.ts';
 

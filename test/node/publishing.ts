@@ -7,7 +7,7 @@ import type { Store } from '../../src/node/core/store/store.ts';
 import { Admission } from '../../src/node/server/admission.ts';
 import { startPublicListener } from '../../src/node/server/http/public-listener.ts';
 import { createMetrics } from '../../src/node/server/request-metrics.ts';
-import { makeTlsCertificates } from '../../src/operator/ceremony/development/certificates.ts';
+import { makeTlsCertificates } from '../../src/operator/local/certificates.ts';
 import type { Listener } from '../../src/platform/http/listen.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import type { FleetEntry } from '../../src/protocol/fleet/entry.ts';

@@ -25,11 +25,7 @@ import { createNodeKeys } from '../../src/hsm/provisioning/creation.ts';
 import { SOFTHSM_MODULE } from '../../src/hsm/provisioning/locations.ts';
 import type { ConfigFile } from '../../src/node/core/config/config.ts';
 import { anchorOf } from '../../src/node/server/peers/trust.ts';
-import {
-  type FleetLayout,
-  type Member,
-  requireLayout,
-} from '../../src/operator/ceremony/development/layout.ts';
+import { type FleetLayout, type Member, requireLayout } from '../../src/operator/local/layout.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
 import { parseEntry } from '../../src/protocol/fleet/entry.ts';
 import { newFleet } from '../ceremonies.ts';

@@ -10,15 +10,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { start, stop } from '../../src/operator/dev/fleet/processes.ts';
+import { fleetStatus } from '../../src/operator/dev/fleet/status.ts';
 import {
   inheritedEnvironment,
   type Member,
   membersOf,
   requireLayout,
   tokenEnvironment,
-} from '../../src/operator/ceremony/development/layout.ts';
-import { start, stop } from '../../src/operator/dev/fleet/processes.ts';
-import { fleetStatus } from '../../src/operator/dev/fleet/status.ts';
+} from '../../src/operator/local/layout.ts';
 import { parseVkey } from '../../src/protocol/tlog/vkey.ts';
 import { assembleRoot, makeRoot } from '../../src/protocol/trust/make-root.ts';
 import { newFleet } from '../ceremonies.ts';

@@ -7,8 +7,8 @@ import { type AddressInfo, connect, type Server } from 'node:net';
 import { pipeline } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { afterAll, beforeEach, expect, it } from 'vitest';
-import { makeTlsCertificates } from '../../src/operator/ceremony/development/certificates.ts';
 import { Web, type WebOptions } from '../../src/operator/clients/https.ts';
+import { makeTlsCertificates } from '../../src/operator/local/certificates.ts';
 import { tokenKey } from '../../src/platform/tls/token-key.ts';
 import { fromUtf8 } from '../../src/protocol/base/bytes.ts';
 

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { normalisePasscode, PASSCODE, Secret } from '../../src/client/index.ts';
-import { inheritedEnvironment, tokenEnvironment } from '../../src/operator/ceremony/development/layout.ts';
+import { inheritedEnvironment, tokenEnvironment } from '../../src/operator/local/layout.ts';
 import { MAIN } from '../cli/holdfast.ts';
 import { QUICK, TestFleet } from '../e2e/fleet.ts';
 

@@ -16,7 +16,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { buildPackage, packPackage } from '../../scripts/packages/build.ts';
 import { planOf } from '../../scripts/packages/packages.ts';
 import { launchBrowsers } from '../../scripts/pages/browser.ts';
-import { freePorts } from '../../src/operator/ceremony/development/ports.ts';
+import { freePorts } from '../../src/operator/local/ports.ts';
 import { codeBlocks } from '../docs/pages.ts';
 import { TestFleet } from '../e2e/fleet.ts';
 import { BIN, DENO, INSTALL_MS, install, NODE_22, PROJECT, tarball } from './installed.ts';

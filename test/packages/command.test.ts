@@ -20,8 +20,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { coreFiles } from '../../scripts/release/core.ts';
-import { requireLayout } from '../../src/operator/ceremony/development/layout.ts';
 import type { FleetStatus } from '../../src/operator/dev/fleet/status.ts';
+import { requireLayout } from '../../src/operator/local/layout.ts';
 import { INSTALL_MS, install, tarball } from './installed.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-command-'));

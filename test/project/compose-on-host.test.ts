@@ -12,15 +12,10 @@ import * as v from 'valibot';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { type Config, readConfig } from '../../src/node/core/config/config.ts';
-import {
-  type FleetLayout,
-  type Member,
-  membersOf,
-  requireLayout,
-} from '../../src/operator/ceremony/development/layout.ts';
-import { freePorts } from '../../src/operator/ceremony/development/ports.ts';
 import { readAccountsConfig } from '../../src/operator/dev/accounts/config.ts';
 import { createFleet } from '../../src/operator/dev/fleet/create.ts';
+import { type FleetLayout, type Member, membersOf, requireLayout } from '../../src/operator/local/layout.ts';
+import { freePorts } from '../../src/operator/local/ports.ts';
 import { holdfast, MAIN } from '../cli/holdfast.ts';
 import { end } from '../end.ts';
 

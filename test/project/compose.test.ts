@@ -7,7 +7,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { chooseParameters } from '../../src/operator/ceremony/development/run.ts';
+import { chooseParameters } from '../../src/operator/local/run.ts';
 import { ROOT, readPage } from '../docs/pages.ts';
 
 const COMPOSE = join(ROOT, 'node_modules/.conda/bin/docker-compose');

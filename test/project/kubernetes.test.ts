@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { readConfig } from '../../src/node/core/config/config.ts';
-import { freePorts } from '../../src/operator/ceremony/development/ports.ts';
+import { freePorts } from '../../src/operator/local/ports.ts';
 import { end } from '../end.ts';
 
 const project = join(import.meta.dirname, '../..');

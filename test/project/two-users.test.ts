@@ -9,7 +9,7 @@ import { get } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { MAIN, type Member, requireLayout } from '../../src/operator/ceremony/development/layout.ts';
+import { MAIN, type Member, requireLayout } from '../../src/operator/local/layout.ts';
 import { newFleet } from '../ceremonies.ts';
 import { modulePidOf } from '../children.ts';
 import { end } from '../end.ts';

@@ -1,6 +1,7 @@
 /** Faults in the services beside the nodes. */
-import { memberOf, requireLayout } from '../../../src/operator/ceremony/development/layout.ts';
+
 import { stop } from '../../../src/operator/dev/fleet/processes.ts';
+import { memberOf, requireLayout } from '../../../src/operator/local/layout.ts';
 import type { Fault, FaultTable } from './inject.ts';
 
 export const SERVICE_FAULTS: FaultTable = {

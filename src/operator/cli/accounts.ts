@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { Command } from 'commander';
 import { say } from '#platform/output';
-import { vaultPageUrl } from '../ceremony/development/parameters.ts';
+import { vaultPageUrl } from '../ceremony/plans/development-parameters.ts';
 import { readAccountsConfig } from '../dev/accounts/config.ts';
 import { startAccounts } from '../dev/accounts/service.ts';
 import { startVaultPage } from '../dev/vault-page/service.ts';

@@ -5,14 +5,12 @@ import { dirname, join, resolve } from 'node:path';
 import { Argument, Command, Option } from 'commander';
 import { print, printJson, say } from '#platform/output';
 import { readJson, readText } from '#platform/system';
-import { fail, systemClock, toId } from '#protocol/base';
-import { DEFAULT_FOLDER } from '../ceremony/development/layout.ts';
-import { DEVELOPMENT_FLEET } from '../ceremony/development/plan.ts';
-import { chooseParameters, runDevelopmentCeremony } from '../ceremony/development/run.ts';
+import { fail, systemClock, systemRandom, toId } from '#protocol/base';
+import { DEVELOPMENT_FLEET } from '../ceremony/plans/development-fleet.ts';
 import { warningsOf } from '../ceremony/plans/kind.ts';
 import { CEREMONY_KINDS, kindOf } from '../ceremony/plans/kinds.ts';
 import { exampleOf } from '../ceremony/plans/templates.ts';
-import { dryRun } from '../ceremony/run/dry-run.ts';
+import { dryRun, type OpenWorkspace } from '../ceremony/run/dry-run.ts';
 import { programDigest } from '../ceremony/run/program-digest.ts';
 import { TRANSCRIPT_FILE } from '../ceremony/run/run.ts';
 import { renderHtml } from '../ceremony/script/html.ts';
@@ -20,6 +18,9 @@ import { renderMarkdown } from '../ceremony/script/markdown.ts';
 import { buildScript } from '../ceremony/script/script.ts';
 import { Transcript, wordRows } from '../ceremony/transcript/transcript.ts';
 import { verifyTranscript } from '../ceremony/transcript/verify.ts';
+import { DEFAULT_FOLDER } from '../local/layout.ts';
+import { chooseParameters, runDevelopmentCeremony } from '../local/run.ts';
+import { DevelopmentWorkspace } from '../local/workspace.ts';
 import { collectPairs, holdCeremony, rehearseIn } from './ceremony/hold.ts';
 import { showVerified } from './ceremony/output.ts';
 import { makeSigningKey } from './ceremony/signing-key.ts';
@@ -29,6 +30,8 @@ const attendedKinds = CEREMONY_KINDS.filter(({ attended: prompter }) => prompter
   ({ name }) => name,
 );
 const allKinds = CEREMONY_KINDS.map(({ name }) => name);
+const openDevelopment: OpenWorkspace = (folder, onAction) =>
+  new DevelopmentWorkspace(folder, systemRandom, onAction);
 
 export function ceremonyCommands(): Command {
   const group = new Command('ceremony').description(
@@ -56,7 +59,7 @@ export function ceremonyCommands(): Command {
     .addOption(nodesOption())
     .addOption(parametersOption())
     .action(async (name: string, params: ParameterOptions) =>
-      print((await dryRun(name, await parametersFor(name, params))).trimEnd()),
+      print((await dryRun(name, await parametersFor(name, params), openDevelopment)).trimEnd()),
     );
   planCommand('script', 'print the script for the people in the room', attendedKinds)
     .addOption(nodesOption())

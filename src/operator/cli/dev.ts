@@ -5,7 +5,6 @@ import { Command, Option } from 'commander';
 import { HttpClient } from '#platform/http';
 import { type Cell, print, printJson, printTable, say } from '#platform/output';
 import { fail, NO_ID } from '#protocol/base';
-import { memberOf, requireLayout } from '../ceremony/development/layout.ts';
 import type { ReportedEvent } from '../dev/accounts/notices.ts';
 import { createFleet } from '../dev/fleet/create.ts';
 import { type Stopped, stop } from '../dev/fleet/processes.ts';
@@ -19,6 +18,7 @@ import {
 import { startFleet, startMember, stopFleet } from '../dev/fleet/start.ts';
 import { type FleetStatus, fleetStatus, type MemberStatus } from '../dev/fleet/status.ts';
 import { runVm } from '../dev/fleet/vm.ts';
+import { memberOf, requireLayout } from '../local/layout.ts';
 import { folderOption, moduleOption, nodesOption, portsOption, showStepProgress } from './dev/options.ts';
 import { requireSoftHsm } from './dev/prerequisites.ts';
 

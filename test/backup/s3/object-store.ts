@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { AwsV4Signer } from 'aws4fetch';
-import { freePorts } from '../../../src/operator/ceremony/development/ports.ts';
+import { freePorts } from '../../../src/operator/local/ports.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import { end } from '../../end.ts';
 

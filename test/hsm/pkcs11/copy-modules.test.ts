@@ -6,8 +6,8 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { developmentModule } from '../../../src/operator/ceremony/development/modules.ts';
 import { Folder } from '../../../src/operator/ceremony/run/folder.ts';
+import { developmentModule } from '../../../src/operator/local/modules.ts';
 import { ran } from '../../cli/holdfast.ts';
 import { makeSoftHsm, PIN } from './softhsm.ts';
 

@@ -16,7 +16,7 @@ import { SealedPin } from '../../../src/node/appliance/sealed-pin.ts';
 import { checkMachine } from '../../../src/operator/appliance/check-machine.ts';
 import { enrol } from '../../../src/operator/appliance/enrol.ts';
 import { ApplianceToken } from '../../../src/operator/appliance/token.ts';
-import { freePorts } from '../../../src/operator/ceremony/development/ports.ts';
+import { freePorts } from '../../../src/operator/local/ports.ts';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import { readPcrs } from '../../../src/protocol/trust/quote.ts';

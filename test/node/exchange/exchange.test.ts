@@ -14,7 +14,7 @@ import { issuerKeys } from '../../../src/node/core/login/issuer-keys.ts';
 import { makePasses } from '../../../src/node/core/login/pass.ts';
 import { type ConfigFile, readConfig } from '../../../src/node/exchange/config.ts';
 import { startExchange } from '../../../src/node/exchange/main.ts';
-import { freePorts } from '../../../src/operator/ceremony/development/ports.ts';
+import { freePorts } from '../../../src/operator/local/ports.ts';
 import { verifyDpopProof } from '../../../src/platform/http/dpop.ts';
 import { accountId, PASSCODE } from '../../../src/protocol/registration/slot.ts';
 import { AUDIENCE, PAGE, startProvider, visit } from '../../e2e/web/provider.ts';

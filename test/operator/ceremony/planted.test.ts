@@ -11,12 +11,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { SOFTHSM_MODULE } from '../../../src/hsm/provisioning/locations.ts';
-import { developmentFleet } from '../../../src/operator/ceremony/development/plan.ts';
-import { DevelopmentWorkspace } from '../../../src/operator/ceremony/development/workspace.ts';
+import { developmentFleet } from '../../../src/operator/ceremony/plans/development-fleet.ts';
 import { executePlan } from '../../../src/operator/ceremony/run/execute.ts';
 import { rehearsalParameters } from '../../../src/operator/ceremony/run/rehearsal.ts';
 import { runCeremony } from '../../../src/operator/ceremony/run/run.ts';
 import { parseTranscript, Transcript } from '../../../src/operator/ceremony/transcript/transcript.ts';
+import { DevelopmentWorkspace } from '../../../src/operator/local/workspace.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { exampleParameters, ScriptedPrompter } from './prompter.ts';
 

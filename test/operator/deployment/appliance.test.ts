@@ -16,7 +16,6 @@ import { confinedConfig, parseSettings } from '../../../src/node/appliance/setti
 import { callAgent, fetchQuote } from '../../../src/operator/appliance/client.ts';
 import { enrol } from '../../../src/operator/appliance/enrol.ts';
 import { checkForCustodian, findHost } from '../../../src/operator/appliance/host.ts';
-import { freePorts } from '../../../src/operator/ceremony/development/ports.ts';
 import { runCeremony } from '../../../src/operator/ceremony/run/run.ts';
 import { firstParameters } from '../../../src/operator/deployment/first-ceremony.ts';
 import { generate } from '../../../src/operator/deployment/generate.ts';
@@ -25,6 +24,7 @@ import { enrolParameters, signParameters } from '../../../src/operator/deploymen
 import { readDeployment } from '../../../src/operator/deployment/read.ts';
 import { readRelease } from '../../../src/operator/deployment/release.ts';
 import { template } from '../../../src/operator/deployment/template.ts';
+import { freePorts } from '../../../src/operator/local/ports.ts';
 import { plannedOf } from '../../../src/operator/publish/open-context.ts';
 import * as v from '../../../src/protocol/base/schema.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';

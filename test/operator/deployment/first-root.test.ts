@@ -8,7 +8,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { freePorts } from '../../../src/operator/ceremony/development/ports.ts';
 import type { Plan } from '../../../src/operator/ceremony/plan.ts';
 import { kindOf } from '../../../src/operator/ceremony/plans/kinds.ts';
 import { requireTokens } from '../../../src/operator/ceremony/run/preflight.ts';
@@ -19,6 +18,7 @@ import { firstParameters } from '../../../src/operator/deployment/first-ceremony
 import { spareParameters } from '../../../src/operator/deployment/later-ceremonies.ts';
 import { firstRootOf, rootCeremony } from '../../../src/operator/deployment/logged/root-ceremony.ts';
 import { proposedRoots } from '../../../src/operator/deployment/logged/roots.ts';
+import { freePorts } from '../../../src/operator/local/ports.ts';
 import { MAIN, ran } from '../../cli/holdfast.ts';
 import { makersIn, SoftwareHost, smallImage } from '../../node/appliance/software-host.ts';
 import { ScriptedPrompter } from '../ceremony/prompter.ts';

@@ -16,7 +16,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { buildVerifyPage } from '../../../scripts/pages/build.ts';
-import { inheritedEnvironment, tokenEnvironment } from '../../../src/operator/ceremony/development/layout.ts';
+import { inheritedEnvironment, tokenEnvironment } from '../../../src/operator/local/layout.ts';
 import type { Finding, Report } from '../../../src/transparency/audit/report.ts';
 import { openWeb } from '../../../src/transparency/auditor/sources.ts';
 import { holdfast, holdfastJson, MAIN } from '../../cli/holdfast.ts';

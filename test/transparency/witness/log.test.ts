@@ -4,7 +4,7 @@
  */
 import { Agent, request } from 'undici';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { makeTlsCertificates } from '../../../src/operator/ceremony/development/certificates.ts';
+import { makeTlsCertificates } from '../../../src/operator/local/certificates.ts';
 import { fromUtf8, utf8 } from '../../../src/protocol/base/bytes.ts';
 import { hash } from '../../../src/protocol/statements/signed.ts';
 import { openCheckpoint } from '../../../src/protocol/tlog/checkpoint.ts';

@@ -8,7 +8,7 @@ import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { Agent, request } from 'undici';
-import { makeTlsCertificates } from '../../../src/operator/ceremony/development/certificates.ts';
+import { makeTlsCertificates } from '../../../src/operator/local/certificates.ts';
 import { spkiOf } from '../../../src/platform/x509.ts';
 import { type Id, utf8 } from '../../../src/protocol/base/bytes.ts';
 import { cosign } from '../../../src/protocol/tlog/cosignature.ts';

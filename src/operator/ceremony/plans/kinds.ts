@@ -1,12 +1,10 @@
 /** All kinds of ceremonies, by the name of their plan. */
 import { fail } from '#protocol/base';
-import { parseDevelopmentParameters } from '../development/parameters.ts';
-import { DEVELOPMENT_FLEET, developmentFleet } from '../development/plan.ts';
-import { developmentSpareKind } from '../development/succession.ts';
-import { deriveEntry, ENTRY_FILE } from '../steps/fleet-entry.ts';
 import { certifySpareKind } from './certify-spare.ts';
 import { changeCustodyKind } from './change-custody.ts';
 import { deploymentKind } from './deployment.ts';
+import { developmentFleetKind } from './development-fleet.ts';
+import { developmentSpareKind } from './development-spare.ts';
 import { enrolHostKind } from './enrol-host.ts';
 import { firstFleetKind } from './first-fleet.ts';
 import { handOverKind } from './hand-over.ts';
@@ -23,18 +21,8 @@ import { rootKeysKind } from './root-keys.ts';
 import { takeOverKind } from './take-over.ts';
 import { tlsRenewalKind } from './tls-renewal.ts';
 
-const developmentKind: CeremonyKind = {
-  name: DEVELOPMENT_FLEET,
-  description: 'make a SoftHSM fleet on this machine; nobody signs, and PINs are in files',
-  plan: developmentFleet,
-  derive: (parameters, recorded) => {
-    const entry = deriveEntry(parseDevelopmentParameters(parameters), recorded);
-    return { files: { [ENTRY_FILE]: `${entry.line}\n` }, entry };
-  },
-};
-
 export const CEREMONY_KINDS: readonly CeremonyKind[] = [
-  developmentKind,
+  developmentFleetKind,
   firstFleetKind,
   prepareSpareKind,
   replaceNodeKind,

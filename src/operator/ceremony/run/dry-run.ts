@@ -6,22 +6,25 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { systemClock, systemRandom } from '#protocol/base';
-import { DevelopmentWorkspace } from '../development/workspace.ts';
+import { systemClock } from '#protocol/base';
 import { describePlan } from '../plan.ts';
 import type { CeremonyKind } from '../plans/kind.ts';
 import { kindOf } from '../plans/kinds.ts';
 import { Transcript } from '../transcript/transcript.ts';
 import { executePlan, type Progress } from './execute.ts';
+import type { ActionListener } from './folder.ts';
 import { rehearse, TRANSCRIPT_FILE } from './run.ts';
 
-export async function dryRun(name: string, parameters: unknown): Promise<string> {
+/** Makes the workspace of a plan without people. */
+export type OpenWorkspace = (folder: string, onAction: ActionListener) => { close(): void };
+
+export async function dryRun(name: string, parameters: unknown, unattended?: OpenWorkspace): Promise<string> {
   const kind = kindOf(name);
   const actions = new ActionLog();
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-dry-run-'));
   try {
-    await (kind.attended === undefined
-      ? runUnattended(kind, folder, parameters, actions)
+    await (kind.attended === undefined && unattended
+      ? runUnattended(kind, folder, parameters, actions, unattended)
       : runAttended(kind, folder, parameters, actions));
   } finally {
     rmSync(folder, { recursive: true, force: true });
@@ -43,8 +46,9 @@ async function runUnattended(
   folder: string,
   parameters: unknown,
   actions: ActionLog,
+  open: OpenWorkspace,
 ): Promise<void> {
-  const workspace = new DevelopmentWorkspace(folder, systemRandom, actions.onAction);
+  const workspace = open(folder, actions.onAction);
   const transcript = new Transcript(join(folder, TRANSCRIPT_FILE), systemClock);
   try {
     await executePlan(kind.plan(parameters), workspace as never, transcript, {

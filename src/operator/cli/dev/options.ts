@@ -2,9 +2,9 @@
 import { resolve } from 'node:path';
 import { InvalidArgumentError, Option } from 'commander';
 import { progressLine, say } from '#platform/output';
-import { DEFAULT_FOLDER } from '../../ceremony/development/layout.ts';
-import { MODULE_NAMES } from '../../ceremony/development/modules.ts';
 import type { Progress } from '../../ceremony/run/execute.ts';
+import { DEFAULT_FOLDER } from '../../local/layout.ts';
+import { MODULE_NAMES } from '../../local/modules.ts';
 
 export function nodesOption(): Option {
   return new Option('--nodes <n>', 'how many nodes a new fleet gets: 3, 5 or 7 (default: 5)').argParser(

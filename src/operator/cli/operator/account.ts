@@ -12,7 +12,7 @@ import { readSecret, signedHeaders } from '#platform/system';
 import { refusalIn } from '#protocol/api';
 import { type Code, fail, fromBase64url, Secret, systemClock } from '#protocol/base';
 import { mostCommonCause } from '#protocol/client';
-import { requireLayout } from '../../ceremony/development/layout.ts';
+import { requireLayout } from '../../local/layout.ts';
 import { folderOption } from '../dev/options.ts';
 
 const ANSWER_MS = 10_000;

@@ -9,9 +9,9 @@ import { useFilesBeside, useSoftHsmBeside } from '#hsm/config';
 import { print, printJson, say, stderrLogger } from '#platform/output';
 import { systemClock } from '#protocol/base';
 import { DEVELOPMENT, type Listed, UNSIGNED } from '#transparency/evidence';
-import { PROJECT, TRANSPARENCY_FILES } from '../../ceremony/development/layout.ts';
 import { readOperatorConfig } from '../../config.ts';
 import { publishEvidence } from '../../evidence/publish.ts';
+import { PROJECT, TRANSPARENCY_FILES } from '../../local/layout.ts';
 import { folderOption } from '../dev/options.ts';
 
 /** Built by `npm run verify-page`; a release has it. */

@@ -6,8 +6,8 @@ import { resolve } from 'node:path';
 import { Command } from 'commander';
 import { print, printJson, printTable } from '#platform/output';
 import { REMEDIES } from '#protocol/base';
-import { requireLayout } from '../../ceremony/development/layout.ts';
 import { type Counts, fetchCounts } from '../../clients/shares.ts';
+import { requireLayout } from '../../local/layout.ts';
 import { folderOption } from '../dev/options.ts';
 
 interface Options {

@@ -29,7 +29,12 @@ import { type AgentStatus, agentStatus, callAgent } from '../../appliance/client
 import { DISK_GIB_MIN, writeDisk } from '../../appliance/disk.ts';
 import { cardOf } from '../../ceremony/cards/print.ts';
 import { splitPin } from '../../ceremony/cards/split.ts';
-import { developmentDeployment } from '../../ceremony/development/deployment.ts';
+import type { DevelopmentNode, DevelopmentParameters } from '../../ceremony/plans/development-parameters.ts';
+import { Folder } from '../../ceremony/run/folder.ts';
+import { FLEET_FILES } from '../../ceremony/steps/development-files.ts';
+import { nodeConfig, tokenConfig } from '../../deployment/configs.ts';
+import { HOSTS, RELEASE_KEYS } from '../../deployment/layout.ts';
+import { developmentDeployment } from '../../local/configs.ts';
 import {
   type FleetLayout,
   MAIN,
@@ -38,13 +43,8 @@ import {
   PROJECT,
   requireParameters,
   vmMember,
-} from '../../ceremony/development/layout.ts';
-import type { DevelopmentNode, DevelopmentParameters } from '../../ceremony/development/parameters.ts';
-import { freePorts } from '../../ceremony/development/ports.ts';
-import { FLEET_FILES } from '../../ceremony/development/workspace.ts';
-import { Folder } from '../../ceremony/run/folder.ts';
-import { nodeConfig, tokenConfig } from '../../deployment/configs.ts';
-import { HOSTS, RELEASE_KEYS } from '../../deployment/layout.ts';
+} from '../../local/layout.ts';
+import { freePorts } from '../../local/ports.ts';
 import { logTail, pidOf, start, stop } from './processes.ts';
 import { MAKER_FILES, manufactureTpm, OUTSIDE, requireQemu, type VmFile } from './vm.ts';
 

@@ -17,16 +17,12 @@ import { fail, fromBase64url, jsonText } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { parseVkey, type Vkey } from '#protocol/trust';
 import { makeKeyFile } from '#transparency/witness';
-import { makeTlsCertificates } from '../../ceremony/development/certificates.ts';
-import { TRANSPARENCY_FILES } from '../../ceremony/development/layout.ts';
-import type { DevelopmentParameters } from '../../ceremony/development/parameters.ts';
-import {
-  type DevelopmentCeremonyOptions,
-  type Mode,
-  runDevelopmentCeremony,
-} from '../../ceremony/development/run.ts';
-import { type DevelopmentWorkspace, FLEET_FILES } from '../../ceremony/development/workspace.ts';
+import type { DevelopmentParameters } from '../../ceremony/plans/development-parameters.ts';
 import type { Progress } from '../../ceremony/run/execute.ts';
+import { FLEET_FILES } from '../../ceremony/steps/development-files.ts';
+import { TRANSPARENCY_FILES } from '../../local/layout.ts';
+import { type DevelopmentCeremonyOptions, type Mode, runDevelopmentCeremony } from '../../local/run.ts';
+import type { DevelopmentWorkspace } from '../../local/workspace.ts';
 import { runHoldfast } from './publish.ts';
 import { signRoot, type WitnessVkeys } from './root.ts';
 import { operatorConfig, TLS_KEY, witnessConfigs } from './transparency-configs.ts';
@@ -89,11 +85,13 @@ async function setUpTransparency(
     thirdParty: other.witness,
   };
   write(vkeys);
-  await certify(workspace, params, [
+  const servers = [
     { name: TRANSPARENCY_FILES.operator, tlsKey: operatorTls },
     { name: TRANSPARENCY_FILES.witness, tlsKey: kept.tlsKey },
     { name: TRANSPARENCY_FILES.thirdParty, tlsKey: other.tlsKey },
-  ]);
+  ];
+  if (workspace.read(TRANSPARENCY_FILES.authority) === undefined)
+    await workspace.certify(params, servers, TRANSPARENCY_FILES.authority);
   const root = await signRoot(params, operator, witness, vkeys);
   workspace.write(['roots', '1.root.json'], root);
   workspace.write([FLEET_FILES.root], root);
@@ -125,23 +123,4 @@ async function runWitnessSetup(workspace: DevelopmentWorkspace, name: string): P
     ...(log !== undefined && { log: parseVkey(log) }),
     tlsKey: fromBase64url(tlsKey),
   };
-}
-
-/**
- * Makes the TLS certificates. Writes the authority's file last: if it is missing, all certificates are made
- * again.
- */
-async function certify(
-  workspace: DevelopmentWorkspace,
-  { validFrom, validUntil }: DevelopmentParameters,
-  sides: Parameters<typeof makeTlsCertificates>[0],
-): Promise<void> {
-  if (workspace.read(TRANSPARENCY_FILES.authority) !== undefined) return;
-  const { authority, servers } = await makeTlsCertificates(
-    sides,
-    Date.parse(validFrom),
-    Date.parse(validUntil),
-  );
-  for (const [name, certificate] of servers) workspace.write([name, 'tls.pem'], certificate);
-  workspace.write([TRANSPARENCY_FILES.authority], authority);
 }

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LOW_MEMORY_ENVIRONMENT, LOW_MEMORY_FLAGS } from '#node/release';
 import { fail } from '#protocol/base';
-import { inheritedEnvironment, MAIN, type Member, PROJECT } from '../../ceremony/development/layout.ts';
+import { inheritedEnvironment, MAIN, type Member, PROJECT } from '../../local/layout.ts';
 
 const POLL_MS = 50;
 /** Time that a node has to finish its running requests after SIGTERM. Then it is killed. */

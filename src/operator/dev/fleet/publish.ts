@@ -13,7 +13,7 @@ import {
   MAIN,
   TRANSPARENCY_FILES,
   tokenEnvironment,
-} from '../../ceremony/development/layout.ts';
+} from '../../local/layout.ts';
 
 /** Age at which the bundle is refreshed: half of what clients accept. */
 const REFRESH_AFTER_MS = 7 * 24 * 3_600_000;

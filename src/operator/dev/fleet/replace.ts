@@ -7,6 +7,13 @@ import { describeProgress } from '#node/config';
 import { withFolderLock } from '#platform/deployment';
 import { writeAtomically } from '#platform/system';
 import { fail, jsonText } from '#protocol/base';
+import type { Progress } from '../../ceremony/run/execute.ts';
+import { FLEET_FILES } from '../../ceremony/steps/development-files.ts';
+import { COPIES_FILE } from '../../ceremony/steps/replacement.ts';
+import { fetchReadiness, probeClient } from '../../clients/readiness.ts';
+import { fetchRepairs } from '../../clients/repairs.ts';
+import { fetchCounts } from '../../clients/shares.ts';
+import type { OperatorConfigFile } from '../../config.ts';
 import {
   type FleetLayout,
   type Member,
@@ -14,14 +21,7 @@ import {
   requireLayout,
   requireParameters,
   TRANSPARENCY_FILES,
-} from '../../ceremony/development/layout.ts';
-import { FLEET_FILES } from '../../ceremony/development/workspace.ts';
-import type { Progress } from '../../ceremony/run/execute.ts';
-import { COPIES_FILE } from '../../ceremony/steps/replacement.ts';
-import { fetchReadiness, probeClient } from '../../clients/readiness.ts';
-import { fetchRepairs } from '../../clients/repairs.ts';
-import { fetchCounts } from '../../clients/shares.ts';
-import type { OperatorConfigFile } from '../../config.ts';
+} from '../../local/layout.ts';
 import { logFile, logTail, pidOf, start, stop } from './processes.ts';
 import { runHoldfast, runOperator } from './publish.ts';
 import { Site } from './spare-ceremony.ts';

@@ -5,7 +5,7 @@ import type { RemoteToken } from '#hsm/provisioning';
 import { fromBase64url } from '#protocol/base';
 import { assembleRoot, makeRoot } from '#protocol/publishing';
 import { COSIGNATURE_KEY, makeVkey, NOTE_KEY, type Vkey } from '#protocol/trust';
-import type { DevelopmentParameters } from '../../ceremony/development/parameters.ts';
+import type { DevelopmentParameters } from '../../ceremony/plans/development-parameters.ts';
 import { OPERATOR_KEY, RELEASE_KEY } from '../../keys.ts';
 
 const ROOT_KEYS: readonly KeySpec[] = [1, 2].map((i) => ({ label: `holdfast-root-${i}`, kind: 'ed25519' }));

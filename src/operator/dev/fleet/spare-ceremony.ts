@@ -12,21 +12,22 @@ import { existsSync, renameSync, rmSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { jsonText, systemClock } from '#protocol/base';
 import { parseEntry, successionFileName } from '#protocol/formats';
-import { makeTlsCertificates } from '../../ceremony/development/certificates.ts';
-import { developmentModule } from '../../ceremony/development/modules.ts';
-import type { DevelopmentNode, DevelopmentParameters } from '../../ceremony/development/parameters.ts';
+import type { RecordedFacts } from '../../ceremony/plan.ts';
+import type { DevelopmentNode, DevelopmentParameters } from '../../ceremony/plans/development-parameters.ts';
 import {
   type DevelopmentSpareParameters,
   developmentSpare,
   tokenName,
-} from '../../ceremony/development/succession.ts';
-import { DevelopmentWorkspace, FLEET_FILES } from '../../ceremony/development/workspace.ts';
-import type { RecordedFacts } from '../../ceremony/plan.ts';
+} from '../../ceremony/plans/development-spare.ts';
 import { executePlan, type Progress } from '../../ceremony/run/execute.ts';
 import { Folder } from '../../ceremony/run/folder.ts';
+import { FLEET_FILES } from '../../ceremony/steps/development-files.ts';
 import { successionIn } from '../../ceremony/steps/existing-fleet.ts';
 import { publicKeyOf } from '../../ceremony/steps/node-token.ts';
 import { Transcript } from '../../ceremony/transcript/transcript.ts';
+import { makeTlsCertificates } from '../../local/certificates.ts';
+import { developmentModule } from '../../local/modules.ts';
+import { DevelopmentWorkspace } from '../../local/workspace.ts';
 
 export class Site {
   readonly #fleet: Folder;

@@ -4,14 +4,9 @@ import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { requireSafeNode } from '#platform/system';
 import { fail, systemClock } from '#protocol/base';
-import {
-  type FleetLayout,
-  type Member,
-  membersOf,
-  requireLayout,
-} from '../../ceremony/development/layout.ts';
-import type { DevelopmentCeremonyOptions, Mode } from '../../ceremony/development/run.ts';
 import type { Progress } from '../../ceremony/run/execute.ts';
+import { type FleetLayout, type Member, membersOf, requireLayout } from '../../local/layout.ts';
+import type { DevelopmentCeremonyOptions, Mode } from '../../local/run.ts';
 import { type ApplianceOptions, attendHosts, BOOT_MS, makeHosts, whileBooted } from './appliance.ts';
 import { createFleet } from './create.ts';
 import { logFile, logTail, pidOf, type Stopped, start, stop } from './processes.ts';

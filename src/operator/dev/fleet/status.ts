@@ -3,9 +3,9 @@
 import { join } from 'node:path';
 import type { HttpClient } from '#platform/http';
 import { withStanding } from '#protocol/formats';
-import { type FleetLayout, type Member, membersOf } from '../../ceremony/development/layout.ts';
-import { FLEET_FILES } from '../../ceremony/development/workspace.ts';
+import { FLEET_FILES } from '../../ceremony/steps/development-files.ts';
 import { fetchReadiness, probeClient } from '../../clients/readiness.ts';
+import { type FleetLayout, type Member, membersOf } from '../../local/layout.ts';
 import { pidOf } from './processes.ts';
 
 export interface MemberStatus {

@@ -6,10 +6,10 @@ import { NO_ID } from '#protocol/base';
 import { hash } from '#protocol/formats';
 import type { Vkey } from '#protocol/trust';
 import type { ConfigFile } from '#transparency/witness';
-import { TRANSPARENCY_FILES } from '../../ceremony/development/layout.ts';
-import type { DevelopmentParameters } from '../../ceremony/development/parameters.ts';
-import { FLEET_FILES } from '../../ceremony/development/workspace.ts';
+import type { DevelopmentParameters } from '../../ceremony/plans/development-parameters.ts';
+import { FLEET_FILES } from '../../ceremony/steps/development-files.ts';
 import type { OperatorConfigFile } from '../../config.ts';
+import { TRANSPARENCY_FILES } from '../../local/layout.ts';
 
 const LOOPBACK = '127.0.0.1';
 export const TLS_KEY = 'tls-key.pem';

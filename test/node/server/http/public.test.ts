@@ -14,7 +14,7 @@ import type { Health, TokenHealth } from '../../../../src/node/server/http/ports
 import { publicApp, startPublicListener } from '../../../../src/node/server/http/public-listener.ts';
 import { startMetricsListener } from '../../../../src/node/server/metrics.ts';
 import { createMetrics } from '../../../../src/node/server/request-metrics.ts';
-import { makeTlsCertificates } from '../../../../src/operator/ceremony/development/certificates.ts';
+import { makeTlsCertificates } from '../../../../src/operator/local/certificates.ts';
 import type { Listener } from '../../../../src/platform/http/listen.ts';
 import { type Id, NO_ID, toBase64url } from '../../../../src/protocol/base/bytes.ts';
 import { HoldfastError } from '../../../../src/protocol/base/errors.ts';

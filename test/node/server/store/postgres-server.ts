@@ -11,7 +11,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Client } from 'pg';
 import type { DatabaseAddress } from '../../../../src/node/server/store/postgres/database.ts';
-import { freePorts } from '../../../../src/operator/ceremony/development/ports.ts';
+import { freePorts } from '../../../../src/operator/local/ports.ts';
 
 const BIN = '/usr/lib/postgresql/15/bin';
 const USER = 'holdfast';

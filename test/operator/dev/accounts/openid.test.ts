@@ -8,12 +8,12 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Provider, refreshLogin } from '../../../../src/backup/device/login/openid.ts';
 import { beginSignIn, finishSignIn } from '../../../../src/backup/web/sign-in.ts';
 import { clientKeyOf, generateClientKeyPair } from '../../../../src/client/client-key.ts';
-import { freePorts } from '../../../../src/operator/ceremony/development/ports.ts';
 import {
   publicKeys,
   type RunningAccounts,
   startAccounts,
 } from '../../../../src/operator/dev/accounts/service.ts';
+import { freePorts } from '../../../../src/operator/local/ports.ts';
 import { clientKeyId } from '../../../../src/protocol/registration/client-key.ts';
 
 const PAGE = 'https://app.example.org';

@@ -5,18 +5,36 @@
 
 import { jsonText, utf8 } from '#protocol/base';
 import { hash } from '#protocol/formats';
-import { clientProfile, nodeConfig } from '../../deployment/configs.ts';
 import type { Step } from '../plan.ts';
-import { enrolStepIds } from '../steps/enrol-host.ts';
-import { deriveEntry, writeEntryStep } from '../steps/fleet-entry.ts';
-import { keyStepId, misuseStepId, pagesStepId, publicKeyOf } from '../steps/node-token.ts';
-import { makeTlsCertificates } from './certificates.ts';
-import { AUDIENCE, accountsUrl, developmentDeployment } from './deployment.ts';
-import { developmentModule } from './modules.ts';
-import { type DevelopmentNode, type DevelopmentParameters, vaultPageUrl } from './parameters.ts';
-import { type DevelopmentWorkspace, FLEET_FILES } from './workspace.ts';
+import type { DevelopmentNode, DevelopmentParameters } from '../plans/development-parameters.ts';
+import type { Folder } from '../run/folder.ts';
+import { enrolStepIds } from './enrol-host.ts';
+import { deriveEntry, writeEntryStep } from './fleet-entry.ts';
+import { keyStepId, misuseStepId, pagesStepId, publicKeyOf } from './node-token.ts';
 
-export function entryStep(params: DevelopmentParameters): Step<DevelopmentWorkspace> {
+export const FLEET_FILES = {
+  entry: 'fleet-entry.json',
+  root: 'root.json',
+  authority: 'ca.pem',
+  profile: 'profile.json',
+  transcript: 'transcript.jsonl',
+  accounts: ['accounts', 'accounts.json'],
+  node: 'node.json',
+} as const;
+
+/** The folder of a development fleet, which knows what its files must say. */
+export interface DevelopmentFolder extends Folder {
+  /** @returns the JSON files, by their paths in the folder */
+  configurations(params: DevelopmentParameters): ReadonlyMap<string, unknown>;
+  /** Writes each one's tls.pem, and last the certificate of their new authority. */
+  certify(
+    params: DevelopmentParameters,
+    servers: readonly { readonly name: string; readonly tlsKey: Uint8Array }[],
+    authorityFile: string,
+  ): Promise<void>;
+}
+
+export function entryStep(params: DevelopmentParameters): Step<DevelopmentFolder> {
   return {
     ...writeEntryStep(
       'write the fleet entry',
@@ -43,7 +61,7 @@ export function entryStep(params: DevelopmentParameters): Step<DevelopmentWorksp
 }
 
 /** Writes the authority's file last. If that is missing, the whole step runs again. */
-export function tlsStep(params: DevelopmentParameters): Step<DevelopmentWorkspace> {
+export function tlsStep(params: DevelopmentParameters): Step<DevelopmentFolder> {
   const names = params.nodes.map(({ name }) => name);
   return {
     id: 'fleet/tls',
@@ -53,13 +71,7 @@ export function tlsStep(params: DevelopmentParameters): Step<DevelopmentWorkspac
     creates: [FLEET_FILES.authority],
     execute: async (workspace, recorded) => {
       const servers = names.map((name) => ({ name, tlsKey: publicKeyOf(recorded, name, 'tls') }));
-      const { authority, servers: certificates } = await makeTlsCertificates(
-        servers,
-        Date.parse(params.validFrom),
-        Date.parse(params.validUntil),
-      );
-      for (const [name, certificate] of certificates) workspace.write([name, 'tls.pem'], certificate);
-      workspace.write([FLEET_FILES.authority], authority);
+      await workspace.certify(params, servers, FLEET_FILES.authority);
     },
     readBack: async (workspace) => {
       const authority = workspace.digest(FLEET_FILES.authority);
@@ -78,13 +90,14 @@ export function tlsStep(params: DevelopmentParameters): Step<DevelopmentWorkspac
 
 /** A step that writes one JSON file from the parameters and the folder. */
 function fileStep(
+  params: DevelopmentParameters,
   id: string,
   title: string,
   dependsOn: readonly string[],
   path: readonly string[],
-  content: (workspace: DevelopmentWorkspace) => unknown,
-): Step<DevelopmentWorkspace> {
-  const text = (workspace: DevelopmentWorkspace): string => jsonText(content(workspace));
+): Step<DevelopmentFolder> {
+  const text = (workspace: DevelopmentFolder): string =>
+    jsonText(workspace.configurations(params).get(path.join('/')));
   return {
     id,
     role: 'operator',
@@ -108,30 +121,24 @@ function fileStep(
 }
 
 /** Writes the profile with which people set up their devices: `holdfast setup --profile`. */
-export function profileStep(params: DevelopmentParameters): Step<DevelopmentWorkspace> {
+export function profileStep(params: DevelopmentParameters): Step<DevelopmentFolder> {
   return fileStep(
+    params,
     'fleet/profile',
     'write the file with which people set up their devices',
     ['fleet/entry', 'fleet/tls'],
     [FLEET_FILES.profile],
-    (workspace) => clientProfile(developmentDeployment(params, workspace), true),
   );
 }
 
 /** Writes the configuration of one node. Paths are relative to the node's folder. */
-export function nodeStep(
-  params: DevelopmentParameters,
-  { name, module }: DevelopmentNode,
-): Step<DevelopmentWorkspace> {
+export function nodeStep(params: DevelopmentParameters, { name }: DevelopmentNode): Step<DevelopmentFolder> {
   return fileStep(
+    params,
     `${name}/configuration`,
     `write the configuration of ${name}`,
     ['fleet/entry', 'fleet/tls'],
     [name, FLEET_FILES.node],
-    (workspace) => {
-      const token = { ...developmentModule(module).location(workspace.path(name), name), pinFile: 'pin' };
-      return nodeConfig(developmentDeployment(params, workspace), name, token);
-    },
   );
 }
 
@@ -139,24 +146,12 @@ export function nodeStep(
  * Writes the configuration of the account service. Its signing key is made at its first start, and nodes
  * fetch the public key.
  */
-export function accountsStep({
-  accountsPort,
-  vaultPagePort,
-}: DevelopmentParameters): Step<DevelopmentWorkspace> {
+export function accountsStep(params: DevelopmentParameters): Step<DevelopmentFolder> {
   return fileStep(
+    params,
     'accounts/configuration',
     'write the configuration of the account service',
     [],
     [...FLEET_FILES.accounts],
-    () => ({
-      port: accountsPort,
-      issuer: accountsUrl(accountsPort),
-      audience: AUDIENCE,
-      dataDir: 'data',
-      ...(vaultPagePort !== undefined && {
-        origins: [vaultPageUrl(vaultPagePort)],
-        vaultPage: { port: vaultPagePort, profileFile: `../${FLEET_FILES.profile}` },
-      }),
-    }),
   );
 }

@@ -4,12 +4,15 @@ import { NEW_FLEET_NEEDED } from '#hsm/config';
 import { PAGES_DEFAULT } from '#hsm/provisioning';
 import { withFolderLock } from '#platform/deployment';
 import { fail, HoldfastError, isoSeconds, systemClock } from '#protocol/base';
-import { executePlan, type Progress } from '../run/execute.ts';
-import { END, Transcript } from '../transcript/transcript.ts';
+import { developmentFleet } from '../ceremony/plans/development-fleet.ts';
+import {
+  type DevelopmentParameters,
+  parseDevelopmentParameters,
+} from '../ceremony/plans/development-parameters.ts';
+import { executePlan, type Progress } from '../ceremony/run/execute.ts';
+import { END, Transcript } from '../ceremony/transcript/transcript.ts';
 import { transcriptFile } from './layout.ts';
 import { developmentModule, SOFTHSM } from './modules.ts';
-import { type DevelopmentParameters, parseDevelopmentParameters } from './parameters.ts';
-import { developmentFleet } from './plan.ts';
 import { freePorts } from './ports.ts';
 import { DevelopmentWorkspace } from './workspace.ts';
 

@@ -6,18 +6,18 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { fail } from '#protocol/base';
-import { END, parseTranscript } from '../transcript/transcript.ts';
-import { developmentModule } from './modules.ts';
 import {
   type DevelopmentNode,
   type DevelopmentParameters,
   parseDevelopmentParameters,
   vaultPageUrl,
-} from './parameters.ts';
-import { FLEET_FILES } from './workspace.ts';
+} from '../ceremony/plans/development-parameters.ts';
+import { FLEET_FILES } from '../ceremony/steps/development-files.ts';
+import { END, parseTranscript } from '../ceremony/transcript/transcript.ts';
+import { developmentModule } from './modules.ts';
 
-export const PROJECT = join(import.meta.dirname, '../../../..');
-export const MAIN = fileURLToPath(new URL('../../../cli/main.ts', import.meta.url));
+export const PROJECT = join(import.meta.dirname, '../../..');
+export const MAIN = fileURLToPath(new URL('../../cli/main.ts', import.meta.url));
 /** An installed program keeps nothing in its own folder, because the next upgrade replaces that. */
 export const DEFAULT_FOLDER = resolve(MAIN.endsWith('.ts') ? PROJECT : '.', '.holdfast');
 

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { SOFTHSM_MODULE } from '#hsm/config';
 import { fail } from '#protocol/base';
-import type { Folder } from '../run/folder.ts';
+import type { Folder } from '../ceremony/run/folder.ts';
 
 export interface DevelopmentModule {
   /** The random bytes of a PIN. */
@@ -31,7 +31,7 @@ export interface DevelopmentModule {
 }
 
 const run = promisify(execFile);
-const PROJECT = join(import.meta.dirname, '../../../..');
+const PROJECT = join(import.meta.dirname, '../../..');
 const OPENCRYPTOKI = join(PROJECT, 'node_modules/.opencryptoki/lib/libopencryptoki.so.0');
 const NSS = `/usr/lib/${process.arch === 'arm64' ? 'aarch64' : 'x86_64'}-linux-gnu/libsoftokn3.so`;
 

@@ -2,14 +2,16 @@
  * A development fleet as a deployment, from which its configurations are generated like those of a real one.
  * Its `node` and `profile` say all that differs: one machine, one user, and a service that trusts everybody.
  */
-import type { Fleet } from '../../deployment/configs.ts';
-import type { Folder } from '../run/folder.ts';
-import { type DevelopmentParameters, vaultPageUrl } from './parameters.ts';
-import { FLEET_FILES } from './workspace.ts';
 
-export const AUDIENCE = 'holdfast';
+import { type DevelopmentParameters, vaultPageUrl } from '../ceremony/plans/development-parameters.ts';
+import type { Folder } from '../ceremony/run/folder.ts';
+import { FLEET_FILES } from '../ceremony/steps/development-files.ts';
+import { clientProfile, type Fleet, nodeConfig } from '../deployment/configs.ts';
+import { developmentModule } from './modules.ts';
+
+const AUDIENCE = 'holdfast';
 const LOOPBACK = '127.0.0.1';
-export const accountsUrl = (port: number): string => `http://${LOOPBACK}:${port}`;
+const accountsUrl = (port: number): string => `http://${LOOPBACK}:${port}`;
 
 /** An emulated node is a hundred times slower. Others must ask it seldom, and wait for it. */
 const withAppliances = (isLogged: boolean) => ({
@@ -63,5 +65,32 @@ export function developmentDeployment(
       accounts: issuer,
       ...(vaultPagePort !== undefined && { webClient: vaultPageUrl(vaultPagePort) }),
     },
+  };
+}
+
+/** The JSON files of the fleet's programs and clients, by their paths in its folder. */
+export function configurationsOf(params: DevelopmentParameters, folder: Folder): Map<string, unknown> {
+  const fleet = developmentDeployment(params, folder);
+  const nodes = params.nodes.map(({ name, module }): [string, unknown] => {
+    const token = { ...developmentModule(module).location(folder.path(name), name), pinFile: 'pin' };
+    return [`${name}/${FLEET_FILES.node}`, nodeConfig(fleet, name, token)];
+  });
+  return new Map([
+    ...nodes,
+    [FLEET_FILES.accounts.join('/'), accountsConfig(params)],
+    [FLEET_FILES.profile, clientProfile(fleet, true)],
+  ]);
+}
+
+function accountsConfig({ accountsPort, vaultPagePort }: DevelopmentParameters): object {
+  return {
+    port: accountsPort,
+    issuer: accountsUrl(accountsPort),
+    audience: AUDIENCE,
+    dataDir: 'data',
+    ...(vaultPagePort !== undefined && {
+      origins: [vaultPageUrl(vaultPagePort)],
+      vaultPage: { port: vaultPagePort, profileFile: `../${FLEET_FILES.profile}` },
+    }),
   };
 }

@@ -5,16 +5,25 @@
  */
 
 import type { Condition, Plan, Step } from '../plan.ts';
+import type { TokenWorkspace } from '../steps/create-key.ts';
+import {
+  accountsStep,
+  type DevelopmentFolder,
+  entryStep,
+  nodeStep,
+  profileStep,
+  tlsStep,
+} from '../steps/development-files.ts';
 import { enrolSteps } from '../steps/enrol-host.ts';
+import { deriveEntry, ENTRY_FILE } from '../steps/fleet-entry.ts';
 import { developmentTokenStep, nodeTokenSteps } from '../steps/node-token.ts';
-import { accountsStep, entryStep, nodeStep, profileStep, tlsStep } from './file-steps.ts';
-import { type DevelopmentNode, parseDevelopmentParameters } from './parameters.ts';
-import type { DevelopmentWorkspace } from './workspace.ts';
+import { type DevelopmentNode, parseDevelopmentParameters } from './development-parameters.ts';
+import type { CeremonyKind } from './kind.ts';
 
 export const DEVELOPMENT_FLEET = 'development-fleet';
 
 /** @throws `malformed` */
-export function developmentFleet(value: unknown): Plan<DevelopmentWorkspace> {
+export function developmentFleet(value: unknown): Plan<DevelopmentFolder & TokenWorkspace> {
   const params = parseDevelopmentParameters(value);
   const tokens = params.nodes.some(({ module }) => module !== undefined)
     ? 'software tokens, which protect'
@@ -39,7 +48,7 @@ export function developmentFleet(value: unknown): Plan<DevelopmentWorkspace> {
  * Other modules allow more misuse than SoftHSM. Nobody is here to record an exception, and the entry claims
  * nothing.
  */
-function tokenSteps({ name, module }: DevelopmentNode, pages: number): Step<DevelopmentWorkspace>[] {
+function tokenSteps({ name, module }: DevelopmentNode, pages: number): Step<TokenWorkspace>[] {
   const steps = [developmentTokenStep(name), ...nodeTokenSteps(name, pages)];
   return module === undefined
     ? steps
@@ -50,3 +59,13 @@ export const onlyRecorded = (condition: Condition): Condition =>
   condition.excusable
     ? { must: `the transcript shows whether ${condition.must}`, holds: () => true }
     : condition;
+
+export const developmentFleetKind: CeremonyKind = {
+  name: DEVELOPMENT_FLEET,
+  description: 'make a SoftHSM fleet on this machine; nobody signs, and PINs are in files',
+  plan: developmentFleet,
+  derive: (parameters, recorded) => {
+    const entry = deriveEntry(parseDevelopmentParameters(parameters), recorded);
+    return { files: { [ENTRY_FILE]: `${entry.line}\n` }, entry };
+  },
+};

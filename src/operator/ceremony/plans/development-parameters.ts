@@ -14,7 +14,7 @@ const node = v.strictObject({
   publicPort: port,
   peerPort: port,
   metricsPort: port,
-  /** The node's PKCS#11 module (modules.ts), if it is not SoftHSM. */
+  /** The node's PKCS#11 module (local/modules.ts), if it is not SoftHSM. */
   module: v.exactOptional(word),
   /** If it is an appliance. */
   host: v.exactOptional(hostParameters),

@@ -1,6 +1,6 @@
 /** Makes the TLS certificates of a development fleet. The private key of their authority is never stored. */
 import { spkiOf } from '#platform/system';
-import { certify, makeAuthority } from '../../authority.ts';
+import { certify, makeAuthority } from '../authority.ts';
 
 export interface TlsServer {
   readonly name: string;

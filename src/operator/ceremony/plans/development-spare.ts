@@ -6,15 +6,15 @@
 import { parseEntry } from '#protocol/formats';
 import * as v from '#protocol/schema';
 import type { Plan, Step } from '../plan.ts';
-import type { CeremonyKind } from '../plans/kind.ts';
-import { asFacts, parametersParser } from '../plans/parameters.ts';
 import { identifyTokenStep } from '../steps/common.ts';
 import type { TokenFolder } from '../steps/create-key.ts';
 import { entryLine, firstSuccessionIn, successionIn } from '../steps/existing-fleet.ts';
 import { developmentTokenStep } from '../steps/node-token.ts';
 import { destroyOldSteps, drillSteps, spareOutcome, successorSteps } from '../steps/replacement.ts';
 import { certifierSteps, type SparePlan, spareSteps } from '../steps/spare.ts';
-import { onlyRecorded } from './plan.ts';
+import { onlyRecorded } from './development-fleet.ts';
+import type { CeremonyKind } from './kind.ts';
+import { asFacts, parametersParser } from './parameters.ts';
 
 const NAME = 'development-spare';
 
@@ -25,7 +25,7 @@ const parameters = v.strictObject({
   succession: v.exactOptional(v.string()),
   destroysOld: v.boolean(),
   pages: v.int(1),
-  /** The node's PKCS#11 module (modules.ts), if it is not SoftHSM. */
+  /** The node's PKCS#11 module (local/modules.ts), if it is not SoftHSM. */
   module: v.exactOptional(v.nonEmptyText()),
 });
 export type DevelopmentSpareParameters = v.Output<typeof parameters>;

@@ -12,27 +12,20 @@ import { existsSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:f
 import { join } from 'node:path';
 import { RemoteToken } from '#hsm/provisioning';
 import { fail, type Random, systemRandom, toBase64url } from '#protocol/base';
-import { type ActionListener, Folder } from '../run/folder.ts';
-import type { TokenWorkspace } from '../steps/create-key.ts';
+import type { DevelopmentNode, DevelopmentParameters } from '../ceremony/plans/development-parameters.ts';
+import { type ActionListener, Folder } from '../ceremony/run/folder.ts';
+import type { TokenWorkspace } from '../ceremony/steps/create-key.ts';
+import type { DevelopmentFolder } from '../ceremony/steps/development-files.ts';
+import { makeTlsCertificates, type TlsServer } from './certificates.ts';
+import { configurationsOf } from './configs.ts';
 import { type DevelopmentModule, developmentModule } from './modules.ts';
-import type { DevelopmentNode } from './parameters.ts';
-
-export const FLEET_FILES = {
-  entry: 'fleet-entry.json',
-  root: 'root.json',
-  authority: 'ca.pem',
-  profile: 'profile.json',
-  transcript: 'transcript.jsonl',
-  accounts: ['accounts', 'accounts.json'],
-  node: 'node.json',
-} as const;
 
 /** Whatever a module says of itself, its PIN is in the folder. */
 const SIMULATED = { class: 'host', simulated: true } as const;
 /** Prefix of folders with unfinished tokens. */
 const STAGING_PREFIX = 'making-';
 
-export class DevelopmentWorkspace extends Folder implements TokenWorkspace {
+export class DevelopmentWorkspace extends Folder implements DevelopmentFolder, TokenWorkspace {
   readonly #random: Random;
   readonly #tokens = new Map<string, RemoteToken>();
   #nodes: readonly Pick<DevelopmentNode, 'name' | 'module'>[] = [];
@@ -91,6 +84,20 @@ export class DevelopmentWorkspace extends Folder implements TokenWorkspace {
       new RemoteToken({ ...module.location(folder, label), claims: SIMULATED }, options);
     this.#tokens.set(node, found);
     return found;
+  }
+
+  configurations(params: DevelopmentParameters): ReadonlyMap<string, unknown> {
+    return configurationsOf(params, this);
+  }
+
+  async certify(
+    { validFrom, validUntil }: DevelopmentParameters,
+    servers: readonly TlsServer[],
+    authorityFile: string,
+  ): Promise<void> {
+    const made = await makeTlsCertificates(servers, Date.parse(validFrom), Date.parse(validUntil));
+    for (const [name, certificate] of made.servers) this.write([name, 'tls.pem'], certificate);
+    this.write([authorityFile], made.authority);
   }
 
   close(): void {
