@@ -1,5 +1,5 @@
 # A Holdfast node on Debian 12: a signed release, started by the launcher. The image contains SoftHSM for trials. To use a
-# hardware token, mount its maker's client software, and name the PKCS#11 module in the configuration (docs/operate/hsm.md). The
+# hardware token, mount its vendor's client software, and name the PKCS#11 module in the configuration (docs/operate/hsm.md). The
 # image contains no secrets: mount the configuration, the token's folder and the PIN file. The configuration also sets the ports.
 #
 #   docker build -t holdfast .        a trial image, built from these sources and signed by a key that nobody keeps

@@ -172,7 +172,7 @@ services:
       - ./src:${PWD}/src:ro
       - ./share:${PWD}/share:ro
     environment:
-      # It gives passes to anyone, and the image is for production.
+      # It gives access tokens to anyone, and the image is for production.
       NODE_ENV: development
     healthcheck:
       disable: true

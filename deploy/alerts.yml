@@ -56,7 +56,7 @@ groups:
         expr: max(holdfast_entry_ends_timestamp_seconds) - time() < 60 * 86400
         annotations:
           summary: 'Registrations stop in {{ $value | humanizeDuration }}. See "The fleet entry ends".'
-          description: 'Run "holdfast operator publish --renew" with the custodians of the release keys.'
+          description: 'Run "holdfast operator publish --renew" with the custodians of the entry-signing keys.'
       - alert: HoldfastRootEnds
         expr: max(holdfast_root_ends_timestamp_seconds) - time() < 90 * 86400
         annotations:

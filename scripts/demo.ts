@@ -128,7 +128,7 @@ async function setUpDevice(device: string): Promise<void> {
 }
 
 async function demonstrate(): Promise<void> {
-  chapter('Start five vault nodes, and a witness and a third party, which vouch for the nodes’ keys');
+  chapter('Start five vault nodes, and a witness and a cosigner, which vouch for the nodes’ keys');
   await must(['dev', 'up', '--nodes', '5', '--dir', fleet]);
 
   chapter(`Alice backs up ${folder}, protected by a 6-digit PIN`);

@@ -13,12 +13,12 @@ import type { VaultClient } from './vault-client.ts';
 
 /** A change that somebody asked for without the key. At `CONTACTS` it may also be a recovery. */
 export interface PendingChange extends Announced {
-  /** The way in that it is about. */
+  /** The recovery method that it is about. */
   readonly way: WayIn;
 }
 
 /**
- * Lists what is announced for an account, in all ways in.
+ * Lists what is announced for an account, in all recovery methods.
  * @param client of the account
  * @param events from `VaultClient.events`
  * @returns what is neither in force nor cancelled, for `VaultClient.cancel`

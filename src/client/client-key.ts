@@ -6,7 +6,7 @@ import { publicKeyOf, signWithUnlock } from '#protocol/formats';
 
 const ECDSA = { name: 'ECDSA', namedCurve: 'P-256' } as const;
 
-/** The key of a device. It signs every request, and the login pass names it. */
+/** The key of a device. It signs every request, and the access token names it. */
 export interface ClientKey {
   /** 33 bytes, compressed. */
   readonly publicKey: Uint8Array;

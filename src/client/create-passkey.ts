@@ -47,7 +47,7 @@ export async function createPasskey(
     user,
     challenge: randomChallenge(),
     pubKeyCredParams: ALGORITHMS.map((alg) => ({ type: 'public-key', alg })),
-    // One passkey registered twice would look like two ways in.
+    // One passkey registered twice would look like two recovery methods.
     excludeCredentials: known.map(describe),
     authenticatorSelection: { residentKey: 'preferred', userVerification: 'required' },
     attestation: 'none',

@@ -1,4 +1,4 @@
-/** Deposits and deletes one way in. `VaultClient` documents these operations. */
+/** Deposits and deletes one recovery method. `VaultClient` documents these operations. */
 import { fail, type Id, Secret } from '#protocol/base';
 import {
   type Client,
@@ -104,7 +104,7 @@ export class Depositor {
     const deal: Deal = (generation) => dealTombstone(fleet, this.#place, generation, policy, tools, movedTo);
     const wasUnfinished = options.basedOn === undefined && (await this.#account.hasUnfinished(way));
     const outcome = await this.#send(deal, options);
-    // That may have finished a deposit that this device had begun here. Then the way in is still active.
+    // That may have finished a deposit that this device had begun here. Then the recovery method is still active.
     const isStillActive =
       wasUnfinished && outcome.kind === 'deposited' && (await this.#account.holds(way)) === 'registration';
     return isStillActive ? this.#send(deal, options) : outcome;

@@ -31,7 +31,7 @@ export const newestFirst = (fleets: readonly EntryFleet[]): readonly EntryFleet[
  * @param among states of the fleets to look in; with `['active']` you get a fleet that takes registrations
  * @returns the id of the fleet; if no fleet keeps a key, the one in which the account begins; if a fleet that
  *   may keep one does not say so, that one
- * @throws `pass-refused` if the pass names no account; `not-found` if no fleet takes new accounts
+ * @throws `pass-refused` if the access token names no account; `not-found` if no fleet takes new accounts
  * @example
  * const client = new VaultClient({ ...options, fleet: await findFleet(options) });
  */

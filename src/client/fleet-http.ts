@@ -104,9 +104,9 @@ export class FleetHttp {
    * Sends a request and returns the first good answer.
    *
    * Refusals are not signed, so the client does not stop at the refusal of one node and asks the others.
-   * (Attack: the first node refuses every pass, and so cuts everybody off from the fleet.) If a node is
-   * silent, the client also sends the same bytes through the next one. That costs no guess, because members
-   * count the same bytes once.
+   * (Attack: the first node refuses every access token, and so cuts everybody off from the fleet.) If a node
+   * is silent, the client also sends the same bytes through the next one. That costs no guess, because
+   * members count the same bytes once.
    * @param limitMs the time limit for all nodes together
    * @throws the refusal that most nodes give; else `no-quorum`, if no node answers in time
    */
@@ -197,7 +197,7 @@ export class FleetHttp {
 
 /**
  * Returns the refusal that explains why no node answered, if there is one. A single node does not decide
- * that: one with a wrong clock refuses good passes, but that is not why the others are silent.
+ * that: one with a wrong clock refuses good access tokens, but that is not why the others are silent.
  */
 function commonCause(
   refusals: readonly HoldfastError[],

@@ -1,6 +1,6 @@
 /**
- * Turns the token of an app's own login into a pass (docs/integrate/login.md). Either the token names the
- * client key already, or the tenant's exchange binds it (RFC 8693).
+ * Turns the token of an app's own login into an access token (docs/integrate/login.md). Either the token
+ * names the client key already, or the tenant's exchange binds it (RFC 8693).
  *
  * The one request is made here and not by oauth4webapi, which needs WebCrypto keys and the streams of a
  * `Response`. React Native has neither.
@@ -22,7 +22,7 @@ export interface PassOptions {
 }
 
 const LIMIT_MS = 15_000;
-/** Much more than a pass. */
+/** Much more than an access token. */
 const REPLY_BYTES_MAX = 1 << 16;
 
 /** RFC 8693, sections 2.2.1 and 2.2.2. */
@@ -84,7 +84,7 @@ async function post(url: string, body: string, dpop: string, fetch: Fetch) {
     if (!read.success) throw new Error(`it answers with status ${status}, and not as an exchange`);
     return { status, answer: read.output, dateMs: Date.parse(new Map(response.headers).get('date') ?? '') };
   } catch (error) {
-    return fail('account-service-away', `${url} gives no pass: ${whyFetchFailed(error)}`, {}, error);
+    return fail('account-service-away', `${url} gives no access token: ${whyFetchFailed(error)}`, {}, error);
   } finally {
     clearTimeout(timer);
   }

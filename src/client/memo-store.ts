@@ -1,8 +1,7 @@
 /** The store for what a client must not lose in a crash. There is one memo for each slot. */
 
 import type { Id } from '#protocol/base';
-import type { Memo } from '#protocol/client';
-import { memoSchema, unversionedMemoSchema } from '#protocol/client';
+import { type Memo, memoSchema, unversionedMemoSchema } from '#protocol/client';
 import { memoryTexts, parseRecord, serialiseRecord, type TextStorage } from './versioned-json.ts';
 
 /** A store for what the client has begun and not finished. The application provides it. */

@@ -34,7 +34,7 @@ export interface OpenedSession {
 }
 
 /**
- * Returns the account that the pass names, and the entry with the fleets that may keep it.
+ * Returns the account that the access token names, and the entry with the fleets that may keep it.
  * @throws `pass-refused`
  */
 export function accountIn(options: ClientOptions): { readonly entry: FleetEntry; readonly account: Account } {
@@ -44,7 +44,7 @@ export function accountIn(options: ClientOptions): { readonly entry: FleetEntry;
 }
 
 /**
- * @throws `pass-refused` if the pass names no account; `not-found` if the entry has no such fleet;
+ * @throws `pass-refused` if the access token names no account; `not-found` if the entry has no such fleet;
  *   `untrusted-answer` for simulated tokens that `allowSimulated` does not accept
  */
 export function openSession(options: ClientOptions): OpenedSession {

@@ -41,18 +41,18 @@ export type ClientOptions = (PinnedFleet | FleetOverTheAir) & SessionOptions;
  * cryptography.
  */
 export interface SessionOptions {
-  /** The organisation whose account service issued the pass. */
+  /** The organisation whose account service issued the access token. */
   readonly tenant: string;
-  /** The login pass: a JWT that names the client key by its thumbprint. */
+  /** The access token: a JWT that names the client key by its thumbprint. */
   readonly pass: Secret<string>;
   /**
-   * Returns a new pass of the same account. The client calls it shortly before the pass expires, and when
-   * the nodes refuse it.
+   * Returns a new access token of the same account. The client calls it shortly before the access token
+   * expires, and when the nodes refuse it.
    */
   readonly renewPass?: (refused: Secret<string>) => Promise<Secret<string>>;
-  /** The claim of the pass that names the account, as in the nodes' configuration. Default `sub`. */
+  /** The claim of the access token that names the account, as in the nodes' configuration. Default `sub`. */
   readonly subjectClaim?: string;
-  /** The key of this device, with which it signs its requests. The pass must name it. */
+  /** The key of this device, with which it signs its requests. The access token must name it. */
   readonly clientKey: ClientKey;
   /** Where the client saves unfinished operations, so that it can continue them after a crash. */
   readonly memos: MemoStore;
@@ -109,7 +109,7 @@ export interface DepositOptions {
   readonly freed?: readonly Signed[];
   /** A public text. The client saves it with the deposit, and returns it when the deposit is active. */
   readonly note?: string;
-  /** The passkey whose way in this is, encoded: `PasskeyClient.addPasskey` gives it. */
+  /** The passkey whose recovery method this is, encoded: `PasskeyClient.addPasskey` gives it. */
   readonly credential?: Uint8Array;
   /**
    * For a change of what this generation holds. The result is `superseded` if another device wrote meanwhile,

@@ -1,9 +1,9 @@
-/** The pass of a session: reads whose it is, and renews it. */
+/** The access token of a session: reads whose it is, and renews it. */
 import { type Clock, fail, fromBase64url, fromUtf8, HoldfastError, type Secret } from '#protocol/base';
 import { canonicalIssuer } from '#protocol/formats';
 import type { SessionOptions } from './options.ts';
 
-/** How long before its end a pass is renewed, so that it lasts for the request. */
+/** How long before its end an access token is renewed, so that it lasts for the request. */
 const MARGIN_MS = 10_000;
 
 /** The claims of a JWT, not verified. None if the text is no JWT. */
@@ -17,14 +17,14 @@ export function payloadOf(token: string): Readonly<Record<string, unknown>> {
 }
 
 /**
- * Reads the account from the pass without verifying it. With a false claim the client names an account that
- * the nodes refuse.
+ * Reads the account from the access token without verifying it. With a false claim the client names an
+ * account that the nodes refuse.
  */
 export function claimsOf(pass: Secret<string>, subjectClaim = 'sub'): { issuer: string; subject: string } {
   const { iss, cnf, [subjectClaim]: subject } = payloadOf(pass.reveal());
   if (typeof iss !== 'string' || typeof subject !== 'string')
-    return fail('pass-refused', 'the pass is not a JWT with issuer and subject', { subjectClaim });
-  // A pass with `cnf` is no ID token. Its signer chose the spelling, and accounts may depend on that.
+    return fail('pass-refused', 'the access token is not a JWT with issuer and subject', { subjectClaim });
+  // An access token with `cnf` is no ID token. Its signer chose the spelling, and accounts may depend on that.
   return { issuer: cnf === undefined ? canonicalIssuer(iss) : iss, subject };
 }
 
@@ -47,12 +47,13 @@ export class RenewedPass {
   }
 
   /**
-   * Makes a call, and repeats it once with a new pass if the nodes refuse this one. Such a call has cost no
-   * guess. Only the nodes know for sure when a pass ends: this device may have a wrong clock.
+   * Makes a call, and repeats it once with a new access token if the nodes refuse this one. Such a call has
+   * cost no guess. Only the nodes know for sure when an access token ends: this device may have a wrong
+   * clock.
    */
   async use<T>(call: (pass: Secret<string>) => Promise<T>): Promise<T> {
     if (this.#renew === undefined) return call(this.#pass);
-    // The pass may still serve, also while the login is down.
+    // The access token may still serve, also while the login is down.
     if (this.#clock() >= this.#dueMs) await this.#renewOnce().catch(() => undefined);
     const used = this.#pass;
     try {
@@ -90,7 +91,7 @@ export class RenewedPass {
     this.#pass = pass;
   }
 
-  /** Never, for a pass that looks expired already: with a fast clock every call would renew it. */
+  /** Never, for an access token that looks expired already: with a fast clock every call would renew it. */
   #dueMsOf(pass: Secret<string>): number {
     const dueMs = Number(payloadOf(pass.reveal())['exp']) * 1000 - MARGIN_MS;
     return dueMs > this.#clock() ? dueMs : Number.POSITIVE_INFINITY;

@@ -38,14 +38,14 @@ import {
 
 /** A passkey that opens the account. */
 export interface Passkey extends Pick<PasskeyCredential, 'name' | 'relyingParty' | 'origins'> {
-  /** The way in that it is. Events name it too. */
+  /** The recovery method that it is. Events name it too. */
   readonly way: WayIn;
   /** The credential's id. */
   readonly id: Uint8Array;
   readonly registration: Registration;
 }
 
-/** A way in that opens the account. */
+/** A recovery method that opens the account. */
 export interface ActiveWay {
   /** `PASSCODE`, `RECOVERY_CODE`, or that of a passkey. */
   readonly way: WayIn;
@@ -78,7 +78,7 @@ export interface NewPasskey extends Pick<DepositOptions, 'authority' | 'owner'> 
   /**
    * Adds the passkey even if no passcode or recovery code opens the account. If the person deletes the
    * passkey, the backups are lost. The account must have a locked passcode or another passkey: nodes take no
-   * passkey as the first way in.
+   * passkey as the first recovery method.
    */
   readonly evenAsOnlyWayIn?: boolean;
   /** By default `navigator.credentials`. */
@@ -105,8 +105,7 @@ export class PasskeyClient extends VaultClient {
 
   /**
    * Makes a client. It does not contact the nodes yet.
-   * @param options the fleet entry or the learned fleet, the tenant, the login pass, the client key and the
-   * memo store
+   * @param options the fleet entry or learned fleet, the tenant, access token, client key and memo store
    * @throws as the constructor of `VaultClient`
    */
   constructor(options: ClientOptions) {
@@ -127,7 +126,7 @@ export class PasskeyClient extends VaultClient {
   }
 
   /**
-   * Lists all ways in that have a registration in force. A locked passcode is among them.
+   * Lists all recovery methods that have a registration in force. A locked passcode is among them.
    * @returns the passcode first, then the recovery code, then the passkeys
    * @throws `no-quorum`
    * @example
@@ -146,8 +145,8 @@ export class PasskeyClient extends VaultClient {
    * @returns as `deposit`
    * @throws `passkey-unsuitable` if the passkey or the browser cannot protect a key; `passkey-refused` if the
    *   person cancelled; `malformed` for an empty or too long name; `not-allowed` for a ninth passkey, for a
-   *   name that another one has, for another key than the account's, and for one that would be the only way
-   *   in; otherwise as `deposit`
+   *   name that another one has, for another key than the account's, and for one that would be the only
+   *   recovery method; otherwise as `deposit`
    * @example
    * const relyingParty = { id: 'example.org', name: 'Example' };
    * const user = { name: 'alice', displayName: 'Alice' };
@@ -163,11 +162,14 @@ export class PasskeyClient extends VaultClient {
     const ways = [...others, ...known];
     // Nodes would say the same, but only after the person was asked.
     if (ways.length === 0)
-      fail('not-allowed', 'a passkey cannot be the first way in: store the key under a passcode first');
+      fail(
+        'not-allowed',
+        'a passkey cannot be the first recovery method: store the key under a passcode first',
+      );
     if (!evenAsOnlyWayIn && others.every(({ locked }) => locked))
       fail(
         'not-allowed',
-        'this passkey would be the only way in: add a recovery code first. If you delete a passkey, you lose what it opens',
+        'this passkey would be the only recovery method: add a recovery code first. If you delete a passkey, you lose what it opens',
       );
     if (!ways.some(({ registration }) => equalBytes(registration.core.ownerKey, approver.publicKey)))
       fail('not-allowed', 'only the backup key of this account adds a passkey: recover it first');

@@ -1,10 +1,10 @@
 /** Reads one slot, and makes guesses at it. `VaultClient` documents these operations. */
 import type { Id } from '#protocol/base';
-import type { Input } from '#protocol/client';
 import {
   type Client,
   type ClientMachine,
   fetchStatus,
+  type Input,
   isHidden,
   pushConfirmation,
   type Recovered,

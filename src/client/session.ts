@@ -17,7 +17,7 @@ export interface Session extends Sender {
   readonly elsewhere: readonly Session[];
 }
 
-/** The secrets that one operation needs: the passcode for a guess, or the maker of a registration. */
+/** The secrets that one operation needs: the passcode for a guess, or the vendor of a registration. */
 export interface Inputs {
   readonly input?: Input;
   readonly blind?: Uint8Array | undefined;

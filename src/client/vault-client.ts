@@ -4,7 +4,6 @@
  */
 
 import { fail, type Id, type Secret } from '#protocol/base';
-import type { Input } from '#protocol/client';
 import {
   type AccountEvents,
   type Announced,
@@ -16,6 +15,7 @@ import {
   fetchEvents,
   fetchGuessDelay,
   fetchHasOwner,
+  type Input,
   type Objected,
   type Objector,
   pushActivation,
@@ -67,9 +67,8 @@ export class VaultClient {
 
   /**
    * Makes a client. It does not contact the nodes yet.
-   * @param options the fleet entry or the learned fleet, the tenant, the login pass, the client key and the
-   * memo store
-   * @throws `pass-refused` if the pass names no account; `not-found` if the entry has no active fleet;
+   * @param options the fleet entry or learned fleet, the tenant, access token, client key and memo store
+   * @throws `pass-refused` if the access token names no account; `not-found` if the entry has no active fleet;
    *   `wrong-fleet` if it does not list `fleet`; `untrusted-answer` for simulated tokens without
    *   `allowSimulated`; `untrusted-bundle` if a check of the learned bundle fails for `fleet`
    */
@@ -106,8 +105,8 @@ export class VaultClient {
   /**
    * Computes the id of a slot. It does not contact the nodes.
    * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
-   * @returns the id of this way in's slot, as `events` names it
-   * @throws nothing for a valid tenant and way in
+   * @returns the id of this recovery method's slot, as `events` names it
+   * @throws nothing for a valid tenant and recovery method
    * @example
    * const ofPasscode = events.filter(({ slot }) => slot === client.slot(PASSCODE));
    */
@@ -116,8 +115,8 @@ export class VaultClient {
   }
 
   /**
-   * Asks the nodes for the status of a way in: the registration in force, and each node's counters. If the
-   * nodes have lost its record and this device has it, the client brings it back.
+   * Asks the nodes for the status of a recovery method: the registration in force, and each node's counters.
+   * If the nodes have lost its record and this device has it, the client brings it back.
    * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
    * @returns the registration in force, if there is one, whether it is locked, and the report of each node
    * @throws `no-quorum` if fewer than a quorum of nodes answer; `record-lost` if none has any record of it
@@ -129,7 +128,7 @@ export class VaultClient {
   }
 
   /**
-   * Asks the nodes whether a way in keeps a key.
+   * Asks the nodes whether a recovery method keeps a key.
    * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
    * @returns the registration in force, locked or not; undefined if there is none, or it was deleted
    * @throws `no-quorum` if fewer than a quorum of nodes answer
@@ -142,8 +141,8 @@ export class VaultClient {
   }
 
   /**
-   * Deposits a key under a way in. If this device has an unfinished deposit of the same way in, the client
-   * finishes that one instead, and returns its `note`, unless the nodes refuse it.
+   * Deposits a key under a recovery method. If this device has an unfinished deposit of the same recovery
+   * method, the client finishes that one instead, and returns its `note`, unless the nodes refuse it.
    * @param way `PASSCODE` or `RECOVERY_CODE`
    * @param secret the backup key, 32 random bytes
    * @param input the result of `choosePasscode` or `readRecoveryCode`
@@ -168,9 +167,9 @@ export class VaultClient {
 
   /**
    * Copies a registration to this fleet under the same passcode. It needs the backup key, and not the
-   * passcode. If this device has an unfinished deposit of the same way in, the client finishes that one
-   * instead.
-   * @param way the way in of the registration
+   * passcode. If this device has an unfinished deposit of the same recovery method, the client finishes that
+   * one instead.
+   * @param way the recovery method of the registration
    * @param old the registration, from `status` at the fleet that holds it
    * @param backupKey 32 bytes
    * @param note a public text that the deposit returns
@@ -245,8 +244,8 @@ export class VaultClient {
   }
 
   /**
-   * Deletes a way in from the fleet. With the account's owner key this happens at once, otherwise after the
-   * waiting time.
+   * Deletes a recovery method from the fleet. With the account's owner key this happens at once, otherwise
+   * after the waiting time.
    * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
    * @param options who approves the deletion, and the fleet to which the key moved
    * @returns as `deposit`
@@ -262,8 +261,8 @@ export class VaultClient {
 
   /**
    * Returns what the nodes recorded of the whole account, with the guesses of others.
-   * @param way any way in of the account
-   * @returns the events of all ways in of the account
+   * @param way any recovery method of the account
+   * @returns the events of all recovery methods of the account
    * @throws `no-quorum` if fewer than a quorum of nodes answer
    * @example
    * const { events } = await client.events(PASSCODE);
@@ -275,12 +274,11 @@ export class VaultClient {
 
   /**
    * Objects to a registration that somebody announced.
-   * @param way the way in for which it was announced
+   * @param way the recovery method for which it was announced
    * @param announced its generation and digest, from `events`
-   * @param by what `recover` returned for any way in of the account; or the owner key, and a registration in
-   *   force that names it
-   * @returns `cancelled` when a quorum of nodes has the objection; `late` if the registration is in force
-   * already
+   * @param by what `recover` returned for any recovery method of the account; or the owner key, and a
+   *   registration in force that names it
+   * @returns `cancelled` when a quorum of nodes has the objection; `late` if the change is in force already
    * @throws `no-quorum`
    * @example
    * const got = await client.recover(PASSCODE, normalisePasscode(typed));
@@ -291,7 +289,7 @@ export class VaultClient {
   }
 
   /**
-   * Tells whether there is anything to delete in this way in.
+   * Tells whether there is anything to delete in this recovery method.
    * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
    * @returns `registration` if one is in force; `lost` if nodes count one and none shows its record; `votes`
    *   if somebody may hold votes for one that is not in force; otherwise `nothing`
@@ -344,8 +342,7 @@ export class VaultClient {
    * Sends again what nodes have not acknowledged yet.
    * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
    * @returns whether nothing is left to send
-   * @throws `no-quorum` if there is something to send and too few nodes answer; it stays saved for the next
-   * call
+   * @throws `no-quorum` if too few nodes answer. What is left stays saved for the next call.
    * @example
    * if (!(await client.push(PASSCODE))) tryAgainLater();
    */

@@ -19,8 +19,7 @@ const id = v.pipe(v.string(), v.check(isId, 'expected 64 lower-case hex digits')
 const https = v.httpsUrl(255);
 
 const DENY = 'keep this operator from publishing';
-const COUNTERSIGN =
-  'countersign as this operator. Clients accept nothing without the witness and a third party';
+const COUNTERSIGN = 'countersign as this operator. Clients accept nothing without the witness and a cosigner';
 const ENTRY =
   'put false statements into an entry. The nodes sign only what is true of them, and the witness checks the rest';
 
@@ -73,7 +72,7 @@ const config = v.strictObject({
   }),
   release: documented(
     v.list(releaseToken, 1, 16),
-    'Tokens with release keys: each as `token`, with the label of its key in `key`. The command uses as many as the roots require.',
+    'Tokens with entry-signing keys: each as `token`, with the label of its key in `key`. The command uses as many as the roots require.',
     'with the tokens: sign entries. The nodes and the witness still check them',
   ),
   tls: v.pipe(
@@ -86,7 +85,7 @@ const config = v.strictObject({
       keyFile: documented(
         v.optional(word),
         'PEM of that TLS key.',
-        'have the witness check any entry, and submit those that the release keys signed',
+        'have the witness check any entry, and submit those that the entry-signing keys signed',
       ),
       token: documented(
         v.optional(location),
@@ -119,7 +118,7 @@ const config = v.strictObject({
   ),
   thirdParties: documented(
     v.optional(v.int(0, 16), 1),
-    'How many third parties must cosign before a bundle goes to the nodes. Take the number that clients want.',
+    'How many cosigners must sign before a bundle goes to the nodes. Take the number that clients want.',
     'hand out a bundle that clients refuse',
   ),
   validDays: documented(v.optional(v.int(1, VALID_DAYS_MAX), 180), 'How long an entry is valid.', ENTRY),
@@ -127,7 +126,7 @@ const config = v.strictObject({
     v.list(fleet, 1, 32),
     'The fleets. `transcript` is the file of the ceremony that made the fleet: the keys come only from there. `measurements` (`digest`, `rebuild`) name the code that it may run. ' +
       '`evidence` names files (`about`, `file`) and where they are published (`url`). `weight` says how many new accounts the fleet takes, in proportion to the others: 0 to 100, by default 1. ' +
-      "`attestations` names the makers' attestations of sealing keys in hardware, also of spares (`format`, `file`), and where they are published (`url`). " +
+      "`attestations` names the vendors' attestations of sealing keys in hardware, also of spares (`format`, `file`), and where they are published (`url`). " +
       '`successions` lists the transcripts of all ceremonies that certified a spare, or let one take over. `hosts` is that of its last `enrol-host` ceremony. ' +
       '`custody` lists those that gave tokens to TPMs, and `waiting` the measurements of images to which these may pass their PINs. ' +
       '`holdfast deploy` writes their sealed `policy`, the changes that are `proposed`, the `firmwares` of updated hosts, and the proofs of hosts that are `destroyed`.',

@@ -65,7 +65,7 @@ export async function signWithReleaseKeys<T>(
     }
   }
   if (signed.size < wanted.threshold)
-    fail('configuration', 'release: fewer release keys are available than the roots require', {
+    fail('configuration', 'release: fewer entry-signing keys are available than the roots require', {
       wanted: wanted.threshold,
       found: signed.size,
     });

@@ -1,4 +1,4 @@
-/** Finds a sealing key in a maker's attestation, whatever its format. The operator and the witness use this. */
+/** Finds a sealing key in a vendor's attestation, whatever its format. The operator and the witness use this. */
 import { toHex } from '#protocol/base';
 import { decodePoint, encodeUncompressed } from '#protocol/curve';
 

@@ -4,7 +4,10 @@ import { cancelChanges, ownerOf, PASSCODE, RECOVERY_CODE, Secret } from '../../s
 import { MemoryFleet } from '../../src/client/testing/index.ts';
 import { DAY_MS, Device, PIN } from './device.ts';
 
-/** A stranger has announced the deletion of two ways in. @param lost the objection that no node gets, from 0 */
+/**
+ * A stranger has announced the deletion of two recovery methods. @param lost the objection that no node gets,
+ * from 0
+ */
 async function twoDeletions(lost?: number) {
   const [fleet, key] = [new MemoryFleet(), crypto.getRandomValues(new Uint8Array(32))];
   const { fetch } = fleet.optionsFor('alice');

@@ -34,7 +34,7 @@ function through(
   return new FleetHttp({ urls, fetch }).call('status', credentials, { request: statement }, limitMs);
 }
 
-test('a node that refuses every pass does not stop the client from using the others', async () => {
+test('a node that refuses every access token does not stop the client from using the others', async () => {
   for (const code of ['pass-refused', 'malformed', 'request-expired']) {
     expect(await through({ 'https://a': () => refusal(code), 'https://b': answer })).toEqual({
       said: [],
@@ -72,7 +72,7 @@ test('the client does not believe without proof that nothing is registered', asy
   });
 });
 
-test('the client does not blame the pass when one node refuses it and the others are down', async () => {
+test('the client does not blame the access token when one node refuses it and the others are down', async () => {
   const down = () => Promise.reject(new Error('nobody listens'));
   const nodes = { 'https://a': () => refusal('pass-refused'), 'https://b': down, 'https://c': down };
   await expect(through(nodes)).rejects.toMatchObject({ code: 'no-quorum' });

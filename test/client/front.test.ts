@@ -1,4 +1,4 @@
-/** What `connect` refuses before it sends anything, and how a session renews its pass. */
+/** What `connect` refuses before it sends anything, and how a session renews its access token. */
 import { argon2Sync } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { afterEach, expect, test, vi } from 'vitest';
@@ -84,7 +84,7 @@ test('calls that are refused at the same time share one renewal', async () => {
   expect(renew).toHaveBeenCalledOnce();
 });
 
-test('a pass is renewed before it expires, and a fast clock does not renew it for each call', async () => {
+test('an access token is renewed before it expires, and a fast clock does not renew it for each call', async () => {
   const renew = vi.fn(async () => second);
   let nowMs = 0;
   const pass = new RenewedPass({ pass: first, renewPass: renew }, () => nowMs);
@@ -94,7 +94,7 @@ test('a pass is renewed before it expires, and a fast clock does not renew it fo
   expect(renew).toHaveBeenCalledOnce();
 });
 
-test("a renewal that fails, or brings somebody else's pass, is a refused pass", async () => {
+test("a renewal that fails, or brings somebody else's access token, is a refused access token", async () => {
   const cause = new Error('signed out');
   const failing = new RenewedPass({ pass: first, renewPass: () => Promise.reject(cause) }, Date.now);
   await expect(failing.use(refusingFirst)).rejects.toMatchObject({ code: 'pass-refused', cause });

@@ -18,13 +18,13 @@ const { publicKey, privateKey } = generateKeyPairSync('ml-dsa-44');
 const key = new Uint8Array(publicKey.export({ format: 'der', type: 'spki' }).subarray(-1312));
 const vkey = makeVkey('lattice.example', ML_DSA_COSIGNATURE_KEY, key);
 
-// The pinned root does not name this third party. The client learns of it from the bundle.
+// The pinned root does not name this cosigner. The client learns of it from the bundle.
 const world = new World();
 world.rotate({ thirdParties: [vkey.text, world.thirdParties[0]!.vkey.text] });
 await world.publish();
 const classical = (await world.bundle()).line;
 
-/** A newer bundle whose only third party signs with ML-DSA-44. */
+/** A newer bundle whose only cosigner signs with ML-DSA-44. */
 async function cosigned(signer = privateKey): Promise<string> {
   const {
     entry,
@@ -66,7 +66,7 @@ afterEach(() => {
   vi.doUnmock(ML_DSA);
 });
 
-test('a third party with ML-DSA-44 counts for clients as it does for nodes', async () => {
+test('a cosigner with ML-DSA-44 counts for clients as it does for nodes', async () => {
   const bundle = await cosigned();
   const learned = await learn([bundle]);
   expect(learned.requireRegistering().bundle.line).toBe(bundle);

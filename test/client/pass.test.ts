@@ -1,4 +1,4 @@
-/** A client reads the account from its pass. */
+/** A client reads the account from its access token. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import {
@@ -23,7 +23,7 @@ const options = {
 };
 
 test.each(['opaque', 'a.c2VjcmV0.c', 'a.!.c', 'a.e30.c'])(
-  'the pass %s is refused as no JWT, before any request',
+  'the access token %s is refused as no JWT, before any request',
   async (pass) => {
     const status = async () => new VaultClient({ ...options, pass: new Secret(pass) }).status(PASSCODE);
     await expect(status()).rejects.toEqual(refused('pass-refused', 'not a JWT'));

@@ -114,7 +114,7 @@ test(
     await expect(signRoot({ standby: undefined })).rejects.toThrow('cannot take over yet');
     await witness.stop();
     await vi.waitFor(() => signRoot(), PATIENT);
-    expect((await standby.try(JOIN)).screen).toContain('too few third parties have replaced');
+    expect((await standby.try(JOIN)).screen).toContain('too few cosigners have replaced');
     await third.type(JOIN);
     expect(await third.join()).toContain('REPLACES THE WITNESS');
     expect(await signRoot()).toBe(false);

@@ -57,7 +57,7 @@ it(
     const first = await key(WRONG_PIN);
     expect({ code: first.code, err: first.err }).toEqual({
       code: 3,
-      err: expect.stringMatching(/wrong; 9 guesses are left\n {2}next: .*another way in/),
+      err: expect.stringMatching(/wrong; 9 guesses are left\n {2}next: .*another recovery method/),
     });
     expect(first.err).not.toContain('allowed in');
     expect(await status()).not.toHaveProperty('nextGuess');

@@ -283,7 +283,7 @@ describe('a node that is asked to sign an entry', () => {
     [
       'released by too few',
       'not-signed',
-      /release keys/,
+      /entry-signing keys/,
       () => changed(() => undefined, { release: world.release.slice(0, 1) }),
     ],
     [

@@ -95,7 +95,7 @@ test('a missing third party is named, whether or not enough others cosign', asyn
   at.cosigners.pop();
   expect((await publish(at.context)).warnings).toEqual([expect.stringContaining('fourth.example.com')]);
   at.cosigners.pop();
-  await expect(refresh(at.context)).rejects.toThrow('third party third.example.net or fourth.example.com');
+  await expect(refresh(at.context)).rejects.toThrow('cosigner third.example.net or fourth.example.com');
 });
 
 function runBy(...operators: string[]): void {

@@ -39,7 +39,7 @@ export function deletion(): Command {
     command(
       'delete',
       'delete your backup key from the fleet: backups then open only with a key that you have elsewhere',
-      'holdfast delete                     # asks for the passcode, and deletes every way in',
+      'holdfast delete                     # asks for the passcode, and deletes every recovery method',
       'holdfast delete --recovery-code     # asks for the recovery code too',
       'holdfast delete --announce          # no passcode; waits, unless this device has used the key',
     ),

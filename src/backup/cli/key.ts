@@ -56,7 +56,7 @@ export function key(): Command {
     .addOption(yesOption())
     .option(
       '--claim',
-      'print the claim that two people of your organisation need to free your account, if a stranger registered it',
+      'print the claim that two people of your organisation need to reset your account, if a stranger registered it',
     )
     .action(async ({ digits, x25519, keep, forget, claim, all, adopt, ...options }: Options) => {
       if (claim) return printClaim(options);

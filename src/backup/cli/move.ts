@@ -35,7 +35,7 @@ export function move(): Command {
       'holdfast move',
       'holdfast move --recovery-code             # a fleet of the first release needs the recovery code too',
       'holdfast move --only-recovery-code        # you have forgotten the passcode; then: holdfast passcode change --recovery-code',
-      'holdfast move --with-key                  # asks for the backup key, not the passcode; moves every way in that was made with it',
+      'holdfast move --with-key                  # asks for the backup key, not the passcode; moves every recovery method that was made with it',
       'holdfast move --from old-profile.json     # from a fleet of the first release, on a device that never used it',
       'holdfast move --backups /mnt/usb s3://bucket/me',
     ),

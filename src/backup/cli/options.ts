@@ -62,7 +62,7 @@ export interface UnlockOptions extends SecretOptions {
   readonly passkey?: true;
 }
 
-/** Adds the options of a command that recovers the backup key with any way in. */
+/** Adds the options of a command that recovers the backup key with any recovery method. */
 export function withUnlockOptions(cmd: Command): Command {
   return withSecretOptions(cmd).option('--passkey', 'use a passkey instead, in a browser on this computer');
 }

@@ -25,8 +25,8 @@ import type { Profile } from '../device/state.ts';
 
 const EVENTS_SHOWN = 12;
 /**
- * Suggests the next step after a lock. It prefers a way in that still works, because a new key opens no old
- * backup.
+ * Suggests the next step after a lock. It prefers a recovery method that still works, because a new key opens
+ * no old backup.
  */
 function nextAfterLock({ recoveryCode, passkeys, contacts }: AccountStatus, { key }: Profile): string {
   if (key)
@@ -83,7 +83,7 @@ export function printAccount(account: AccountStatus, profile: Profile, home: Dev
     print(
       `ANNOUNCED by your organisation on ${day}: it gives this account up, for whoever proves to be its owner. If that is you, ask them.`,
     );
-    print('Your backup key stays valid (holdfast key). Deposit it again when the account is free.');
+    print('Your backup key stays valid (holdfast key). Deposit it again when the account has been reset.');
   }
   print('');
   const noteOn = (one: (typeof nodes)[number]) =>

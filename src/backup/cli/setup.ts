@@ -13,7 +13,7 @@ export function setup(): Command {
   )
     .requiredOption(
       '--profile <file>',
-      "the fleet's published profile: its pinned entry, and where passes come from",
+      "the fleet's published profile: its pinned entry, and where access tokens come from",
     )
     .option('--user <name>', 'your name at the account service, unless you sign in there in a browser')
     .action(

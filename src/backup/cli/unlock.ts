@@ -1,4 +1,4 @@
-/** Turns a command's options into the way in that recovers the backup key. */
+/** Turns a command's options into the recovery method that recovers the backup key. */
 import { ALL_WAYS, PASSCODE, RECOVERY_CODE, type WayIn } from '#client';
 import { askFor } from '#platform/prompts';
 import type { Unlock } from '../device/account/recovery.ts';

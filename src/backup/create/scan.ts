@@ -6,8 +6,7 @@ import type { BigIntStats } from 'node:fs';
 import { homedir } from 'node:os';
 import { plainLine } from '#platform/output';
 import { withoutInvisible } from '#protocol/base';
-import type { ExcludeOptions } from '../files/exclude.ts';
-import { matcherOf } from '../files/exclude.ts';
+import { type ExcludeOptions, matcherOf } from '../files/exclude.ts';
 import { isWithin, SILENT, walk } from '../files/walk.ts';
 import { BLOCK_BYTES } from '../format/tar/entry.ts';
 

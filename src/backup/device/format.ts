@@ -1,4 +1,4 @@
-/** Formats ways in, times and sizes for people. */
+/** Formats recovery methods, times and sizes for people. */
 import type { GuessCounts, WayIn } from '#client';
 
 const NAMES: Readonly<Record<WayIn['kind'], string>> = {
@@ -81,7 +81,7 @@ export function describeUnsettled(nodes: GuessCounts['lockAwaits']): string {
   return `${nodes.missing} of ${nodes.of} nodes ${are} missing, so the others cannot settle whether the last one was right`;
 }
 
-/** Says what may be announced for a way in. At the contacts, the events do not tell which of two it is. */
+/** Says what may be announced for a recovery method. At the contacts, the events do not tell which of two it is. */
 export function describeAnnounced(way: Pick<WayIn, 'kind'>): string {
   return way.kind === 'contacts'
     ? 'a recovery with the help of your contacts, or their deletion'

@@ -44,9 +44,9 @@ export function removePasskey({ vault }: Account, { key }: Ownership, passkey: P
 }
 
 /**
- * For a person who can open nothing any more. Announces that the other ways in go, and that a new key comes
- * under this passcode. A fleet that is retiring takes no new key: there everything goes, and then the account
- * begins in the newer fleet.
+ * For a person who can open nothing any more. Announces that the other recovery methods go, and that a new
+ * key comes under this passcode. A fleet that is retiring takes no new key: there everything goes, and then
+ * the account begins in the newer fleet.
  */
 export async function announceStartOver(
   session: Session,

@@ -1,7 +1,7 @@
 /**
- * A person who is signed in, and the fleets that the page talks to for them. The pass and what belongs to an
- * unfinished sign-in stay in the tab's own storage; the client key, and unfinished operations, in the
- * browser's database. None of it opens a backup.
+ * A person who is signed in, and the fleets that the page talks to for them. The access token and what
+ * belongs to an unfinished sign-in stay in the tab's own storage; the client key, and unfinished operations,
+ * in the browser's database. None of it opens a backup.
  */
 
 import type { Vault } from '#client';

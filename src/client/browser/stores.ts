@@ -8,7 +8,7 @@ import { type MemoStore, memosIn } from '../memo-store.ts';
 
 /** The stores of one account. */
 export interface BrowserStores {
-  /** What this device has begun and not finished, for each way in. */
+  /** What this device has begun and not finished, for each recovery method. */
   readonly memos: MemoStore;
   /** What this device has seen of the fleets' keys. */
   readonly known: KnownStore;

@@ -122,7 +122,7 @@ function asJson(result: unknown): unknown {
     return Object.fromEntries([...result].map(([name, bytes]) => [name, toBase64url(bytes)]));
   if (Array.isArray(result)) return result.map((item) => (item.way ? { way: item.way.kind } : item));
   if (typeof result !== 'object') return result ?? null;
-  // These are for the client beneath, which a host cannot reach.
+  // These are for the low-level client, which a host cannot reach.
   const { opened: _, registration: __, refusals: ___, ...rest } = Object(result);
   return rest;
 }

@@ -46,7 +46,7 @@ export interface LearnOptions {
   readonly root: string;
   /** Addresses of nodes. A few are enough. */
   readonly urls: readonly string[];
-  /** How many third parties must have cosigned, and other requirements. */
+  /** How many cosigners must have cosigned, and other requirements. */
   readonly policy: Policy;
   /** Where the device keeps what it has seen, so that it notices an older or forged log. */
   readonly known: KnownStore;

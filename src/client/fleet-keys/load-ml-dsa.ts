@@ -1,5 +1,5 @@
 /**
- * Loads ML-DSA-44 when the first bundle needs it. Few third parties sign with it, and it adds a tenth to what
+ * Loads ML-DSA-44 when the first bundle needs it. Few cosigners sign with it, and it adds a tenth to what
  * a page loads. While it is not loaded, no such cosignature verifies, so the client refuses a bundle that has
  * one.
  */

@@ -1,7 +1,6 @@
 /** What waits for the owner's objection, in all fleets of the account. `Vault` documents these calls. */
 import { equalBytes, type Id } from '#protocol/base';
-import type { Owner } from '#protocol/client';
-import { ownerOf } from '#protocol/client';
+import { type Owner, ownerOf } from '#protocol/client';
 import { PASSCODE } from '#protocol/formats';
 import {
   type Cancellation,

@@ -35,7 +35,7 @@ export interface LoginRequest {
   readonly nonce: string;
   /** The public client key. */
   readonly clientKey: PublicJwk;
-  /** Set if an earlier pass no longer serves: that pass. Do not return a cached token then. */
+  /** Set if an earlier access token no longer serves: that token. Do not return a cached token then. */
   readonly refused?: string;
 }
 
@@ -45,7 +45,7 @@ export interface ConnectOptions
     Pick<LearnOptions, 'report'> {
   /** Which fleet to trust: JSON, as text or parsed. On Node also the path of its file. */
   readonly profile: Profile | string | object;
-  /** Returns the token of your app's login, a JWT. It is called again whenever the pass has expired. */
+  /** Returns the token of your app's login, a JWT. It is called again whenever the access token has expired. */
   readonly login: (request: LoginRequest) => Promise<string> | string;
   /** Where the device keeps its state. React Native needs it; Node and browsers have a default. */
   readonly storage?: TextStorage;

@@ -1,7 +1,6 @@
 /** Deletes an account, or one of its recovery methods. `Vault` and `AccountManager` document these calls. */
 import { equalBytes, HoldfastError, type Id, unlessLost } from '#protocol/base';
-import type { Owner } from '#protocol/client';
-import { ownerOf } from '#protocol/client';
+import { type Owner, ownerOf } from '#protocol/client';
 import {
   ALL_WAYS,
   KEY_HISTORY,

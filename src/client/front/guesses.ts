@@ -1,10 +1,10 @@
 /** The calls of a `Vault` that try a passcode or a code, or count the guesses. `Vault` documents them. */
 
 import { fromUtf8, HoldfastError, requireRecord, utf8 } from '#protocol/base';
-import type { Input } from '#protocol/client';
 import {
   guessesLeft,
   hasCode,
+  type Input,
   isInputOf,
   passcodeInputs,
   type Recovered,

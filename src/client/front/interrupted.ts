@@ -1,5 +1,5 @@
 /**
- * Changes of the passcode or the recovery code that were cut short. The client beneath finishes them in its
+ * Changes of the passcode or the recovery code that were cut short. The low-level client finishes them in its
  * next call. A `Vault` must not: its app has told the person that the change failed. So it notes each change
  * before it begins, and afterwards finishes one only if a node has put it in force already.
  */
@@ -32,7 +32,7 @@ export async function settle(account: Account, way: WayIn): Promise<Interrupted 
   const deposit = open ?? setAside;
   const { registration, proof, reports } = await client.status(way);
   const hasChanged = (registration?.generation ?? 0) > begun.before;
-  // The client beneath has finished it.
+  // The low-level client has finished it.
   if (deposit === undefined) return hasChanged ? 'took-effect' : 'no-effect';
   if (deposit.votes && reports.some(({ generation }) => generation === generationOf(deposit))) {
     await memos.save(slot, { ...rest, deposit });

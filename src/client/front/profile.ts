@@ -16,7 +16,7 @@ export interface Profile {
   readonly root?: string | object;
   /** With `root`: addresses of nodes to ask first. */
   readonly urls?: readonly string[];
-  /** With `root`: how many third parties must have cosigned the log. Default: one. */
+  /** With `root`: how many cosigners must have cosigned the log. Default: one. */
   readonly thirdParties?: number;
   /** Accepts simulated tokens, which protect nothing. For development only. */
   readonly allowSimulated?: boolean;

@@ -46,7 +46,7 @@ export function generateKey(): string {
  * const vault = await connect({ profile, login: () => login() });
  */
 export class Vault extends RecoveryCalls {
-  /** The client beneath, for everything else. It renews the login too. */
+  /** The low-level client, for everything else. It renews the login too. */
   readonly client: PasskeyClient;
   /** The calls for a settings screen, which need no backup key. */
   readonly account: AccountManager;
@@ -327,7 +327,7 @@ export class Vault extends RecoveryCalls {
   }
 
   /**
-   * Deletes the key with all its ways in and secrets, in all fleets. If it throws, call it again.
+   * Deletes the key with all its recovery methods and secrets, in all fleets. If it throws, call it again.
    * @param key the key that the vault has
    * @param options a signal
    * @throws `not-allowed` for another key; `cooling-off` if an older fleet has only an earlier key

@@ -248,7 +248,7 @@ export class MemoryFleet {
     const pass = new Headers(headers).get('authorization')?.replace('Bearer ', '') ?? '';
     const { sub, exp, cnf } = payloadOf(pass);
     if (!(Number(exp) * 1000 > this.nowMs) || Object(cnf).jkt !== nonceFor(clientKey))
-      fail('pass-refused', 'the pass has expired, or is for another device');
+      fail('pass-refused', 'the access token has expired, or is for another device');
     const place = { tenant: NAME, account: accountId(NAME, NAME, String(sub)), way };
     return { place, clientKey, clientKeyId: clientKeyId(clientKey), pass: new Secret(pass) };
   }

@@ -78,7 +78,7 @@ interface PathOptions extends Pick<TpmCertificates, 'intermediates'> {
   readonly roots?: readonly string[];
 }
 
-/** @param makers PEM: roots, and the authorities between them and TPMs */
+/** @param vendors PEM: roots, and the authorities between them and TPMs */
 export function isEndorsed(certificate: string, makers: string, options?: PathOptions): boolean {
   return (
     hasVendorRoot(certificate, makers, options) &&

@@ -7,7 +7,7 @@ import { NOTE_FILE, openNote, parseReleaseKey } from '../release/note.ts';
 
 /** In the image's root. */
 export const IMAGE_FILE = 'etc/holdfast-image.json';
-/** Where the node's settings are while it runs. A maker's client may read its credentials there. */
+/** Where the node's settings are while it runs. A vendor's client may read its credentials there. */
 export const SETTINGS_FOLDER = '/run/settings';
 /** Where the encrypted disk of a token is mounted. */
 export const TOKEN_FOLDER = '/run/token';
@@ -27,7 +27,7 @@ export type Image = v.Output<typeof imageSchema>;
 /** In the image's root. It names the folder `tokens` in TOKEN_FOLDER. */
 export const TOKEN_CONFIG = 'etc/softhsm2-token.conf';
 
-/** Every image has SoftHSM for a token on its disk, so that a site can move from there to a maker's module. */
+/** Every image has SoftHSM for a token on its disk, so that a site can move from there to a vendor's module. */
 export const moduleFor = (image: Image, storage?: 'hsm' | 'disk'): Image =>
   storage === 'disk'
     ? { serial: image.serial, module: SOFTHSM_MODULE, environment: { SOFTHSM2_CONF: `/${TOKEN_CONFIG}` } }

@@ -37,7 +37,7 @@ export class Services {
   readonly lines: string[] = [];
   readonly #image: Image;
   readonly #measurement: Id;
-  /** Of a token in the custody of the TPM. */
+  /** Of a token in TPM custody. */
   #storage: Slot['storage'] | undefined;
   #running: { readonly stop: AbortController; readonly ended: Promise<unknown> } | undefined;
   #clock: ChildProcess | undefined;

@@ -8,7 +8,7 @@ import { startExchange } from '../exchange/main.ts';
 
 export function exchangeCommands(): Command {
   const group = new Command('exchange').description(
-    'Exchange OpenID logins for passes, if the provider cannot bind tokens to devices',
+    'Exchange OpenID logins for access tokens, if the provider cannot bind tokens to devices',
   );
   group
     .command('start')

@@ -34,7 +34,7 @@ export const configSchema = v.strictObject({
     v.strictObject({
       audiences: documented(
         v.optional(v.list(word, 0, 64), []),
-        'Apps may exchange ID tokens whose `aud` is one of these for passes. With an empty list none may.',
+        'Apps may exchange ID tokens whose `aud` is one of these for access tokens. With an empty list none may.',
         "let another application log in as that application's users",
       ),
       maxAgeSeconds: documented(
@@ -62,7 +62,7 @@ export const configSchema = v.strictObject({
   ),
   subjectClaim: documented(
     v.optional(word, 'sub'),
-    "The claim that the nodes' `subjectClaim` names. Passes get it from the ID token.",
+    "The claim that the nodes' `subjectClaim` names. Access tokens get it from the ID token.",
     'keep everybody out',
   ),
   allowAnonymous: documented(
@@ -70,8 +70,12 @@ export const configSchema = v.strictObject({
     'For the anonymous logins of Firebase and Supabase, which anybody can make in any number. `true` lets them create accounts, and `false` refuses them. If it is unset, they can use only accounts that exist.',
     "let strangers use up the tenant's accounts",
   ),
-  audience: documented(word, '`aud` of the passes.', 'keep everybody out'),
-  dataDir: documented(word, 'Folder of the keys that sign passes. The first start makes them.', ANYONE),
+  audience: documented(word, '`aud` of the access tokens.', 'keep everybody out'),
+  dataDir: documented(
+    word,
+    'Folder of the keys that sign access tokens. The first start makes them.',
+    ANYONE,
+  ),
   origins: documented(
     v.optional(v.list(v.url(), 0, 64), []),
     'Web origins whose pages may ask.',

@@ -1,6 +1,7 @@
 /**
- * Binds passes to the client keys of devices, for a provider that cannot do so (DPoP, RFC 9449). A device
- * sends a token request with a proof of its key, and gets a pass for that key. It brings one of two things:
+ * Binds access tokens to the client keys of devices, for a provider that cannot do so (DPoP, RFC 9449). A device
+ * sends a token request with a proof of its key, and gets an access token for that key. It brings one of two
+ * things:
  *
  * - An ID token that its app holds already (RFC 8693). The exchange checks its audience and age.
  * - A code or a refresh token. The exchange asks the provider, and replaces the access token in the answer.
@@ -159,7 +160,7 @@ async function relay(
 const isAnonymous = (claims: JWTPayload): boolean =>
   claims['is_anonymous'] === true || Object(claims['firebase']).sign_in_provider === 'anonymous';
 
-/** @returns why a true ID token gets no pass */
+/** @returns why a true ID token gets no access token */
 function whyUnfit({ subjectClaim, allowAnonymous }: Config, claims: JWTPayload): string | undefined {
   if (isAnonymous(claims) && allowAnonymous === false)
     return 'the login is anonymous, and this exchange has allowAnonymous set to false';
@@ -169,8 +170,8 @@ function whyUnfit({ subjectClaim, allowAnonymous }: Config, claims: JWTPayload):
 }
 
 /**
- * The pass keeps the provider's issuer and subject, so the account id is the same without an exchange. It also
- * keeps how the person signed in, for the nodes' `requiredClaims`.
+ * The access token keeps the provider's issuer and subject, so the account id is the same without an exchange.
+ * It also keeps how the person signed in, for the nodes' `requiredClaims`.
  */
 async function passOf({ config, keys }: Parts, login: JWTPayload, client: string | undefined, jkt: string) {
   const kept = ['sub', config.subjectClaim, 'aal', 'acr', 'amr'].map((claim) => [claim, login[claim]]);

@@ -3,7 +3,7 @@
  *
  *   POST /token                   a token request (RFC 6749, RFC 8693) with a DPoP proof
  *   POST /device                  a device authorization request (RFC 8628), for the provider
- *   GET  /.well-known/jwks.json   the public keys with which nodes verify the passes
+ *   GET  /.well-known/jwks.json   the public keys with which nodes verify the access tokens
  *   GET  /health
  */
 import { createServer } from 'node:http';

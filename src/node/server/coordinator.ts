@@ -292,7 +292,8 @@ export class Coordinator implements CoordinatorPort {
  * @throws `pass-refused`
  */
 function mustBeOf(address: SlotAddress, slot: Id): void {
-  if (slotId(address) !== slot) fail('pass-refused', 'the pass is for another account or way in');
+  if (slotId(address) !== slot)
+    fail('pass-refused', 'the access token is for another account or recovery method');
 }
 
 // Tells a client's first try of an attempt from a repeat. A client asks its coordinator for the status, and

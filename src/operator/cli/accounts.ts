@@ -9,7 +9,7 @@ import { startVaultPage } from '../dev/vault-page/service.ts';
 
 export function accountsCommands(): Command {
   const group = new Command('accounts').description(
-    'The development account service: gives a pass to anyone who asks',
+    'The development account service: gives an access token to anyone who asks',
   );
   group
     .command('start')

@@ -246,7 +246,7 @@ async function showEvents(folder: string, json: true | undefined): Promise<void>
   if (json) return printJson(events);
   if (events.length === 0) return print('Nothing happened to any account since the account service started.');
   printTable(
-    ['TIME', 'PERSON', 'EVENT', 'WAY IN', 'TOLD BY'],
+    ['TIME', 'PERSON', 'EVENT', 'METHOD', 'TOLD BY'],
     events.map(({ time, person, event, way, attempt, skipped, nodes: by }) =>
       [
         new Date(time).toISOString().replace('T', ' ').slice(0, 19),

@@ -47,7 +47,7 @@ export function doctorCommand(): Command {
     .addHelpText(
       'after',
       `
-It changes nothing, and ends with 1 if it finds an error or a missed duty.
+It changes nothing, and exits with code 1 if it finds an error or a missed duty.
 
 Examples:
   holdfast doctor                            # holdfast.yaml: before the ceremony, and of the running fleet after it

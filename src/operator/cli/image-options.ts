@@ -17,7 +17,7 @@ export const withSources = (command: Command): Command =>
     .argument('<release>', 'the archive that "npm run release" built', absolute)
     .option(
       '--add <folder>',
-      "a maker's PKCS#11 client and etc/holdfast-module.json, laid over the root",
+      "a vendor's PKCS#11 client and etc/holdfast-module.json, laid over the root",
       absolute,
     )
     .option('--mirror <url>', 'get the packages there, such as from a snapshot of Debian')

@@ -70,7 +70,7 @@ async function initTpmCustody(options: Options): Promise<void> {
   else if (readKey(file, 'runtime') !== runtime)
     fail('configuration', `${file} exists for another runtime, and was left as it is`);
   print(isThere ? `${file} exists, and was left as it is.` : `Wrote ${file}.`);
-  print('Next: ask the witness and a third party for their offers, and run: holdfast deploy build RELEASE');
+  print('Next: ask the witness and a cosigner for their offers, and run: holdfast deploy build RELEASE');
 }
 
 async function writeMissing(

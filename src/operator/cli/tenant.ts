@@ -25,7 +25,7 @@ interface FreeOptions {
 
 export function tenantCommands(): Command {
   const group = new Command('tenant').description(
-    'Erase an account, or free one that a stranger registered: two people of the tenant sign it',
+    'Erase an account, or reset one that a stranger registered: two people of the tenant sign it',
   );
   group
     .command('key')
@@ -43,20 +43,20 @@ export function tenantCommands(): Command {
   group
     .command('free')
     .description(
-      "sign an act that voids an account's registrations after the waiting time; it opens no backup",
+      "sign an order that voids an account's registrations after the waiting time; it opens no backup",
     )
     .requiredOption('--key <file>', 'the key of the person who signs')
     .requiredOption('--entry <file>', 'the fleet entry')
     .requiredOption('--tenant <name>', 'as in the configuration of the nodes')
     .requiredOption('--issuer <name>', 'as in the configuration of the nodes')
-    .requiredOption('--user <name>', 'whose account: `sub` in the passes')
+    .requiredOption('--user <name>', 'whose account: `sub` in the access tokens')
     .requiredOption(
       '--claim <text>',
       'what `holdfast key --claim` prints on their device; have them read it to you',
     )
     .option(
       '--within <seconds>',
-      'how soon the person must present the act, at most the longest waiting time',
+      'how soon the person must present the order, at most the longest waiting time',
       seconds,
       WEEK_SECONDS,
     )
@@ -64,10 +64,10 @@ export function tenantCommands(): Command {
       'after',
       `
 Examples:
-  holdfast key --claim                             # by the person, on the device that shows the act later
+  holdfast key --claim                             # by the person, on the device that presents the order later
   holdfast tenant free --key ada.key --entry fleet-entry.json --tenant acme --issuer https://login.acme.org \\
-    --user carol --claim claim1qg... >> act
-  holdfast passcode set --new-key --freed act      # by the person, once two have signed`,
+    --user carol --claim claim1qg... >> order
+  holdfast passcode set --new-key --freed order    # by the person, once two have signed`,
     )
     .action(({ key, entry, within, claim, ...whose }: FreeOptions) => {
       const scalar = new Secret(fromBase64url(readSecret(key, '--key').trim()));

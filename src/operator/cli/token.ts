@@ -88,7 +88,7 @@ export function tokenCommands(): Command {
     'after',
     `
 "check" starts a node's token with temporary keys and counters, deposits, guesses, restarts, and removes them. On the token
-of a node it uses that node's keys and only reads its counters, so the node may be running. A SoftHSM is found through softhsm2.conf beside the PIN file, or else through SOFTHSM2_CONF. Ends with 1
+of a node it uses that node's keys and only reads its counters, so the node may be running. A SoftHSM is found through softhsm2.conf beside the PIN file, or else through SOFTHSM2_CONF. Exits with code 1
 when a node could not start with this token.
 
 Examples:

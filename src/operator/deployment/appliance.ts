@@ -16,7 +16,7 @@ import { type Files, RELEASE_KEYS } from './layout.ts';
 import { readPartners } from './logged/partners.ts';
 import { type Release, releaseKeyOf } from './release.ts';
 
-const applianceOf = ({ appliance }: Deployment) => appliance ?? fail('alarm', 'appliances without makers');
+const applianceOf = ({ appliance }: Deployment) => appliance ?? fail('alarm', 'appliances without vendors');
 
 export const vendorsOf = (deployment: Deployment): VendorCertificates =>
   readVendorCertificates(deployment.at(applianceOf(deployment).makers), 'appliance.makers');

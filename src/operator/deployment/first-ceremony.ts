@@ -7,8 +7,14 @@ import type { DeploymentParameters } from '../ceremony/plans/deployment.ts';
 import type { NamedToken } from '../ceremony/plans/kind.ts';
 import type { FirstRoot } from '../ceremony/plans/operator-keys.ts';
 import { applianceFor, hostOf, withCustody } from './appliance.ts';
-import type { HostKeys, Site } from './deployment.ts';
-import { type Deployment, type Keeper, LOGGED_ROLES, RELEASE_ROLE } from './deployment.ts';
+import {
+  type Deployment,
+  type HostKeys,
+  type Keeper,
+  LOGGED_ROLES,
+  RELEASE_ROLE,
+  type Site,
+} from './deployment.ts';
 import type { Release } from './release.ts';
 
 /** Clients that pin the entry keep it for as long as the fleet lives. */

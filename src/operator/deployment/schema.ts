@@ -41,7 +41,7 @@ const token = v.strictObject({
   slot: described(slot, 'The slot of the blank token, if the module has several.'),
   label: described(label, 'The label of the token, if the HSM dictates it.'),
   serial: described(serial, 'The serial number of the token, if several have its label.'),
-  adopt: described(adopt, "For a token that its maker's tool has initialised."),
+  adopt: described(adopt, "For a token that its vendor's tool has initialised."),
 });
 
 /** Of an appliance: that of a site, or with `custody: tpm` that of its spare. */
@@ -89,13 +89,13 @@ const site = v.strictObject({
 
 const logged = v.strictObject({
   witness: described(path, 'The offer.json of the witness, which keeps the log.'),
-  thirdParties: described(v.list(path, 1, 16), 'The offer.json of each third party.'),
+  thirdParties: described(v.list(path, 1, 16), 'The offer.json of each cosigner.'),
   standby: v.optional(
     v.strictObject({
       offer: described(path, 'The offer.json of a standby, which continues the log if the witness is lost.'),
       threshold: described(
         v.optional(v.int(1, 16)),
-        "How many third parties must attest the witness's silence. Default: a majority. With `custody: tpm`, `appliance.cosignerThreshold` takes its place.",
+        "How many cosigners must attest the witness's silence. Default: a majority. With `custody: tpm`, `appliance.cosignerThreshold` takes its place.",
       ),
       silenceSeconds: described(
         v.optional(v.int(1)),
@@ -163,7 +163,7 @@ export const deploymentSchema = v.strictObject({
       ),
       cosignerThreshold: described(
         v.optional(v.int(1, 16), 1),
-        'With `custody: tpm`: how many of the third parties must attest that time.',
+        'With `custody: tpm`: how many of the cosigners must attest that time.',
       ),
       releaseKey: described(
         v.optional(v.nonEmptyText(400)),

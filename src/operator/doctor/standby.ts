@@ -28,7 +28,7 @@ export async function checkStandby(
     report.add(
       'warning',
       'standby',
-      'the root lets it take over sooner, or with fewer third parties, than the hosts demand, so they might never follow it',
+      'the root lets it take over sooner, or with fewer cosigners, than the hosts demand, so they might never follow it',
       'Run "holdfast deploy root", and then "holdfast appliance policy".',
     );
 
@@ -47,7 +47,7 @@ export async function checkStandby(
     report.add(
       'warning',
       'standby',
-      `too few third parties could attest a loss of the witness: ${summary}`,
+      `too few cosigners could attest a loss of the witness: ${summary}`,
       'Each must join with request.json, restart, and reach the witness directly.',
     );
   else report.add('ok', 'standby', summary);

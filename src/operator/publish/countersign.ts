@@ -79,7 +79,7 @@ async function awaitCosignatures(
     if (clock() >= untilMs) {
       const who =
         isRecent(root.witness) && others < thirdParties
-          ? `the third party ${missing.join(' or ')}: it must run and list the log in "witnessed", and the witness must list it in "log.witnesses"`
+          ? `the cosigner ${missing.join(' or ')}: it must run and list the log in "witnessed", and the witness must list it in "log.witnesses"`
           : `the witness ${root.witness.name}`;
       fail('unreachable', `the log has no recent cosignature from ${who}`, {
         witness: isRecent(root.witness),
@@ -90,7 +90,7 @@ async function awaitCosignatures(
     if (!reported)
       report({
         step: 'cosignatures',
-        message: `waiting for cosignatures: ${others} of ${thirdParties} third parties`,
+        message: `waiting for cosignatures: ${others} of ${thirdParties} cosigners`,
       });
     await sleep(POLL_MS);
   }

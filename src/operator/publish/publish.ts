@@ -249,7 +249,7 @@ async function distribute(
     rootExpires: isoTime(roots.latest.expires),
     warnings: [
       ...endingSoon(entry, roots.latest, clock()),
-      ...missing.map((name) => `the third party ${name} has not cosigned in the last week: tell the witness`),
+      ...missing.map((name) => `the cosigner ${name} has not cosigned in the last week: tell the witness`),
     ],
     ...(await deliver(context, bundle)),
   };

@@ -1,5 +1,5 @@
 /**
- * The two files by which a witness or a third party joins a deployment (docs/operate/witness.md). Each sends
+ * The two files by which a witness or a cosigner joins a deployment (docs/operate/witness.md). Each sends
  * the operator an offer, and all get the same request back. Both are public.
  */
 

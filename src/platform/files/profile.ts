@@ -22,7 +22,7 @@ const commonFields = {
    * A certification authority for the nodes' web addresses that the system does not know. For development.
    */
   caFile: v.exactOptional(v.string()),
-  /** What issues passes: an account service that answers at `/login`, or an OpenID provider. */
+  /** What issues access tokens: an account service that answers at `/login`, or an OpenID provider. */
   accounts: v.union([v.url(), openId]),
   /** The address of the web client, which adds and uses passkeys. */
   webClient: v.exactOptional(v.pipe(v.url(), v.regex(/^https?:/i))),
@@ -41,7 +41,7 @@ const overTheAir = v.strictObject({
   /** Nodes to ask first. Later the nodes of the last verified entry are asked too. */
   urls: v.pipe(v.array(v.pipe(v.url(), v.regex(/^https:/i))), v.minLength(1), v.maxLength(64)),
   /**
-   * How many third parties must have cosigned the log. Default one. With none, operator and witness together
+   * How many cosigners must have cosigned the log. Default one. With none, operator and witness together
    * could publish keys that nobody else sees.
    */
   thirdParties: v.exactOptional(v.int(0, 32)),

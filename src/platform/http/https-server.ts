@@ -68,7 +68,7 @@ export function createApp({ proxies, trace }: Pick<HttpsServerOptions, 'proxies'
   return app;
 }
 
-/** The log gets no headers, queries or bodies, so that no pass, PIN or key material can get into it. */
+/** The log gets no headers, queries or bodies, so that no access token, PIN or key material can get into it. */
 function logRequests(trace: Logger): RequestHandler {
   return ({ method, url }, response, next) => {
     const [id, beganMs] = [requestId() ?? '', Date.now()];
@@ -112,8 +112,8 @@ const requireOneHost: RequestHandler = ({ rawHeaders }, _, next) => {
 
 /**
  * Some clients wait before they send a body (RFC 9110, section 10.1.1). They get "100 Continue" only when a
- * route begins to read, after it has checked their pass and the length. The connection then ends, because a
- * client that was refused may still send the body.
+ * route begins to read, after it has checked their access token and the length. The connection then ends,
+ * because a client that was refused may still send the body.
  */
 function continueOnRead(server: Server): void {
   server.on('checkContinue', (request: IncomingMessage, response: ServerResponse) => {

@@ -124,7 +124,8 @@ let wasDelivered = false;
 
 /**
  * Lets the work go on if stdout or stderr cannot be written, as with a log on a full disk. A command whose
- * result is lost does not end with 0. A reader such as `head` may stop early, once it has got something.
+ * result is lost does not exit with code 0. A reader such as `head` may stop early, once it has got
+ * something.
  */
 export function watchOutput(): void {
   wasDelivered = false;

@@ -36,7 +36,7 @@ export const codes = {
   'not-signed': entry(401, 'Sign the exact bytes with the key that is named.'),
   'pass-refused': entry(
     401,
-    'Log in again. A program gets a fresh pass from the account service, and signs with the key that it names.',
+    'Log in again. A program gets a fresh access token from the account service, and signs with the key that it names.',
     'Check the user and the profile that this device was set up with (holdfast setup).',
   ),
   'account-service-away': entry(
@@ -67,7 +67,7 @@ export const codes = {
   'attempt-out-of-range': entry(409, 'Ask for the status and take the next attempt number.'),
   locked: entry(
     423,
-    'All guesses are used up. Use another way in. A new key opens no backup that was made before.',
+    'All guesses are used up. Use another recovery method. A new key opens no backup that was made before.',
   ),
   'not-certified': entry(403, 'Attach votes of a quorum for exactly these bytes.'),
   'share-refused': entry(422, 'The sealed share does not open for this registration: deal new shares.'),
@@ -90,10 +90,13 @@ export const codes = {
     503,
     'A power cut, a replacement or an old copy has put this node’s counts in doubt. The operator runs "holdfast doctor", and may have to resynchronise it ("--resync").',
   ),
-  'passkey-refused': entry(403, 'Ask the passkey again, or use another way in. Nothing was counted.'),
+  'passkey-refused': entry(
+    403,
+    'Ask the passkey again, or use another recovery method. Nothing was counted.',
+  ),
   'passkey-unsuitable': entry(
     422,
-    'Use another passkey, device or browser, or another way in. Nothing was stored in the fleet.',
+    'Use another passkey, device or browser, or another recovery method. Nothing was stored in the fleet.',
   ),
   'token-full': entry(
     507,
@@ -155,8 +158,8 @@ export const codes = {
   ),
   'wrong-passcode': entry(
     403,
-    'Check what you typed, or use another way in. The message says how many guesses are left, and when the next is allowed.',
-    'Check what you typed, or use another way in: a recovery code or a passkey.',
+    'Check what you typed, or use another recovery method. The message says how many guesses are left, and when the next is allowed.',
+    'Check what you typed, or use another recovery method: a recovery code or a passkey.',
   ),
   'not-confirmed': entry(
     409,

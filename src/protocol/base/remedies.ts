@@ -55,7 +55,7 @@ export const REMEDIES = {
   'pin-refused': codes['pin-refused'].next,
   'release-refused': codes['release-refused'].next,
   'database-certificate-ends': 'Renew it, and reload the database: "SELECT pg_reload_conf()".',
-  'entry-ends': 'Run "holdfast operator publish --renew" with the custodians of the release keys.',
+  'entry-ends': 'Run "holdfast operator publish --renew" with the custodians of the entry-signing keys.',
   'root-ends': 'Sign the next root: "holdfast deploy root --renew", or the ceremony "next-root".',
   'shares-missing': 'Run "holdfast operator shares". Bring back or replace the nodes that it names.',
   'records-lost':

@@ -33,7 +33,7 @@ const ROOT_LENGTH_MAX = 64 * 1024;
 /** Maximum length of a request with a candidate. Escaped as JSON, a text may double its length. */
 export const CANDIDATE_BYTES_MAX = 512 * 1024;
 
-/** An entry that the release keys signed, and all roots after the first one, as texts. */
+/** An entry that the entry-signing keys signed, and all roots after the first one, as texts. */
 export const candidate = v.strictObject({
   entry: v.text(ENTRY_LENGTH_MAX),
   roots: v.pipe(v.array(v.text(ROOT_LENGTH_MAX)), v.maxLength(64)),

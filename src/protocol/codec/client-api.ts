@@ -3,7 +3,7 @@
  * use these schemas, and docs/openapi.json is made from them. They refuse unknown members of requests, and
  * bound every length before decoding.
  *
- *   POST /v1/<operation>     Authorization: Bearer <pass>
+ *   POST /v1/<operation>     Authorization: Bearer <access token>
  *   GET  /v1/fleet           the fleet entry's line
  */
 
@@ -32,7 +32,7 @@ import {
   withdrawals,
 } from './values.ts';
 
-/** Maximum length of a pass, which is a JWT. */
+/** Maximum length of an access token, which is a JWT. */
 export const PASS_LENGTH_MAX = 4096;
 /** Maximum length of a public request. An activation with all votes takes less than half of it. */
 export const PUBLIC_BODY_BYTES_MAX = 64 * 1024;
@@ -47,7 +47,10 @@ export const ACCEPTS_CHAINS = 'application/json; chains=1';
 /** The same for a client that also follows the withdrawal of a spare. */
 export const ACCEPTS_WITHDRAWALS: string = `${ACCEPTS_CHAINS}; withdrawals=1`;
 
-/** The way in, for the account that the pass names, and the client key, whose thumbprint the pass names. */
+/**
+ * The recovery method, for the account that the access token names, and the client key, whose thumbprint the
+ * access token names.
+ */
 const caller = { way: wayIn, clientKey: point };
 /** Adds a client/request statement, which the client key signs. */
 const authorised = { ...caller, request: signedStatement };

@@ -16,12 +16,12 @@ const ready = v.strictObject({ ...readiness.entries, standing: readiness.entries
 
 const SUMMARIES: Readonly<Record<(typeof publicOperations)[number], string>> = {
   status:
-    "Every reachable node's counters of one way in, signed over the request's nonce; and the registration in force.",
+    "Every reachable node's counters of one recovery method, signed over the request's nonce; and the registration in force.",
   register: 'Votes of the nodes for a registration, each after its share opened in its token.',
   activate: 'Puts a registration that a quorum voted for in force.',
   attempt: 'One guess: counted by a quorum, then answered.',
   confirm: 'Tells the nodes that a guess was right: the guesses are refilled.',
-  cancel: 'Objects to an announced registration with the unlock key of any way in of the account.',
+  cancel: 'Objects to an announced registration with the unlock key of any recovery method of the account.',
   events: "The account's latest events as each node recorded them.",
   wait: "How long until each node counts the next guess, signed over the request's nonce.",
   owners:
@@ -106,7 +106,7 @@ function publicationPaths(): object {
       post: {
         operationId: 'signEntry',
         summary:
-          'A fleet entry signed by the release keys, for the signature of this node if it tells the truth about it.',
+          'A fleet entry signed by the entry-signing keys, for the signature of this node if it tells the truth about it.',
         requestBody: { required: true, content: content(candidate) },
         responses: answers('The statement node/fleet-entry.', nodeStatement),
       },
@@ -194,7 +194,8 @@ export function openApi(): object {
           type: 'http',
           scheme: 'bearer',
           bearerFormat: 'JWT',
-          description: "The account service's pass; it names the client key by its thumbprint (cnf.jkt).",
+          description:
+            "The account service's access token; it names the client key by its thumbprint (cnf.jkt).",
         },
       },
       responses: {

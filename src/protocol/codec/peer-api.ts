@@ -1,7 +1,7 @@
 /**
  * The bodies that nodes exchange through the peer listener (POST /peer/v1/<operation>). A request for a
- * member carries the client's pass and signed request, so that every node checks both itself and need not
- * trust the coordinator.
+ * member carries the client's access token and signed request, so that every node checks both itself and need
+ * not trust the coordinator.
  */
 
 import * as v from '../base/schema.ts';
@@ -44,7 +44,10 @@ const authorised = {
   request: signedStatement,
 };
 
-/** `MemberRequest` of quorum/requests.ts in JSON. The caller is given by pass, way in and client key. */
+/**
+ * `MemberRequest` of quorum/requests.ts in JSON. The caller is given by access token, recovery method and
+ * client key.
+ */
 export const peerRequest = v.variant('op', [
   v.strictObject({ op: v.literal('status'), ...authorised }),
   v.strictObject({ op: v.literal('wait'), ...authorised }),

@@ -64,7 +64,7 @@ export function signReset(
   return lines.join('');
 }
 
-/** The order by which two people of the tenant free an account. */
+/** The order by which two people of the tenant reset an account. */
 export interface ResetOrder {
   /**
    * Selects the statements for one fleet.
@@ -89,7 +89,7 @@ export function parseResetOrder(text: string): ResetOrder {
   const all = text
     .split('\n')
     .filter((line) => line.trim() !== '')
-    .map((line) => decodeText(signedStatement, line, "a line of the tenant's act"));
+    .map((line) => decodeText(signedStatement, line, "a line of the tenant's signed order"));
   return {
     statementsFor(fleet) {
       const own = all.filter(({ bytes }) => decodeMessage('tenant/free', bytes).fleet === fleet);

@@ -48,7 +48,7 @@ export const tokenKind = v.strictObject({
 });
 
 /**
- * A statement that the token's maker signed about the sealing key. `digest` is the SHA-256 of the file at
+ * A statement that the token's vendor signed about the sealing key. `digest` is the SHA-256 of the file at
  * `url`.
  */
 export const attestation = v.strictObject({ format: word, digest: id, url: v.url(255) });

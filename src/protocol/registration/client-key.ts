@@ -1,6 +1,6 @@
 /**
- * The client key. It signs every request, so a stolen pass alone is useless. A pass names it by its
- * thumbprint (RFC 7800, with `cnf.jkt` of RFC 9449).
+ * The client key. It signs every request, so a stolen access token alone is useless. An access token names it
+ * by its thumbprint (RFC 7800, with `cnf.jkt` of RFC 9449).
  */
 import { type Id, toBase64url, utf8 } from '../base/bytes.ts';
 import { decodePoint, encodeUncompressed } from '../oprf/point.ts';
@@ -15,7 +15,7 @@ export interface PublicJwk {
 }
 
 /**
- * The JWK of the client key, for the account service that issues passes.
+ * The JWK of the client key, for the account service that issues access tokens.
  * @param publicKey 33 bytes, compressed
  * @returns the members that RFC 7638 needs for the thumbprint
  * @throws `malformed` unless `publicKey` is a point

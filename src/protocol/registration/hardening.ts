@@ -1,5 +1,5 @@
 /**
- * Derives the keys of one way in from an OPRF output:
+ * Derives the keys of one recovery method from an OPRF output:
  *
  *   OPRF output --Argon2id (kdf.ts), or nothing--> HKDF-SHA256 (RFC 5869) with the registration's salt
  *     info "holdfast/v1/encryption"   32 bytes   encrypts the secret (secretbox.ts)

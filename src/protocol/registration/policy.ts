@@ -11,8 +11,8 @@ import type { WayKind } from './slot.ts';
  */
 export const PASSCODE_GUESSES_MAX = 10;
 /**
- * For ways in of at least 128 random bits, which nobody can guess. Nodes limit their rate and never erase
- * them.
+ * For recovery methods of at least 128 random bits, which nobody can guess. Nodes limit their rate and never
+ * erase them.
  */
 export const UNLIMITED_GUESSES = 0x7fff_ffff;
 const YEAR_SECONDS = 365 * 86_400;

@@ -1,5 +1,5 @@
 /**
- * The registration that a client deposits for one way in and one generation. Nodes never learn the secret in
+ * The registration that a client deposits for one recovery method and one generation. Nodes never learn the secret in
  * it.
  *
  *   registration = u16 length | core | n x share
@@ -84,7 +84,7 @@ export type Core = ReturnType<(typeof core)['read']>;
 /** A sealed share, or only its hash after the share was dropped. */
 export type Share = SealedShare | { readonly hash: Id };
 
-/** A key as the fleet keeps it under one way in. `core` has its policy and its public owner key. */
+/** A key as the fleet keeps it under one recovery method. `core` has its policy and its public owner key. */
 export interface Registration {
   readonly core: Core;
   readonly shares: readonly Share[];

@@ -1,6 +1,6 @@
 /**
- * Encrypts the 32-byte backup key under one way in. The result has 80 bytes for every way in, so it does not
- * show which kind it is:
+ * Encrypts the 32-byte backup key under one recovery method. The result has 80 bytes for every recovery
+ * method, so it does not show which kind it is:
  *
  *   commitment (32) || ChaCha20-Poly1305 (RFC 8439) ciphertext (32) and tag (16)
  *

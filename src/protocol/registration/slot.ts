@@ -1,6 +1,6 @@
 /**
- * Slots. An account may have several ways in, and each has a slot with its own key, shares and counters. So a
- * locked passcode does not affect the recovery code.
+ * Slots. An account may have several recovery methods, and each has a slot with its own key, shares and
+ * counters. So a locked passcode does not affect the recovery code.
  *
  *   account id = SHA-256( u8 length | "holdfast/v1/account" | text namespace | text issuer | text subject )
  *   slot id    = SHA-256( u8 length | "holdfast/v1/slot" | text tenant | 32 account id | u8 kind | bytes name )
@@ -20,7 +20,7 @@ export type WayKind = ReturnType<(typeof kind)['read']>;
  * other kinds.
  */
 export const wayIn = struct({ kind, name: bytes(32) });
-/** A way in of an account: `PASSCODE`, `RECOVERY_CODE`, or one of its passkeys. */
+/** A recovery method of an account: `PASSCODE`, `RECOVERY_CODE`, or one of its passkeys. */
 export type WayIn = ReturnType<(typeof wayIn)['read']>;
 
 /**
@@ -30,9 +30,9 @@ export type WayIn = ReturnType<(typeof wayIn)['read']>;
 export const PASSKEYS_MAX = 8;
 
 /**
- * Checks the name of a way in. An account has a few passkeys, and one slot of each other kind. (Attack: if
- * they had other names, one login could make any number of slots, and each takes room in every token for
- * good.)
+ * Checks the name of a recovery method. An account has a few passkeys, and one slot of each other kind.
+ * (Attack: if they had other names, one login could make any number of slots, and each takes room in every
+ * token for good.)
  * @throws `malformed`
  */
 export function checkWayIn({ kind, name }: WayIn): void {
@@ -44,14 +44,14 @@ export function checkWayIn({ kind, name }: WayIn): void {
     fail('malformed', `an account has ${PASSKEYS_MAX} places for passkeys, from 0`, { got: index });
 }
 
-/** The way in with a passcode. It allows ten guesses, and then it is locked for good. */
+/** The recovery method with a passcode. It allows ten guesses, and then it is locked for good. */
 export const PASSCODE: WayIn = { kind: 'passcode', name: new Uint8Array() };
-/** The way in with a recovery code. Nobody can guess the code, so it is never locked. */
+/** The recovery method with a recovery code. Nobody can guess the code, so it is never locked. */
 export const RECOVERY_CODE: WayIn = { kind: 'recovery-code', name: new Uint8Array() };
 
-/** The way in with the help of recovery contacts. Nodes answer there only after a waiting time. */
+/** The recovery method with the help of recovery contacts. Nodes answer there only after a waiting time. */
 export const CONTACTS: WayIn = { kind: 'contacts', name: new Uint8Array() };
-/** The slot with the app's own secrets. It opens nothing, but is moved and deleted like a way in. */
+/** The slot with the app's own secrets. It opens nothing, but is moved and deleted like a recovery method. */
 export const SECRETS: WayIn = { kind: 'secrets', name: new Uint8Array() };
 /**
  * The slot with the account's earlier backup keys. It is not among `ALL_WAYS`, and gives no authority: clients
@@ -62,21 +62,21 @@ export const KEY_HISTORY: WayIn = { kind: 'key-history', name: new Uint8Array() 
 /** Tells whether a slot only carries data. Nodes answer no guess there. */
 export const isDataSlot = ({ kind }: WayIn): boolean => kind === 'secrets' || kind === 'key-history';
 
-/** The ways in that a person types. Only these can be registered without the owner key. */
+/** The recovery methods that a person types. Only these can be registered without the owner key. */
 export const SINGLE_WAYS: readonly WayIn[] = [PASSCODE, RECOVERY_CODE];
 
-/** The ways in for passkeys. */
+/** The recovery methods for passkeys. */
 export const PASSKEYS: readonly WayIn[] = Array.from({ length: PASSKEYS_MAX }, (_, i) => ({
   kind: 'passkey',
   name: Uint8Array.of(i),
 }));
 
-/** All ways in that an account can have, and `SECRETS`. The account alone determines their slots. */
+/** All recovery methods that an account can have, and `SECRETS`. The account alone determines their slots. */
 export const ALL_WAYS: readonly WayIn[] = [...SINGLE_WAYS, ...PASSKEYS, CONTACTS, SECRETS];
 
 /**
- * The address of a slot: tenant, account and way in. A tenant is the organisation whose account service
- * issues the passes.
+ * The address of a slot: tenant, account and recovery method. A tenant is the organisation whose account
+ * service issues the access tokens.
  */
 export const slotAddress = struct({ tenant: text(64), account: id, way: wayIn });
 export type SlotAddress = ReturnType<(typeof slotAddress)['read']>;

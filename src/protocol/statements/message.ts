@@ -205,7 +205,7 @@ const shapes = {
     replacement: point,
   },
   /**
-   * Two people of the tenant free an account: its registrations count for nothing once the tenant's longest
+   * Two people of the tenant reset an account: its registrations count for nothing once the tenant's longest
    * waiting time is over. It must be announced before `until` (seconds since 1970). It serves only
    * registrations that `owner` approves, a key of the owner's device. Each of the two signs with their own
    * key.
@@ -228,12 +228,12 @@ const shapes = {
   'owner/approve': slotHead,
   /**
    * The announced registration must never come into force. Signed by the owner key, or by the unlock key of
-   * any way in of the account.
+   * any recovery method of the account.
    */
   'unlock/cancel': { ...slotHead, bySlot: id },
   /**
-   * A request of the client that a pass names. `body` is the SHA-256 of the operation's parameters. `expiry`
-   * is in seconds since 1970.
+   * A request of the client that an access token names. `body` is the SHA-256 of the operation's parameters.
+   * `expiry` is in seconds since 1970.
    */
   'client/request': { operation, ...slotHead, attempt: u32, body: id, nonce, expiry: u64 },
 } as const;

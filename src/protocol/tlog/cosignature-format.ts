@@ -1,6 +1,6 @@
 /**
  * Cosignatures of checkpoints (c2sp.org/tlog-cosignature). A cosigner states that at this time the checkpoint
- * has the largest consistent tree that it has seen of this log. The witness, the operator and third parties
+ * has the largest consistent tree that it has seen of this log. The witness, the operator and cosigners
  * cosign. The signature line holds u64 seconds | signature. With a key of type 0x04, the Ed25519 signature is
  * of these bytes:
  *

@@ -1,7 +1,7 @@
 /**
  * Verifier keys of signed notes (c2sp.org/signed-note, "Verifier keys"). Holdfast uses three types: 0x01 for
- * Ed25519 notes (logs and release keys), and for cosignatures with a time (c2sp.org/tlog-cosignature) 0x04
- * with Ed25519 and 0x06 with ML-DSA-44. Roots allow ML-DSA-44 only to third parties, because tokens cannot
+ * Ed25519 notes (logs and entry-signing keys), and for cosignatures with a time (c2sp.org/tlog-cosignature)
+ * 0x04 with Ed25519 and 0x06 with ML-DSA-44. Roots allow ML-DSA-44 only to cosigners, because tokens cannot
  * sign with it.
  *
  *   <name>+<key id, 8 hex digits>+<base64( type | public key )>

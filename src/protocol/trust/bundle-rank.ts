@@ -2,7 +2,7 @@
  * Decides which of two verified bundles is newer. Clients use the newest bundle, and nodes serve it.
  *
  * The later entry wins. For the same entry, the larger tree wins, and then the later cosignatures, the
- * operator's first. If these are equal, the bundle with more third parties and roots wins. (Attack: anybody
+ * operator's first. If these are equal, the bundle with more cosigners and roots wins. (Attack: anybody
  * may offer a bundle to a node. Somebody removes from one everything that this node does not need, so that it
  * serves a bundle that clients refuse.)
  */
@@ -18,7 +18,7 @@ export interface Rank {
   readonly entry: Id;
   /**
    * Compared from the left; the first difference decides: size of the tree, cosignature times of operator and
-   * witness, number of third parties, number of roots.
+   * witness, number of cosigners, number of roots.
    */
   readonly marks: readonly number[];
 }

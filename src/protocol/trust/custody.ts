@@ -16,7 +16,7 @@ export function custodiesOf(fleet: EntryFleet, node: EntryNode) {
     .map((token) => custodyOf(fleet, token));
 }
 
-/** Finds a node for which the entry lists custodians, a way back, or a wait of less than a week. */
+/** Finds a node for which the entry lists custodians, residual access, or a wait of less than a week. */
 export function checkTpmCustody(fleet: EntryFleet): RuleResult {
   const open = fleet.nodes.find((node) =>
     custodiesOf(fleet, node).some((one) => !one || one.waysBack.length > 0 || one.waitSeconds < WAIT_SECONDS),

@@ -49,10 +49,10 @@ export function checkReleaseSignatures(
 ): Passed<true> {
   const signers = release.keys.filter((one) => isSignedByWith(note, one, ed25519)).map(({ name }) => name);
   const evidence = { got: signers.length, expected: release.threshold, signers: signers.join(', ') };
-  if (signers.length < release.threshold) failCheck('too few release keys signed the entry', evidence);
+  if (signers.length < release.threshold) failCheck('too few entry-signing keys signed the entry', evidence);
   return {
     value: true,
-    words: `The operator released the entry: ${signers.length} of its release keys signed.`,
+    words: `The operator released the entry: ${signers.length} of its entry-signing keys signed.`,
     evidence,
   };
 }
@@ -164,7 +164,7 @@ export function checkSimulated(
   if (names.length === 0)
     return { value: true, words: 'No node of the fleet keeps its keys in a simulated token.' };
   const evidence = { nodes: names.join(', ') };
-  // No maker attests such a token. Only the witness, by its signature under the root, says that the hosts are real.
+  // No vendor attests such a token. Only the witness, by its signature under the root, says that the hosts are real.
   if (root?.custody?.includes(fleet.fleet.id) && simulatedNodes(fleet, true).length === 0) {
     const words = `there is no HSM at ${evidence.nodes}: the keys are in software, on disks that only a TPM unlocks`;
     if (!allowTpmOnly && !allowSimulated)

@@ -34,9 +34,9 @@ export function checkValidity({ validFrom, validUntil }: FleetEntry, nowMs: numb
 
 /**
  * `nodes`, within one entry: at least a quorum of an active fleet's nodes signs now. (Attack: somebody with
- * the release keys and old signatures of the nodes publishes a fleet that is gone or compromised, and people
- * register there.) In a retiring fleet any number may be absent, because nobody registers there, and people
- * who recover have its keys from their backups.
+ * the entry-signing keys and old signatures of the nodes publishes a fleet that is gone or compromised, and
+ * people register there.) In a retiring fleet any number may be absent, because nobody registers there, and
+ * people who recover have its keys from their backups.
  */
 export function checkPresent(listed: EntryFleet): RuleResult {
   const { fleet, nodes, state } = listed;

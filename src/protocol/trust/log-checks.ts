@@ -62,8 +62,8 @@ export function checkCosignature(
 }
 
 /**
- * @returns the times of different third parties, the latest first, but those from the future last. (Attack:
- *   one third party dates its cosignature ahead, and nobody can register although enough others cosigned.)
+ * @returns the times of different cosigners, the latest first, but those from the future last. (Attack:
+ *   one cosigner dates its cosignature ahead, and nobody can register although enough others cosigned.)
  */
 export function checkThirdParties(
   { checkpoint }: Included,
@@ -78,11 +78,11 @@ export function checkThirdParties(
   const missing = thirdParties.flatMap(({ name }, i) => (all[i] === undefined ? name : [])).join(', ');
   const evidence = { got: times.length, expected: wanted };
   if (times.length < wanted)
-    failCheck('too few third parties cosigned the log', { ...evidence, ...(missing && { missing }) });
-  if (wanted === 0) return { value: times, words: 'No third party is required.', evidence };
+    failCheck('too few cosigners signed the log', { ...evidence, ...(missing && { missing }) });
+  if (wanted === 0) return { value: times, words: 'No cosigner is required.', evidence };
   return {
     value: times,
-    words: `Third parties that are neither operator nor witness cosigned the log: ${times.length}.`,
+    words: `Cosigners that are neither operator nor witness signed the log: ${times.length}.`,
     evidence,
   };
 }
@@ -90,7 +90,7 @@ export function checkThirdParties(
 /**
  * The log must not shrink or change.
  * @param consistency a proof from the seen tree to this one, if the caller fetched it from the log's tiles.
- *   Without it, the cosignatures of the witness and the third parties vouch that a larger tree contains the
+ *   Without it, the cosignatures of the witness and the cosigners vouch that a larger tree contains the
  *   seen one.
  */
 export function checkLogConsistency(

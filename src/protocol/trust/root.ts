@@ -26,7 +26,7 @@ import {
 } from '../tlog/vkey.ts';
 import type { Spread } from './spread.ts';
 
-/** Enough for 32 third parties with ML-DSA-44. */
+/** Enough for 32 cosigners with ML-DSA-44. */
 export const ROOT_BYTES_MAX = 96 * 1024;
 
 const id = v.custom<Id>(
@@ -81,7 +81,7 @@ const metadata = v.strictObject({
 
 type Signed = v.Output<typeof metadata>['signed'];
 
-/** The keys of operator, witness, log and third parties, as a `root.json` names them. */
+/** The keys of operator, witness, log and cosigners, as a `root.json` names them. */
 export interface Root {
   readonly version: number;
   /** Milliseconds since 1970. */
@@ -189,7 +189,7 @@ function keyOf({ keys }: Signed, keyId: Id): Uint8Array {
 
 function vkeyOf(text: string, ...types: readonly VkeyType[]): Vkey {
   const read = parseVkey(text);
-  // A third party chooses its own name, and `holdfast log policy` must print it unchanged.
+  // A cosigner chooses its own name, and `holdfast log policy` must print it unchanged.
   if (escapeInvisible(read.name) !== read.name)
     fail('malformed', 'root.json: a name has control or format characters', { name: read.name });
   const expected = types.map((type) => `0x0${type}`).join(' or ');
@@ -225,17 +225,17 @@ function checkRules(root: Root, signed: Signed): void {
     fail('malformed', 'root.json: two keys have one name and id');
   // Clients count keys. A witness may have one key of each type under its name, and must not count twice.
   if (new Set(root.thirdParties.map(({ name }) => name)).size !== root.thirdParties.length)
-    fail('malformed', 'root.json: two third parties have the same name: list one key of each');
+    fail('malformed', 'root.json: two cosigners have the same name: list one key of each');
   checkRoles(signed, release, keys);
 }
 
-/** Other TUF clients read the release keys from the roles, so these must agree with `holdfast`. */
+/** Other TUF clients read the entry-signing keys from the roles, so these must agree with `holdfast`. */
 function checkRoles({ roles, keys: listed }: Signed, release: Root['release'], rootKeys: Root['keys']): void {
   const expected = release.keys.map((one) => tufKeyId(one.key)).sort();
   for (const name of ['timestamp', 'snapshot', 'targets'] as const) {
     const { keyids, threshold } = roles[name];
     if (threshold !== release.threshold || [...keyids].sort().join() !== expected.join())
-      fail('malformed', `root.json: the role ${name} must name the release keys and their threshold`);
+      fail('malformed', `root.json: the role ${name} must name the entry-signing keys and their threshold`);
   }
   const named = new Set([...expected, ...rootKeys.keys()]);
   if (Object.keys(listed).length !== named.size || !Object.keys(listed).every((one) => named.has(one as Id)))

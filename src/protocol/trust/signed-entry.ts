@@ -1,10 +1,10 @@
 /**
  * Signed entries, which are the leaves of the log. A signed entry is a note whose text is the fleet entry's
- * line with a line feed (docs/spec/transparency.md, "Signed entry"). Release keys sign the text. Each node signs a
- * statement `node/fleet-entry` with the entry's digest, and its signature line has the name `<node
- * name>.<fleet id>`. For an absent node the note has its signature under an earlier entry, whose digest this
- * entry gives. The statement also names the fleet, whose id is the hash of all its keys, so it counts only
- * for these keys. A replaced node has two lines: the last one of its first token, and that of its successor.
+ * line with a line feed (docs/spec/transparency.md, "Signed entry"). Entry-signing keys sign the text. Each node
+ * signs a statement `node/fleet-entry` with the entry's digest, and its signature line has the name `<node
+ * name>.<fleet id>`. For an absent node the note has its signature under an earlier entry, whose digest this entry
+ * gives. The statement also names the fleet, whose id is the hash of all its keys, so it counts only for these
+ * keys. A replaced node has two lines: the last one of its first token, and that of its successor.
  *
  *   key id of a node = SHA-256( name | 0x0A | 0xff | "holdfast/v1/node/fleet-entry" | 33 identity key )[:4]
  *
@@ -51,7 +51,7 @@ export function parseSignedEntry(text: string): SignedEntry {
   return { entry, note, text, leaf };
 }
 
-/** The text that release keys sign. */
+/** The text that entry-signing keys sign. */
 export function entryText({ line }: FleetEntry): string {
   return `${line}\n`;
 }
@@ -93,7 +93,7 @@ export function makeSignedEntry(entry: FleetEntry, signatures: readonly NoteSign
 }
 
 /**
- * Returns the release keys that signed the entry.
+ * Returns the entry-signing keys that signed the entry.
  * @throws `not-signed` if a signature of one of them does not verify
  */
 export function releaseSigners({ note }: SignedEntry, keys: readonly Vkey[]): readonly Vkey[] {

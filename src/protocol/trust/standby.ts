@@ -17,7 +17,7 @@ export const standbySchema = v.strictObject({
   /** The vkeys that take the place of the root's `log` and `witness`. */
   log: v.text(400),
   witness: v.text(400),
-  /** How many of the root's third parties must attest a silence, and of what length. */
+  /** How many of the root's cosigners must attest a silence, and of what length. */
   threshold: v.int(1, 32),
   silenceSeconds: v.int(1),
 });
@@ -62,7 +62,7 @@ export function draftTakeover(root: Root): Root {
   const standbyId = rootKeyId(standby);
   if (root.keys.has(standbyId)) fail('malformed', "root.json: the standby's root key is on a side already");
   if (standby.threshold > root.thirdParties.length)
-    fail('malformed', "root.json: the standby's threshold exceeds the number of third parties");
+    fail('malformed', "root.json: the standby's threshold exceeds the number of cosigners");
 
   const { holdfast_standby: _, ...signed } = JSON.parse(root.text).signed;
   const { [witnessIdOf(root)]: __, ...keys } = signed.keys;

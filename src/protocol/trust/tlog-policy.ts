@@ -1,19 +1,19 @@
 /**
  * Writes what this project demands of a checkpoint as a policy that other tools read (c2sp.org/tlog-policy):
- * the log's signature, and cosignatures of the witness, the operator and some third parties. A policy says
+ * the log's signature, and cosignatures of the witness, the operator and some cosigners. A policy says
  * nothing about how fresh they must be.
  */
 import { fail } from '../base/errors.ts';
 import type { Root } from './root.ts';
 
 /**
- * @param wanted how many third parties must have cosigned
+ * @param wanted how many cosigners must have cosigned
  * @returns the text of a policy file
- * @throws `malformed` if the roots name fewer third parties
+ * @throws `malformed` if the roots name fewer cosigners
  */
 export function policyOf({ log, witness, operator, thirdParties, version }: Root, wanted: number): string {
   if (wanted > thirdParties.length)
-    fail('malformed', 'the roots name fewer third parties', { got: thirdParties.length, expected: wanted });
+    fail('malformed', 'the roots name fewer cosigners', { got: thirdParties.length, expected: wanted });
   const others = thirdParties.map(({ text }, i) => [`third-party-${i + 1}`, text] as const);
   const lines = [
     `# From version ${version} of root.json`,

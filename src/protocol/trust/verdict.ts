@@ -32,7 +32,7 @@ import { type Seen, viewOf } from './seen.ts';
 /** The requirements of a client that may vary. */
 export interface Policy {
   /**
-   * How many different third parties must have cosigned. Clients use one by default. With none, operator and
+   * How many different cosigners must have cosigned. Clients use one by default. With none, operator and
    * witness together could publish keys that nobody else sees.
    */
   readonly thirdParties: number;

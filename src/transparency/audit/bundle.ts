@@ -44,7 +44,7 @@ export interface BundleAudit {
 /** What even a good bundle does not prove. Show this with the findings. */
 export const BUNDLE_PROVES_NOT: readonly string[] = [
   'that a node runs the code it names: each node reports its own measurement, and a compromised node can report anything. Fewer compromised nodes than the threshold still learn nothing of any key.',
-  'that a security module does what its maker says. The attestation, where the entry names one, is as good as its maker.',
+  'that a security module does what its vendor says. The attestation, where the entry names one, is as good as its vendor.',
   'that the operators and regions named in the entry are independent of each other: the witness checked only that the names differ.',
   'that the organisations that sign are honest: together they could show you a log made for you alone. Compare the keys with other people.',
   'that nobody guesses your passcode: a thief who signs in as you has ten tries. Choose a long passcode.',

@@ -26,7 +26,7 @@ const ADOPTED =
 
 const daysOf = (seconds: number): string => `${+(seconds / 86_400).toFixed(2)} days`;
 
-/** @returns nothing if the entry lists no way back, and a wait of at least a week */
+/** @returns nothing if the entry lists no residual access, and a wait of at least a week */
 export function openersOf(held: EntryCustody | undefined): string[] {
   if (held === undefined) return ['custodians'];
   const early = held.waitSeconds < WAIT_SECONDS ? [`an image after only ${daysOf(held.waitSeconds)}`] : [];
@@ -107,7 +107,8 @@ export function auditHeld(
     (held.gate === undefined || held.gate.witness === listed.witness) &&
     held.storage === listed.storage &&
     held.waysBack.every((way) => listed.waysBack.includes(way));
-  if (!isTrue) return found('bad', 'Its host holds another token, or on other terms, than the entry says.');
+  if (!isTrue)
+    return found('bad', 'Its host holds another token, or has another sealed policy, than the entry says.');
   const hidden = unpublished(fleet, node, held);
   if (hidden !== undefined) return found('bad', `Its host has ${hidden}.`);
   const notes = [

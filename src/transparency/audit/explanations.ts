@@ -29,7 +29,7 @@ const CHECKS: Readonly<Record<CheckName, Meaning>> = {
     provesNot: 'That this deployment is the one you want.',
   },
   release: {
-    means: 'Enough release keys of the operator signed this entry.',
+    means: 'Enough entry-signing keys of the operator signed this entry.',
     provesNot: 'That the operator is honest: the checks below do not depend on it.',
   },
   nodes: {
@@ -51,9 +51,9 @@ const CHECKS: Readonly<Record<CheckName, Meaning>> = {
     provesNot: 'That the operator is honest.',
   },
   'third-parties': {
-    means: 'A third party, neither operator nor witness, saw that this log only grew.',
+    means: 'A cosigner, neither operator nor witness, saw that this log only grew.',
     provesNot:
-      'That the third party is independent of the operator and the witness. Third parties do not check what the entries say.',
+      'That the cosigner is independent of the operator and the witness. Cosigners do not check what the entries say.',
   },
   sequence: {
     means: 'You are not shown an older entry than you saw before.',

@@ -1,8 +1,8 @@
 /**
  * Replays the entries of a log in order, with the rules by which its witness should have admitted them: form,
- * namespace, signatures of release keys and nodes, the link to the previous entry, every key in one place for
- * ever, and no fleet dropped. The witness also fetched evidence, attestations and code. The entry names these
- * files.
+ * namespace, signatures of entry-signing keys and nodes, the link to the previous entry, every key in one
+ * place for ever, and no fleet dropped. The witness also fetched evidence, attestations and code. The entry
+ * names these files.
  *
  * An entry may be signed under any root of the chain, but not under an older one than the previous entry.
  */
@@ -112,7 +112,7 @@ export class Replay {
     return [...results, falseSignature, this.#violationOf(() => this.#nodes(signed))];
   }
 
-  /** Checks release keys and spread under the oldest root that admits both, or else at least the former. */
+  /** Checks entry-signing keys and spread under the oldest root that admits both, or else at least the former. */
   #underRoots(signed: SignedEntry): readonly RuleResult[] {
     const spreadUnder = ({ spread }: Root) =>
       signingFleets(signed.entry).flatMap((fleet) => checkSpread(fleet, spread) ?? []);
@@ -123,7 +123,7 @@ export class Replay {
     if (root === undefined)
       return [
         ...spreadUnder(this.#newest),
-        { words: 'too few release keys of any root signed the entry', evidence: {} },
+        { words: 'too few entry-signing keys of any root signed the entry', evidence: {} },
       ];
     this.#root = this.#roots.indexOf(root);
     return spreadUnder(root);

@@ -122,7 +122,7 @@ function cosigners(note: Note, { witness, operator, thirdParties }: Root): reado
   };
   const others = numbered(
     'third-party',
-    // OpenSSL verifies ML-DSA only since 3.5, so the commands leave out the other third parties.
+    // OpenSSL verifies ML-DSA only since 3.5, so the commands leave out the other cosigners.
     thirdParties.filter(({ type }) => type === COSIGNATURE_KEY).flatMap((vkey) => by('', vkey)),
   );
   return [

@@ -39,7 +39,7 @@ const longVkey = v.nonEmptyText(VKEY_LENGTH_MAX);
 
 const DENY = 'deny service at this witness';
 const SEE = 'see who reads and when, and deny service at this witness';
-const ALONE = 'sign checkpoints as this witness. Clients accept none without the operator and a third party';
+const ALONE = 'sign checkpoints as this witness. Clients accept none without the operator and a cosigner';
 
 const ROOT = 'sign roots as this witness. None is valid without the operator';
 
@@ -101,7 +101,7 @@ const operatorListener = v.strictObject({
   clients: documented(
     v.optional(v.list(digest, 0, 16), []),
     "Who may submit: SHA-256 of the SubjectPublicKeyInfo of each of the operator's TLS keys, in hex. `join` adds it.",
-    'submit entries, which count only if the release keys signed them',
+    'submit entries, which count only if the entry-signing keys signed them',
   ),
   connectionsMax: documented(v.optional(count, 64), 'Connections at one time.', DENY),
 });
@@ -146,8 +146,8 @@ const log = v.strictObject({
   operator: operatorListener,
   witnesses: documented(
     v.optional(v.list(otherWitness, 0, 16), []),
-    'Third parties to ask for cosignatures: `vkey`, `url` (submission prefix), `mirror` (true if it takes the entries too) and, in development, `authorityFile` (TLS authority).',
-    'leave checkpoints without third parties. Clients refuse those',
+    'Cosigners to ask for cosignatures: `vkey`, `url` (submission prefix), `mirror` (true if it takes the entries too) and, in development, `authorityFile` (TLS authority).',
+    'leave checkpoints without cosigners. Clients refuse those',
   ),
   measurements: documented(
     v.optional(v.list(digest, 0, 256)),
@@ -156,7 +156,7 @@ const log = v.strictObject({
   ),
   attestationRoots: documented(
     v.optional(v.list(v.strictObject({ format: word, file: word }), 0, 16), []),
-    "Makers' roots, for attestations that are chains of X.509: `format`, as entries name it, and `file`, in PEM. For other formats the witness checks only that the attestation contains the key.",
+    "Vendors' roots, for attestations that are chains of X.509: `format`, as entries name it, and `file`, in PEM. For other formats the witness checks only that the attestation contains the key.",
     'pass off a software key as one in an HSM. Everybody can see it in the log, with its attestation',
   ),
   evidenceAuthorityFile: documented(
@@ -177,12 +177,12 @@ const log = v.strictObject({
   evidenceLimitMs: documented(v.optional(ms, 60_000), 'Time to fetch all evidence of one entry.', DENY),
   cosigningLimitMs: documented(
     v.optional(ms, 10_000),
-    'Time for one third party to cosign.',
-    'leave checkpoints without third parties. Clients refuse those',
+    'How long to wait for one cosigner.',
+    'leave checkpoints without cosigners. Clients refuse those',
   ),
   cosignIntervalMs: documented(
     v.optional(ms, 6 * 3_600_000),
-    'How often to renew the cosignatures, also those of third parties. Clients want them from the last 14 days.',
+    'How often to renew the cosignatures, also those of cosigners. Clients want them from the last 14 days.',
     'let the cosignatures grow old. Clients then register nothing',
   ),
 });
@@ -229,7 +229,7 @@ const config = v.strictObject({
   watched: documented(
     v.optional(v.list(watched, 0, 256), []),
     'Witnesses with a standby, whose heartbeat to poll: `origin`, `witness` (the id of its root key), `url`, `intervalMs` and, after a takeover, `replacedBy`. `join` writes it.',
-    'attest a silence that never was. With enough third parties, the operator and the standby, that replaces a live witness',
+    'attest a silence that never was. With enough cosigners, the operator and the standby, that replaces a live witness',
   ),
   ...daemonKeys('the witness', { deny: DENY, see: 'see how the log grows, which is public' }),
 });

@@ -13,7 +13,7 @@ import type { ConfigFile } from './config.ts';
 
 export interface InitOptions {
   readonly url: string;
-  /** Whether it keeps the log. Otherwise it is a third party. */
+  /** Whether it keeps the log. Otherwise it is a cosigner. */
   readonly log?: true;
   /** With `log`: the file with the offer of the witness for which this one stands by. */
   readonly standby?: string;
@@ -37,9 +37,8 @@ export function parseAddress(url: string): URL {
 
 /** What a standby takes from the witness's offer. @throws `configuration` */
 export function standbyKeys(file: string): { origin: string; standbyFor: string } {
-  const {
-    log = fail('configuration', `--standby: ${file} is the offer of a third party, not of the witness`),
-  } = readOffer(file);
+  const { log = fail('configuration', `--standby: ${file} is the offer of a cosigner, not of the witness`) } =
+    readOffer(file);
   return { origin: parseVkey(log.vkey).name, standbyFor: rootKeyId(log) };
 }
 

@@ -1,6 +1,6 @@
 /**
  * Takes an operator's request: `holdfast witness join`. The witness signs the root in it, and admits the
- * operator. A third party begins to cosign the log. Both do it again for each later root. A standby only checks
+ * operator. A cosigner begins to cosign the log. Both do it again for each later root. A standby only checks
  * its keys, until a request asks it to take over.
  */
 import { dirname, join } from 'node:path';
@@ -151,7 +151,7 @@ async function requireNamed({ dataDir, log }: Config, root: Root): Promise<void>
   if (!(log === undefined ? root.thirdParties.some(isOwn) : [root.log, root.witness].every(isOwn)))
     fail(
       'configuration',
-      `the request does not name this ${log ? 'witness' : 'third party'}: send the operator the offer of "holdfast witness init"`,
+      `the request does not name this ${log ? 'witness' : 'cosigner'}: send the operator the offer of "holdfast witness init"`,
     );
 }
 

@@ -278,7 +278,7 @@ describe(
       expect((await phone.run(['status'])).err).not.toContain('waits');
     });
 
-    it('deletes her account, and neither way in opens anything after that', async () => {
+    it('deletes her account, and neither recovery method opens anything after that', async () => {
       const gone = await phone.json(['delete'], { passcode: '640275', 'recovery-code': code });
       expect(gone).toEqual([
         { way: 'passcode', done: true },

@@ -93,7 +93,7 @@ describe('while only a quorum is up', () => {
     expect(missingForLock(bench.fleet, status().reports)).toEqual({ missing: 1, of: 3 });
   });
 
-  it('a recovery without guesses left says so at once, names the other ways in, and ends', async () => {
+  it('a recovery without guesses left says so at once, names the other recovery methods, and ends', async () => {
     phone.up = bench.members.slice(1);
     phone.passcode = '000000';
     for (let guess = 0; guess < 10; guess += 1) phone.run(recover(phone.client));

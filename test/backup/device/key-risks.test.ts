@@ -60,7 +60,7 @@ const guessWrongly = (home: DeviceHome) =>
   expect(exportKey(home, withPin('314159'), log)).rejects.toMatchObject({ code: 'wrong-passcode' });
 
 it(
-  'a backup warns of an announced deletion and of few guesses, and is refused once the only way in is locked',
+  'a backup warns of an announced deletion and of few guesses, and is refused once the only recovery method is locked',
   async () => {
     const [laptop, thief] = [await device('alice', 'laptop'), await device('alice', 'thief')];
     await backUpOn(laptop);
@@ -112,7 +112,7 @@ it(
 );
 
 it(
-  'a new device restores the only version although its header file is empty, and renews a pass that the nodes refuse',
+  'a new device restores the only version although its header file is empty, and renews an access token that the nodes refuse',
   async () => {
     await backUpOn(await device('carol', 'laptop'));
     writeFileSync(join(newestIn(path('carol-usb')), 'holdfast-backup.json'), '');

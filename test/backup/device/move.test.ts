@@ -230,7 +230,7 @@ describe(
       expect(await move(home)).toMatchObject([{ way: 'passkey', done: true }]);
     });
 
-    it('the holder of the backup key moves every way in without the passcode, and passcode and code stay the same', async () => {
+    it('the holder of the backup key moves every recovery method without the passcode, and passcode and code stay the same', async () => {
       const before = await fleets.home('grace', 'laptop', fleets.profiles.before);
       await backUpAt(before, 'grace');
       const code = await addRecoveryCode(before);

@@ -1,6 +1,7 @@
 /**
  * The web client signs in at an OpenID Connect provider that others wrote and had certified (oidc-provider),
- * and nodes take the access token as a pass. docs/integrate/login.md says what such a provider must be told.
+ * and nodes take the access token as an access token. docs/integrate/login.md says what such a provider must
+ * be told.
  */
 import { afterAll, expect, test } from 'vitest';
 import { refreshLogin } from '../../../src/backup/device/login/openid.ts';
@@ -14,7 +15,7 @@ import { AUDIENCE, PAGE, startProvider, visit, WITH_DPOP } from '../../e2e/web/p
 const { issuer, close } = await startProvider(WITH_DPOP);
 afterAll(close);
 
-test("a standard OpenID provider issues passes that are bound to the device's key and that nodes accept", async () => {
+test("a standard OpenID provider issues access tokens that are bound to the device's key and that nodes accept", async () => {
   const provider = { issuer, clientId: 'vault', scope: 'openid offline_access' };
   const key = await generateClientKeyPair();
   const { to, pending } = await beginSignIn(provider, key, PAGE);

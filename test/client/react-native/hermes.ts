@@ -1,5 +1,5 @@
 /**
- * Runs a program on Hermes, React Native's engine. Version 0.12 is the last whose interpreter its makers
+ * Runs a program on Hermes, React Native's engine. Version 0.12 is the last whose interpreter its vendors
  * published. It reads no input but as a REPL, so the program's calls are lines of output, and their answers
  * are statements.
  *
@@ -15,7 +15,7 @@ import { build } from 'esbuild';
 import { onTestFinished } from 'vitest';
 
 const TOOLS = join(import.meta.dirname, '../../../node_modules/.package-tools/node_modules');
-/** Its makers built it for no other processor. */
+/** Its vendors built it for no other processor. */
 export const HAS_HERMES = process.arch === 'x64';
 
 /** What React Native's Babel preset does for Hermes. */

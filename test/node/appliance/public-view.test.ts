@@ -165,7 +165,7 @@ describe('verify', () => {
     const { host } = fleet;
     expect(await live(fleet)).toContain('custody node-1 is good');
     expect(await live(fleet, edited(fleet.entry([]), /(?<="witness":")\w+/, NO_ID))).toMatch(
-      /is bad: .*other terms/,
+      /is bad: .*another sealed policy/,
     );
     expect(await live(fleet, fleet.entry([], { policy: OWN }))).toMatch(/is bad: .*policy/);
     const spare = await fleet.newSpare();

@@ -1,6 +1,6 @@
 /**
  * An exchange beside a stock OpenID provider that knows no DPoP, and whose access tokens say nothing. The web
- * client signs in as usual, and nodes take what it gets as a pass for the key of its device.
+ * client signs in as usual, and nodes take what it gets as an access token for the key of its device.
  */
 import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -78,7 +78,7 @@ test('through the exchange, nodes accept logins from a provider that cannot bind
   await expect(passes.check(login.pass, PASSCODE, other)).rejects.toMatchObject({ code: 'pass-refused' });
 });
 
-test('a stolen refresh token gives no pass for another key', async () => {
+test('a stolen refresh token gives no access token for another key', async () => {
   const { login } = await signIn('bob');
   expect(await refreshLogin(provider, await generateClientKeyPair(), login)).toBeUndefined();
 });

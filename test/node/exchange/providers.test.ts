@@ -1,6 +1,6 @@
 /**
  * Every block of docs/integrate/providers.md signs a person in, as it is written but for its addresses. The
- * readers of configurations, the exchange and the node's check of passes are the real ones.
+ * readers of configurations, the exchange and the node's check of access tokens are the real ones.
  * @suite full
  */
 
@@ -163,7 +163,7 @@ const bothWays = (names: string[]) =>
   names.flatMap((name) => [false, true].map((byFile) => ({ name, byFile })));
 
 test.each(bothWays(IN_APPS))(
-  "$name, by the deployment file $byFile: the app's ID token leads to a pass, for this device and this app only",
+  "$name, by the deployment file $byFile: the app's ID token leads to an access token, for this device and this app only",
   async ({ name, byFile }) => {
     const { exchange, accountOf, idOf } = await deploy(name, { byFile });
     const [clientKey, other] = [await generateClientKey(), await generateClientKey()];
@@ -232,7 +232,7 @@ test('the exchange refuses an ID token that is old, bound to another key, or not
   await expect(passFor(await aged(0), { clientKey, fetch })).rejects.toThrow('not bound to this device');
 });
 
-test('an exchange that demands the nonce gives no pass for the ID token of another device', async () => {
+test('an exchange that demands the nonce gives no access token for the ID token of another device', async () => {
   const { exchange } = await deploy('Google with the command');
   const token = await idToken('Google with the command', await generateClientKey());
   await expect(passFor(token, { clientKey: await generateClientKey(), fetch, exchange })).rejects.toThrow(
@@ -240,7 +240,7 @@ test('an exchange that demands the nonce gives no pass for the ID token of anoth
   );
 });
 
-test('a phone whose clock is an hour fast gets a pass', async () => {
+test('a phone whose clock is an hour fast gets an access token', async () => {
   const { exchange, accountOf, idOf } = await deploy('Firebase');
   const clientKey = await generateClientKey();
   const token = await idToken('Firebase', clientKey);
@@ -270,17 +270,20 @@ test.each([
     { firebase: { sign_in_provider: 'anonymous' } },
     { firebase: { sign_in_provider: 'password' } },
   ],
-])('%s: an anonymous login gets a pass unless the exchange forbids it', async (name, anonymous, named) => {
-  const enter = await door(name, { exchange: { allowAnonymous: false } });
-  expect(await (await door(name, {}))(anonymous)).toBe(await enter(named));
-  await expect(enter(anonymous)).rejects.toThrow('the login is anonymous');
-  expect(await (await door(name, { exchange: { allowAnonymous: true } }))(anonymous)).toBe(
-    await enter(named),
-  );
-});
+])(
+  '%s: an anonymous login gets an access token unless the exchange forbids it',
+  async (name, anonymous, named) => {
+    const enter = await door(name, { exchange: { allowAnonymous: false } });
+    expect(await (await door(name, {}))(anonymous)).toBe(await enter(named));
+    await expect(enter(anonymous)).rejects.toThrow('the login is anonymous');
+    expect(await (await door(name, { exchange: { allowAnonymous: true } }))(anonymous)).toBe(
+      await enter(named),
+    );
+  },
+);
 
 test.each(['Supabase', 'Apple'])(
-  '%s: a pass needs one wanted value of every required claim',
+  '%s: an access token needs one wanted value of every required claim',
   async (name) => {
     const enter = await door(name, { node: { requiredClaims: { aal: ['aal2'], amr: ['totp', 'mfa'] } } });
     const levels = [

@@ -115,7 +115,7 @@ test('a shape that no log admits is named before the first ceremony', async () =
 
 test.each([
   [{ level: 'pinned' }, /set "level: logged"/],
-  [{ logged: { ...logged, witness: 'third/offer.json' } }, /is the offer of a third party/],
+  [{ logged: { ...logged, witness: 'third/offer.json' } }, /is the offer of a cosigner/],
   [{ logged: { ...logged, thirdParties: ['witness/offer.json'] } }, /two offers are from witness.example/],
   [{ logged: { ...logged, witness: 'witness/witness.json' } }, /witness.json is not the offer/],
 ])('%j begins no ceremony', async (changes, message) => {

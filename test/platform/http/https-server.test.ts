@@ -44,7 +44,11 @@ async function serve(
   app.post(
     '/ask',
     ({ headers }, _, next) =>
-      next(headers.authorization === undefined ? new HoldfastError('pass-refused', 'no pass') : undefined),
+      next(
+        headers.authorization === undefined
+          ? new HoldfastError('pass-refused', 'no access token')
+          : undefined,
+      ),
     ...jsonBody(100),
     ({ body }, response) => void response.json(body),
   );
@@ -156,7 +160,7 @@ it('a listener answers eight pipelined requests, and ends a connection with more
   expect(await answersTo(100)).toBeLessThan(100);
 });
 
-it('a listener asks for a body only if the pass and the length are valid', async () => {
+it('a listener asks for a body only if the access token and the length are valid', async () => {
   const port = await serve([]);
   const ask = (length: number, pass = '') => {
     const head = `POST /ask HTTP/1.1\r\nhost: a\r\nexpect: 100-continue\r\ncontent-type: application/json\r\n`;

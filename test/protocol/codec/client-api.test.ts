@@ -132,7 +132,7 @@ describe('a body is refused as malformed', () => {
       'a statement that is too long',
       { request: { signed: toBase64url(new Uint8Array(1025)), signature: toBase64url(new Uint8Array(64)) } },
     ],
-    ['an unknown way in', { way: { kind: 'fingerprint', name: '' } }],
+    ['an unknown recovery method', { way: { kind: 'fingerprint', name: '' } }],
     ['a missing statement', { request: undefined }],
   ])('with %s', (_, change) => {
     expect(decoding(change)).toThrow(refused('malformed'));

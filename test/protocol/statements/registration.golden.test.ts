@@ -141,7 +141,7 @@ describe('the golden file has the ids', () => {
     ]);
   });
 
-  test('of each way in', () => {
+  test('of each recovery method', () => {
     const kinds = ['passcode', 'recovery-code', 'passkey'];
     const ids = Object.entries(PLACES).map(([kind, place]) => {
       const name = concatBytes(Uint8Array.of(0, place.way.name.length), place.way.name);

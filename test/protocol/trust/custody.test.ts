@@ -62,7 +62,7 @@ async function judge({ held = [], isNamed = true, isSoftware = false, policy }: 
 }
 
 describe('a root that demands the custody', () => {
-  test('admits a fleet with no way back', async () => {
+  test('admits a fleet with no residual access', async () => {
     expect(await judge({ policy: { custody: 'tpm' } })).toEqual({
       ...{ register: [], recover: [] },
       audit: expect.stringMatching(/^good: .*TPMs keep all PINs/),

@@ -75,7 +75,7 @@ test('two views are compared in either order', () => {
   expect(parseSeen(JSON.stringify(two))).toEqual(two);
 });
 
-describe('third parties', async () => {
+describe('cosigners', async () => {
   const [first, second] = world.thirdParties;
   const cosigned = await included({ cosigners: [second!], ahead: first! });
   const [past, future] = [(NOW_MS - DAY_MS) / 1000, (NOW_MS + DAY_MS) / 1000];
@@ -94,7 +94,7 @@ describe('third parties', async () => {
   });
 });
 
-test('a bundle of one entry is newer with a later cosignature, or with one more third party', async () => {
+test('a bundle of one entry is newer with a later cosignature, or with one more cosigner', async () => {
   const rank = async (faults: BundleFaults) =>
     rankOf({ bundle: await world.bundle(faults), entry, roots }, ALGORITHMS);
   const usual = await rank({});

@@ -35,7 +35,7 @@ function signedBy(overrides: Partial<RootPlan>, signers: readonly RootKey[]): st
 
 const follows = (...chain: string[]): string => refusalText(() => openRoots({ pinned, chain }));
 
-test('a third party may have a key with ML-DSA-44, and no other party may', () => {
+test('a cosigner may have a key with ML-DSA-44, and no other party may', () => {
   const { text } = makeVkey('third.example', ML_DSA_COSIGNATURE_KEY, new Uint8Array(1312).fill(7));
   const signers = [...operatorRoots, ...witnessRoots];
   expect(openRoot(world.makeRoot({ thirdParties: [text] }, signers)).thirdParties).toMatchObject([{ text }]);
@@ -203,12 +203,12 @@ describe('a root is refused', () => {
       (v) => v.signed.holdfast.sides.operator.push(v.signed.holdfast.sides.witness.pop()),
     ],
     [
-      'without a release key',
+      'without an entry-signing key',
       'exactly the keys that',
       (v) => delete v.signed.keys[v.signed.roles.targets.keyids[0]],
     ],
     [
-      'with a release key under another id',
+      'with an entry-signing key under another id',
       'exactly the keys that',
       (v) => {
         const [id] = v.signed.roles.targets.keyids;
@@ -257,17 +257,17 @@ describe('a root is refused', () => {
       (v) => (v.signed.holdfast.witness = v.signed.holdfast.operator),
     ],
     [
-      'whose third party is the witness',
+      'whose cosigner is the witness',
       'listed twice',
       (v) => v.signed.holdfast.thirdParties.push(v.signed.holdfast.witness),
     ],
     [
-      'with a third party twice',
+      'with a cosigner twice',
       'listed twice',
       (v) => v.signed.holdfast.thirdParties.push(v.signed.holdfast.thirdParties[0]),
     ],
     [
-      'with two keys of one third party',
+      'with two keys of one cosigner',
       'the same name',
       (v) => v.signed.holdfast.thirdParties.push(...twoKeys('twice.example')),
     ],
@@ -277,7 +277,7 @@ describe('a root is refused', () => {
       (v) => (v.signed.holdfast.witness = twoKeys('a\u202ez')[0]),
     ],
     [
-      'with two release keys of one name and id',
+      'with two entry-signing keys of one name and id',
       'one name and id',
       // These seeds were found by a birthday search.
       (v) =>
@@ -285,7 +285,7 @@ describe('a root is refused', () => {
           ...['115016', '122340'].map((seed) => noteKey('same.example', seed).vkey.text),
         ),
     ],
-    ['whose log key is a release key', 'listed twice', (v) => (v.signed.holdfast.log = releaseKey(v))],
+    ['whose log key is an entry-signing key', 'listed twice', (v) => (v.signed.holdfast.log = releaseKey(v))],
     ['with a time in another zone', 'expires', (v) => (v.signed.expires = '2028-01-01T00:00:00+01:00')],
     ['with a signature in capitals', 'sig', (v) => (v.signatures[0].sig = v.signatures[0].sig.toUpperCase())],
   ];
@@ -295,7 +295,7 @@ describe('a root is refused', () => {
     expect(refusalText(() => parseRoot(text(bend)))).toContain(why);
   });
 
-  test('with a release key that is also a root key', () => {
+  test('with an entry-signing key that is also a root key', () => {
     const both = makeVkey('release-1.example.org', NOTE_KEY, operatorRoots[0]!.publicKey).text;
     expect(
       refusalText(() => makeRoot(world.rootPlan({ release: { threshold: 1, keys: [both] } }))),

@@ -66,8 +66,8 @@ test('a program in Python finds the same signatures missing as we do', () =>
     return stdout === 'valid\n';
   }));
 
-test('a policy cannot ask for more third parties than the roots name', async () => {
-  const err = expect.stringContaining('the roots name fewer third parties (got: 2, expected: 9)');
+test('a policy cannot ask for more cosigners than the roots name', async () => {
+  const err = expect.stringContaining('the roots name fewer cosigners (got: 2, expected: 9)');
   expect(await printPolicy('--third-parties', '9')).toMatchObject({ code: 1, err });
 });
 

@@ -1,6 +1,6 @@
 /**
- * A whole small world around one deployment, for tests of any folder: both sides' root keys, release keys, a
- * log with its witness, an operator, two third parties, and a fleet of three nodes. Keys are in software and
+ * A whole small world around one deployment, for tests of any folder: both sides' root keys, entry-signing keys, a
+ * log with its witness, an operator, two cosigners, and a fleet of three nodes. Keys are in software and
  * made from fixed seeds; they replace those in tokens. What the honest ones would never do is done by an
  * override.
  *
@@ -187,7 +187,7 @@ export class World {
     });
   }
 
-  /** Signs an entry with two release keys and with every node that must sign. */
+  /** Signs an entry with two entry-signing keys and with every node that must sign. */
   async sign(
     entry: FleetEntry,
     { release = this.release.slice(0, 2), nodes = honestNode }: EntrySigners = {},
@@ -215,7 +215,7 @@ export class World {
     this.leaves.push(signed);
   }
 
-  /** Everybody who cosigns an honest log, with the one third party that the default policy requires. */
+  /** Everybody who cosigns an honest log, with the one cosigner that the default policy requires. */
   get cosigners(): readonly LogKey[] {
     return [this.witness, this.operator, ...this.thirdParties.slice(0, 1)];
   }

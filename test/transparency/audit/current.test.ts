@@ -140,7 +140,7 @@ describe('it is bad if the nodes serve', () => {
     expect(audited).toEqual({ outcome: 'bad', sequence: 1, results: [result] });
   });
 
-  test('a later entry by release keys that the root of the evidence has replaced', async () => {
+  test('a later entry by entry-signing keys that the root of the evidence has replaced', async () => {
     const { world } = await published();
     world.rotate(NEW_KEYS);
     await world.publish(running(RELEASE), { release });

@@ -199,7 +199,7 @@ describe(
 );
 
 /**
- * The same first entry, and then another past. Operator, witness and one third party could show it together.
+ * The same first entry, and then another past. Operator, witness and one cosigner could show it together.
  */
 async function fork(): Promise<string> {
   const other = new PublishedWorld();

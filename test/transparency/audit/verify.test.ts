@@ -151,7 +151,7 @@ const attacks: readonly [what: string, check: string, bundle: () => Promise<stri
     'namespace',
     () => ours({ namespace: 'evil.example.org/vault', fleets: [goodFleet(3, 1, 'evil.example.org/vault')] }),
   ],
-  ['an entry that no release key signed', 'release', () => ours({}, { release: [] })],
+  ['an entry that no entry-signing key signed', 'release', () => ours({}, { release: [] })],
   ["one node's sealing key exchanged after it had signed", 'nodes', exchangedSealingKey],
   [
     'an entry exchanged under a kept proof',
@@ -173,7 +173,7 @@ const attacks: readonly [what: string, check: string, bundle: () => Promise<stri
     async () => (await world.bundle({ cosigners: [world.witness, ...world.thirdParties] })).line,
   ],
   [
-    'a log that no third party saw',
+    'a log that no cosigner saw',
     'third-parties',
     async () => (await world.bundle({ cosigners: [world.witness, world.operator] })).line,
   ],

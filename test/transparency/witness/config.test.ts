@@ -43,7 +43,7 @@ test('paths in the configuration are relative to its folder', () => {
   ]);
 });
 
-test('a third party may have a key with ML-DSA-44, which is long', () => {
+test('a cosigner may have a key with ML-DSA-44, which is long', () => {
   const witnesses = [{ vkey: `third.example+aabbccdd+${'A'.repeat(1752)}`, url: 'https://third.example/w' }];
   expect(read({ ...good, log: { ...good.log, witnesses } }).log?.witnesses).toMatchObject(witnesses);
 });

@@ -1,5 +1,5 @@
 /**
- * A witness in Go, which shares no code with ours, cosigns our log as a third party, by
+ * A witness in Go, which shares no code with ours, cosigns our log as a cosigner, by
  * c2sp.org/tlog-witness. (In interop.test.ts, Go asks our witness.) It is also a mirror, by
  * c2sp.org/tlog-mirror.
  * @needs go
@@ -109,7 +109,7 @@ it('a Go witness does not cosign a different history, a smaller log or another k
   await back.publish();
   expect([await ask(fresh(), back), traced]).toEqual([
     0,
-    [expect.stringContaining('a third party cosigned a larger tree of this log')],
+    [expect.stringContaining('a cosigner signed a larger tree of this log')],
   ]);
   const text = (await world.checkpoint({ log: world.release[0]!, origin: world.log.vkey.name })) as string;
   const lines = await fresh().cosign({

@@ -69,7 +69,7 @@ const spell = ({ name, keyId, key }: Vkey) => ({
 
 /**
  * What Go makes of the log now.
- * @param skey the key of a log of its own, which the third party cosigns from its beginning
+ * @param skey the key of a log of its own, which the cosigner cosigns from its beginning
  */
 function asGoReads(keys = at.vkeys, skey = '', olds: readonly number[] = []) {
   const { log, witness, operator, third } = keys;

@@ -1,5 +1,5 @@
 /**
- * litewitness (filippo.io/torchwood), which others wrote and run, cosigns our running log as a third party.
+ * litewitness (filippo.io/torchwood), which others wrote and run, cosigns our running log as a cosigner.
  * `scripts/setup.sh --go` installs it. It keeps its key in an ssh-agent.
  * @needs go
  */
@@ -48,7 +48,7 @@ describe.runIf(existsSync(join(TOOLS, 'litewitness')))('litewitness', () => {
     const [, fingerprint = ''] = run('ssh-add', '-l').split(' ');
     run(join(TOOLS, 'witnessctl'), 'add-log', '-origin', log.name);
     run(join(TOOLS, 'witnessctl'), 'add-key', '-origin', log.name, '-key', log.text);
-    // It takes the place of our own third party.
+    // It takes the place of our own cosigner.
     await at.third.stop();
     const { host } = new URL(at.third.url);
     const words = await begin(
@@ -96,7 +96,7 @@ describe.runIf(existsSync(join(TOOLS, 'litewitness')))('litewitness', () => {
     async () => {
       for (let size = 1; size <= 5; size += 1)
         expect(await failedAfterEntry(), at.keeper.words()).toEqual([]);
-      // The log forgets which size its third party has, and learns it from the answer 409.
+      // The log forgets which size its cosigner has, and learns it from the answer 409.
       await at.keeper.stop();
       await at.startKeeper();
       expect(await failedAfterEntry(), at.keeper.words()).toEqual([]);

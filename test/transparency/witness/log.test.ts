@@ -1,6 +1,6 @@
 /**
  * A log from end to end, as processes on SoftHSM with real mutual TLS. An entry goes in, everyone reads and
- * proves it, a third party and the operator cosign, and wrong requests are refused.
+ * proves it, a cosigner and the operator cosign, and wrong requests are refused.
  */
 import { Agent, request } from 'undici';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -135,7 +135,7 @@ it('a log serves tiles and entries as tlog-tiles says, and says how long they ma
     expect((await at.get(path)).status, path).toBe(400);
 });
 
-it('a log has fresh cosignatures of witness, third party and operator', async () => {
+it('a log has fresh cosignatures of witness, cosigner and operator', async () => {
   await at.countersign();
   const note = parseNote(await at.checkpoint());
   const { witness, operator, third, log } = at.vkeys;
@@ -248,7 +248,7 @@ describe('a log refuses', () => {
 });
 
 it(
-  'a log continues without a third party, and collects its cosignature later',
+  'a log continues without a cosigner, and collects its cosignature later',
   async () => {
     await at.third.stop();
     await at.admit();

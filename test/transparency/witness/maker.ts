@@ -1,4 +1,4 @@
-/** A maker of devices that attest keys with X.509: a root, a device, and a certificate for a key in it. */
+/** A vendor of devices that attest keys with X.509: a root, a device, and a certificate for a key in it. */
 import 'reflect-metadata';
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';

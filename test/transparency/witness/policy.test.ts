@@ -34,7 +34,7 @@ const transcript = {
 };
 
 type FleetValue = ReturnType<typeof goodFleet>;
-/** The file that a device's maker gives for a sealing key. Here it is only the SubjectPublicKeyInfo. */
+/** The file that a device's vendor gives for a sealing key. Here it is only the SubjectPublicKeyInfo. */
 const attestationOf = (from: number, i: number) =>
   encodeUncompressed(decodePoint(publicKey(from + 2 * i + 1)));
 
@@ -274,7 +274,7 @@ describe('absent nodes', () => {
       withAdmitted(),
     );
   });
-  it('cannot be described differently by the holders of the release keys', async () => {
+  it('cannot be described differently by the holders of the entry-signing keys', async () => {
     const fleet = without(attestedFleet(), await first, 2);
     for (const change of [
       { region: 'elsewhere' },
@@ -383,13 +383,13 @@ describe('an attestation by a chain of X.509 certificates', async () => {
   };
   const why = async (chain: Uint8Array) => firstFailed(await judged(chain))?.words;
 
-  it('from the maker’s root to the key is admitted, as PEM and as PKCS#7', async () => {
+  it('from the vendor’s root to the key is admitted, as PEM and as PKCS#7', async () => {
     const chain = await maker.chainFor(4);
     expect(isAdmitted(await judged(chain))).toBe(true);
     expect(isAdmitted(await judged(asPkcs7(chain)))).toBe(true);
   });
-  it('is refused if it is of another maker or key, cut short, expired, or invalid', async () => {
-    const leadsNowhere = /do not lead from a root of the maker/;
+  it('is refused if it is of another vendor or key, cut short, expired, or invalid', async () => {
+    const leadsNowhere = /do not lead from a root of the vendor/;
     expect(await why(await (await makeMaker()).chainFor(4))).toMatch(leadsNowhere);
     expect(await why(await maker.chainFor(6))).toMatch(/does not contain the sealing key/);
     expect(await why(await maker.chainFor(4, { cut: true }))).toMatch(leadsNowhere);
@@ -397,7 +397,7 @@ describe('an attestation by a chain of X.509 certificates', async () => {
     expect(await why(attestationOf(1, 1))).toMatch(/1 to 16 certificates/);
   });
   it('is refused if an attested key that is not a CA certifies a software key', async () => {
-    expect(await why(await maker.forgedFor(4))).toMatch(/do not lead from a root of the maker/);
+    expect(await why(await maker.forgedFor(4))).toMatch(/do not lead from a root of the vendor/);
   });
 });
 

@@ -1,7 +1,7 @@
 /**
- * A whole log on this machine. The witness that keeps it and a third party are processes on SoftHSM. The test
- * has what belongs to the operator: roots, release keys, nodes' signatures, a TLS key, a cosigning key, and a
- * web server with the evidence. Its copy of the tree is in `world`.
+ * A whole log on this machine. The witness that keeps it and a cosigner are processes on SoftHSM. The test
+ * has what belongs to the operator: roots, entry-signing keys, nodes' signatures, a TLS key, a cosigning key,
+ * and a web server with the evidence. Its copy of the tree is in `world`.
  */
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -68,7 +68,7 @@ export class TestLog {
     this.#closers = closers;
   }
 
-  /** Sets everything up, starts the third party, and does not start the log's witness. */
+  /** Sets everything up, starts the cosigner, and does not start the log's witness. */
   static async make(settings: Partial<NonNullable<ConfigFile['log']>> = {}): Promise<TestLog> {
     const site = makeWitnessFolder();
     const tls = newPair();
@@ -131,7 +131,7 @@ export class TestLog {
     );
   }
 
-  /** Has the log ask this third party instead of the one that `make` started. */
+  /** Has the log ask this cosigner instead of the one that `make` started. */
   askOnly(party: { readonly vkey: string; readonly url: string }): void {
     const { log } = JSON.parse(readFileSync(this.site.path('keeper', 'witness.json'), 'utf8'));
     this.configure({ ...log, witnesses: [party] });
@@ -162,7 +162,7 @@ export class TestLog {
     return setUp(this.site, 'keeper');
   }
 
-  /** Restarts the third party with another configuration, on the same port. */
+  /** Restarts the cosigner with another configuration, on the same port. */
   async restartThird(change: (config: ConfigFile) => ConfigFile): Promise<void> {
     await this.third.stop();
     const config = JSON.parse(readFileSync(this.site.path('third', 'witness.json'), 'utf8')) as ConfigFile;

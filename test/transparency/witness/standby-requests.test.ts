@@ -89,7 +89,7 @@ const ALTERED = await standbyRoot({
 });
 
 test.for([
-  ['without statements', TAKEOVER, [ROOT], 'too few third parties'],
+  ['without statements', TAKEOVER, [ROOT], 'too few cosigners'],
   ["without the operator's signature", takeoverOf(ROOT), [ROOT], 'not the takeover'],
   ['by another root', ALTERED, [ROOT], 'not the takeover'],
   ['with a root from outside the chain', TAKEOVER, [ROOT, FOREIGN], 'has a gap'],

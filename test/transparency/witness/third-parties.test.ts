@@ -1,4 +1,4 @@
-/** Collecting cosignatures. A third party that lies, hangs or is gone costs only its own line. */
+/** Collecting cosignatures. A cosigner that lies, hangs or is gone costs only its own line. */
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -23,7 +23,7 @@ interface Answer {
   readonly status: number;
   readonly body: string;
 }
-/** What the third party does with a request: undefined if it never answers. */
+/** What the cosigner does with a request: undefined if it never answers. */
 let answering: (body: string) => Promise<Answer | undefined>;
 const asked: number[] = [];
 /** What it answers as a mirror, to one upload after the other. */
@@ -93,14 +93,14 @@ it('the log omits cosignatures from its requests, because other witnesses accept
   expect(names).toEqual([world.log.vkey.name]);
 });
 
-it('the log sends a consistency proof from the tree size that the third party names', async () => {
+it('the log sends a consistency proof from the tree size that the cosigner names', async () => {
   expect((await collect(honest(3))).lines).toHaveLength(1);
   expect(asked).toEqual([0, 3]);
 });
 
-it('the log reports an error if a third party saw a larger tree, because the log may have been rolled back', async () => {
+it('the log reports an error if a cosigner saw a larger tree, because the log may have been rolled back', async () => {
   expect((await collect(honest(99))).lines).toEqual([]);
-  expect(traced).toEqual(['a third party cosigned a larger tree of this log']);
+  expect(traced).toEqual(['a cosigner signed a larger tree of this log']);
   expect(asked).toEqual([0]);
 });
 
@@ -119,9 +119,9 @@ it.each<[string, typeof answering, number?]>([
   ],
   ['never answers', async () => undefined, 300],
   ['takes most of the time for each of two answers', (body) => sleep(700, body).then(honest(3)), 1000],
-])('the log continues without a third party that %s', async (_, how, limitMs) => {
+])('the log continues without a cosigner that %s', async (_, how, limitMs) => {
   expect((await collect(how, limitMs)).lines).toEqual([]);
-  expect(traced).toEqual(['a third party did not cosign']);
+  expect(traced).toEqual(['a cosigner did not sign']);
 });
 
 it.each([
@@ -136,13 +136,13 @@ it.each([
   uploads = [...bodies.map((body) => ({ status: 409, body })), unasked];
   // Its answer to add-checkpoint has a cosignature, which says nothing of the entries.
   expect((await collect(honest(0), undefined, true)).lines).toEqual([]);
-  expect([traced, uploads]).toEqual([['a third party did not cosign'], [unasked]]);
+  expect([traced, uploads]).toEqual([['a cosigner did not sign'], [unasked]]);
 });
 
 it('the log reports an error if a mirror names a larger tree during the upload', async () => {
   uploads = [{ status: 409, body: '9\n2\n\n' }];
   expect((await collect(honest(0), undefined, true)).lines).toEqual([]);
-  expect(traced).toEqual(['a third party cosigned a larger tree of this log']);
+  expect(traced).toEqual(['a cosigner signed a larger tree of this log']);
 });
 
 it('the log knows that a mirror took the checkpoint, even if the upload failed', async () => {

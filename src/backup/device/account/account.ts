@@ -95,7 +95,7 @@ function toAccountEvents(
   });
 }
 
-/** Reports whether a way in opens the backup key of this owner. It may open an earlier one of the account. */
+/** Reports whether a recovery method opens the backup key of this owner. It may open an earlier one of the account. */
 export function opensKeyOf({ core }: Registration, ownerKey: Uint8Array): boolean {
   return equalBytes(core.ownerKey, ownerKey);
 }

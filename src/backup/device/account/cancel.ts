@@ -1,6 +1,7 @@
 /**
  * The owner objects to everything that is announced for the account. With the owner key of this device it
- * needs no input. Otherwise the person opens any way in, which costs one guess, and the success restores it.
+ * needs no input. Otherwise the person opens any recovery method, which costs one guess, and the success
+ * restores it.
  */
 import { type CancelResult, type Owner, ownerOf, type PendingChange, type Vault } from '#client';
 import { isTolerable } from '../fleet/candidate-fleets.ts';

@@ -19,11 +19,11 @@ export interface Deletion {
 }
 
 /**
- * Deletes all ways in. This happens at once if the person opens one of them, or if this device has the owner
- * key. Otherwise each deletion is announced, and the same command performs it after the waiting time. It
- * deletes in every fleet that may hold a key, because a key left in an older fleet would keep the account
- * from starting again.
- * @param ask how to ask for each way in that the person has
+ * Deletes all recovery methods. This happens at once if the person opens one of them, or if this device has
+ * the owner key. Otherwise each deletion is announced, and the same command performs it after the waiting
+ * time. It deletes in every fleet that may hold a key, because a key left in an older fleet would keep the
+ * account from starting again.
+ * @param ask how to ask for each recovery method that the person has
  * @param freed the tenant's reset order, if a stranger registered the account. It takes
  *   effect after its waiting time, even against an objection.
  * @throws errors of recovering, before anything is deleted

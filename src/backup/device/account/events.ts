@@ -9,7 +9,7 @@ export interface HistoryEvent extends Omit<SeenEvent, 'seen'> {
   readonly timeMs: number;
   /** When it first happened, if it happened more than once. */
   readonly firstTimeMs: number;
-  /** The way in, as people call it; an id if this version does not know it. */
+  /** The recovery method, as people call it; an id if this version does not know it. */
   readonly way: string;
   /** What the person calls the passkey, if it is one that still opens the account. */
   readonly passkey?: string;

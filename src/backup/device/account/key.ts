@@ -105,7 +105,7 @@ export async function forgetKey(home: DeviceHome, confirm = CONFIRMED): Promise<
     );
   else if (key ?? tools)
     await confirm(
-      'This removes the backup key from this device. If your passcode is forgotten or locked, and you have no other way in, your backups are lost.',
+      'This removes the backup key from this device. If your passcode is forgotten or locked, and you have no other recovery method, your backups are lost.',
     );
   else return false;
   const { key: _, tools: _tools, earlierKeys: _keys, earlierTools: _earlier, ...rest } = await home.load();

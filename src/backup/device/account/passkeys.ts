@@ -19,7 +19,7 @@ export function listPasskeys(home: DeviceHome, log: Log): Promise<readonly Passk
 /**
  * Removes a passkey at once, with the owner key of this device.
  * @param name as `listPasskeys` gives it
- * @param unlock another way in, if this device does not have the account's owner key
+ * @param unlock another recovery method, if this device does not have the account's owner key
  * @throws `not-found` if the account has no such passkey, or several; errors of recovering
  */
 export function removePasskey(
@@ -53,7 +53,7 @@ export function removePasskey(
       opensKeyOf(registration, passkey.registration.core.ownerKey);
     const last = isSpare
       ? ''
-      : ' No passcode opens the same backup key: unless you have another way in, its backups are lost for good.';
+      : ' No passcode opens the same backup key: unless you have another recovery method, its backups are lost for good.';
     await confirm(`This passkey will no longer open your backups.${last}`);
     await vault.account.remove(passkey, await obtainOwner(vault, profile, unlock, log)).catch(explainChange);
   });

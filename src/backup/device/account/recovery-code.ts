@@ -18,7 +18,7 @@ const REPLACED =
 const EARLIER_KEY = 'It opens an earlier backup key, so the backups made with that key may be lost for good.';
 
 /**
- * @param unlock the way in that opens the key now
+ * @param unlock the recovery method that opens the key now
  * @param show called with the new code before it is deposited, so that no code becomes active that nobody has
  *   seen
  * @param askEarlier asks for the current recovery code. If it is given, nothing changes unless that code is

@@ -1,4 +1,4 @@
-/** Recovers the backup key with a way in that the person provides. It costs one guess. */
+/** Recovers the backup key with a recovery method that the person provides. It costs one guess. */
 
 import { setTimeout } from 'node:timers/promises';
 import {
@@ -36,13 +36,13 @@ function once<T>(ask: () => Promise<T>): () => Promise<T> {
   };
 }
 
-/** How to ask for each way in that the person has. */
+/** How to ask for each recovery method that the person has. */
 export interface Prompts {
   readonly passcode?: Prompt;
   readonly recoveryCode?: Prompt;
 }
 
-/** For a command that asks several fleets: each way in is asked for only once. */
+/** For a command that asks several fleets: each recovery method is asked for only once. */
 export function askEachOnce({ passcode, recoveryCode }: Prompts): Prompts {
   return {
     ...(passcode && { passcode: askOnce(passcode) }),
@@ -50,7 +50,7 @@ export function askEachOnce({ passcode, recoveryCode }: Prompts): Prompts {
   };
 }
 
-/** @returns undefined if the person does not have this way in, or cannot type it */
+/** @returns undefined if the person does not have this recovery method, or cannot type it */
 export const promptFor = (way: WayIn, prompts: Prompts): Prompt | undefined =>
   way.kind === 'passcode'
     ? prompts.passcode
@@ -58,11 +58,11 @@ export const promptFor = (way: WayIn, prompts: Prompts): Prompt | undefined =>
       ? prompts.recoveryCode
       : undefined;
 
-/** The way in to use, and how to ask for it. For a passkey, a page gives the backup key that it opened. */
+/** The recovery method to use, and how to ask for it. For a passkey, a page gives the backup key that it opened. */
 export interface Unlock {
   readonly way: WayIn;
   readonly ask: Prompt;
-  /** Returns the backup key that this device keeps. It is used only if the person named no way in. */
+  /** Returns the backup key that this device keeps. It is used only if the person named no recovery method. */
   readonly localKey?: () => Promise<BackupKey | undefined>;
 }
 
@@ -73,7 +73,7 @@ type Opened = Extract<Recovered, { kind: 'opened' }>;
 export interface RecoveredKey {
   readonly key: BackupKey;
   readonly recipient: string;
-  /** Lets a replacement of this way in take effect without waiting. */
+  /** Lets a replacement of this recovery method take effect without waiting. */
   readonly authority: Authority & Pick<Opened, 'liars'>;
   /** What opened it, if the person typed something. */
   readonly input?: Input;

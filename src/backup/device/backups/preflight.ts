@@ -5,8 +5,7 @@
 
 import { resolve } from 'node:path';
 import { fail, systemClock } from '#protocol/base';
-import type { BackupPaths } from '../../create/archive.ts';
-import { checkBackupPaths } from '../../create/archive.ts';
+import { type BackupPaths, checkBackupPaths } from '../../create/archive.ts';
 import type { PackOptions } from '../../create/pack.ts';
 import { scanFolder } from '../../create/scan.ts';
 import type { RecordKey } from '../../format/record.ts';

@@ -1,7 +1,7 @@
 /**
- * How a device gets a pass for the fleet. It signs in at an OpenID provider once, by a code that the person
- * enters in a browser (device-flow.ts), and keeps the login. Or it asks the organisation's own account service each
- * time.
+ * How a device gets an access token for the fleet. It signs in at an OpenID provider once, by a code that the
+ * person enters in a browser (device-flow.ts), and keeps the login. Or it asks the organisation's own account
+ * service each time.
  */
 
 import {
@@ -22,13 +22,13 @@ import { needsRefresh, refreshLogin } from './openid.ts';
 import { failUnavailable } from './provider-errors.ts';
 
 const LOGIN_LIMIT_MS = 10_000;
-/** Much more than a pass. */
+/** Much more than an access token. */
 const REPLY_BYTES_MAX = 1 << 20;
 const ECDSA = { name: 'ECDSA', namedCurve: 'P-256' } as const;
 const loginReply = v.object({ pass: v.string() });
 
 interface Credentials extends Pick<Stores, 'clientKey'> {
-  /** Returns a pass for that key. @throws `pass-refused`, `account-service-away`, `request-expired` */
+  /** Returns an access token for that key. @throws `pass-refused`, `account-service-away`, `request-expired` */
   readonly login: (request: LoginRequest) => Promise<string>;
 }
 
@@ -75,7 +75,7 @@ const jsonOf = async (answer: FetchResponse): Promise<unknown> =>
 /**
  * Uses the login that this device keeps. One command at a time renews it: most providers accept a refresh
  * token only once.
- * @param refused a pass that a node did not take
+ * @param refused an access token that a node did not take
  */
 async function resumeLogin(
   home: DeviceHome,

@@ -1,7 +1,7 @@
 /**
  * Logins by OpenID Connect, with tokens that are bound to this device's client key (DPoP, RFC 9449). A bound
- * access token names the key's thumbprint in `cnf.jkt`, and so the nodes accept it as a pass. The web client
- * uses this too (backup/web/sign-in.ts).
+ * access token names the key's thumbprint in `cnf.jkt`, and so the nodes accept it as an access token. The
+ * web client uses this too (backup/web/sign-in.ts).
  *
  * These functions store nothing. They trust the provider only for a person's identity.
  */
@@ -44,11 +44,11 @@ export interface Login {
   readonly endAt?: string;
 }
 
-/** A pass with less than two minutes left could expire in the middle of a guess. */
+/** An access token with less than two minutes left could expire in the middle of a guess. */
 export const needsRefresh = ({ untilMs }: Login): boolean => untilMs - Date.now() < 120_000;
 
 /**
- * Gets a new pass without asking the person.
+ * Gets a new access token without asking the person.
  * @returns undefined if the provider issues none; the person must then sign in again
  */
 export async function refreshLogin(

@@ -26,7 +26,7 @@ export interface Move {
   readonly to: Id;
   /** False if it stays in the old fleet. */
   readonly done: boolean;
-  /** The way in opens an earlier backup key. It stays in the old fleet, for the backups of that time. */
+  /** The recovery method opens an earlier backup key. It stays in the old fleet, for the backups of that time. */
   readonly otherKey?: true;
   /** The new fleet has something else in its place. */
   readonly conflict?: true;
@@ -128,7 +128,7 @@ export async function moveTo(
     });
 }
 
-/** Says why a way in stays in the old fleet, and what to do. */
+/** Says why a recovery method stays in the old fleet, and what to do. */
 export function describeUnmoved({ way, from, otherKey, conflict, superseded, older }: Move): string {
   const name = wayName({ kind: way });
   const fleet = `fleet ${from.slice(0, 8)}`;

@@ -11,7 +11,7 @@ import type { DeviceHome } from '../home.ts';
 import type { Move } from '../move/move.ts';
 import type { Log } from '../ui.ts';
 
-/** A way in that the new fleet has too. */
+/** A recovery method that the new fleet has too. */
 export interface CopiedWay {
   readonly way: WayIn;
   readonly found: RecoveredKey;
@@ -32,7 +32,7 @@ export async function finishMove(
   await home.save(
     await withBackupKey(source.profile, first.found.key, depositAt(target, first.found.recipient)),
   );
-  // The way in that the person typed is deleted last. After a crash the next move asks for it again, and
+  // The recovery method that the person typed is deleted last. After a crash the next move asks for it again, and
   // deletes the rest too.
   for (const { way, found } of moved.toReversed()) {
     log(`deleting the backup key under your ${wayName(way)} in the old fleet`);
@@ -56,7 +56,7 @@ export async function copyTo(
     log(`depositing the backup key with the new fleet under the same ${wayName(way)}`);
     const { policy } = found.authority.registration.core;
     const kdf = way.kind === 'passcode' ? DEFAULT_KDF : ({ kind: 'none' } as const);
-    assert(found.input, 'a way in that is typed has an input');
+    assert(found.input, 'a recovery method that is typed has an input');
     const outcome = await target.client.deposit(way, found.key, found.input, {
       note: found.recipient,
       policy,

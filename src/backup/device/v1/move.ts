@@ -1,7 +1,7 @@
 /**
  * Moves the backup key out of a fleet of release 0.1 (fleet.ts). Its
- * registrations name no owner key and keep nothing for the holder of the backup key, so each way in must be
- * typed.
+ * registrations name no owner key and keep nothing for the holder of the backup key, so each recovery method
+ * must be typed.
  */
 
 import { ownerOf, PASSCODE, RECOVERY_CODE, type WayIn } from '#client';
@@ -166,7 +166,7 @@ async function hasPasscodeFor(
 
 /**
  * Lets this device follow a key that another device has moved.
- * @returns the way in that proved it, if there was need
+ * @returns the recovery method that proved it, if there was need
  */
 async function adoptMovedKey(
   home: DeviceHome,

@@ -1,8 +1,7 @@
 /** "I lost a device": replaces the backup key, or finishes a rotation that was interrupted. */
 
 import { useState } from 'preact/hooks';
-import type { Rotated } from '#client';
-import { isFromRotation } from '#client';
+import { isFromRotation, type Rotated } from '#client';
 import { HoldfastError, toHex } from '#protocol/base';
 import {
   type PendingKey,

@@ -89,7 +89,7 @@ export function answerOf({ call, returned }: HsmError): Evidence {
 export function asRefusal(error: unknown): unknown {
   if (!(error instanceof HsmError)) return error;
   if (PIN_REFUSED.has(error.returned)) {
-    const why = error.returned === P11.CKR_PIN_EXPIRED ? " as expired: change it with the maker's tool" : '';
+    const why = error.returned === P11.CKR_PIN_EXPIRED ? " as expired: change it with the vendor's tool" : '';
     return new HoldfastError('pin-refused', `the token refused its PIN${why}`, answerOf(error), error);
   }
   const code: Code = FULL.has(error.returned) ? 'token-full' : 'token-unavailable';

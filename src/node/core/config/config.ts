@@ -47,7 +47,7 @@ const publicListener = v.strictObject({
   origins: documented(
     v.optional(v.list(v.url(), 0, 64), []),
     'Web origins whose pages may send requests.',
-    "let another page send requests with a pass that it has. It still needs the person's client key",
+    "let another page send requests with an access token that it has. It still needs the person's client key",
   ),
   proxies,
   requestsPerMinute: documented(
@@ -171,12 +171,12 @@ const timing = v.optional(
 const transparency = v.strictObject({
   rootFile: documented(
     word,
-    'The root.json that this node pins, of any version: it names the keys of release, log, witness, operator and third parties.',
-    'make this node serve a bundle that no client accepts, and sign accurate entries that other release keys signed',
+    'The root.json that this node pins, of any version: it names the entry-signing keys, and those of the log, the witness, the operator and the cosigners.',
+    'make this node serve a bundle that no client accepts, and sign accurate entries that other entry-signing keys signed',
   ),
   thirdParties: documented(
     v.optional(v.int(0, 16), 1),
-    'How many different third parties must have cosigned a bundle before this node takes it.',
+    'How many different cosigners must have signed a bundle before this node takes it.',
     'make this node serve a bundle that clients refuse',
   ),
   freshnessMs: documented(

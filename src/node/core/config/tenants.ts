@@ -28,7 +28,7 @@ const days = v.int(1_000, 30 * 86_400_000);
 const anyOf = (claim: string, example: string) =>
   documented(
     v.optional(v.list(word, 1, 16)),
-    `Refuses a pass unless its \`${claim}\` has one of these values, such as \`${example}\`.`,
+    `Refuses an access token unless its \`${claim}\` has one of these values, such as \`${example}\`.`,
     'accept weaker logins, or keep people out',
   );
 
@@ -36,13 +36,13 @@ const accountService = v.pipe(
   v.strictObject({
     issuer: documented(
       word,
-      '`iss` of every pass.',
+      '`iss` of every access token.',
       'keep everybody out. Account ids depend on the issuer, so another issuer has other accounts',
     ),
     audience: documented(
       v.union([word, v.list(word, 1, 64)]),
-      '`aud` of every pass, or a list of which a pass must name one.',
-      'accept passes that were made for another service',
+      '`aud` of every access token, or a list of which an access token must name one.',
+      'accept access tokens that were made for another service',
     ),
     boundByNonce: documented(
       v.optional(v.boolean(), false),
@@ -56,8 +56,8 @@ const accountService = v.pipe(
     ),
     clients: documented(
       v.optional(v.list(word, 0, 64), []),
-      'Applications for which the passes are issued (`azp`, `client_id` or `cid`). An empty list allows all applications of the account service.',
-      'accept passes that another application got',
+      'Applications for which the access tokens are issued (`azp`, `client_id` or `cid`). An empty list allows all applications of the account service.',
+      'accept access tokens that another application got',
     ),
     requiredClaims: v.optional(
       v.strictObject({ aal: anyOf('aal', 'aal2'), acr: anyOf('acr', 'phr'), amr: anyOf('amr', 'mfa') }),
@@ -85,8 +85,8 @@ const accountService = v.pipe(
     ),
     passLifeMaxMs: documented(
       v.optional(days, 86_400_000),
-      'Refuses a pass that is valid for longer than this from now on.',
-      'accept passes that somebody stole long ago',
+      'Refuses an access token that is valid for longer than this from now on.',
+      'accept access tokens that somebody stole long ago',
     ),
   }),
   v.forward(
@@ -186,7 +186,7 @@ const tenant = v.strictObject({
       ),
       [],
     ),
-    'Public keys as in `supportKeys`, of other people if you can. Any two of these people can erase an account, or free one that a stranger registered. With an empty list nobody can.',
+    'Public keys as in `supportKeys`, of other people if you can. Any two of these people can erase an account, or reset one that a stranger registered. With an empty list nobody can.',
     'with a quorum of nodes: destroy what accounts keep, after the longest waiting time. This opens nothing',
   ),
 });

@@ -120,7 +120,7 @@ export class Publication {
     // Only the operator may have entries signed. Otherwise anybody could get this node's signature under an
     // entry of their own, even if it is true.
     if (signers < threshold)
-      fail('not-signed', 'too few release keys of the roots signed this entry', { signers, threshold });
+      fail('not-signed', 'too few entry-signing keys of the roots signed this entry', { signers, threshold });
     if (entry.validUntil <= clock())
       fail('untrue-entry', 'the entry is no longer valid', { validUntil: entry.validUntil });
     const served = this.#served?.entry;

@@ -131,7 +131,7 @@ function boundKey(verified: Verified, clientKey: Uint8Array): Id {
   const thumbprint = toBase64url(idToBytes(id));
   const { claim, value } = binding;
   if (!(claim === 'nonce' ? nonceNamesKey(value, thumbprint) : value === thumbprint))
-    fail('pass-refused', `the pass names another client key (${claim})`);
+    fail('pass-refused', `the access token names another client key (${claim})`);
   verified.clientKey = { bytes: clientKey, id };
   return id;
 }
@@ -147,7 +147,10 @@ function bindingOf({ cnf, nonce }: JWTPayload, boundByNonce: boolean): Binding {
   const { jkt } = Object(cnf);
   if (typeof jkt === 'string') return { claim: 'cnf.jkt', value: jkt };
   if (boundByNonce && cnf === undefined && typeof nonce === 'string') return { claim: 'nonce', value: nonce };
-  return fail('pass-refused', `the pass names no client key (cnf.jkt${boundByNonce ? ' or nonce' : ''})`);
+  return fail(
+    'pass-refused',
+    `the access token names no client key (cnf.jkt${boundByNonce ? ' or nonce' : ''})`,
+  );
 }
 
 /** Finds the account service that a pass names. Its signature is not verified yet. */
@@ -163,7 +166,7 @@ function issuerOf(pass: string, issuers: readonly Issuer[]): Issuer {
   return (
     issuers.find(({ issuer }) => issuer === name) ??
     issuers.find(({ issuer }) => spellingsOf(issuer).some((one) => one === name)) ??
-    fail('pass-refused', 'the pass names no account service of this vault (iss)')
+    fail('pass-refused', 'the access token names no account service of this vault (iss)')
   );
 }
 
@@ -200,13 +203,15 @@ async function verify(pass: string, service: Issuer, namespace: string, now: num
   }
   const client = payload['azp'] ?? payload['client_id'] ?? payload['cid'];
   if (clients.length > 0 && !clients.some((one) => one === client)) {
-    return fail('pass-refused', 'the pass was issued for another application (azp, client_id, cid)');
+    return fail('pass-refused', 'the access token was issued for another application (azp, client_id, cid)');
   }
   requireClaims(payload, service);
   const expiresMs = (exp ?? 0) * 1000;
   // Auth0's tokens live exactly a day, by a clock that may be ahead of this one.
   if (expiresMs - now > lifeMaxMs + CLOCK_TOLERANCE_SECONDS * 1000)
-    fail('pass-refused', 'the pass is valid for too long', { maxSeconds: Math.floor(lifeMaxMs / 1000) });
+    fail('pass-refused', 'the access token is valid for too long', {
+      maxSeconds: Math.floor(lifeMaxMs / 1000),
+    });
   return {
     tenant,
     account: accountId(namespace, issuer, sub),
@@ -220,9 +225,9 @@ async function verify(pass: string, service: Issuer, namespace: string, now: num
 /** Turns an error of jose into one that names claims but not their values. */
 function refuse(error: unknown): never {
   if (error instanceof HoldfastError) throw error;
-  if (error instanceof errors.JWTExpired) return fail('pass-refused', 'the pass has expired');
+  if (error instanceof errors.JWTExpired) return fail('pass-refused', 'the access token has expired');
   if (error instanceof errors.JWTClaimValidationFailed)
-    return fail('pass-refused', 'a claim of the pass is missing or wrong', { claim: error.claim });
+    return fail('pass-refused', 'a claim of the access token is missing or wrong', { claim: error.claim });
   const refusals = [
     errors.JWSSignatureVerificationFailed,
     errors.JWSInvalid,
@@ -235,13 +240,13 @@ function refuse(error: unknown): never {
     error instanceof errors.JOSENotSupported ||
     error instanceof errors.JWKSMultipleMatchingKeys
   ) {
-    return fail('pass-refused', 'the pass is not signed by the account service', {
+    return fail('pass-refused', 'the access token is not signed by the account service', {
       reason: (error as errors.JOSEError).code,
     });
   }
   return fail(
     'account-service-away',
-    'it does not answer, and this node lacks the key of the pass',
+    'it does not answer, and this node lacks the key of the access token',
     {},
     error,
   );

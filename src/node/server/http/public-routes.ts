@@ -130,7 +130,7 @@ async function stageOf(
 function passOf(request: Request): string {
   const [, pass] = /^Bearer ([A-Za-z0-9._-]+)$/.exec(request.get('authorization') ?? '') ?? [];
   if (pass === undefined || pass.length > PASS_LENGTH_MAX)
-    return fail('pass-refused', 'expected the header Authorization: Bearer <pass>');
+    return fail('pass-refused', 'expected the header Authorization: Bearer <access token>');
   return pass;
 }
 

@@ -4,8 +4,7 @@
  */
 
 import type { Diagnostics } from '#platform/server';
-import type { Readiness } from '#protocol/api';
-import { stateProblem } from '#protocol/api';
+import { type Readiness, stateProblem } from '#protocol/api';
 import { type Clock, EXPIRIES, remedyFor, type Trouble, troubleName } from '#protocol/base';
 import type { Obstacle } from '#protocol/member';
 import { weakQuorum } from '#protocol/votes';

@@ -19,8 +19,7 @@ import type {
   Tables,
 } from '../../core/store/tables.ts';
 import { isDamage, markDamaged, requireUndamaged, setAside } from './damage.ts';
-import type { Commit } from './group-commit.ts';
-import { GroupCommit } from './group-commit.ts';
+import { type Commit, GroupCommit } from './group-commit.ts';
 import { FILE } from './schema.ts';
 import { startWriter, type WriterThread } from './thread.ts';
 

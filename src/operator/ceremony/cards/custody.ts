@@ -9,16 +9,14 @@ import { identityToRecipient } from 'age-encryption';
 import { combineShares, generatePin, type PinFormat, type PinId, type Share } from '#hsm/config';
 import { fail, jsonText, type Random, Secret, systemRandom, toBase64url, utf8 } from '#protocol/base';
 import { hash } from '#protocol/formats';
-import type { CustodyRole } from '../participants.ts';
-import { type AttendedParameters, type Custodian, custodiansOf } from '../participants.ts';
+import { type AttendedParameters, type Custodian, type CustodyRole, custodiansOf } from '../participants.ts';
 import type { Facts } from '../plan.ts';
 import type { Folder } from '../run/folder.ts';
 import type { CeremonySession } from '../run/session.ts';
 import { sealCards } from './encryption.ts';
 import { cardOf, readCards, withoutQrCode } from './print.ts';
 import { identityOn, makeRoleCard } from './role-card.ts';
-import type { ShareFile } from './share-files.ts';
-import { openShares, shareFileName } from './share-files.ts';
+import { openShares, type ShareFile, shareFileName } from './share-files.ts';
 import { splitPin } from './split.ts';
 
 type PinKind = PinId['pin'];

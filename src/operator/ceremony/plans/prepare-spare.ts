@@ -35,8 +35,7 @@ import { prepareTokenSteps } from '../steps/prepare-token.ts';
 import { spareOutcome } from '../steps/replacement.ts';
 import { CERTIFIED, certifierSteps, type SparePlan, spareSteps } from '../steps/spare.ts';
 import { custodyOutcome, custodySteps } from '../steps/tpm-custody.ts';
-import type { Outcome } from './kind.ts';
-import { type CeremonyKind, cardsOf, locationsOf, type NamedToken, namesIn } from './kind.ts';
+import { type CeremonyKind, cardsOf, locationsOf, type NamedToken, namesIn, type Outcome } from './kind.ts';
 import { asFacts, parametersParser } from './parameters.ts';
 import { spareTemplate } from './templates.ts';
 

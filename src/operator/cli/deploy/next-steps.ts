@@ -75,8 +75,8 @@ function signingSteps(file: string, afterJoin: string): string[] {
   const partners = standbyOf(parseRoot(request.root)) ? 'the witness, its standby' : 'the witness';
   return [
     request.takeover
-      ? `Send ${file} first to the third parties, and then to the standby. Each runs "holdfast witness join", and starts or restarts.`
-      : `Send ${file} to ${partners} and the third parties, who run "holdfast witness join".`,
+      ? `Send ${file} first to the cosigners, and then to the standby. Each runs "holdfast witness join", and starts or restarts.`
+      : `Send ${file} to ${partners} and the cosigners, who run "holdfast witness join".`,
     `Tell them its digest on another channel: ${requestDigest(request)}`,
     `When the ${request.takeover ? 'standby' : 'witness'} runs, get its signature: ${afterJoin}`,
   ];

@@ -43,7 +43,7 @@ export function account(): Command {
     .requiredOption('--key <file>', 'your key: one of the `supportKeys` of the tenant (holdfast tenant key)')
     .requiredOption('--tenant <name>', 'as in the configuration of the nodes')
     .requiredOption('--issuer <name>', 'as in the configuration of the nodes')
-    .requiredOption('--user <name>', 'whose account: `sub` in the passes')
+    .requiredOption('--user <name>', 'whose account: `sub` in the access tokens')
     .requiredOption('--reason <text>', 'the reason to record, such as a ticket number')
     .addOption(folderOption())
     .option(
@@ -110,7 +110,7 @@ function show(results: readonly LookupResult[]): void {
   );
   if (isReported.length === 0) return print('The nodes know nothing of this account.');
   printTable(
-    ['NODE', 'WAY IN', 'STATE', 'GUESSES LEFT', 'ANNOUNCED', 'LAST EVENT'],
+    ['NODE', 'METHOD', 'STATE', 'GUESSES LEFT', 'ANNOUNCED', 'LAST EVENT'],
     isReported.map(
       ({
         node,

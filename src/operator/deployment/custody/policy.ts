@@ -133,7 +133,7 @@ function wantedPolicy(
   if (!cosigners.every((one) => named.includes(one)))
     fail(
       'configuration',
-      'the newest root does not name the third parties in the file: run "holdfast deploy root" first',
+      'the newest root does not name the cosigners in the file: run "holdfast deploy root" first',
     );
   return wanted;
 }

@@ -29,7 +29,7 @@ export function readPartners(deployment: Deployment): Partners {
   if (log === undefined)
     return fail(
       'configuration',
-      `${file}: logged.witness: ${logged.witness} is the offer of a third party. A witness makes its own with --log`,
+      `${file}: logged.witness: ${logged.witness} is the offer of a cosigner. A witness makes its own with --log`,
     );
   const thirdParties = logged.thirdParties.map((path) => readOffer(at(path)));
   const standby = logged.standby && readStandby(deployment, logged.standby.offer, log);

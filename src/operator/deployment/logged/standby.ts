@@ -28,7 +28,7 @@ export function standbyInFile(
     refuse('under TPM custody the sealed threshold and waiting time apply, so give only "offer"');
   const majority = Math.floor(thirdParties.length / 2) + 1;
   const threshold = (terms ? deployment.appliance?.cosignerThreshold : given?.threshold) ?? majority;
-  if (threshold > thirdParties.length) refuse('the threshold exceeds the number of third parties');
+  if (threshold > thirdParties.length) refuse('the threshold exceeds the number of cosigners');
   return {
     rootKey: standby.log.rootKey,
     log: standby.log.vkey,

@@ -69,7 +69,7 @@ export async function collectTakeover(
   if (statements.length < threshold)
     fail(
       'not-allowed',
-      `too few third parties attest the witness's silence, so the standby cannot take over yet: ${summariseReports(reports)}`,
+      `too few cosigners attest the witness's silence, so the standby cannot take over yet: ${summariseReports(reports)}`,
       { got: statements.length, expected: threshold },
     );
 
@@ -77,7 +77,7 @@ export async function collectTakeover(
   const state = new OperatorState(deployment.at(`${OPERATOR}/state`));
   const seen = [saved?.checkpoint, state.seen(before.log), ...reports.map(({ checkpoint }) => checkpoint)];
   const [
-    largest = fail('missing', "neither the operator's state nor a third party has a checkpoint of the log"),
+    largest = fail('missing', "neither the operator's state nor a cosigner has a checkpoint of the log"),
   ] = checkpointsOf(before, seen).sort((a, b) => b.size - a.size);
   const takeover: Takeover = {
     roots: signedRoots(deployment).flatMap(({ version, text }) => (version <= before.version ? text : [])),

@@ -56,7 +56,7 @@ export function* cancel(
   const { tenant, account } = by.core.place;
   assert(
     tenant === client.place.tenant && account === client.place.account,
-    'an objection by a way in of another account',
+    'an objection by a recovery method of another account',
   );
   const signer = keyId(owner.publicKey);
   const slot = slotId(client.place);

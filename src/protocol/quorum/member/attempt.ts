@@ -177,7 +177,7 @@ function guessableRegistration(
   // (Attack: somebody who obtained the value that a passkey returns asks for an answer without the passkey.)
   const { way } = registration.core.place;
   if (way.kind === 'passkey') return refuse('not-allowed', 'a passkey needs an assertion, not a guess');
-  return isDataSlot(way) ? refuse('not-allowed', 'this slot is no way in') : registration;
+  return isDataSlot(way) ? refuse('not-allowed', 'this slot is no recovery method') : registration;
 }
 
 /**

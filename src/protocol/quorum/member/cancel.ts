@@ -30,12 +30,12 @@ export function* cancel(
   { by, cancel: signed }: Cancelled,
 ): Machine<boolean | Refusal> {
   if (by.account !== address.account || by.tenant !== address.tenant)
-    fail('not-allowed', 'that way in belongs to another account');
+    fail('not-allowed', 'that recovery method belongs to another account');
   if (!givesAuthority(by)) return refuse('not-allowed', 'that slot gives no right to object');
   const authority = yield* perform('load', { slot: slotId(by) });
   const registration = activeRegistration(member, authority);
   if (isRefusal(registration)) return registration;
-  if (registration.core.tombstone) return refuse('not-allowed', 'that way in was deleted');
+  if (registration.core.tombstone) return refuse('not-allowed', 'that recovery method was deleted');
   const { slot, digest, generation, bySlot } = verifyByOwner('unlock/cancel', signed, registration, member);
   if (slot !== slotId(address) || bySlot !== slotId(by))
     fail('malformed', 'the cancellation names other slots');

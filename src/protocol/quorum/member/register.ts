@@ -157,7 +157,7 @@ function* checkAuthority(
   if (!approved && needsOwnerKey(registration, account) && !(freed && registration.core.tombstone))
     return refuse(
       'not-allowed',
-      'only the owner key of the account adds a passkey, contacts or secrets: open another way in first',
+      'only the owner key of the account adds a passkey, contacts or secrets: open another recovery method first',
     );
   const refusal = hasOwner ? undefined : checkAdmission(member, account, state.counters, request);
   if (refusal !== undefined || freed) return refusal;

@@ -49,13 +49,16 @@ export function* isFreed(
   if (act === undefined) {
     return (
       known !== undefined &&
-      refuse('not-allowed', 'the tenant frees this account: only the holder of its act can register here')
+      refuse(
+        'not-allowed',
+        'the tenant resets this account: only the holder of its signed order can register here',
+      )
     );
   }
   if (!isApproved(member, [act.owner], registration, approval)) {
     return refuse(
       'not-allowed',
-      "the tenant's act is for another device: it must name a key of the one that shows it",
+      "the tenant's signed order is for another device: it must name a key of the one that shows it",
     );
   }
   const leftMs = waitMs - (passed ?? 0);
@@ -69,7 +72,7 @@ export function* isFreed(
   if (untilMs <= latest || untilMs > earliest + waitMs) {
     return refuse(
       'request-expired',
-      "the tenant's act must be announced within the longest waiting time from now",
+      "the tenant's signed order must be announced within the longest waiting time from now",
       { until: act.until },
     );
   }
@@ -96,13 +99,16 @@ function* checkOtherWaysDeleted(
     const registration = activeRegistration(member, state);
     const isEmpty = isRefusal(registration) ? active === 0 : registration.core.tombstone;
     if (!isEmpty || voted > active)
-      return refuse('not-allowed', `delete the ${other.way.kind} first, by the same act`, { voted, active });
+      return refuse('not-allowed', `delete the ${other.way.kind} first, by the same signed order`, {
+        voted,
+        active,
+      });
   }
   return true;
 }
 
 function refuseUntilOver(leftMs: number): Refusal {
-  return refuse('cooling-off', 'the tenant frees this account when the waiting time is over', {
+  return refuse('cooling-off', 'the tenant resets this account when the waiting time is over', {
     secondsLeft: Math.ceil(leftMs / 1000),
   });
 }

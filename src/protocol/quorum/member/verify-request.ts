@@ -29,7 +29,7 @@ export function verifyRequest(
     fail('malformed', `expected a request for ${operation}`, { got: message.operation });
   // The slot must match the pass, so that nobody can ask about another account.
   if (message.slot !== slotId(caller.place))
-    fail('pass-refused', 'the pass is for another account or way in');
+    fail('pass-refused', 'the access token is for another account or recovery method');
   const left = Number(message.expiry) - member.now.wallMs / 1000;
   if (left <= 0 || left > REQUEST_LIFETIME_MAX_SECONDS) {
     fail('request-expired', `expected an expiry within ${REQUEST_LIFETIME_MAX_SECONDS} s from now`, {

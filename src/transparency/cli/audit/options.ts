@@ -9,7 +9,7 @@ export function rootOption(): Option {
 }
 
 export function thirdPartiesOption(): Option {
-  return new Option('--third-parties <n>', 'how many third parties must have cosigned the log')
+  return new Option('--third-parties <n>', 'how many cosigners must have signed the log')
     .default(1)
     .argParser((text) => {
       if (!/^[0-9]{1,2}$/.test(text)) throw new InvalidArgumentError('expected a number');

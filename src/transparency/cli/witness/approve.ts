@@ -27,7 +27,7 @@ const QUESTIONS: Readonly<Record<Change['kind'], string>> = {
 function filesOfLog(file: string): Files {
   const { log, dataDir } = readConfig(file);
   if (log === undefined)
-    fail('configuration', `${file} is that of a third party: only the witness approves changes`);
+    fail('configuration', `${file} is that of a cosigner: only the witness approves changes`);
   return new Files(dataDir);
 }
 

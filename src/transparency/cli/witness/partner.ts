@@ -1,4 +1,4 @@
-/** `holdfast witness init` and `join`: all that a witness or a third party does to take part in a deployment. */
+/** `holdfast witness init` and `join`: all that a witness or a cosigner does to take part in a deployment. */
 
 import { createPrivateKey, sign } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -34,7 +34,7 @@ export function partnerCommands(): Command[] {
   const init = new Command('init')
     .description('make the configuration, the keys, a certificate request, and the offer for the operator')
     .requiredOption('--url <url>', 'where others reach it: https://witness.example.org')
-    .option('--log', 'keep the log, as the witness (default: only cosign it, as a third party)')
+    .option('--log', 'keep the log, as the witness (default: only be one of its cosigners)')
     .addOption(
       new Option(
         '--standby <offer>',
@@ -60,7 +60,7 @@ export function partnerCommands(): Command[] {
     .addOption(configOption())
     .action(initialise);
   const joining = new Command('join')
-    .description("take the operator's request: sign its root, or as a third party cosign its log")
+    .description("take the operator's request: sign its root, or become a cosigner of its log")
     .argument('<request>', 'request.json from the operator')
     .option('--yes', 'do not ask for confirmation')
     .option('--start', 'then run it, as "holdfast witness start" does')
@@ -113,7 +113,7 @@ async function initialise(
   useFilesBeside(file);
   const config = readConfig(file);
   if (options.log && config.log === undefined)
-    fail('configuration', `${file} is that of a third party: take another folder for a log`);
+    fail('configuration', `${file} is that of a cosigner: take another folder for a log`);
   if (options.standby !== undefined && config.log?.standbyFor !== standbyKeys(options.standby).standbyFor)
     fail('configuration', `${file} is not that of a standby for this witness: take another folder`);
   const { witness, log, tls } = await setUpWitness(config, pinOptions());
@@ -162,14 +162,14 @@ function showRoot(root: Root, digest: string): void {
   say(
     `  PINs:           ${custody ? `you vouch that real TPMs keep those of ${custody.join(', ')} (experimental)` : 'people may have them'}`,
   );
-  say(`  release keys:   ${release.threshold} of ${names(release.keys)}`);
-  say(`  third parties:  ${names(thirdParties)}`);
+  say(`  entry signing:  ${release.threshold} of ${names(release.keys)}`);
+  say(`  cosigners:      ${names(thirdParties)}`);
   const standby = standbyOf(root);
   if (standby !== undefined) {
     const days = +(standby.silenceSeconds / 86_400).toFixed(2);
     say(`  standby:        ${draftTakeover(root).witness.name}, with the root key ${rootKeyId(standby)}`);
     say(
-      `                  takes over when ${standby.threshold} of the third parties attest ${days} days of silence`,
+      `                  takes over when ${standby.threshold} of the cosigners attest ${days} days of silence`,
     );
     say('                  Clients will trust it as they trust the witness.');
   }

@@ -8,8 +8,7 @@
 import { isAbsent } from '#protocol/formats';
 import { FRESHNESS_MS, isoTime, signingFleets } from '#protocol/trust';
 import { OUTCOMES } from '../../audit/report.ts';
-import type { Publication } from '../publication.ts';
-import { BUNDLE_FILE } from '../publication.ts';
+import { BUNDLE_FILE, type Publication } from '../publication.ts';
 import type { Claim, Section } from './claim.ts';
 import { quoted } from './commands.ts';
 import { fileClaims } from './files.ts';

@@ -35,7 +35,7 @@ export function logClaims(publication: Publication): readonly Claim[] {
 function cosignerClaims(publication: Publication, one: Signer): readonly Claim[] {
   const { file, vkey, time = 0 } = one;
   const member = file === 'witness' || file === 'operator' ? file : undefined;
-  const who = member === undefined ? `a third party (${vkey.name})` : `the ${member} (${vkey.name})`;
+  const who = member === undefined ? `a cosigner (${vkey.name})` : `the ${member} (${vkey.name})`;
   return [
     keyClaim(publication, one, who, member),
     {

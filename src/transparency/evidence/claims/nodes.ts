@@ -85,7 +85,7 @@ function attestationClaims({ files }: Publication, { name, attestation }: EntryN
   if (attestation === undefined || file === undefined) return [];
   return [
     {
-      what: `The attestation of ${name}'s sealing key (${attestation.format}), from the maker of its token, is the file that the entry names. Check the maker's signature by the maker's own instructions.`,
+      what: `The attestation of ${name}'s sealing key (${attestation.format}), from the vendor of its token, is the file that the entry names. Check the vendor's signature by the vendor's own instructions.`,
       command: `grep -c "\\"attestation\\":{\\"format\\":\\"[^\\"]*\\",\\"digest\\":\\"$(${digestOf(quoted(file))})\\"" entry.json`,
       expect: ['1'],
     },

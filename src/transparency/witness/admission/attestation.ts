@@ -1,12 +1,12 @@
 /**
- * Verifies a maker's attestation of a sealing key, for makers who use X.509. The attestation is a chain of
- * certificates, in PEM or PKCS#7, from a root of the maker to one for the sealing key, such as the "public
+ * Verifies a vendor's attestation of a sealing key, for vendors who use X.509. The attestation is a chain of
+ * certificates, in PEM or PKCS#7, from a root of the vendor to one for the sealing key, such as the "public
  * key confirmation" of Thales Luna. policy.ts calls it with the roots that the witness published. UNTRIED: it
  * was tested only with chains that we made, never with those of an HSM.
  *
- * It does not show that the private key cannot leave the HSM. Makers state that in extensions of their own,
+ * It does not show that the private key cannot leave the HSM. Vendors state that in extensions of their own,
  * or issue such certificates only for such keys. It also does not show that an HSM was not reported stolen,
- * because makers publish no revocations. Other forms are not verified (Entrust nShield's bundles are not
+ * because vendors publish no revocations. Other forms are not verified (Entrust nShield's bundles are not
  * X.509).
  */
 import 'reflect-metadata';
@@ -15,7 +15,7 @@ import { X509Certificates } from '@peculiar/x509';
 import { equalBytes, fail } from '#protocol/base';
 import { decodePoint, encodeUncompressed } from '#protocol/curve';
 
-/** The roots of makers, by the format that entries name. */
+/** The roots of vendors, by the format that entries name. */
 export type AttestationRoots = ReadonlyMap<string, readonly X509Certificate[]>;
 
 const CERTIFICATES_MAX = 16;
@@ -57,11 +57,11 @@ export function whyNotAttested(
   if (leaf === undefined) return 'no certificate in it is for this key';
   return leadsToRoot(leaf, all, roots, nowMs)
     ? undefined
-    : 'its certificates do not lead from a root of the maker to this key';
+    : 'its certificates do not lead from a root of the vendor to this key';
 }
 
 /**
- * Verifies the chain by RFC 5280, section 6.1, as far as makers' chains need it: names, signatures, times,
+ * Verifies the chain by RFC 5280, section 6.1, as far as vendors' chains need it: names, signatures, times,
  * and that every issuer is an authority. (Attack: a key that a genuine HSM attested signs a certificate for a
  * software key.)
  */

@@ -62,7 +62,7 @@ export interface PolicyContext {
   readonly measurements: ReadonlySet<string> | undefined;
   /** The ids of the changes that a person here has approved. By default none. */
   readonly approved?: ReadonlySet<Id>;
-  /** Roots of makers who attest with X.509. */
+  /** Roots of vendors who attest with X.509. */
   readonly attestationRoots: AttestationRoots;
   /** The fetched files by URL; undefined if they were not fetched yet. */
   readonly fetched: ReadonlyMap<string, Fetched> | undefined;
@@ -99,12 +99,12 @@ const items: readonly PolicyRule[] = [
   {
     item: 'release',
     words:
-      'At least the required number of release keys signed the entry. The roots list these keys and set the number.',
+      'At least the required number of entry-signing keys signed the entry. The roots list these keys and set the number.',
     check: (signed, { root: { release } }) => {
       const signers = releaseSigners(signed, release.keys).map(({ name }) => name);
       return signers.length >= release.threshold
         ? undefined
-        : violation('too few release keys signed', {
+        : violation('too few entry-signing keys signed', {
             got: signers.length,
             expected: release.threshold,
             signers: signers.join(', '),
@@ -199,14 +199,14 @@ const items: readonly PolicyRule[] = [
   {
     item: 'custody',
     words:
-      'If the root demands TPM custody, it names every active fleet. No token of theirs lists a way back, and new images wait a week or longer.',
+      'If the root demands TPM custody, it names every active fleet. None of their tokens lists residual access, and new images wait a week or longer.',
     check: ({ entry }, { root }) =>
       firstOf(entry.fleets, (fleet) => (fleet.state === 'active' ? checkCustody(fleet, root) : undefined)),
   },
   {
     item: 'changes',
     words:
-      'A person at the witness has approved each restore from a snapshot, and each image, firmware, spare and policy that waits for hosts in TPM custody. An image is among the measurements, and its sources among the evidence. A spare is for a token in force that has none, and never waited for another site. A host’s new firmware has waited. Nothing waits in a retired fleet. A fleet’s first sealed policy names only this log and the third parties and the standby of the root. A later one has waited, or records that this witness has taken over.',
+      'A person at the witness has approved each restore from a snapshot, and each image, firmware, spare and policy that waits for hosts in TPM custody. An image is among the measurements, and its sources among the evidence. A spare is for a token in force that has none, and never waited for another site. A host’s new firmware has waited. Nothing waits in a retired fleet. A fleet’s first sealed policy names only this log and the cosigners and the standby of the root. A later one has waited, or records that this witness has taken over.',
     check: ({ entry }, { approved, admitted, root }) =>
       firstOf(entry.fleets, (fleet) => checkChanges(fleet, admitted)) ??
       checkFirmwares(entry, admitted.at(-1)) ??
@@ -236,7 +236,7 @@ const items: readonly PolicyRule[] = [
   {
     item: 'attestation',
     words:
-      'Each sealing key has an attestation that contains the key, unless its token is simulated. If the witness lists a maker’s root certificates for the attestation’s format, an X.509 chain leads from one of them to the key. For other formats the witness does not verify the maker’s signature, so auditors must check it by hand.',
+      'Each sealing key has an attestation that contains the key, unless its token is simulated. If the witness lists a vendor’s root certificates for the attestation’s format, an X.509 chain leads from one of them to the key. For other formats the witness does not verify the vendor’s signature, so auditors must check it by hand.',
     needsFetched: true,
     check: ({ entry }, { fetched, attestationRoots, nowMs }) =>
       firstOf(nodesOf(entry, namedTokensOf), ({ fleet, node }) => {

@@ -5,8 +5,8 @@
  *   POST /entries        a signed entry                       200 {index, checkpoint, items}, 422 {error, items}
  *   POST /cosignatures   the operator's cosigned checkpoint   200 the checkpoint with all cosignatures
  *
- * Whoever has one of these TLS keys can have entries checked, and submit what the release keys signed. They
- * can do nothing else.
+ * Whoever has one of these TLS keys can have entries checked, and submit what the entry-signing keys signed.
+ * They can do nothing else.
  */
 import express, { type Express, type Request, type Response } from 'express';
 import type { Listener } from '#platform/http';

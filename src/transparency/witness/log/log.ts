@@ -1,9 +1,9 @@
 /**
  * A log of fleet entries. It checks an entry against the policy, records the new head, publishes the tiles,
- * signs the checkpoint, gets the cosignatures of this witness and of third parties, and takes the operator's.
+ * signs the checkpoint, gets the cosignatures of this witness and of cosigners, and takes the operator's.
  * It handles one request at a time.
  *
- *   policy -> head (durable) -> tiles -> sign -> cosign -> checkpoint -> third parties -> checkpoint
+ *   policy -> head (durable) -> tiles -> sign -> cosign -> checkpoint -> cosigners -> checkpoint
  *
  * After a crash at any arrow, it continues from the recorded head. So no index ever has two entries, and
  * no size two trees. The listeners call it through `LogPort` and `SubmitPort`.
@@ -206,7 +206,7 @@ export class TransparencyLog implements LogPort, SubmitPort {
     });
   }
 
-  /** Renews the cosignatures, including those of third parties, because clients want recent ones. */
+  /** Renews the cosignatures, including those of cosigners, because clients want recent ones. */
   refresh(): Promise<void> {
     return this.#exclusive(() => this.#cosign());
   }

@@ -38,10 +38,7 @@ export async function openLog(
     trace.warn({ version: roots.newest.version }, 'the roots have expired: clients register nothing');
   for (const { name, text } of roots.newest.thirdParties)
     if (!config.witnesses.some((one) => one.vkey === text))
-      trace.warn(
-        { name },
-        'the root names a third party that log.witnesses lacks: it is not asked to cosign',
-      );
+      trace.warn({ name }, 'the root names a cosigner that log.witnesses lacks: it is not asked to cosign');
   const thirdParties = parts.add(
     new ThirdParties(config.witnesses.map(thirdParty), config.cosigningLimitMs, trace),
     (it) => it.close(),

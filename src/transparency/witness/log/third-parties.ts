@@ -1,5 +1,5 @@
 /**
- * Asks third parties, which are witnesses of other organisations, to cosign a checkpoint
+ * Asks cosigners, which are witnesses of other organisations, to cosign a checkpoint
  * (c2sp.org/tlog-witness). It is the client side of cosigner/add-checkpoint.ts. If one does not answer, only its
  * cosignature is missing. Clients say how many they require. A mirror cosigns only after it has stored the
  * entries too (c2sp.org/tlog-mirror).
@@ -49,7 +49,7 @@ export interface Tree {
   readonly leaves: readonly Uint8Array[];
 }
 
-/** A third party, and the size of the tree that it accepted last, as far as this process knows. */
+/** A cosigner, and the size of the tree that it accepted last, as far as this process knows. */
 interface Connection {
   readonly party: ThirdParty;
   readonly client: HttpClient;
@@ -59,7 +59,7 @@ interface Connection {
 interface WitnessResponse {
   readonly status: number;
   readonly text: string;
-  /** The size of the tree that the third party names instead of cosigning. */
+  /** The size of the tree that the cosigner names instead of cosigning. */
   readonly size?: number;
 }
 
@@ -105,21 +105,18 @@ export class ThirdParties {
       const { status, text, size = 0 } = await submit(connection, tree, limit.signal);
       if (status === 200) return cosignatureOf(text, tree.text, connection.party.vkey);
       if (size > tree.size) {
-        // Either the third party lies, or this log was rolled back.
+        // Either the cosigner lies, or this log was rolled back.
         this.#trace.error(
           { thirdParty: name, cosigned: size, size: tree.size },
-          'a third party cosigned a larger tree of this log',
+          'a cosigner signed a larger tree of this log',
         );
       } else {
-        this.#trace.warn(
-          { thirdParty: name, status, said: text.slice(0, 200) },
-          'a third party did not cosign',
-        );
+        this.#trace.warn({ thirdParty: name, status, said: text.slice(0, 200) }, 'a cosigner did not sign');
       }
     } catch (error) {
       const { code, message } = error as { code?: string; message?: string };
       const why = error instanceof HoldfastError ? message : (code ?? message);
-      this.#trace.warn({ thirdParty: name, why }, 'a third party did not cosign');
+      this.#trace.warn({ thirdParty: name, why }, 'a cosigner did not sign');
     } finally {
       clearTimeout(timer);
     }
@@ -158,7 +155,7 @@ async function addCheckpoint(
   if (answer.status !== 409) return answer;
   return {
     ...answer,
-    size: parseDecimal(answer.text.replace(/\n$/, ''), 'the size that a third party answers with'),
+    size: parseDecimal(answer.text.replace(/\n$/, ''), 'the size that a cosigner answers with'),
   };
 }
 

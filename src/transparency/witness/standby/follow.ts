@@ -85,7 +85,7 @@ function replaceWitness(
 function requireSilence(state: CosignerState, before: Root, statements: readonly string[]): Silence {
   const { root } =
     state.observation ??
-    fail('not-allowed', 'this third party never heard the witness, so it cannot attest its silence');
+    fail('not-allowed', 'this cosigner never heard the witness, so it cannot attest its silence');
   const standby = standbyOf(root);
   const asked = requireStandby(before);
   if (standby?.rootKey !== asked.rootKey || standby.log !== asked.log)
@@ -97,9 +97,9 @@ function requireSilence(state: CosignerState, before: Root, statements: readonly
   const again =
     'When the witness has been silent for long enough, the operator runs "holdfast deploy root" again';
   if (!attesters.some(({ text }) => state.keys.includes(text)))
-    fail('not-allowed', `the request has no recent statement of silence by this third party. ${again}`);
+    fail('not-allowed', `the request has no recent statement of silence by this cosigner. ${again}`);
   // If fewer left the witness, neither it nor the standby might have enough cosigners.
   if (attesters.length < standby.threshold)
-    fail('not-allowed', `the request has recent statements of too few third parties. ${again}`);
+    fail('not-allowed', `the request has recent statements of too few cosigners. ${again}`);
   return silence;
 }

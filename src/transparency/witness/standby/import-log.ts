@@ -25,7 +25,7 @@ export function requireReplaced(before: Root, reports: readonly CosignerReport[]
   if (got < expected)
     fail(
       'not-allowed',
-      `too few third parties have replaced the witness. They must join with this request, and restart: ${summariseReports(reports)}`,
+      `too few cosigners have replaced the witness. They must join with this request, and restart: ${summariseReports(reports)}`,
       { got, expected },
     );
 }
@@ -59,7 +59,7 @@ export async function importLog(
     if (!(await contains(known)))
       fail(
         'not-allowed',
-        'a third party has cosigned entries that the request lacks: the operator runs "holdfast deploy root" again',
+        'a cosigner has signed entries that the request lacks: the operator runs "holdfast deploy root" again',
         { got: tree.size, cosigned: known.size },
       );
 

@@ -30,13 +30,13 @@ describe('an entry', () => {
     expectRefused(check(world, (await world.bundle()).line, recover(world)), 'release');
   });
 
-  test('signed by one release key twice is refused', async () => {
+  test('signed by one entry-signing key twice is refused', async () => {
     const world = new World();
     await world.publish({}, { release: [world.release[0]!, world.release[0]!] });
     expectRefused(check(world, (await world.bundle()).line), 'release');
   });
 
-  test('signed by others under the names of release keys is refused', async () => {
+  test('signed by others under the names of entry-signing keys is refused', async () => {
     const release = ['release-1.example.org', 'release-2.example.org'].map((name) =>
       noteKey(name, 'imposter'),
     );
@@ -44,7 +44,7 @@ describe('an entry', () => {
     expectRefused(check(world, (await world.bundle()).line), 'release');
   });
 
-  test("with one node's sealing key replaced is refused, because the operator's release keys are not enough", async () => {
+  test("with one node's sealing key replaced is refused, because the operator's entry-signing keys are not enough", async () => {
     const honest = goodFleet();
     const thief = goodFleet(3, 101).nodes[0]!.sealingKey;
     const nodes = honest.nodes.map((node, i) => (i === 1 ? { ...node, sealingKey: thief } : node));

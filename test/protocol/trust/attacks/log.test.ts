@@ -19,14 +19,14 @@ describe('a log', () => {
   test.each([
     ['the witness', 'witness', (world: World) => [world.operator, world.thirdParties[0]!]],
     ['the operator', 'operator', (world: World) => [world.witness, world.thirdParties[0]!]],
-    ['a third party', 'third-parties', (world: World) => [world.witness, world.operator]],
+    ['a cosigner', 'third-parties', (world: World) => [world.witness, world.operator]],
     [
       'a second one of its name with a key of its own',
       'witness',
       (world: World) => [cosignatureKey('witness.example', 'second'), world.operator, world.thirdParties[0]!],
     ],
     [
-      'a third party that the roots do not name',
+      'a cosigner that the roots do not name',
       'third-parties',
       (world: World) => [world.witness, world.operator, cosignatureKey('anyone.example')],
     ],
@@ -38,7 +38,7 @@ describe('a log', () => {
     expectRefused(check(world, line, recover(world)), name);
   });
 
-  test('that one third party cosigned twice is refused where two third parties are required', async () => {
+  test('that one cosigner cosigned twice is refused where two cosigners are required', async () => {
     const world = await published();
     const [third, fourth] = world.thirdParties;
     const policy = { thirdParties: 2, allowSimulated: false };
@@ -99,7 +99,7 @@ describe('a log', () => {
     expectRefused(check(world, (await at(60 * 60 * 1000 + 1000)).line), 'freshness');
   });
 
-  test('that one third party cosigned in the future is accepted only if enough others are fresh', async () => {
+  test('that one cosigner cosigned in the future is accepted only if enough others are fresh', async () => {
     const world = await published();
     const ahead = world.thirdParties[1]!;
     const { line } = await world.bundle({ ahead });

@@ -6,11 +6,11 @@
 <author><name>example.org/vault</name></author>
 <link rel="alternate" type="text/html" href="index.html"/>
 <entry>
-<id>urn:uuid:66ce0128-99f5-875e-8435-d1590c1584c6</id>
+<id>urn:uuid:12e44212-51ba-8b5f-8a97-f430bd12567a</id>
 <title>Entry 1 of example.org/vault</title>
 <updated>2026-06-15T12:00:00Z</updated>
 <link rel="alternate" type="text/html" href="2026-06-15-entry-1/index.html"/>
-<content type="text">SHA-256 of the list of files: 66ce012899f5675ea435d1590c1584c6b9fe904e33564f3167eed029843d0074
+<content type="text">SHA-256 of the list of files: 12e4421251ba0b5f6a97f430bd12567a8f7420fd6df566e8996b05c96f67f658
 Digest of the entry: 57451a782ab8f86fe54395c8a5b39e4cbe8c4d5cd09a29e866e05b6773c7e828
 + fleet</content>
 </entry>
