@@ -149,7 +149,7 @@ describe('a passkey', () => {
       expect((await device.events(PASSCODE)).events.map(({ kind }) => kind)).not.toContain('announced');
       await page.reload();
       await page.goto(`${url}/#account`);
-      await heading(page, texts.account.waysIn);
+      await heading(page, texts.account.methods);
       expect(await page.getByRole('button', { name: texts.account.removeOne }).count()).toBe(0);
     },
     BUSY_MS,
@@ -224,7 +224,7 @@ it(
     await change(page, 'my phone', texts.account.removeOne);
     await type(page, PIN, texts.change.unkey.action);
     await press(page, texts.done);
-    await heading(page, texts.account.waysIn);
+    await heading(page, texts.account.methods);
     expect([await page.getByText('my phone').count(), await phone.count()]).toEqual([0, 0]);
   },
   BUSY_MS,
@@ -423,7 +423,7 @@ it(
     await page.getByText(texts.overview.retiring).waitFor();
     // There is nothing to change in a vault that takes nothing new.
     await page.goto(`${url}/#account`);
-    await heading(page, texts.account.waysIn);
+    await heading(page, texts.account.methods);
     expect(await page.getByRole('button', { name: texts.account.change }).count()).toBe(0);
     await page.goto(`${url}/#anew`);
     await press(page, texts.anew.empty);

@@ -2,14 +2,7 @@
 
 import { plainLine, print, printTable } from '#platform/output';
 import { systemClock } from '#protocol/base';
-import {
-  describeEvent,
-  describeHistoryGaps,
-  type HistoryEvent,
-  pendingReset,
-  readableHistory,
-  TIME_UNKNOWN,
-} from '../device/account/events.ts';
+import { type HistoryEvent, pendingReset, readableHistory } from '../device/account/events.ts';
 import type { AccountStatus } from '../device/account/status.ts';
 import { splitAnnounced } from '../device/contacts/request.ts';
 import { ownRequest } from '../device/contacts/request-note.ts';
@@ -20,6 +13,7 @@ import {
   describeWait,
   formatDate,
 } from '../device/format.ts';
+import { describeEvent, describeHistoryGaps, TIME_UNKNOWN } from '../device/format-history.ts';
 import type { DeviceHome } from '../device/home.ts';
 import type { Profile } from '../device/state.ts';
 

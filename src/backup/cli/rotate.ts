@@ -1,16 +1,16 @@
 /** `holdfast rotate`. */
+
 import type { Command } from 'commander';
 import { EXIT, plainLine, print, printJson, say } from '#platform/output';
 import { askFor, askForNew, confirmed } from '#platform/prompts';
 import { fail } from '#protocol/base';
-import { wayName } from '../device/format.ts';
+import { describeItem, wayName } from '../device/format.ts';
 import {
   type MakeCode,
   type RotationDialog,
   type RotationResult,
   rotateKey,
 } from '../device/rotation/rotate.ts';
-import { describeItem } from '../device/rotation/state.ts';
 import { type ConfirmOptions, confirmLoss, isScript, yesOption } from './confirm.ts';
 import {
   type CommonOptions,

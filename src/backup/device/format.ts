@@ -1,5 +1,5 @@
 /** Formats recovery methods, times and sizes for people. */
-import type { GuessCounts, WayIn } from '#client';
+import type { AccountItem, GuessCounts, WayIn } from '#client';
 
 const NAMES: Readonly<Record<WayIn['kind'], string>> = {
   passcode: 'passcode',
@@ -12,6 +12,12 @@ const NAMES: Readonly<Record<WayIn['kind'], string>> = {
 
 export function wayName({ kind }: Pick<WayIn, 'kind'>): string {
   return NAMES[kind];
+}
+
+/** Such as `passkey “phone”`. */
+export function describeItem({ kind, name }: Omit<AccountItem, 'fleet'>): string {
+  if (name === undefined) return wayName({ kind });
+  return `${kind === 'contacts' ? 'recovery contact' : wayName({ kind })} “${name}”`;
 }
 
 /** A shorter wait is given to the second. */

@@ -5,8 +5,8 @@
 
 import { CHECK_SUMMARIES, type Check } from '#client';
 import { type HoldfastError, sentence } from '#protocol/base';
-import { describeEvent } from '../device/account/events.ts';
-import { describeSeconds } from '../device/format.ts';
+import { describeItem, describeSeconds, describeThreshold, wayName } from '../device/format.ts';
+import { describeEvent, TIME_UNKNOWN } from '../device/format-history.ts';
 import { lostDeviceTexts } from './texts-lost-device.ts';
 
 const number = new Intl.NumberFormat('en');
@@ -238,7 +238,7 @@ export const texts = {
 
   account: {
     title: 'Settings',
-    waysIn: 'Ways to get back in',
+    methods: 'Ways to get back in',
     passcode: 'Passcode',
     passcodeLocked: 'Locked for good',
     change: 'Change',
@@ -383,6 +383,10 @@ export const texts = {
     other: 'This passkey does not work in this browser.',
   },
 
+  /** The command says these in the same words. */
+  method: wayName,
+  item: describeItem,
+  threshold: describeThreshold,
   event: describeEvent,
-  time: (ms: number) => day.format(ms),
+  time: (ms: number) => (ms === 0 ? TIME_UNKNOWN : day.format(ms)),
 };

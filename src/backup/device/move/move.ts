@@ -14,9 +14,8 @@ import { recordKeyIn, withBackupKey } from '../account/local-keys.ts';
 import { type Prompts, promptFor, recoverKey } from '../account/recovery.ts';
 import { versionsAt } from '../backups/restore.ts';
 import { type DeviceSession, withSession } from '../fleet/connect.ts';
-import { wayName } from '../format.ts';
+import { describeItem, wayName } from '../format.ts';
 import type { DeviceHome } from '../home.ts';
-import { describeItem } from '../rotation/state.ts';
 import { deduplicate, type Log } from '../ui.ts';
 import { HOW_TO_MOVE, isInV1Fleet, namesV1Fleet } from '../v1/fleet.ts';
 

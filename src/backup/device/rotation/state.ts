@@ -3,7 +3,6 @@ import type { AccountItem, Vault } from '#client';
 import { HoldfastError, type Id, idToBytes, Secret } from '#protocol/base';
 import type { BackupKey } from '../../format/key.ts';
 import { isTolerable } from '../fleet/candidate-fleets.ts';
-import { wayName } from '../format.ts';
 
 /** @param digits a key as `Vault` returns it */
 export const keyOfDigits = (digits: string): BackupKey => new Secret(idToBytes(digits as Id));
@@ -39,9 +38,3 @@ export function unopenedIn(error: unknown): readonly AccountItem['kind'][] {
 /** Tells whether `Vault.rotate` threw because the account has no room for another earlier key. */
 export const isHistoryFull = (error: unknown): boolean =>
   error instanceof HoldfastError && error.code === 'too-large' && 'earlierKeys' in error.evidence;
-
-/** Such as `passkey “phone”`. */
-export function describeItem({ kind, name }: Omit<AccountItem, 'fleet'>): string {
-  if (name === undefined) return wayName({ kind });
-  return `${kind === 'contacts' ? 'recovery contact' : wayName({ kind })} “${name}”`;
-}

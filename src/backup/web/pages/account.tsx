@@ -1,6 +1,6 @@
 /** What opens the account, and what happened to it. Each change asks for something that opens it now. */
 
-import { readableHistory, TIME_UNKNOWN } from '../../device/account/events.ts';
+import { readableHistory } from '../../device/account/events.ts';
 import { type Place, useApp } from '../components/context.ts';
 import { Actions, Button, Item, Page } from '../components/page.tsx';
 import { UnsavedInvitation } from '../components/unsaved-invitation.tsx';
@@ -22,7 +22,7 @@ export function Account() {
     <Page title={words.title}>
       <UnsavedInvitation />
       <section class="stack tight">
-        <h2>{words.waysIn}</h2>
+        <h2>{words.methods}</h2>
         <div class="card list">
           <Item
             icon="keypad"
@@ -60,7 +60,7 @@ export function Account() {
           {readableHistory(status.history).map((event) => (
             <li key={`${event.slot} ${event.kind} ${event.generation} ${event.attempt} ${event.digest}`}>
               <p>{texts.event(event)}</p>
-              <p class="muted small">{event.timeMs === 0 ? TIME_UNKNOWN : texts.time(event.timeMs)}</p>
+              <p class="muted small">{texts.time(event.timeMs)}</p>
             </li>
           ))}
         </ol>

@@ -2,7 +2,6 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { Contacts as ContactList } from '#client';
 import { newContactCard } from '../../device/contacts/link.ts';
-import { describeThreshold } from '../../device/format.ts';
 import type { BackupKey } from '../../format/key.ts';
 import { now } from '../clock.ts';
 import { ContactCard } from '../components/contact-card.tsx';
@@ -71,7 +70,7 @@ export function Contacts({
         unsavedContact.clear(session);
       });
     if (!names.includes(newName)) return onAgreed();
-    const threshold = describeThreshold(needed, then, names.length);
+    const threshold = texts.threshold(needed, then, names.length);
     return setQuestion({ title: words.replace(newName), threshold, action: texts.account.replace, onAgreed });
   };
   const remove = (one: string) => {
@@ -84,7 +83,7 @@ export function Contacts({
         if (JSON.stringify(fresh) !== JSON.stringify(list)) throw new UserError(words.changed);
         await vault.removeContact(key, one, { needed: then });
       });
-    const threshold = describeThreshold(needed, then, names.length - 1);
+    const threshold = texts.threshold(needed, then, names.length - 1);
     setQuestion({ title: words.remove(one), threshold, action: texts.account.removeOne, onAgreed });
   };
   if (question !== undefined) return <Confirm {...question} onClose={() => setQuestion(undefined)} />;

@@ -10,7 +10,6 @@ import {
   savedKeysInForce,
 } from '../../device/rotation/pending-keys.ts';
 import {
-  describeItem,
   earlierKeysOf,
   isHistoryFull,
   keyOfDigits,
@@ -174,7 +173,7 @@ function Result({ result: { ended, unfinished, resumed }, onCode, onAgain }: Res
         <section class="card">
           <h2>{words.ended}</h2>
           <ul>
-            {ended.map(describeItem).map((item) => (
+            {ended.map(texts.item).map((item) => (
               <li key={item}>{item}</li>
             ))}
           </ul>

@@ -1,7 +1,6 @@
 /** Before a rotation loses anything, asks for a way to a still earlier key, or for consent. */
 import { useState } from 'preact/hooks';
 import type { RotateOptions, Vault } from '#client';
-import { wayName } from '../../device/format.ts';
 import { isHistoryFull, unopenedIn } from '../../device/rotation/state.ts';
 import { useApp } from '../components/context.ts';
 import { SecretField } from '../components/field.tsx';
@@ -41,7 +40,7 @@ export function RotationConsent({ refusal, options, onAnswer }: ConsentProps) {
   return (
     <Page
       title={words.title}
-      lead={isFull ? words.full : words.lead(kinds.map((kind) => wayName({ kind })))}
+      lead={isFull ? words.full : words.lead(kinds.map((kind) => texts.method({ kind })))}
       icon="alert"
       tone="warn"
     >

@@ -1,7 +1,6 @@
 /** Asks after a move whether to end the recovery methods that only the old fleet still has. */
 
 import type { AccountItem } from '#client';
-import { describeItem } from '../../device/rotation/state.ts';
 import { Actions, Busy, Button, Page } from '../components/page.tsx';
 import { Failure, useTask } from '../components/task.tsx';
 import { texts } from '../texts.ts';
@@ -16,7 +15,7 @@ export function Superseded({ items, onEnd, onKeep }: SupersededProps) {
   const task = useTask();
   const words = texts.superseded;
   return (
-    <Page title={words.title} lead={words.lead(items.map(describeItem))} icon="alert">
+    <Page title={words.title} lead={words.lead(items.map(texts.item))} icon="alert">
       <Failure error={task.error} />
       {task.busy ? (
         <Busy text={texts.protect.working} />

@@ -1,0 +1,68 @@
+/** Formats the history of an account for people. */
+import { CONTACTS, SECRETS } from '#client';
+import type { HistoryEvent } from './account/events.ts';
+import { wayName } from './format.ts';
+
+/** For the slots about which the general sentences would be wrong. */
+const OWN_WORDS: Readonly<Record<string, Partial<Record<HistoryEvent['kind'], string>>>> = {
+  [wayName(CONTACTS)]: {
+    registered: 'A recovery contact was added.',
+    replaced: 'The recovery contacts were changed or renewed.',
+    deleted: 'The recovery contacts were removed.',
+    announced: 'Somebody asked to recover with the help of contacts, or to remove them.',
+    cancelled: 'The owner stopped a request about the recovery contacts.',
+    guess: 'A recovery by contacts was answered after its waiting time.',
+  },
+  [wayName(SECRETS)]: {
+    registered: 'An app stored secrets.',
+    replaced: 'An app changed its secrets.',
+    deleted: "An app's secrets were deleted.",
+  },
+};
+
+/** Says an event of `readableHistory` in a sentence. */
+export function describeEvent({
+  kind,
+  way: kindOfWay,
+  passkey,
+  count,
+}: Pick<HistoryEvent, 'kind' | 'way' | 'passkey' | 'count'>): string {
+  const way = passkey === undefined ? kindOfWay : `${kindOfWay} “${passkey}”`;
+  const own = OWN_WORDS[kindOfWay]?.[kind];
+  if (own !== undefined) return own;
+  switch (kind) {
+    case 'registered':
+      return `A ${way} was added.`;
+    case 'replaced':
+      return `The ${way} was changed.`;
+    case 'deleted':
+      return `The ${way} was deleted.`;
+    case 'guess':
+      return `Somebody typed a wrong ${way}${count === 1 ? '' : ` ${count} times`}.`;
+    case 'success':
+      return `The ${way} opened the vault.`;
+    case 'locked':
+      return `The ${way} was locked: all guesses were used.`;
+    case 'erased':
+      return `The key under the ${way} was destroyed.`;
+    case 'announced':
+      return `Somebody asked to change the ${way}.`;
+    case 'cancelled':
+      return `The owner stopped a change of the ${way}.`;
+    case 'freeing':
+      return 'Two people of your organisation asked to empty this account, so that its owner can begin again.';
+    case 'freed':
+      return 'Two people of your organisation emptied this account, so that its owner can begin again.';
+    case 'copied':
+      return `Somebody may have copied your ${way}. Remove it, and add a new one.`;
+  }
+}
+
+export const TIME_UNKNOWN = 'time unknown';
+
+/** @returns a note if the history may lack events, because some of it is only known from later proofs */
+export function describeHistoryGaps(events: readonly HistoryEvent[]): string | undefined {
+  return events.some(({ timeMs }) => timeMs === 0)
+    ? 'The nodes that recorded some of this are away, or were replaced. Earlier events may be missing.'
+    : undefined;
+}
