@@ -32,7 +32,7 @@ import {
 import { explainRefusals, type Refusals } from './refusals.ts';
 import { fetchStatus, isAtMost, nextWithin, type SlotStatus, type Status } from './status.ts';
 
-/** What a way in gave when it was opened. Its owner key decides about the whole account. */
+/** What a recovery method gave when it was opened. Its owner key decides about the whole account. */
 export interface Authority {
   readonly registration: Registration;
   readonly opened: Pick<Opened, 'owner'>;

@@ -18,7 +18,7 @@ import { explainRefusals, failWithCause } from './refusals.ts';
 /** A node's status. `as`: the signed statement. */
 export type Status = Message<'node/status'> & { readonly as: Signed };
 
-/** State of a way in, as its nodes report it. */
+/** State of a recovery method, as its nodes report it. */
 export interface SlotStatus {
   /** Signed statements of the nodes, at least a quorum. */
   readonly reports: readonly Status[];
