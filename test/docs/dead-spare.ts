@@ -1,11 +1,8 @@
 /** What the stories of a dead spare share under both custodies. */
-import { join } from 'node:path';
 import { expect } from 'vitest';
-import { commitOf } from '../compat/releases.ts';
-import { checkOut } from '../e2e/earlier-releases.ts';
-import { QUICK_START } from '../quick-start.ts';
 import { type Machine, user } from './machines.ts';
 import { readPage } from './pages.ts';
+import { onRelease } from './released-device.ts';
 
 const lines = ['replace', 'restore'].flatMap((page) =>
   readPage(`docs/operate/${page}.md`)
@@ -18,16 +15,11 @@ export function deadSpareSteps(operator: Machine, metrics: readonly string[]) {
   /** The manual's command that begins so. */
   const typed = (start: string): string =>
     (lines.find((line) => line.startsWith(start)) ?? 'false').replace('$NODES', metrics.join(' '));
-  const onRelease = (version: string) => (words: string) => {
-    const main = join(checkOut(commitOf(version)), 'src/cli/main.ts');
-    const command = `'${process.execPath}' ${QUICK_START.join(' ')} '${main}'`;
-    return operator.type(`${command} ${words} --home ~/device-${version}`, user());
-  };
   let restores = 0;
   return {
     typed,
-    onOldDevice: onRelease('0.4'),
-    onOldestDevice: onRelease('0.3'),
+    onOldDevice: onRelease(operator, '0.4'),
+    onOldestDevice: onRelease(operator, '0.3'),
     snapshot: () => operator.type(`rm -f monday.snapshot; ${typed('holdfast deploy snapshot')}`),
     /** By default on the device that made the backup, which knows the first spare. */
     async restore(run = (words: string) => operator.type(`holdfast ${words}`, user())): Promise<string> {

@@ -11,6 +11,7 @@ import { noteKey } from '../protocol/tlog/keys.ts';
 import { commandsAfterLosing } from './disaster-rows.ts';
 import { commandsUnder } from './pages.ts';
 import { Partner } from './partner.ts';
+import { onRelease } from './released-device.ts';
 import { tpmFleet } from './tpm-fleet.ts';
 import { processes } from './tpm-hosts.ts';
 
@@ -23,6 +24,7 @@ const { LONG, file, operator, room, witness, third, vault } = fleet;
 const standby = new Partner(join(fleet.folder, 'standby'), vault());
 const next = new Partner(join(fleet.folder, 'next'), vault());
 const [port = 0, operatorPort, nextPort = 0, nextOperatorPort] = await freePorts(4);
+const onOldDevice = onRelease(operator, '0.4');
 afterAll(() => standby.stop());
 
 test('a new fleet with a standby keeps a key', LONG, async () => {
@@ -40,6 +42,8 @@ test('a new fleet with a standby keeps a key', LONG, async () => {
   await fleet.allVote();
   await fleet.publish();
   await fleet.backUp();
+  await onOldDevice('setup --profile clients/profile.json');
+  await onOldDevice('status');
 });
 
 test('a new policy begins to wait', LONG, async () => {
@@ -100,3 +104,9 @@ test(
     expect(await fleet.restore('830947')).toContain('9 guesses are left');
   },
 );
+
+test('a device of release 0.4 that knew the first witness registers and restores', LONG, async () => {
+  await onOldDevice('passcode change --passcode-fd 3 --new-passcode-fd 4 3<<<99417263 4<<<830947');
+  await onOldDevice('restore ~/backups --to ~/restored');
+  await operator.type('diff -r ~/Documents ~/restored');
+});

@@ -1,0 +1,12 @@
+/** A user's device that still runs the command of an earlier release. */
+import { join } from 'node:path';
+import { commitOf } from '../compat/releases.ts';
+import { checkOut } from '../e2e/earlier-releases.ts';
+import { QUICK_START } from '../quick-start.ts';
+import { type Machine, user } from './machines.ts';
+
+export const onRelease = (machine: Machine, version: string) => (words: string) => {
+  const main = join(checkOut(commitOf(version)), 'src/cli/main.ts');
+  const command = `'${process.execPath}' ${QUICK_START.join(' ')} '${main}'`;
+  return machine.type(`${command} ${words} --home ~/device-${version}`, user());
+};
