@@ -39,7 +39,8 @@ interface Open {
   readonly session: Session;
   readonly suite?: ShareSuite | undefined;
   readonly store?: CounterStore;
-  readonly keys: Map<string, Handle>;
+  /** By label. All sessions of a process share their handles. */
+  readonly keys: ReadonlyMap<string, Handle>;
   /** Whether the pool has been told to replace this session. */
   isGone?: true;
 }
@@ -110,9 +111,12 @@ function connect(request: ConnectRequest): Connected {
   const publicKeys = Object.fromEntries(
     part.keys.map((spec) => [spec.label, readBack(session, spec).publicKey ?? publicKey(session, spec)]),
   );
+  // Now, while nothing is written: a search in one thread of SoftHSM makes C_CreateObject fail in another.
+  const used = part.probes ? Object.values(NODE_KEYS) : part.keys;
+  const keys = new Map(used.map((spec) => [spec.label, findKey(session, spec)]));
   while (opened.length < part.sessions) openSession();
-  const sessions = opened.slice(1).map(({ handle }) => ({ module: path, initString, handle, suite }));
-  open = { session, suite, keys: new Map() };
+  const sessions = opened.slice(1).map(({ handle }) => ({ module: path, initString, handle, suite, keys }));
+  open = { session, suite, keys };
   return findings === undefined
     ? { publicKeys, sessions }
     : { publicKeys, sessions, findings: { ...findings, profile: findings.profile.name } };
@@ -136,7 +140,8 @@ function run(calls: readonly Call[], next?: IdleSession): Ran {
     if (next !== undefined) {
       open = undefined;
       const session = new Session(new Module(next.module, next.initString), Buffer.from(next.handle));
-      open = { session, suite: next.suite, keys: new Map() };
+      const keys = new Map([...next.keys].map(([label, handle]) => [label, Buffer.from(handle)]));
+      open = { session, suite: next.suite, keys };
     }
     const { store } = open ?? fail('token-unavailable', 'no session with the token');
     const outcomes =
@@ -162,7 +167,8 @@ function compute(at: Open, call: Call): CallOutcome {
       // A client's bad share may cause any code, and must not make the node drop its sessions.
       const mayBeShare = call.op === 'copy' || ('share' in call && (isUnknown(error) || !isGone(error)));
       if (!mayBeShare || at.suite === undefined) throw error;
-      at.keys.clear();
+      // The test share has a key of its own, and would not show that this handle is outdated.
+      at.session.read(keyOf(at, NODE_KEYS.sealing), P11.CKA_KEY_TYPE);
       requireWorking(at.session, at.suite, error);
       // The token works, and the node must not count as failing because of its spare.
       if (call.op === 'copy') {
@@ -174,12 +180,12 @@ function compute(at: Open, call: Call): CallOutcome {
   }
 }
 
-function computed({ session, suite, keys }: Open, call: Call): Value {
-  const key = (spec: KeySpec): Handle => {
-    const found = keys.get(spec.label) ?? findKey(session, spec);
-    keys.set(spec.label, found);
-    return found;
-  };
+const keyOf = ({ session, keys }: Open, spec: KeySpec): Handle =>
+  keys.get(spec.label) ?? findKey(session, spec);
+
+function computed(at: Open, call: Call): Value {
+  const { session, suite } = at;
+  const key = (spec: KeySpec): Handle => keyOf(at, spec);
   if (call.op === 'sign') return sign(session, key(call.spec), call.spec.kind, call.bytes);
   if (call.op === 'kept') return readValues(session, call.name);
   if (call.op === 'keep') {

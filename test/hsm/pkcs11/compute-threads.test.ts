@@ -1,4 +1,5 @@
 /** A token starts its further threads on demand, in sessions that it opened at its start. */
+import { randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import fc from 'fast-check';
@@ -9,8 +10,11 @@ import type { ConnectRequest } from '../../../src/hsm/pkcs11/pool/messages.ts';
 import type { Thread } from '../../../src/hsm/pkcs11/thread.ts';
 import { openToken, type Token } from '../../../src/hsm/pkcs11/token.ts';
 import { createNodeKeys } from '../../../src/hsm/provisioning/creation.ts';
+import { idFromBytes } from '../../../src/protocol/base/bytes.ts';
+import { NEW_COUNTERS } from '../../../src/protocol/quorum/counters.ts';
 import { modulePidOf } from '../../children.ts';
 import { Shim } from './faults/shim.ts';
+import { CONTEXT, sealFor } from './sealed.ts';
 import { makeSoftHsm } from './softhsm.ts';
 
 const hsm = makeSoftHsm(['node']);
@@ -66,6 +70,27 @@ test('after an outage the same threads work in new sessions, and closing ends al
   shim.set({ function: 'C_CloseSession', action: 'hang', value: 0, after: 2 });
   await token.close();
   expect(shim.hasFailed).toBe(true);
+});
+
+// A search in one thread of SoftHSM makes C_CreateObject fail in another, and the token would then be away.
+test('a token at work searches for nothing, whichever thread uses a key first', async () => {
+  const token = await openToken(config);
+  const { sealed, publicShare } = sealFor(token, 5n);
+  const uses = [
+    () => token.signHandshake(BYTES),
+    () => token.sign(BYTES),
+    () => token.tag(BYTES),
+    () => token.open(sealed, CONTEXT, publicShare),
+    () => token.open(sealed, CONTEXT.toReversed(), publicShare),
+    () => token.evaluate(sealed, CONTEXT, Buffer.concat([publicShare, publicShare])),
+    () => token.counters.commit(idFromBytes(randomBytes(32)), { ...NEW_COUNTERS, voted: 1 }),
+  ];
+  shim.set({ function: 'C_FindObjectsInit', action: 'answer', value: P11.CKR_GENERAL_ERROR });
+  const useAll = () => Promise.all(Array.from({ length: 10 }, () => uses.map((use) => use())).flat());
+  while (threads() < 4) await useAll();
+  await useAll();
+  expect([shim.hasFailed, token.state]).toEqual([false, 'up']);
+  await token.close();
 });
 
 test('no call waits for a thread that is still starting', async () => {

@@ -72,6 +72,8 @@ export interface ConnectRequest {
 export interface IdleSession extends Pick<ConnectRequest, 'module' | 'initString'> {
   readonly handle: Uint8Array;
   readonly suite: ShareSuite | undefined;
+  /** The handles of the keys, by label. */
+  readonly keys: ReadonlyMap<string, Uint8Array>;
 }
 
 export interface Connected {

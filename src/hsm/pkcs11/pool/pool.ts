@@ -256,24 +256,14 @@ export class Pool {
     );
     for (const [operation, evidence] of last) this.#failures.note(operation, evidence);
     const errors = outcomes.flatMap((outcome) => ('error' in outcome ? [outcome.error] : []));
-    if (reply.gone || errors.some((error) => this.#missesKey(error))) this.#markAway(errors[0]);
+    if (reply.gone) this.#markAway(errors[0]);
     else this.#reloadIfDue(objectCallsIn(calls));
     // Callers and clients would take `disk-full` for their own disk.
     return outcomes.map((outcome) =>
-      'error' in outcome && (outcome.error.code === 'disk-full' || this.#missesKey(outcome.error))
+      'error' in outcome && outcome.error.code === 'disk-full'
         ? { error: awayError(outcome.error) }
         : outcome,
     );
-  }
-
-  /**
-   * Whether a search missed a key that the token had at the start. SoftHSM hides an object whose file it once
-   * failed to open, until the module is loaded again.
-   */
-  #missesKey({ code, evidence }: HoldfastError): boolean {
-    const { node, keys } = this.#options;
-    const known = node ? Object.values(NODE_KEYS) : keys;
-    return code === 'token-unsuitable' && known.some(({ label }) => label === evidence['label']);
   }
 
   /**
