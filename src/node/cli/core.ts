@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { foreground, tryAgain } from '#hsm/config';
 import { hashWithOpenSsl, verifyEd25519WithOpenSsl } from '#platform/openssl';
 import { exitCodeOf, printError } from '#platform/output';
+import { useNativeBase64url } from '#platform/system';
 import { readConfig } from '../core/config/config.ts';
 import { ServerFailed } from '../core/socket/servers.ts';
 
@@ -30,6 +31,7 @@ export async function runCore(
     ...(heal && isFirst ? ['--heal'] : []),
     ...(standby ? ['--standby'] : []),
   ];
+  useNativeBase64url();
   hashWithOpenSsl();
   verifyEd25519WithOpenSsl();
   try {

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { foreground } from '#hsm/config';
 import { hashWithOpenSsl, verifyEd25519WithOpenSsl } from '#platform/openssl';
 import { exitCodeOf, printError, watchOutput } from '#platform/output';
+import { useNativeBase64url } from '#platform/system';
 import { readConfig } from '../core/config/config.ts';
 import { startServer } from '../server/main.ts';
 import type { NodeOptions } from './core.ts';
@@ -12,6 +13,7 @@ import type { NodeOptions } from './core.ts';
 /** Runs the server until it is stopped. Prints its errors. */
 export async function runServer({ config: file, heal, standby }: NodeOptions): Promise<void> {
   watchOutput();
+  useNativeBase64url();
   hashWithOpenSsl();
   verifyEd25519WithOpenSsl();
   try {

@@ -34,6 +34,7 @@ export {
   signedHeaders,
   signerOf,
 } from '../http/message-signatures.ts';
+export { useNativeBase64url } from '../native-base64url.ts';
 export { type Mutex, oneAtATime } from '../one-at-a-time.ts';
 export {
   type Api,

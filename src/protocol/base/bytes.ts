@@ -93,7 +93,23 @@ for (const [six, letter] of LETTERS.entries()) SIXES[letter] = six;
 /** Memory for the letters of short values. To allocate it takes longer than to fill it. */
 const SCRATCH = new Uint8Array(4096);
 
+export interface Base64url {
+  encode(bytes: Uint8Array): string;
+  /** @returns undefined unless `text` is exactly what `encode` makes of the result */
+  decode(text: string): Uint8Array | undefined;
+}
+
+let native: Base64url | undefined;
+/** For shorter values, a call of native code costs more than it saves. */
+const NATIVE_LENGTH_MIN = 128;
+
+/** Leaves long values to a faster implementation, for the whole process. */
+export function setBase64url(faster: Base64url): void {
+  native = faster;
+}
+
 export function toBase64url(bytes: Uint8Array): string {
+  if (native !== undefined && bytes.length >= NATIVE_LENGTH_MIN) return native.encode(bytes);
   const length = Math.ceil((bytes.length * 4) / 3);
   const letters = length <= SCRATCH.length ? SCRATCH.subarray(0, length) : new Uint8Array(length);
   let held = 0;
@@ -112,6 +128,8 @@ export function toBase64url(bytes: Uint8Array): string {
 
 /** @throws `malformed` unless `text` is unpadded base64url in its one canonical spelling. */
 export function fromBase64url(text: string): Uint8Array {
+  const decoded = text.length >= NATIVE_LENGTH_MIN ? native?.decode(text) : undefined;
+  if (decoded !== undefined) return decoded;
   if (text.length % 4 === 1) return fail('malformed', 'expected unpadded base64url');
   const bytes = new Uint8Array(Math.floor((text.length * 3) / 4));
   let held = 0;

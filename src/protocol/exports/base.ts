@@ -2,6 +2,7 @@
 
 export { fromBase64, toBase64 } from '../base/base64.ts';
 export {
+  type Base64url,
   concatBytes,
   equalBytes,
   fromBase64url,
@@ -12,6 +13,7 @@ export {
   isBytes,
   isId,
   NO_ID,
+  setBase64url,
   startsWith,
   toBase64url,
   toHex,
