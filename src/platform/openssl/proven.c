@@ -7,7 +7,7 @@
 #include <openssl/err.h>
 #include <openssl/obj_mac.h>
 
-enum { POINT_BYTES = 33, SCALAR_BYTES = 32, CHECKED_BYTES = 2 * POINT_BYTES + 3 * SCALAR_BYTES };
+enum { POINT_BYTES = 33, LONG_POINT_BYTES = 65, SCALAR_BYTES = 32, CHECKED_BYTES = 2 * POINT_BYTES + 3 * SCALAR_BYTES };
 
 /* Takes 33 bytes, compressed. OpenSSL refuses points off the curve and coordinates that are not below p. */
 static EC_POINT *point(const EC_GROUP *group, const unsigned char *bytes, BN_CTX *context) {
@@ -40,25 +40,51 @@ static int commit(const EC_GROUP *group, const unsigned char *checked, unsigned 
   return is_valid;
 }
 
-/* commitmentIn(checked, sum): whether `checked` is valid. Then writes 33 bytes to `sum`. */
-static napi_value commitment_in(napi_env env, napi_callback_info info) {
+/* Computes h*P from P | h, uncompressed. Returns 0 if one of them is invalid. */
+static int multiply(const EC_GROUP *group, const unsigned char *factors, unsigned char product[LONG_POINT_BYTES]) {
+  BN_CTX *context = BN_CTX_new();
+  EC_POINT *base = point(group, factors, context);
+  BIGNUM *h = scalar(group, factors + POINT_BYTES);
+  int is_valid = context && base && h && EC_POINT_mul(group, base, 0, base, h, context) &&
+                 EC_POINT_point2oct(group, base, POINT_CONVERSION_UNCOMPRESSED, product, LONG_POINT_BYTES, context) == LONG_POINT_BYTES;
+  EC_POINT_free(base), BN_free(h), BN_CTX_free(context);
+  return is_valid;
+}
+
+struct function {
+  const char *name;
+  int (*compute)(const EC_GROUP *group, const unsigned char *input, unsigned char *output);
+  size_t input_bytes, output_bytes;
+};
+
+static const struct function functions[] = {
+    {"commitmentIn", commit, CHECKED_BYTES, POINT_BYTES},
+    {"productOf", multiply, POINT_BYTES + SCALAR_BYTES, LONG_POINT_BYTES},
+};
+
+/* Each function takes (input, output), and returns whether the input is valid. Then it has written the output. */
+static napi_value call(napi_env env, napi_callback_info info) {
   static _Thread_local EC_GROUP *group;
   napi_value given[2], is_valid;
   size_t count = 2, lengths[2] = {0};
-  void *bytes[2];
+  void *bytes[2], *data;
   if (!group) group = EC_GROUP_new_by_curve_name(NID_X9_62_prime256v1);
-  napi_get_cb_info(env, info, &count, given, 0, 0);
+  napi_get_cb_info(env, info, &count, given, 0, &data);
+  const struct function *function = data;
   for (int i = 0; i < 2; i++) napi_get_typedarray_info(env, given[i], 0, &lengths[i], &bytes[i], 0, 0);
+  int fits = lengths[0] == function->input_bytes && lengths[1] == function->output_bytes;
   /* Leave no errors in OpenSSL's queue. Node would attribute them to its next call. */
   ERR_set_mark();
-  napi_get_boolean(env, group && lengths[0] == CHECKED_BYTES && lengths[1] == POINT_BYTES && commit(group, bytes[0], bytes[1]), &is_valid);
+  napi_get_boolean(env, group && fits && function->compute(group, bytes[0], bytes[1]), &is_valid);
   ERR_pop_to_mark();
   return is_valid;
 }
 
 NAPI_MODULE_INIT() {
-  napi_value function;
-  napi_create_function(env, "commitmentIn", NAPI_AUTO_LENGTH, commitment_in, 0, &function);
-  napi_set_named_property(env, exports, "commitmentIn", function);
+  for (size_t i = 0; i < sizeof functions / sizeof *functions; i++) {
+    napi_value made;
+    napi_create_function(env, functions[i].name, NAPI_AUTO_LENGTH, call, (void *)&functions[i], &made);
+    napi_set_named_property(env, exports, functions[i].name, made);
+  }
   return exports;
 }

@@ -1,13 +1,16 @@
 /**
- * Verifies the proof in an element through OpenSSL (proven.c). That takes 0.3 ms, where JavaScript would add
- * 7 ms to every guess at every node.
+ * Arithmetic with public numbers through OpenSSL (proven.c). The proof in an element takes 0.3 ms, where
+ * JavaScript would add 7 ms to every guess at every node.
  */
 import { createRequire } from 'node:module';
+import { concatBytes, fail } from '#protocol/base';
 import { isProven, type ProvenElement } from '#protocol/curve';
 
 interface Native {
   /** Whether `checked` is valid. Then writes z*B + y*G - c*B' to `sum`, 33 bytes. */
   commitmentIn(checked: Uint8Array, sum: Uint8Array): boolean;
+  /** Whether P | h is valid. Then writes h*P to `product`, 65 bytes. */
+  productOf(factors: Uint8Array, product: Uint8Array): boolean;
 }
 
 /** Loaded on first use, because a person's commands import this folder where no addon is compiled. */
@@ -25,4 +28,18 @@ export function fastIsProven(checked: Uint8Array): checked is ProvenElement {
     const sum = new Uint8Array(33);
     return loadProofAddon().commitmentIn(given, sum) ? sum : undefined;
   });
+}
+
+/**
+ * Takes a third of the time of Node's ECDH, which builds the curve anew for each step.
+ * @param point 33 bytes
+ * @param scalar 32 bytes, in 1..n-1. It must be public
+ * @returns 65 bytes
+ * @throws `malformed`
+ */
+export function publicProduct(point: Uint8Array, scalar: Uint8Array): Uint8Array {
+  const product = new Uint8Array(65);
+  return point.length === 33 && loadProofAddon().productOf(concatBytes(point, scalar), product)
+    ? product
+    : fail('malformed', 'expected a compressed point of P-256, and a scalar');
 }

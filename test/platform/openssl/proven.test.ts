@@ -2,14 +2,15 @@
 import { numberToBytesBE } from '@noble/curves/utils.js';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { fastIsProven } from '../../../src/platform/openssl/proven.ts';
+import { fastIsProven, publicProduct } from '../../../src/platform/openssl/proven.ts';
 import { concatBytes } from '../../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import { addCheck, CHECKED_BYTES, isProven } from '../../../src/protocol/oprf/checked.ts';
 import { blind } from '../../../src/protocol/oprf/oprf.ts';
-import { encodePoint, GENERATOR } from '../../../src/protocol/oprf/point.ts';
+import { encodePoint, encodeUncompressed, GENERATOR, multiply } from '../../../src/protocol/oprf/point.ts';
 import { ORDER } from '../../../src/protocol/oprf/scalar.ts';
+import { refused } from '../../refusal.ts';
 
 test("the native check of an element's proof accepts exactly what the JavaScript one accepts", () => {
   const same = (one: Uint8Array) => expect(fastIsProven(one)).toBe(isProven(one));
@@ -41,4 +42,33 @@ test("the native check of an element's proof accepts exactly what the JavaScript
   // z * G + y * G - c * G, which is the identity
   const G = encodePoint(GENERATOR);
   same(concatBytes(G, G, ...[2n, 1n, 1n].map((scalar) => numberToBytesBE(scalar, 32))));
+});
+
+test('the native product of a point and a public scalar is that of JavaScript', () => {
+  const scalars = fc.bigInt(1n, ORDER - 1n);
+  fc.assert(
+    fc.property(scalars, scalars, (a, b) => {
+      const point = multiply(GENERATOR, a);
+      const product = publicProduct(encodePoint(point), numberToBytesBE(b, 32));
+      expect(product).toEqual(encodeUncompressed(multiply(point, b)));
+    }),
+    { numRuns: 20 },
+  );
+});
+
+test('there is no product of what is no compressed point, or no scalar', () => {
+  const [G, one] = [encodePoint(GENERATOR), numberToBytesBE(1n, 32)];
+  const invalid = [
+    // No point has x = 1, and the next x is not below p.
+    [Uint8Array.of(2, ...one), one],
+    [Uint8Array.of(2, ...new Uint8Array(32).fill(255)), one],
+    [new Uint8Array(33), one],
+    [encodeUncompressed(GENERATOR), new Uint8Array()],
+    [Uint8Array.of(...G, 0), one.subarray(1)],
+    [G, one.subarray(1)],
+    [G, new Uint8Array(32)],
+    [G, numberToBytesBE(ORDER, 32)],
+  ] as const;
+  for (const [point, scalar] of invalid)
+    expect(() => publicProduct(point, scalar)).toThrow(refused('malformed'));
 });

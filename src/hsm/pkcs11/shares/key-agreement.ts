@@ -7,8 +7,7 @@
  * The host's side of the same agreement is here too, for the test share and for readout.ts.
  */
 import { createCipheriv, createECDH, createHash } from 'node:crypto';
-import { uncompress } from '#platform/openssl';
-import { LruCache, toHex } from '#protocol/base';
+import { publicProduct } from '#platform/openssl';
 import { type CopyBinding, copyScalar, type SealingSuite } from '#protocol/formats';
 import { type Handle, type Mechanism, P11, type Session, type Template } from '../binding/pkcs11.ts';
 
@@ -83,21 +82,8 @@ export function deriveTransportKey(
   peer: 'from' | 'to',
   use: number,
 ): Handle {
-  const point = transportPoint(copyScalar(bound), bound[peer]);
+  const point = publicProduct(bound[peer], copyScalar(bound));
   return session.derive(agreement(how, point), own, { ...HIDDEN_AES, [use]: true });
-}
-
-/** A copy is made and then tried with the same point, which costs the host as much as ECDH costs SoftHSM. */
-const lastPoint = new LruCache<string, Uint8Array>(1);
-
-/** Multiplies a public key by a public scalar. */
-function transportPoint(scalar: Uint8Array, key: Uint8Array): Uint8Array {
-  return lastPoint.get(`${toHex(scalar)} ${toHex(key)}`, () => {
-    const h = createECDH('prime256v1');
-    h.setPrivateKey(scalar);
-    // A point and its negative give the same x in the token, so the sign does not matter.
-    return uncompress(Uint8Array.of(2, ...h.computeSecret(uncompress(key))));
-  });
 }
 
 /**
