@@ -106,3 +106,19 @@ it.each([
   expect(await proven()).toEqual(stillLacking);
   expect(calls).toEqual(expected);
 });
+
+it('reads no more whole pages once another feed brings the backlog', async () => {
+  const answers = [Array<Id>(100).fill(SLOTS[0]!), []];
+  let isLeading = true;
+  const { calls, proven } = reading(
+    () => answers.shift()!,
+    undefined,
+    1000,
+    () => isLeading,
+  );
+  expect([await proven(), await proven()]).toEqual([SLOTS, SLOTS]);
+  isLeading = false;
+  calls.length = 0;
+  expect(await proven()).toEqual([]);
+  expect(calls).toEqual(['brief']);
+});

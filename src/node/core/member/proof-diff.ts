@@ -16,7 +16,7 @@ import type {
   Summary,
 } from '#protocol/member';
 import { selectCopies } from '#protocol/votes';
-import { encodeProof } from '../store/row.ts';
+import { proofText } from '../store/row.ts';
 
 /** @returns the new parts; undefined if there are none @throws `malformed` */
 export function newParts(known: Proof, received: Proof): Proof | undefined {
@@ -65,7 +65,7 @@ function sorted(copies: readonly Signed[]): readonly Signed[] {
 }
 
 const digestOfRest = ({ attempt: _, confirmation: __, ...rest }: Proof): Uint8Array =>
-  hash('sha256', encodeProof(rest), 'buffer').subarray(0, 16);
+  hash('sha256', proofText(rest), 'buffer').subarray(0, 16);
 
 /** Whether the proof of this summary certainly has no new parts. */
 export function coversSummary(known: Proof, received: Summary): boolean {
@@ -73,7 +73,9 @@ export function coversSummary(known: Proof, received: Summary): boolean {
   const hasSuccess =
     own.confirmed === received.confirmed ? own.acks || !received.acks : own.confirmed > received.confirmed;
   // Release 0.4 does not sort the copies.
-  const hasRest = equalBytes(own.rest, received.rest) || equalBytes(digestOfRest(known), received.rest);
+  const isUnsorted = known.copies !== undefined && sorted(known.copies) !== known.copies;
+  const hasRest =
+    equalBytes(own.rest, received.rest) || (isUnsorted && equalBytes(digestOfRest(known), received.rest));
   return hasSuccess && own.attempt >= received.attempt && hasRest;
 }
 

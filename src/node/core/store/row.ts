@@ -6,6 +6,7 @@
 
 import {
   encodeJson,
+  encodeText,
   history,
   id,
   place,
@@ -98,15 +99,23 @@ export function encodeRow(record: SlotRecord): Row {
   return { proof: encodeProof(record), own: encodeParts(own.entries, record) };
 }
 
-export const encodeProof = (parts: Proof): string => encodeParts(proofParts, parts);
+const encodeProof = (parts: Proof): string => encodeParts(proofParts, parts);
+
+/** The same text as in a row, to be hashed. It is never read again, so its parts are not checked once more. */
+export const proofText = (parts: Proof): string =>
+  encodeParts(proofParts, parts, (type, part) => encodedParts.get(part) ?? encodeText(type, part));
 
 /** Writes the parts in the order of the schema, so that equal parts give equal texts. */
-function encodeParts(shape: Readonly<Record<string, v.Schema>>, record: Partial<SlotRecord>): string {
+function encodeParts(
+  shape: Readonly<Record<string, v.Schema>>,
+  record: Partial<SlotRecord>,
+  encode = encodePart,
+): string {
   const parts = Object.entries(shape).flatMap(([name, type]) => {
     const value = record[name as keyof SlotRecord];
     return value === undefined
       ? []
-      : `"${name}":${typeof value === 'object' ? encodePart(type, value) : JSON.stringify(value)}`;
+      : `"${name}":${typeof value === 'object' ? encode(type, value) : JSON.stringify(value)}`;
   });
   return `{${parts.join()}}`;
 }

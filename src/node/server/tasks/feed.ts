@@ -24,6 +24,7 @@ export function feedReader(
   claimBacklog: () => boolean = () => true,
 ): (peer: MemberPort, after: number) => Promise<ChangePage | 'later'> {
   let wholePages = 0;
+  let isFarBehind = false;
   let postponed: { readonly after: number; readonly page: ChangePage } | undefined;
   /** The next whole page, which the peer makes while this member learns the one before. */
   let ahead: { readonly after: number; readonly page: Promise<ChangePage | undefined> } | undefined;
@@ -46,7 +47,9 @@ export function feedReader(
         ahead = { after: page.next, page: peer.changes(page.next, limit).catch(() => undefined) };
       return page;
     };
-    if (wholePages > 0) return whole(wholePages - 1);
+    // After a failure another feed may have taken over, and would bring the same proofs.
+    if (wholePages > 0 && (!isFarBehind || claimBacklog())) return whole(wholePages - 1);
+    [wholePages, isFarBehind] = [0, false];
     const earlier = postponed?.after === after ? postponed.page : undefined;
     postponed = undefined;
     const page = earlier ?? (await peer.changes(after, limit, true).catch(unlessMalformed));
@@ -59,7 +62,7 @@ export function feedReader(
       postponed = { after, page };
       return 'later';
     }
-    const isFarBehind = lacking.length > limit - FETCHED_MAX && !isFollowing;
+    isFarBehind = lacking.length > limit - FETCHED_MAX && !isFollowing;
     if (lacking.length > FETCHED_MAX) return whole(isFarBehind ? WHOLE_PAGES.farBehind : 0);
     const proofs = new Map<Id, Change['proof']>();
     // One at a time, because each further connection costs both tokens a signature. If the time does not
