@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import type { ConfigFile } from '../../src/node/core/config/config.ts';
 import { type FleetLayout, type Member, requireLayout } from '../../src/operator/local/layout.ts';
+import { SIGNING_MAX } from '../../src/platform/tls/signing-queue.ts';
 import { newFleet } from '../ceremonies.ts';
 import { modulePidOf } from '../children.ts';
 import { Shim, SILENCE } from '../hsm/pkcs11/faults/shim.ts';
@@ -66,6 +67,13 @@ const get = (path: string, agent: Agent | false) =>
     asked.on('error', reject).end();
   });
 const healthy = async () => (await get('/health', false)) === 200;
+
+test('a slow HSM makes the first crowd after a start wait, and closes no connection', async () => {
+  const node = start();
+  await until(healthy, node);
+  shim.set({ action: 'hang', value: 5 });
+  expect(await Promise.all(Array.from({ length: 3 * SIGNING_MAX }, healthy))).not.toContain(false);
+});
 
 test('a node keeps running as the same process after its HSM dropped its sessions, was unplugged, went silent, and crashed', async () => {
   const node = start();
