@@ -10,6 +10,7 @@
  *   POST /snapshot/...  for whoever has the operator's secret (snapshot-routes.ts)
  *   GET /snapshots the times of the last snapshot and drills (JSON)
  *   GET /repairs   the steps of a repair that are under way, with their progress (JSON)
+ *   GET /behind    how many changes of each other node are still to be learnt (JSON)
  *   GET /shares    how many slots have all shares, and how many have fewer (JSON); asks all nodes and takes a while
  */
 
@@ -192,7 +193,8 @@ export function startMetricsListener(
 ): Promise<Listener> {
   const { vault } = node;
   const type = 'application/json';
-  const durability = meterDurability(registry, vault, (id) => node.names.get(id) ?? id);
+  const nameOf = (id: Id): string => node.names.get(id) ?? id;
+  const durability = meterDurability(registry, vault, nameOf);
   meterSnapshots(registry, () => snapshots?.ages.sites ?? []);
   const readHealth = meterHealth(registry, node);
   const readExpiries = meterExpiries(registry, node);
@@ -203,6 +205,10 @@ export function startMetricsListener(
     if (repairs === undefined) durability.refresh();
   };
   const shares = { type, text: async () => JSON.stringify(await durability.count()) };
+  const behind = async (): Promise<string> => {
+    const { peers } = await vault.health();
+    return JSON.stringify(peers.map((peer) => ({ name: nameOf(peer.node), changes: peer.behind })));
+  };
   const ready = {
     type,
     text: async () => {
@@ -218,6 +224,7 @@ export function startMetricsListener(
       '/shares': shares,
       ...(snapshots && snapshotRoutes(snapshots)),
       '/repairs': { type, text: async () => JSON.stringify((await vault.health()).repairs ?? []) },
+      '/behind': { type, text: behind },
       ...(support && { '/account': { type, method: 'POST', text: support } }),
       ...(dataDir && { '/copies': { type, method: 'POST', text: serveCopies(vault, node.names, dataDir) } }),
     },

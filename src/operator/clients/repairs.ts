@@ -3,12 +3,24 @@ import { type Repair, repairs } from '#node/config';
 import * as v from '#protocol/schema';
 import { probeClient } from './readiness.ts';
 
-/** @returns the steps that are under way; none if the node does not answer, or is of an earlier release */
-export async function fetchRepairs(metricsUrl: string): Promise<readonly Repair[]> {
+const behind = v.array(v.object({ name: v.string(), changes: v.optional(v.int(0)) }));
+
+/** @returns the steps that are under way */
+export function fetchRepairs(metricsUrl: string): Promise<readonly Repair[]> {
+  return fetchList(new URL('/repairs', metricsUrl), repairs);
+}
+
+/** @returns how many changes of this peer the node still has to learn, if it says so */
+export async function fetchBehind(metricsUrl: string, peer: string): Promise<number | undefined> {
+  return (await fetchList(new URL('/behind', metricsUrl), behind)).find(({ name }) => name === peer)?.changes;
+}
+
+/** @returns nothing if the node does not answer, or is of an earlier release */
+async function fetchList<T>({ href }: URL, schema: v.Schema<readonly T[]>): Promise<readonly T[]> {
   const client = probeClient(undefined);
   try {
-    const { body } = await client.read(new URL('/repairs', metricsUrl).href);
-    return v.parse(repairs, JSON.parse(body.toString()));
+    const { body } = await client.read(href);
+    return v.parse(schema, JSON.parse(body.toString()));
   } catch {
     return [];
   } finally {

@@ -11,7 +11,7 @@ import type { Progress } from '../../ceremony/run/execute.ts';
 import { FLEET_FILES } from '../../ceremony/steps/development-files.ts';
 import { COPIES_FILE } from '../../ceremony/steps/replacement.ts';
 import { fetchReadiness, probeClient } from '../../clients/readiness.ts';
-import { fetchRepairs } from '../../clients/repairs.ts';
+import { fetchBehind, fetchRepairs } from '../../clients/repairs.ts';
 import { fetchCounts } from '../../clients/shares.ts';
 import type { OperatorConfigFile } from '../../config.ts';
 import {
@@ -31,6 +31,8 @@ import { type FleetStatus, fleetStatus } from './status.ts';
 const POLL_MS = 500;
 /** About how long the last copies take to reach another node. */
 const CATCH_UP_MS = 2_500;
+/** About how long a node takes for a page of a long feed, with the pause after it. */
+const PAGE_MS = 1_200;
 const PROGRESS_MS = 5_000;
 /** How long to wait without any progress. */
 const WAIT_MS = 180_000;
@@ -185,22 +187,27 @@ async function exportCopies({ config }: Member, site: string, folder: string): P
 }
 
 function spareIsCurrent(layout: FleetLayout, name: string, spare: number, output: Output): Promise<void> {
-  // A count reads every record of every node, and would slow the copying.
-  let countFromMs = 0;
+  // A count reads every record of every node, and would slow those that make or learn the copies.
+  let [countFromMs, behindBefore] = [0, 0];
   const holds = async (isAtWork: boolean): Promise<boolean> => {
+    const behind = (await fetchBehind(otherMetrics(layout, name), name)) ?? 0;
+    const isLearning = behind > 0 && behind < behindBefore;
+    behindBefore = behind;
     if (isAtWork) countFromMs = performance.now() + CATCH_UP_MS;
+    if (isLearning) countFromMs = Math.max(countFromMs, performance.now() + PAGE_MS);
     return performance.now() >= countFromMs && isCurrent(layout, name, spare);
   };
   return waitFor(`the spare of ${name} lacks no share`, memberOf(layout, name), output, holds);
 }
 
-/** Asks another node, because the copies must outlive this one. */
-async function isCurrent(layout: FleetLayout, name: string, spare: number): Promise<boolean> {
+/** Another node is asked, because the copies must outlive this one. */
+function otherMetrics(layout: FleetLayout, name: string): string {
   const other = layout.nodes.find((node) => node.name !== name && pidOf(node) !== undefined);
-  const url = new URL(
-    '/shares',
-    other?.metrics ?? fail('no-quorum', 'no other node runs to keep the copies'),
-  );
+  return other?.metrics ?? fail('no-quorum', 'no other node runs to keep the copies');
+}
+
+async function isCurrent(layout: FleetLayout, name: string, spare: number): Promise<boolean> {
+  const url = new URL('/shares', otherMetrics(layout, name));
   const { spares = [] } = await fetchCounts([url.href]).catch(() => ({ spares: [] }));
   return spares.some(
     (one) => one.name === name && one.incarnation === spare - 1 && one.hasSpare && one.lacking === 0,

@@ -503,6 +503,10 @@ describe('anybody may read', () => {
     expect(text).toMatch(/holdfast_notices_lost_total{tenant="example"} 1/);
     expect(text).toMatch(/holdfast_events_total{kind="guess"} 2/);
     expect(JSON.parse((await get('/ready', {}, at)).text)).toMatchObject({ ready: true });
+    health = { ...health, peers: [{ node: two.id, heardMs: Date.now(), behind: 7 }] };
+    expect(JSON.parse((await get('/behind', {}, at)).text)).toEqual([
+      { name: parts.names.get(two.id) ?? two.id, changes: 7 },
+    ]);
     expect((await get('/', {}, at)).status).toBe(404);
     expect((await get('/metrics')).status).toBe(404);
   });
