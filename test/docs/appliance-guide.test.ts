@@ -11,7 +11,8 @@ import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { callAgent } from '../../src/operator/appliance/client.ts';
-import { MAKER_FILES, manufactureTpm, OUTSIDE } from '../../src/operator/dev/fleet/vm.ts';
+import { OUTSIDE } from '../../src/operator/dev/fleet/vm.ts';
+import { manufactureTpm, vendorCertificatesIn } from '../../src/operator/dev/simulation/software-tpm.ts';
 import { freePorts } from '../../src/operator/local/ports.ts';
 import * as v from '../../src/protocol/exports/schema.ts';
 import { MAIN } from '../cli/holdfast.ts';
@@ -101,8 +102,7 @@ describe('the guide to appliances', { timeout: 3_600_000 }, () => {
       execFileSync('cp', ['--sparse=always', vault('image-1/disk.raw'), join(folder, site.name)]);
       await boot(site);
     }
-    const makers = MAKER_FILES.map((name) => readFileSync(join(folder, 'maker', name), 'utf8'));
-    writeFileSync(vault('tpm-makers.pem'), makers.join(''));
+    writeFileSync(vault('tpm-makers.pem'), vendorCertificatesIn(join(folder, 'maker')));
 
     const [observer = '', init = ''] = commandsUnder(GUIDE, '2.');
     const observerKey = (await operator.type(observer)).trim();

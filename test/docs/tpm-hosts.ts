@@ -6,18 +6,15 @@
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer, type Server } from 'node:http';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { NodeEvent } from '../../src/node/appliance/agent.ts';
-import { confinedConfig, type Settings } from '../../src/node/appliance/settings.ts';
 import { IMAGE, readImage } from '../../src/operator/appliance/build.ts';
 import { serialOf } from '../../src/operator/appliance/rebuild.ts';
-import { manufactureTpm, OUTSIDE } from '../../src/operator/dev/fleet/vm.ts';
-import { writeAtomically } from '../../src/platform/exports/system.ts';
-import type { Secret } from '../../src/protocol/base/secret.ts';
+import { OUTSIDE } from '../../src/operator/dev/fleet/vm.ts';
+import { NodeProcess } from '../../src/operator/dev/simulation/node-process.ts';
+import { manufactureTpm } from '../../src/operator/dev/simulation/software-tpm.ts';
 import { toId } from '../../src/protocol/exports/base.ts';
 import { MAIN } from '../cli/holdfast.ts';
 import { type SmallImage, SoftwareHost, smallImage } from '../node/appliance/software-host.ts';
@@ -146,18 +143,29 @@ class ProcessHost implements Host {
   #log = '';
   #site: Address | undefined;
   #serial = { current: 1, next: 0, running: 1 };
-  #environment = {};
-  #node: ChildProcess | undefined;
-  #sockets: Server[] = [];
+  readonly #node: NodeProcess;
 
   constructor(folder: string, agentPort: number, operatorKey: string, first: Code) {
+    const log = (line: string): void => {
+      this.#log += `${line}\n`;
+    };
+    this.#node = new NodeProcess(folder, log);
     const machine: SoftwareHost['machine'] = {
-      log: (line) => {
-        this.#log += `agent: ${line}\n`;
+      log: (line) => log(`agent: ${line}`),
+      apply: (settings, storage) => {
+        // A host that was replaced has lost its addresses.
+        const ports = this.#site ?? { clients: 0, peer: 0, metrics: 0 };
+        this.#node.apply(settings, this.software.moduleOf(storage), storage !== undefined, ports);
       },
-      apply: (settings, storage) => this.#apply(settings, storage),
-      startNode: (pin, report) => this.#startNode(pin, report),
-      stopNode: () => this.#stopNode('SIGTERM'),
+      startNode: (pin, report) => {
+        const { measurement } = images[this.#serial.running]!;
+        this.#node.start(
+          { command: [...QUICK_START, this.#running.main], measurement, detached: true },
+          pin,
+          report,
+        );
+      },
+      stopNode: () => this.#node.stop(),
       stageImage: async (kernel, root) => {
         const image = images.find((one) => one?.kernel.equals(kernel));
         const isWhole = image && (await buffer(root)).equals(readFileSync(join(image.folder, IMAGE.root)));
@@ -169,9 +177,9 @@ class ProcessHost implements Host {
     };
     const restart = async (repair?: string) => {
       await pause(200);
-      await this.#stopNode('SIGTERM');
+      await this.#node.stop();
       await this.powerOff();
-      if (repair === 'heal') writeAtomically(join(this.disk, 'store/healing'), '');
+      if (repair === 'heal') this.#node.requestRepair(repair);
       await this.powerOn(this.#site);
     };
     this.#versions = [first, TODAY].map((code) => ({
@@ -197,86 +205,23 @@ class ProcessHost implements Host {
     for (const { software } of this.#versions) software.operatorKey = pem;
   }
 
-  #at = (name: string): string => join(this.software.folder, name);
-
   async powerOn(site: Address | undefined): Promise<void> {
     this.#site = site;
     this.#serial = { ...this.#serial, running: this.#serial.next || this.#serial.current, next: 0 };
-    this.#sockets = (['anchor', 'quotes'] as const).map((name) =>
-      createServer((request, response) => this.software.sockets[name](request, response)).listen(
-        this.#at(name),
-      ),
-    );
+    this.#node.listen({
+      anchor: (request, response) => this.software.sockets.anchor(request, response),
+      quotes: (request, response) => this.software.sockets.quotes(request, response),
+    });
     await this.software.boot(images[this.#serial.running]!);
   }
 
   async powerOff(): Promise<void> {
-    await this.#stopNode('SIGKILL');
-    for (const socket of this.#sockets.splice(0)) socket.close();
+    await this.#node.stop('SIGKILL');
+    this.#node.closeSockets();
     await this.software.powerOff();
   }
 
   log(): string {
     return this.#log;
-  }
-
-  #apply(settings: Settings, storage: 'hsm' | 'disk' | undefined): void {
-    const image = this.software.moduleOf(storage);
-    const config = confinedConfig(settings, image);
-    // A host that was replaced has lost its addresses.
-    const { clients, peer, metrics } = this.#site ?? { clients: 0, peer: 0, metrics: 0 };
-    const own = {
-      ...config,
-      core: { socket: this.#at('core'), dataDir: join(this.disk, 'core') },
-      dataDir: join(this.disk, 'store'),
-      public: { ...config.public, host: '127.0.0.1', port: clients },
-      peer: { ...config.peer, host: '127.0.0.1', port: peer },
-      metrics: { host: '127.0.0.1', port: metrics },
-    };
-    mkdirSync(this.#at('settings'), { recursive: true });
-    for (const [name, text] of Object.entries({ ...settings.files, 'node.json': JSON.stringify(own) }))
-      writeFileSync(this.#at(`settings/${name}`), text);
-    this.#environment = { ...image.environment, ...(storage && { HOLDFAST_ANCHOR: this.#at('anchor') }) };
-  }
-
-  #startNode(pin: Secret<string>, report: (event: NodeEvent) => void): void {
-    const env = {
-      ...process.env,
-      ...this.#environment,
-      HOLDFAST_QUOTES: this.#at('quotes'),
-      HOLDFAST_MEASUREMENT: images[this.#serial.running]!.measurement,
-    };
-    const args = [
-      ...QUICK_START,
-      this.#running.main,
-      'node',
-      'start',
-      '--config',
-      this.#at('settings/node.json'),
-    ];
-    const node = spawn(process.execPath, args, { env, detached: true });
-    this.#node = node;
-    node.stdin.end(`${pin.reveal()}\n`);
-    for (const output of [node.stdout, node.stderr])
-      output.on('data', (text) => {
-        this.#log += text;
-        if (String(text).includes('the token is open')) report('open');
-      });
-    const watch = async () => {
-      while (this.#node === node) {
-        const answer = await fetch(`http://127.0.0.1:${this.#site?.metrics}/ready`).catch(() => undefined);
-        if (answer?.ok) return report('ready');
-        await pause(1_000);
-      }
-    };
-    void watch();
-  }
-
-  async #stopNode(signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
-    const node = this.#node;
-    this.#node = undefined;
-    if (node?.pid === undefined || node.exitCode !== null) return;
-    process.kill(signal === 'SIGKILL' ? -node.pid : node.pid, signal);
-    await once(node, 'exit');
   }
 }

@@ -11,7 +11,7 @@ import { callAgent } from '../../src/operator/appliance/client.ts';
 import { reachHost } from '../../src/operator/appliance/custody.ts';
 import { efiPartitionOf } from '../../src/operator/appliance/disk.ts';
 import { enrol } from '../../src/operator/appliance/enrol.ts';
-import { manufactureTpm } from '../../src/operator/dev/fleet/vm.ts';
+import { manufactureTpm } from '../../src/operator/dev/simulation/software-tpm.ts';
 import { freePorts } from '../../src/operator/local/ports.ts';
 import { signerFromPem } from '../../src/operator/signer.ts';
 import * as v from '../../src/protocol/base/schema.ts';

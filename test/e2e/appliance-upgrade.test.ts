@@ -11,7 +11,7 @@ import { efiPartitionOf } from '../../src/operator/appliance/disk.ts';
 import { signImage } from '../../src/operator/dev/fleet/appliance.ts';
 import { start } from '../../src/operator/dev/fleet/processes.ts';
 import { runOperator } from '../../src/operator/dev/fleet/publish.ts';
-import { manufactureTpm } from '../../src/operator/dev/fleet/vm.ts';
+import { manufactureTpm } from '../../src/operator/dev/simulation/software-tpm.ts';
 import { memberOf, requireLayout } from '../../src/operator/local/layout.ts';
 import { NO_ID } from '../../src/protocol/base/bytes.ts';
 import {

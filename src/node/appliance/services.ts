@@ -7,7 +7,6 @@ import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { CeremonyToken } from '#hsm/provisioning';
-import { HttpClient } from '#platform/http';
 import { writeAtomically } from '#platform/system';
 import type { Id, Secret } from '#protocol/base';
 import { LOW_MEMORY_ENVIRONMENT, LOW_MEMORY_FLAGS } from '../release/node-flags.ts';
@@ -15,6 +14,7 @@ import type { NodeEvent } from './agent.ts';
 import type { Slot } from './custody/state.ts';
 import { tokenIn } from './custody.ts';
 import { type Image, moduleFor, PORTS, SETTINGS_FOLDER, TOKEN_FOLDER, USERS } from './image.ts';
+import { watchReadiness } from './readiness.ts';
 import { CORE_FOLDER, confinedConfig, foldersOf, SERVER_FOLDER, type Settings } from './settings.ts';
 import { Terminal } from './terminal.ts';
 import { openTokenDisk } from './token-disk.ts';
@@ -135,7 +135,7 @@ export class Services {
     };
     this.#running = {
       stop,
-      ended: Promise.all([keep('core'), keep('server'), watchReadiness(report, signal)]),
+      ended: Promise.all([keep('core'), keep('server'), watchReadiness(PORTS.metrics, report, signal)]),
     };
   }
 
@@ -195,16 +195,4 @@ function ownFolder(folder: string, user: number, mode: number): void {
   mkdirSync(folder, { recursive: true });
   chownSync(folder, user, USERS.group);
   chmodSync(folder, mode);
-}
-
-/** It goes on after the first time, so that the agent tries again what has failed. */
-async function watchReadiness(report: (event: NodeEvent) => void, signal: AbortSignal): Promise<void> {
-  const client = new HttpClient({ timeoutMs: 30_000 });
-  while (!signal.aborted) {
-    const answer = await client.read(`http://127.0.0.1:${PORTS.metrics}/ready`).catch(() => undefined);
-    const isReady = answer?.status === 200;
-    if (isReady) report('ready');
-    await pause(isReady ? 60_000 : 2_000, undefined, { signal }).catch(() => undefined);
-  }
-  await client.close();
 }

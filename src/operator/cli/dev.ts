@@ -19,8 +19,9 @@ import { startFleet, startMember, stopFleet } from '../dev/fleet/start.ts';
 import { type FleetStatus, fleetStatus, type MemberStatus } from '../dev/fleet/status.ts';
 import { runVm } from '../dev/fleet/vm.ts';
 import { memberOf, requireLayout } from '../local/layout.ts';
+import { readRehearsal } from '../local/rehearsal.ts';
 import { folderOption, moduleOption, nodesOption, portsOption, showStepProgress } from './dev/options.ts';
-import { requireSoftHsm } from './dev/prerequisites.ts';
+import { requireSoftHsm, requireSoftwareTpm } from './dev/prerequisites.ts';
 
 interface Common {
   readonly dir: string;
@@ -34,11 +35,12 @@ interface UpOptions extends Common {
   readonly module?: string[];
   readonly appliance?: string;
   readonly image?: string;
+  readonly custody?: 'tpm';
 }
 
 export function devCommands(): Command {
   const group = new Command('dev').description(
-    'Run a fleet on this machine, for development: SoftHSM stands in for the security modules, so it protects nothing',
+    'Run a fleet on this machine, for development: SoftHSM stands in for HSMs, so it protects nothing',
   );
   const command = (name: string, description: string): Command =>
     group.command(name).description(description).addOption(folderOption()).option('--json', 'print JSON');
@@ -59,22 +61,15 @@ export function devCommands(): Command {
         appliance: '1',
       }),
     )
-    .action(async ({ nodes, ports, dir, json, pinned, module, appliance, image }: UpOptions) => {
-      requireSoftHsm();
-      const mode = pinned ? 'pinned' : 'over-the-air';
-      showStatus(
-        await startFleet(resolve(dir), {
-          size: nodes,
-          firstPort: ports,
-          mode,
-          modules: module,
-          appliances: appliance ? { count: Number(appliance), image: image && resolve(image) } : undefined,
-          report: showStepProgress,
-          say,
-        }),
-        json,
-      );
-    });
+    .addOption(
+      new Option(
+        '--custody <who>',
+        'rehearse a new fleet in TPM custody, with spares, on software TPMs (default size: 3 nodes)',
+      )
+        .choices(['tpm'])
+        .conflicts(['pinned', 'module', 'appliance', 'image']),
+    )
+    .action(async (options: UpOptions) => showStatus(await up(options), options.json));
   command('down', 'stop everything; the fleet stays as it is and can come up again').action(
     async ({ dir, json }: Common) => {
       showStopped(await stopFleet(resolve(dir)), json);
@@ -105,6 +100,9 @@ export function devCommands(): Command {
       showStopped(new Map([[name, await stop(memberOf(layout, name), kill)]]), json);
     });
   group.command('vm <file>', { hidden: true }).action(runVm);
+  group
+    .command('host <file>', { hidden: true })
+    .action(async (file: string) => (await import('../dev/simulation/host.ts')).runHost(file));
   // For scripts/container-trial, where other containers run the fleet.
   group
     .command('create', { hidden: true })
@@ -149,6 +147,7 @@ Examples:
   holdfast dev up --nodes 3 --pinned --dir /tmp/fleet
   holdfast dev up --nodes 3 --module softhsm,opencryptoki,nss --dir /tmp/mixed
   holdfast dev up --nodes 3 --appliance
+  holdfast dev up --custody tpm --dir /tmp/rehearsal
   holdfast dev status --json
   holdfast dev events
   holdfast dev stop node-2 --kill      and see the others go on
@@ -159,7 +158,37 @@ Examples:
   );
 }
 
+async function up({
+  nodes,
+  ports,
+  dir,
+  pinned,
+  module,
+  appliance,
+  image,
+  custody,
+}: UpOptions): Promise<FleetStatus> {
+  const folder = resolve(dir);
+  const choices = { size: nodes, firstPort: ports, modules: module, say };
+  const appliances = appliance ? { count: Number(appliance), image: image && resolve(image) } : undefined;
+  if (custody === undefined && readRehearsal(folder) === undefined) {
+    requireSoftHsm();
+    const mode = pinned ? 'pinned' : 'over-the-air';
+    return startFleet(folder, { ...choices, mode, appliances, report: showStepProgress });
+  }
+  requireSoftwareTpm();
+  // Other fleets start sooner without these.
+  const { startRehearsal } = await import('../dev/rehearsal/up.ts');
+  const { holdFirstCeremony } = await import('./deploy/steps.ts');
+  return startRehearsal(folder, { ...choices, hosts: appliances, holdCeremony: holdFirstCeremony });
+}
+
 function refuseAppliances(dir: string, names: readonly string[]): void {
+  if (readRehearsal(resolve(dir)) !== undefined)
+    fail(
+      'not-allowed',
+      'this fleet is in TPM custody and has its spares: use "holdfast deploy" in its folder',
+    );
   const found = requireLayout(resolve(dir)).nodes.find(
     ({ name, isAppliance }) => isAppliance && names.includes(name),
   );

@@ -82,7 +82,7 @@ export function configurationsOf(params: DevelopmentParameters, folder: Folder):
   ]);
 }
 
-function accountsConfig({ accountsPort, vaultPagePort }: DevelopmentParameters): object {
+export function accountsConfig({ accountsPort, vaultPagePort }: DevelopmentParameters): object {
   return {
     port: accountsPort,
     issuer: accountsUrl(accountsPort),

@@ -1,6 +1,6 @@
 /**
  * Knows where everything is in a development fleet's folder, and which programs the fleet consists of. It
- * derives both from the ceremony's transcript.
+ * derives both from the ceremony's transcript, or in TPM custody from rehearsal.ts.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -15,6 +15,7 @@ import {
 import { FLEET_FILES } from '../ceremony/steps/development-files.ts';
 import { END, parseTranscript } from '../ceremony/transcript/transcript.ts';
 import { developmentModule } from './modules.ts';
+import { hostsOf, readRehearsal, type SimulatedHost } from './rehearsal.ts';
 
 export const PROJECT = join(import.meta.dirname, '../../..');
 export const MAIN = fileURLToPath(new URL('../../cli/main.ts', import.meta.url));
@@ -41,11 +42,15 @@ export interface Member {
   /** URL of a node's metrics, in Prometheus' text format. */
   readonly metrics?: string;
   readonly isAppliance?: true;
+  /** Of a simulated host: the URL of its agent. */
+  readonly agent?: string;
 }
 
 export interface FleetLayout {
   readonly folder: string;
   readonly nodes: readonly Member[];
+  /** In TPM custody, the hosts of the spares. They run no node. */
+  readonly spares: readonly Member[];
   readonly accounts: Member;
   /**
    * The witness and the third party, who cosign keys that are published over the air. Empty in a pinned
@@ -74,7 +79,12 @@ export const transcriptFile = (folder: string): string => join(folder, FLEET_FIL
 
 /** @throws `missing` if the folder holds no finished fleet, `malformed` if its transcript is invalid */
 export function requireLayout(folder: string): FleetLayout {
-  return layoutOf(folder, requireParameters(folder));
+  const rehearsal = readRehearsal(folder);
+  if (rehearsal === undefined) return layoutOf(folder, requireParameters(folder));
+  const members = (areSpares: boolean): Member[] =>
+    hostsOf(rehearsal).flatMap((host) => (host.isSpare === areSpares ? hostMember(folder, host) : []));
+  // Not a spread, which would read `authority` now.
+  return Object.assign(layoutOf(folder, rehearsal.fleet), { nodes: members(false), spares: members(true) });
 }
 
 /** @throws as `requireLayout` */
@@ -86,8 +96,9 @@ export function requireParameters(folder: string): DevelopmentParameters {
   return parseDevelopmentParameters(lines[0]?.facts['parameters']);
 }
 
-export const membersOf = ({ nodes, accounts, witnesses }: FleetLayout): readonly Member[] => [
+export const membersOf = ({ nodes, spares, accounts, witnesses }: FleetLayout): readonly Member[] => [
   ...nodes,
+  ...spares,
   accounts,
   ...witnesses,
 ];
@@ -115,6 +126,7 @@ function layoutOf(
   return {
     folder,
     nodes: nodes.map((node) => (node.host ? vmMember : nodeMember)(folder, node)),
+    spares: [],
     accounts: {
       name: 'accounts',
       folder: join(folder, 'accounts'),
@@ -158,6 +170,13 @@ export function vmMember(fleetFolder: string, node: DevelopmentNode): Member {
   const member = nodeMember(fleetFolder, node);
   const config = join(member.folder, 'vm.json');
   return { ...member, config, command: ['dev', 'vm', config], isAppliance: true };
+}
+
+function hostMember(fleetFolder: string, { name, node, isSpare, agentPort }: SimulatedHost): Member {
+  const [folder, agent] = [join(fleetFolder, name), `https://127.0.0.1:${agentPort}`];
+  const config = join(folder, 'host.json');
+  const host = { name, folder, config, command: ['dev', 'host', config], environment: {}, agent };
+  return isSpare ? { ...host, url: agent, ready: agent } : { ...nodeMember(fleetFolder, node), ...host };
 }
 
 /** Describes a witness. The third party is the same program without its own log. */

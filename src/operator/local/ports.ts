@@ -11,6 +11,11 @@ const [LOWEST = 0, BEYOND = 0] = (process.env['HOLDFAST_PORTS'] ?? '20000-32768'
 /** Ports that this process has tried already. One that it handed out would look free while its program is down. */
 const allocated = new Set<number>();
 
+/** @param first without it, any free ones @throws as `freePorts` */
+export async function choosePorts(count: number, first?: number): Promise<number[]> {
+  return first === undefined ? freePorts(count) : Array.from({ length: count }, (_, i) => first + i);
+}
+
 /** @throws `configuration` if too few ports are free */
 export async function freePorts(count: number): Promise<number[]> {
   const found: number[] = [];

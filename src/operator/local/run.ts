@@ -13,7 +13,8 @@ import { executePlan, type Progress } from '../ceremony/run/execute.ts';
 import { END, Transcript } from '../ceremony/transcript/transcript.ts';
 import { transcriptFile } from './layout.ts';
 import { developmentModule, SOFTHSM } from './modules.ts';
-import { freePorts } from './ports.ts';
+import { choosePorts } from './ports.ts';
+import { readRehearsal } from './rehearsal.ts';
 import { DevelopmentWorkspace } from './workspace.ts';
 
 const NODES_DEFAULT = 5;
@@ -26,6 +27,8 @@ const VALID_MS = 10 * 365 * 24 * HOUR_MS;
  */
 export type Mode = 'pinned' | 'over-the-air';
 
+export const portsOfFleet = (size: number): number => 3 * size + 5;
+
 /**
  * Chooses the parameters of a new fleet.
  * @param firstPort the first of its ports; by default it takes any free ports
@@ -35,9 +38,7 @@ export async function chooseParameters(
   mode: Mode = 'pinned',
   firstPort?: number,
 ): Promise<DevelopmentParameters> {
-  const count = 3 * size + 5;
-  const ports =
-    firstPort === undefined ? await freePorts(count) : Array.from({ length: count }, (_, i) => firstPort + i);
+  const ports = await choosePorts(portsOfFleet(size), firstPort);
   const port = (i: number): number => ports[i] ?? fail('alarm', 'too few ports');
   const now = systemClock();
   return {
@@ -69,12 +70,15 @@ export async function chooseParameters(
   };
 }
 
-export interface DevelopmentCeremonyOptions {
+export interface Choices {
   /** The number of nodes. For an existing fleet, this and the next two must match if they are given. */
   readonly size?: number | undefined;
   readonly firstPort?: number | undefined;
   /** The PKCS#11 modules of the nodes, in turn (modules.ts). */
   readonly modules?: readonly string[] | undefined;
+}
+
+export interface DevelopmentCeremonyOptions extends Choices {
   readonly mode?: Mode | undefined;
   readonly report: (progress: Progress) => void;
   /** For a fleet with appliances: makes their hosts, and keeps them up during the ceremony. */
@@ -101,6 +105,10 @@ export async function runDevelopmentCeremony(
   for (const name of modules ?? []) developmentModule(name).requireInstalled?.();
   const workspace = new DevelopmentWorkspace(folder);
   await withFolderLock(folder, async () => {
+    if (readRehearsal(folder) !== undefined)
+      fail('configuration', 'the folder holds a fleet in TPM custody: choose another folder with --dir', {
+        folder,
+      });
     const transcript = new Transcript(transcriptFile(folder), systemClock);
     const [first] = transcript.lines;
     const existing = first && parseDevelopmentParameters(first.facts['parameters']);
@@ -122,10 +130,11 @@ export async function runDevelopmentCeremony(
   });
 }
 
-function requireMatching(
+/** @throws `configuration` naming the flag that asks for another fleet */
+export function requireMatching(
   folder: string,
   { nodes, vaultPagePort }: DevelopmentParameters,
-  { size, firstPort, modules, hosts }: DevelopmentCeremonyOptions,
+  { size, firstPort, modules, hosts }: Choices & { readonly hosts?: unknown },
 ): void {
   // Only fleets of format version 1 have no web client.
   if (vaultPagePort === undefined)
@@ -161,7 +170,7 @@ function withModules(
 }
 
 /** Adds instructions for starting over to an error. A half-finished fleet is never replaced automatically. */
-function withRestartHint(error: unknown, folder: string): unknown {
+export function withRestartHint(error: unknown, folder: string): unknown {
   if (!(error instanceof HoldfastError)) return error;
   const way = `the ceremony made no fleet: remove ${folder}, and begin the ceremony again`;
   return new HoldfastError(error.code, `${error.message}; ${way}`, error.evidence, error);

@@ -5,34 +5,27 @@
  *
  * @needs appliance
  */
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { setTimeout as pause } from 'node:timers/promises';
-import { resolveLocation } from '../../../src/hsm/provisioning/locations.ts';
-import type { CeremonyToken } from '../../../src/hsm/provisioning/remote-token.ts';
 import { Agent, type Machine, type NodeEvent } from '../../../src/node/appliance/agent.ts';
-import { tokenIn } from '../../../src/node/appliance/custody.ts';
-import type { LoggedEvent } from '../../../src/node/appliance/firmware/event-log.ts';
 import { createListener } from '../../../src/node/appliance/listener.ts';
-import { eventsOf } from '../../../src/node/appliance/measure.ts';
-import { runTool } from '../../../src/node/appliance/tool.ts';
 import { Tpm } from '../../../src/node/appliance/tpm.ts';
 import type { Tpm2 } from '../../../src/node/appliance/tpm-tools.ts';
-import { MAKER_FILES, manufactureTpm } from '../../../src/operator/dev/fleet/vm.ts';
+import { extendCommand, imageEvents, PLAIN_FIRMWARE } from '../../../src/operator/dev/simulation/firmware.ts';
+import { type SmallImage, smallImage } from '../../../src/operator/dev/simulation/small-image.ts';
+import {
+  manufactureTpm,
+  SoftwareTpm,
+  vendorCertificatesIn,
+} from '../../../src/operator/dev/simulation/software-tpm.ts';
+import { HostTokens } from '../../../src/operator/dev/simulation/tokens.ts';
 import { type Listener, listen } from '../../../src/platform/http/listen.ts';
-import { IMAGE_PCRS } from '../../../src/protocol/trust/quote.ts';
-import { CALLING, LOADER, optionRom, SEPARATOR, writeLog } from './firmware.ts';
-import { type SmallImage, smallImage } from './small-image.ts';
+import { LOADER, optionRom, writeLog } from './firmware.ts';
 
-export { type SmallImage, smallImage };
+export { type SmallImage, smallImage, vendorCertificatesIn as makersIn };
 
-export const makersIn = (maker: string): string =>
-  MAKER_FILES.map((name) => readFileSync(join(maker, name), 'utf8')).join('');
-
-export class SoftwareHost {
+export class SoftwareHost extends HostTokens {
   readonly folder: string;
   readonly url: string;
   operatorKey: string | undefined;
@@ -45,10 +38,8 @@ export class SoftwareHost {
   /** Throws to cut the power before a command of the TPM. */
   beforeCommand: (name: string) => void = () => undefined;
   report: (event: NodeEvent) => void = () => undefined;
-  /** The folder of the SoftHSM that plays an HSM on the network. */
-  hsm: string;
   /** What the firmware measures before the image, from the next boot on. */
-  firmware: readonly LoggedEvent[] = [CALLING, SEPARATOR];
+  firmware = PLAIN_FIRMWARE;
   eventLog: Buffer = Buffer.of();
   /** The file into which the next boot's TPM writes all commands and answers. */
   busLog: string | undefined;
@@ -58,13 +49,13 @@ export class SoftwareHost {
   restart: (repair?: string) => unknown = () => this.asked.push('restart');
   /** The handlers for the sockets of the node's server and core. */
   sockets!: Omit<Awaited<ReturnType<typeof createListener>>, 'server'>;
-  #tokens: CeremonyToken[] = [];
-  #swtpm: ChildProcess | undefined;
+  readonly #chip: SoftwareTpm;
   #listener: Listener | undefined;
 
   constructor(folder: string, port: number) {
+    super(folder);
     this.folder = folder;
-    this.hsm = join(folder, 'hsm');
+    this.#chip = new SoftwareTpm(folder);
     this.url = `https://127.0.0.1:${port}`;
   }
 
@@ -72,61 +63,34 @@ export class SoftwareHost {
     return join(this.folder, 'disk');
   }
 
-  /** What the image has for a token. */
-  moduleOf(storage: 'hsm' | 'disk' | undefined) {
-    const softhsm = storage === 'disk' ? join(this.disk, 'token') : this.hsm;
-    const { location, environment } = resolveLocation('/', '', { softhsm });
-    return { serial: 1, module: location.module, environment };
-  }
-
   manufacture(maker: string): Promise<void> {
     return manufactureTpm(join(this.folder, 'tpm'), maker);
   }
 
-  /** No kernel manages this TPM's few slots, so empty them after each command that loads an object. */
   readonly tpm2: Tpm2 = async (args, input) => {
     this.beforeCommand(args[0] ?? '');
     if (args[0] === 'pcrextend') this.#extended = args.slice(1);
-    const env = { PATH: process.env['PATH'], TPM2TOOLS_TCTI: 'swtpm:path=socket' };
-    const options = { cwd: join(this.folder, 'run'), env };
-    try {
-      return await runTool('tpm2', args, { ...options, input });
-    } finally {
-      if (!/^(nv|pcr|policy|flush|getcap)/.test(args[0] ?? ''))
-        await runTool('tpm2', ['flushcontext', '-t'], options);
-    }
+    return this.#chip.tpm2(args, input);
   };
 
   /** Cuts the power, and runs the firmware. @param alsoExtended a PCR into which the firmware measures something more */
   async powerOn({ kernel }: SmallImage, alsoExtended?: number): Promise<void> {
     await this.powerOff();
-    const cwd = join(this.folder, 'run');
-    rmSync(cwd, { recursive: true, force: true });
-    for (const folder of [cwd, this.disk]) mkdirSync(folder, { recursive: true });
-    const sockets = ['--server', 'type=unixio,path=socket', '--ctrl', 'type=unixio,path=socket.ctrl'];
-    const flags = ['--flags', 'not-need-init,startup-clear', '--tpmstate', 'dir=../tpm'];
-    if (this.busLog) flags.push('--log', `file=${this.busLog},level=20`);
-    this.#swtpm = spawn('swtpm', ['socket', '--tpm2', ...sockets, ...flags], { cwd, stdio: 'ignore' });
-    while (!['socket', 'socket.ctrl'].every((name) => existsSync(join(cwd, name)))) await pause(10);
-    const [started = [], ...others] = eventsOf(kernel);
+    mkdirSync(this.disk, { recursive: true });
+    await this.#chip.powerOn(this.busLog ? ['--log', `file=${this.busLog},level=20`] : []);
     const events = [
       ...this.firmware,
-      ...[started.slice(-2), ...others].flatMap((digests, i) =>
-        digests.map((digest) => ({ ...LOADER, pcrIndex: IMAGE_PCRS[i]!, digest })),
-      ),
+      ...imageEvents(kernel),
       ...(alsoExtended === undefined ? [] : [{ ...optionRom(9), pcrIndex: alsoExtended }]),
     ];
-    await this.tpm2([
-      'pcrextend',
-      ...events.map(({ pcrIndex, digest }) => `${pcrIndex}:sha256=${digest.toString('hex')}`),
-    ]);
+    await this.tpm2(extendCommand(events));
     // A firmware logs whatever it has sent.
     const logged = this.#extended.map((text) => {
       const sent = { pcrIndex: Number.parseInt(text, 10), digest: Buffer.from(text.slice(-64), 'hex') };
       return { ...(events.find(({ digest }) => digest.equals(sent.digest)) ?? LOADER), ...sent };
     });
     this.eventLog = writeLog(logged);
-    this.tpm = await Tpm.open(cwd, this.tpm2, this.eventLog);
+    this.tpm = await Tpm.open(this.#chip.runFolder, this.tpm2, this.eventLog);
   }
 
   async boot(image: SmallImage, alsoExtended?: number): Promise<void> {
@@ -135,7 +99,7 @@ export class SoftwareHost {
       {
         serial: image.serial,
         folder: this.disk,
-        tokens: join(this.disk, 'token/tokens'),
+        ...this.forAgent,
         log: (line) => this.asked.push(line),
         apply: () => this.asked.push('apply'),
         startNode: (pin, report) => {
@@ -147,15 +111,6 @@ export class SoftwareHost {
         },
         stageImage: async (_, root) => void this.asked.push(`stage ${await buffer(root)}`),
         commitImage: async () => void this.asked.push('commit'),
-        token: (slot, pin) => {
-          const token = tokenIn(this.moduleOf(slot.storage), slot, pin);
-          this.#tokens.push(token);
-          return token;
-        },
-        openDisk: async (_, isNew) => {
-          if (isNew) rmSync(join(this.disk, 'token'), { recursive: true, force: true });
-          this.moduleOf('disk');
-        },
         sync: async () => this.beforeCommand('sync'),
         ...this.machine,
       },
@@ -183,9 +138,9 @@ export class SoftwareHost {
 
   async powerOff(): Promise<void> {
     await this.#listener?.close(0);
-    for (const token of this.#tokens.splice(0)) token.close();
-    if (this.#swtpm?.kill('SIGKILL')) await once(this.#swtpm, 'exit');
-    [this.#swtpm, this.#listener, this.pin, this.asked] = [undefined, undefined, undefined, []];
+    this.closeTokens();
+    await this.#chip.powerOff();
+    [this.#listener, this.pin, this.asked] = [undefined, undefined, []];
     this.beforeCommand = () => undefined;
   }
 }

@@ -20,7 +20,7 @@ const node = v.strictObject({
   host: v.exactOptional(hostParameters),
 });
 
-const parameters = v.strictObject({
+export const developmentParameters = v.strictObject({
   namespace: word,
   /** The tenant to whom the accounts belong. */
   tenant: v.nonEmptyText(64),
@@ -42,12 +42,12 @@ const parameters = v.strictObject({
   ),
 });
 
-export type DevelopmentParameters = v.Output<typeof parameters>;
+export type DevelopmentParameters = v.Output<typeof developmentParameters>;
 export type DevelopmentNode = v.Output<typeof node>;
 
 /** @throws `malformed` */
 export function parseDevelopmentParameters(value: unknown): DevelopmentParameters {
-  return v.decodeJson(parameters, value, 'the parameters of the ceremony');
+  return v.decodeJson(developmentParameters, value, 'the parameters of the ceremony');
 }
 
 /** URL of the web client. It uses a host name, because passkeys do not work with an IP address. */

@@ -3,7 +3,7 @@
 import { copyFileSync, mkdirSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { print, say } from '#platform/output';
-import { fail } from '#protocol/base';
+import { fail, systemClock } from '#protocol/base';
 import { DEPLOYMENT } from '../../ceremony/plans/deployment.ts';
 import { warningsOf } from '../../ceremony/plans/kind.ts';
 import { kindOf } from '../../ceremony/plans/kinds.ts';
@@ -13,10 +13,12 @@ import { renderHtml } from '../../ceremony/script/html.ts';
 import { buildScript } from '../../ceremony/script/script.ts';
 import { COPIES_FILE } from '../../ceremony/steps/replacement.ts';
 import { certifyHosts } from '../../deployment/certificates.ts';
+import { firstParameters } from '../../deployment/first-ceremony.ts';
 import { generate, requireSameFleet } from '../../deployment/generate.ts';
 import { History } from '../../deployment/history.ts';
 import type { Context } from '../../deployment/later-ceremonies.ts';
 import { writeOperatorSecrets } from '../../deployment/logged/operator-secrets.ts';
+import { firstRootOf } from '../../deployment/logged/root-ceremony.ts';
 import { readDeployment } from '../../deployment/read.ts';
 import { noteOf, readRelease } from '../../deployment/release.ts';
 import { makeSnapshotSecret } from '../../deployment/snapshots.ts';
@@ -122,6 +124,17 @@ export async function perform(
   await holdCeremony({ kind, folder, parameters, shares: [history.folder], prompter }, key);
   rmSync(join(folder, COPIES_FILE), { force: true });
   if (kind === DEPLOYMENT) makeSnapshotSecret(loaded.deployment, release);
+}
+
+/** Does what `holdfast deploy ceremony --root` does, with answers from a script. */
+export async function holdFirstCeremony(file: string, prompter: Prompter): Promise<void> {
+  const loaded = await load({ file });
+  if (loaded.history.nextNumber === 1) {
+    const root = await firstRootOf(loaded, systemClock());
+    const parameters = firstParameters(loaded.deployment, loaded.release, systemClock(), root);
+    await perform(loaded, DEPLOYMENT, parameters, { prompter });
+  }
+  await writeFiles(loaded);
 }
 
 const DATES = ['validFrom', 'validUntil', 'expires'];

@@ -17,6 +17,15 @@ export function requireSoftHsm(): void {
   refuseIfAny(missingSoftHsm());
 }
 
+/** @throws `configuration` */
+export function requireSoftwareTpm(): void {
+  refuseIfAny([
+    ...missingSoftHsm(),
+    ...unless(isOnPath('swtpm') && isOnPath('swtpm_setup'), 'swtpm (Debian: swtpm-tools)'),
+    ...unless(isOnPath('tpm2'), 'the TPM 2.0 tools (Debian: tpm2-tools)'),
+  ]);
+}
+
 /** Does nothing if all addons are compiled. @throws `configuration` */
 export function buildAddons(): void {
   const binding = bindingFolder();

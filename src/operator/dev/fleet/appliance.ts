@@ -45,8 +45,9 @@ import {
   vmMember,
 } from '../../local/layout.ts';
 import { freePorts } from '../../local/ports.ts';
+import { manufactureTpm, vendorCertificatesIn } from '../simulation/software-tpm.ts';
 import { logTail, pidOf, start, stop } from './processes.ts';
-import { MAKER_FILES, manufactureTpm, OUTSIDE, requireQemu, type VmFile } from './vm.ts';
+import { OUTSIDE, requireQemu, type VmFile } from './vm.ts';
 
 export interface ApplianceOptions {
   /** How many nodes of a new fleet, from the first on. */
@@ -102,7 +103,7 @@ export async function makeHosts(
     writeAtomically(at('vm.json'), jsonText(vm));
     await manufactureTpm(at('tpm'), own(folder, 'maker'));
     await writeDisk(image, at('disk.raw'), { operatorKey: String(operatorKey), sizeGib: DISK_GIB_MIN });
-    const makers = MAKER_FILES.map((name) => readText(own(folder, 'maker', name))).join('');
+    const makers = vendorCertificatesIn(own(folder, 'maker'));
     nodes.push({ ...node, host: { url: `https://127.0.0.1:${port}`, image: facts.measurement, makers } });
   }
   return { ...params, nodes: [...nodes, ...params.nodes.slice(count)] };

@@ -37,11 +37,18 @@ export async function runOperator(
 ): Promise<void> {
   const operator = join(folder, TRANSPARENCY_FILES.operator);
   const config = join(operator, TRANSPARENCY_FILES.operatorConfig);
-  await runHoldfast(['operator', command, '--config', config], operator, say).catch((error: Error) =>
+  await runHoldfast(['operator', command, '--config', config], operator, { say }).catch((error: Error) =>
     fail('configuration', `the fleet's keys are not published: ${error.message}`, {
       again: `holdfast operator publish --config ${config}`,
     }),
   );
+}
+
+interface RunOptions {
+  /** Called for each line of its messages. */
+  readonly say?: (line: string) => void;
+  readonly input?: string;
+  readonly signal?: AbortSignal;
 }
 
 /**
@@ -53,17 +60,21 @@ export async function runOperator(
 export async function runHoldfast(
   args: readonly string[],
   folder: string,
-  say?: (line: string) => void,
+  { say, input, signal }: RunOptions = {},
 ): Promise<string> {
   const child = spawn(process.execPath, [MAIN, ...args], {
     env: { ...inheritedEnvironment(), ...tokenEnvironment(folder) },
-    stdio: ['ignore', 'pipe', 'pipe'],
+    signal,
   });
+  // A command that ends without reading says why by its exit code.
+  child.stdin.on('error', () => undefined).end(input);
   let error = '';
   createInterface(child.stderr).on('line', (line) => {
     if (line.startsWith('error:')) error = line;
     say?.(line);
   });
   const [output, [code]] = await Promise.all([text(child.stdout), once(child, 'close')]);
-  return code === 0 ? output : fail('configuration', error || `holdfast ${args.join(' ')} failed`);
+  return code === 0
+    ? output
+    : fail('configuration', error || `holdfast ${args.join(' ')} failed: ${output.trim()}`);
 }

@@ -68,7 +68,7 @@ export async function startFleet(
       await ready(layout, [layout.accounts], 0);
       await attendHosts(layout, say);
     }
-    const status = await ready(layout, members, Number.POSITIVE_INFINITY);
+    const status = await ready(layout, members);
     if (layout.witnesses.length > 0) await publishOrRefresh(layout, say);
     return status;
   } catch (error) {
@@ -91,10 +91,10 @@ export async function startMember(
 }
 
 /** @param noQuorumMs how long to wait for a node that cannot rejoin, because too few others run */
-async function ready(
+export async function ready(
   layout: FleetLayout,
   awaited: readonly Member[],
-  noQuorumMs: number,
+  noQuorumMs = Number.POSITIVE_INFINITY,
 ): Promise<FleetStatus> {
   const beganMs = systemClock();
   const isEmulated =
@@ -102,14 +102,10 @@ async function ready(
     layout.nodes.some(({ isAppliance }) => isAppliance);
   const [limitMs, pollMs] = isEmulated ? [BOOT_MS, EMULATED_POLL_MS] : [READY_MS, POLL_MS];
   for (;;) {
-    const waitForExit = awaited.find((member) => pidOf(member) === undefined);
-    if (waitForExit !== undefined)
-      fail('configuration', `${waitForExit.name} ended at its start: ${logTail(waitForExit)}`, {
-        trace: logFile(waitForExit),
-      });
+    requireRunning(awaited);
     const spentMs = systemClock() - beganMs;
     // A status costs each node a TLS handshake and a scrape, which slows the start of the others.
-    if (spentMs <= limitMs && (await Promise.all(awaited.map(listens))).includes(false)) {
+    if (spentMs <= limitMs && (await Promise.all(awaited.map((one) => listens(one.ready)))).includes(false)) {
       await sleep(pollMs);
       continue;
     }
@@ -133,8 +129,26 @@ async function ready(
   }
 }
 
-function listens({ ready }: Member): Promise<boolean> {
-  const { hostname, port } = new URL(ready);
+/** @throws `configuration` with the last output of a member that has ended */
+export function requireRunning(members: readonly Member[]): void {
+  const ended = members.find((member) => pidOf(member) === undefined);
+  if (ended !== undefined)
+    fail('configuration', `${ended.name} ended at its start: ${logTail(ended)}`, { trace: logFile(ended) });
+}
+
+/** Waits for the agents of simulated hosts, whose nodes may not run yet. @throws as `startFleet` */
+export async function agentsListen(hosts: readonly Member[]): Promise<void> {
+  const untilMs = systemClock() + READY_MS;
+  for (const { name, agent } of hosts)
+    while (agent !== undefined && !(await listens(agent))) {
+      requireRunning(hosts);
+      if (systemClock() > untilMs) fail('timeout', `the agent of ${name} does not listen`);
+      await sleep(POLL_MS);
+    }
+}
+
+function listens(url: string): Promise<boolean> {
+  const { hostname, port } = new URL(url);
   const socket = connect(Number(port), hostname);
   return once(socket, 'connect')
     .then(

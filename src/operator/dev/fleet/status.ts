@@ -3,6 +3,7 @@
 import { join } from 'node:path';
 import type { HttpClient } from '#platform/http';
 import { withStanding } from '#protocol/formats';
+import { fetchStatus } from '../../appliance/client.ts';
 import { FLEET_FILES } from '../../ceremony/steps/development-files.ts';
 import { fetchReadiness, probeClient } from '../../clients/readiness.ts';
 import { type FleetLayout, type Member, membersOf } from '../../local/layout.ts';
@@ -62,6 +63,7 @@ async function memberStatus(member: Member, client: HttpClient): Promise<MemberS
   const pid = pidOf(member);
   if (pid === undefined) return { name, ready: false, why: 'it does not run', url };
   try {
+    if (member.ready === member.agent) return await spareStatus(member, pid);
     const readiness = await fetchReadiness(member.ready, client);
     const sequence =
       member.metrics === undefined
@@ -71,6 +73,11 @@ async function memberStatus(member: Member, client: HttpClient): Promise<MemberS
   } catch (error) {
     return { name, pid, ready: false, why: `it does not answer: ${(error as Error).message}`, url };
   }
+}
+
+async function spareStatus({ name, url }: Member, pid: number): Promise<MemberStatus> {
+  const { problem } = await fetchStatus(url);
+  return { name, pid, url, ready: problem === undefined, ...(problem && { why: problem.message }) };
 }
 
 function sequenceIn(metrics: string): string | undefined {

@@ -4,12 +4,11 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { text as readAll } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
-import { runTool } from '#node/appliance';
 import { say } from '#platform/output';
 import { readConfiguration } from '#platform/system';
 import { fail } from '#protocol/base';
@@ -35,26 +34,6 @@ export function requireQemu(): void {
   )
     fail('configuration', 'an appliance needs QEMU, OVMF, swtpm and more: run scripts/setup.sh --appliance');
 }
-
-/**
- * Makes a TPM with an endorsement certificate, unless the folder has one.
- * @param maker the folder of the authority that signs it, which is made at its first use
- */
-export async function manufactureTpm(folder: string, maker: string): Promise<void> {
-  if (existsSync(folder)) return;
-  const made = `${folder}.new`;
-  for (const one of [made, maker]) mkdirSync(one, { recursive: true });
-  const files = {
-    'setup.conf': `create_certs_tool = swtpm_localca\ncreate_certs_tool_config = ${maker}/ca.conf\ncreate_certs_tool_options = /dev/null\n`,
-    'ca.conf': `statedir = ${maker}\nsigningkey = ${maker}/key.pem\nissuercert = ${maker}/issuer.pem\ncertserial = ${maker}/serial\n`,
-  };
-  for (const [name, text] of Object.entries(files)) writeFileSync(join(maker, name), text);
-  const options = ['--tpm2', '--create-ek-cert', '--overwrite', '--pcr-banks', 'sha256'];
-  await runTool('swtpm_setup', [...options, '--tpmstate', made, '--config', join(maker, 'setup.conf')]);
-  renameSync(made, folder);
-}
-
-export const MAKER_FILES = ['swtpm-localca-rootca-cert.pem', 'issuer.pem'];
 
 const MACHINE = ['-machine', 'q35', '-nodefaults', '-display', 'none'];
 const SERIAL = ['-serial', 'stdio'];

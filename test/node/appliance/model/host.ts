@@ -16,11 +16,11 @@ import { SealedPin } from '../../../../src/node/appliance/sealed-pin.ts';
 import type { Settings } from '../../../../src/node/appliance/settings.ts';
 import type { Sealed, Tpm } from '../../../../src/node/appliance/tpm.ts';
 import { sha256 } from '../../../../src/node/appliance/tpm-objects.ts';
+import type { SmallImage } from '../../../../src/operator/dev/simulation/small-image.ts';
 import { compress } from '../../../../src/platform/exports/openssl.ts';
 import { toBase64url } from '../../../../src/protocol/base/bytes.ts';
 import { fail } from '../../../../src/protocol/base/errors.ts';
 import { Secret } from '../../../../src/protocol/base/secret.ts';
-import type { SmallImage } from '../small-image.ts';
 import { credentials } from './faults.ts';
 
 interface KeyPair {

@@ -9,6 +9,7 @@ import { NODE_KEYS } from '../../../../src/hsm/pkcs11/keys/roles.ts';
 import type { WaitProof } from '../../../../src/node/appliance/custody/gate.ts';
 import type { Takeover } from '../../../../src/node/appliance/custody/succession.ts';
 import type { Challenge } from '../../../../src/operator/appliance/wait-proof.ts';
+import type { SmallImage } from '../../../../src/operator/dev/simulation/small-image.ts';
 import { type Id, toBase64url } from '../../../../src/protocol/base/bytes.ts';
 import { fail, HoldfastError } from '../../../../src/protocol/base/errors.ts';
 import { LACKING_UNKNOWN } from '../../../../src/protocol/fleet/tokens.ts';
@@ -24,7 +25,6 @@ import { evaluatePolicy } from '../../../../src/transparency/witness/admission/p
 import { Files } from '../../../../src/transparency/witness/files.ts';
 import { writeHead } from '../../../../src/transparency/witness/log/head.ts';
 import type { Chance } from '../../../simulation/random.ts';
-import type { SmallImage } from '../small-image.ts';
 import {
   FIRST,
   firmwareChange,

@@ -1,8 +1,19 @@
-/** Images for tests, whose kernels can be measured, but not run. */
+/** Images for simulated hosts, whose kernels can be measured, but not run. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { platformOf } from '../../../src/node/appliance/image.ts';
-import { imagePcrsOf, measurementOf } from '../../../src/node/appliance/measure.ts';
+import { imagePcrsOf, measurementOf, platformOf } from '#node/appliance';
+import { readJson } from '#platform/system';
+import type { Id } from '#protocol/base';
+import { PROJECT } from '../../deployment/layout.ts';
+
+export interface SmallImage {
+  readonly version: string;
+  readonly platform: string;
+  readonly measurement: Id;
+  readonly folder: string;
+  readonly serial: number;
+  readonly kernel: Buffer;
+}
 
 /** The smallest PE32+ file with these sections. */
 function portableExecutable(sections: Readonly<Record<string, Buffer>>): Buffer {
@@ -27,8 +38,8 @@ function portableExecutable(sections: Readonly<Record<string, Buffer>>): Buffer 
   return Buffer.concat([head, ...Object.values(sections)]);
 }
 
-/** Writes an image's folder. */
-export function smallImage(folder: string, serial: number, variant = '') {
+/** Writes an image's folder. @param variant changes its measurement */
+export function smallImage(folder: string, serial: number, variant = ''): SmallImage {
   const text = Buffer.from(`${serial}${variant}`);
   const kernel = portableExecutable({
     '.osrel': text,
@@ -37,7 +48,7 @@ export function smallImage(folder: string, serial: number, variant = '') {
     '.initrd': text,
   });
   const facts = {
-    version: '0.5.0',
+    version: String(Object(readJson(join(PROJECT, 'package.json'))).version),
     platform: platformOf(serial),
     measurement: measurementOf(imagePcrsOf(kernel)),
   };
@@ -52,4 +63,3 @@ export function smallImage(folder: string, serial: number, variant = '') {
     writeFileSync(join(folder, name), content);
   return { ...facts, folder, serial, kernel };
 }
-export type SmallImage = ReturnType<typeof smallImage>;

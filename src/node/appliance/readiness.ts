@@ -1,0 +1,20 @@
+/** Tells the agent when its node is ready. */
+import { setTimeout as pause } from 'node:timers/promises';
+import { HttpClient } from '#platform/http';
+import type { NodeEvent } from './agent.ts';
+
+/** It goes on after the first time, so that the agent tries again what has failed. */
+export async function watchReadiness(
+  port: number,
+  report: (event: NodeEvent) => void,
+  signal: AbortSignal,
+): Promise<void> {
+  const client = new HttpClient({ timeoutMs: 30_000 });
+  while (!signal.aborted) {
+    const answer = await client.read(`http://127.0.0.1:${port}/ready`).catch(() => undefined);
+    const isReady = answer?.status === 200;
+    if (isReady) report('ready');
+    await pause(isReady ? 60_000 : 2_000, undefined, { signal }).catch(() => undefined);
+  }
+  await client.close();
+}
