@@ -1,19 +1,23 @@
 /** What `witness join` refuses of an operator's requests about a standby, before it opens a token. */
+import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { canonicalize } from '@tufjs/canonical-json';
 import fc from 'fast-check';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { writeAtomically } from '../../../src/platform/files/atomic-write.ts';
 import { STANDBY_REQUEST } from '../../../src/platform/files/partner-files.ts';
-import { NO_ID } from '../../../src/protocol/base/bytes.ts';
+import { NO_ID, toBase64url } from '../../../src/protocol/base/bytes.ts';
 import type { Root } from '../../../src/protocol/trust/root.ts';
 import { silenceFor } from '../../../src/protocol/trust/silence.ts';
 import { takeoverOf } from '../../../src/protocol/trust/standby.ts';
 import { readConfig } from '../../../src/transparency/witness/config.ts';
 import { firstConfig } from '../../../src/transparency/witness/init.ts';
 import { joinDeployment } from '../../../src/transparency/witness/join.ts';
+import { askCosigners } from '../../../src/transparency/witness/standby/reports.ts';
 import { cosignatureKey, noteKey } from '../../protocol/tlog/keys.ts';
 import { COSIGNERS, ROOT_KEYS, STANDBY, signedBy, standbyRoot } from '../../protocol/trust/standby-world.ts';
 import { rootKey } from '../../protocol/trust/world.ts';
@@ -72,6 +76,24 @@ test("a cosigner that has left the witness takes no log key but the standby's", 
   return fc.assert(property, { numRuns: 25 });
 });
 
+test.for([false, true])(
+  'a cosigner that has left watches only that standby (already: %s)',
+  async (isWatching) => {
+    const watch = { origin, url: 'https://witness.example', intervalMs: 1000 };
+    const left = { ...watch, witness, replacedBy: { standby, seconds } };
+    const watched = isWatching ? [left, { ...watch, witness: standby }] : [left];
+    const file = partner([COSIGNERS[0]!.vkey.text], { witnessed: [{ vkey: STANDBY.log }], watched });
+    const next = { ...STANDBY, rootKey: toBase64url(rootKey('next').publicKey), log: ROOT.log.text };
+    const parts = { log: STANDBY.log, standby: next };
+    await expect(send(file, (await standbyRoot(parts, STRANGER)).text)).rejects.toThrow(
+      'another witness than',
+    );
+    expect(readConfig(file).watched).toEqual(watched);
+    expect(await send(file, (await standbyRoot(parts, ROOT_KEYS.standby)).text)).toBe('joined');
+    expect(readConfig(file).watched.map((one) => one.witness)).toEqual([witness, standby]);
+  },
+);
+
 test('no request leaves a cosigner with a configuration that it cannot read', async () => {
   const file = partner([COSIGNERS[0]!.vkey.text]);
   const before = readFileSync(file, 'utf8');
@@ -98,4 +120,25 @@ test.for([
   const file = partner([STANDBY.log, STANDBY.witness], { log: { ...log, origin, standbyFor: witness } });
   await expect(send(file, root.text, earlier)).rejects.toThrow(message);
   expect(readdirSync(dirname(file))).not.toContain('roots');
+});
+
+test("a standby verifies the operator's signature of the takeover", async () => {
+  const forged = signedBy(takeoverOf(ROOT), { ...ROOT_KEYS.operator, sign: STRANGER.sign });
+  const file = partner([STANDBY.log, STANDBY.witness], { log: { ...log, origin, standbyFor: witness } });
+  await expect(send(file, forged.text, [ROOT])).rejects.toThrow('not the takeover');
+});
+
+test('a report has the tree that a cosigner signed just before it left the witness', async () => {
+  let tree = 'earlier';
+  const server = createServer(({ url }, response) => {
+    if (url?.endsWith('/checkpoint')) return void response.end(tree);
+    tree = 'last';
+    response.end('{"statement":"replaced"}');
+  });
+  onTestFinished(() => void server.close());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  expect(await askCosigners([{ vkey: COSIGNERS[0]!.vkey.text, url }], ROOT)).toMatchObject([
+    { statement: 'replaced', checkpoint: 'last' },
+  ]);
 });

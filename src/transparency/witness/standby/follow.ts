@@ -47,10 +47,17 @@ export function followRoot(state: CosignerState, root: Root, takeover: Takeover 
   const others = state.witnessed.filter(({ vkey }) => vkey !== root.log.text);
   // Nothing has verified this root. (Attack: bring the old witness's log back under another root key.)
   const isNewKey = others.length === state.witnessed.length;
-  if (isNewKey && ofLog.some(({ replacedBy }) => replacedBy))
+  const successor = ofLog.findLast(({ replacedBy }) => replacedBy)?.replacedBy?.standby;
+  if (successor !== undefined && isNewKey)
     fail(
       'not-allowed',
       'the request has another log key than the standby that took over. Only if that standby confirms the key, add it to "witnessed"',
+    );
+  // Attack: have it watch a made-up witness, whose "standby" has the old log key, and let that witness fall silent.
+  if (successor !== undefined && standbyOf(root) && !hasWitness(root, watch?.witness ?? successor))
+    fail(
+      'not-allowed',
+      'the request has another witness than the standby that took over. Only if that standby confirms the new root key, add it to "watched"',
     );
   return {
     witnessed: [...others, { vkey: root.log.text }],
