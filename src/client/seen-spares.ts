@@ -1,10 +1,11 @@
 /**
  * Keeps the `node/spare` statements that a device has seen, so that it refuses a second chain of a retired
  * token also after a restart (statements/chain.ts). They have a memo of their own, under the fleet's id, which
- * earlier releases never read.
+ * earlier releases never read. Other sessions may share the memos, so each answer reads them again, and writes back
+ * whatever they lack.
  */
 
-import { utf8 } from '#protocol/base';
+import { equalBytes, utf8 } from '#protocol/base';
 import { type Fleet, hash, type Signed, type Spares, type Verify } from '#protocol/formats';
 import { mergeSpares, type WithdrawalVotes } from '#protocol/votes';
 import type { MemoStore } from './memo-store.ts';
@@ -17,6 +18,11 @@ interface Parts {
 const seen = new WeakMap<Parts, Spares>();
 const seenWithdrawals = new WeakMap<Parts, readonly WithdrawalVotes[]>();
 
+const isAmong = (statements: readonly (Signed | undefined)[], one: Signed | undefined): boolean =>
+  statements.some((other) => other && one && equalBytes(other.bytes, one.bytes));
+
+const signedOf = (spares: Spares = new Map()): Signed[] => [...spares.values()].map(({ signed }) => signed);
+
 /** In yet another memo, because release 0.4 refuses one with an unknown member. */
 async function keepWithdrawals(
   session: Parts,
@@ -25,13 +31,13 @@ async function keepWithdrawals(
 ): Promise<void> {
   const { fleet, memos } = session;
   const name = hash(utf8(`withdrawals ${fleet.id}`));
-  // Read it each time, because another session may have added to it.
   const stored = (await memos.load(name)).withdrawals ?? [];
-  if (stored.length + received.length === 0) return;
+  if (stored.length + received.length === 0 && !seenWithdrawals.has(session)) return;
   const { mergeWithdrawals } = await import('./on-demand.ts');
   const before = mergeWithdrawals(fleet, verify, stored, seenWithdrawals.get(session));
   const withdrawals = mergeWithdrawals(fleet, verify, received, before);
-  if (withdrawals !== before) await memos.save(name, { withdrawals });
+  const requests = stored.map(([request]) => request);
+  if (withdrawals.some(([request]) => !isAmong(requests, request))) await memos.save(name, { withdrawals });
   seenWithdrawals.set(session, withdrawals);
 }
 
@@ -45,14 +51,18 @@ export async function keepSpares(
   received: readonly Signed[] = [],
   withdrawals: readonly WithdrawalVotes[] = [],
 ): Promise<readonly Signed[]> {
-  if (!seen.has(session)) await keepWithdrawals(session, verify, []);
+  await keepWithdrawals(session, verify, []);
   const { fleet, memos } = session;
-  const before = seen.get(session) ?? mergeSpares(fleet, verify, (await memos.load(fleet.id)).spares ?? []);
+  const stored = (await memos.load(fleet.id)).spares ?? [];
+  const known = seen.get(session);
+  const unknown = stored.filter((one) => !isAmong(signedOf(known), one));
+  const before = mergeSpares(fleet, verify, unknown, known);
   // The stored statements come first: they show which tokens have taken over, and no certificate displaces those.
   if (withdrawals.length > 0) await keepWithdrawals(session, verify, withdrawals);
   const merged = mergeSpares(fleet, verify, received, before);
-  const spares = [...merged.values()].map(({ signed }) => signed);
-  if (merged !== before) await memos.save(fleet.id, { spares });
+  const spares = signedOf(merged);
+  if (merged !== before || spares.some((one) => !isAmong(stored, one)))
+    await memos.save(fleet.id, { spares });
   seen.set(session, merged);
   return spares;
 }

@@ -69,3 +69,19 @@ test('a tree that the log never signed stops no recovery', async () => {
   await recoverState(at.context, []);
   expect(at.state.allSubmitted).toHaveLength(1);
 });
+
+test('a tree of an earlier log with another origin stops no recovery', async () => {
+  const [at, former] = [await afterLoss(1), await afterLoss(2)];
+  const log = noteKey('former.example.org/log');
+  const { line } = await former.world.bundle({ log, origin: log.vkey.name });
+  at.served.set(at.fleets[0]!.nodes[0]!.url, line);
+  const { context } = at;
+  const { first, logs } = context.roots;
+  const earlier = at.world.makeRoot({ log: log.vkey.text }, [
+    ...at.world.operatorRoots,
+    ...at.world.witnessRoots,
+  ]);
+  const roots = { ...context.roots, first: earlier, chain: [first], logs: [log.vkey, ...logs] };
+  await recoverState({ ...context, roots }, []);
+  expect(at.state.allSubmitted).toHaveLength(1);
+});

@@ -41,7 +41,7 @@ export async function planRestore(
   if (running.size < fleet.quorum) fail('no-quorum', `a restore needs ${fleet.quorum} running nodes`);
   // By key, because the replacement of a withdrawn spare has the same incarnation.
   const tokens = recipients
-    .filter(({ to }) => [...running.values()].some((key) => equalBytes(key, to)))
+    .filter(({ node, to }) => equalBytes(running.get(node) ?? new Uint8Array(), to))
     .map(({ node, incarnation }) => ({ node, incarnation }));
   if (tokens.length === 0)
     fail('not-allowed', 'no spare of this snapshot runs as a node: replace the dead tokens first');

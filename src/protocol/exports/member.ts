@@ -65,7 +65,7 @@ export { importProof, sideOfRestore } from '../quorum/member/restored.ts';
 export { mergeEvidence } from '../quorum/member/rollback.ts';
 export { signStatement } from '../quorum/member/sign.ts';
 export { reportEvents } from '../quorum/member/status.ts';
-export { acceptWithdrawal, requireNoTakeover } from '../quorum/member/withdrawal.ts';
+export { acceptWithdrawal, recallWithdrawal, requireNoTakeover } from '../quorum/member/withdrawal.ts';
 export type {
   CancelOutcome,
   CoordinatorPort,

@@ -144,6 +144,14 @@ test('a plan names no token that runs in the place of a withdrawn spare of the s
   expect(plan.restore.tokens).toEqual([{ node: next.idOf(2), incarnation: 1 }]);
 });
 
+test('a plan names no absent spare whose key another node reports as its own', async () => {
+  const snapshot = await scanSnapshot(fleet.file);
+  const state = await nodes()[0]!.call('restoreState', {});
+  const liar = { ...nodes()[0]!, call: async () => ({ ...state, node: next.idOf(1) }) as never };
+  const plan = await planRestore(snapshot, [liar, ...nodes().slice(1)]);
+  expect(plan.restore.tokens).toEqual([{ node: next.idOf(2), incarnation: 1 }]);
+});
+
 test('a core imports only the approved snapshot, and only with the approved token', async () => {
   const snapshot = await scanSnapshot(fleet.file);
   const approved = { entry: 2, ...(await planRestore(snapshot, nodes())).restore };

@@ -184,3 +184,9 @@ it("of a member's spares the latest that verifies counts", () => {
   expect([latest(spare(0)), latest(spare(1), spare(0)), latest(spare(0), spare(1))]).toEqual([0, 1, 1]);
   expect(latest(spare(0), { ...spare(1), signature: spare(0).signature })).toBe(0);
 });
+
+it.for(['another site', 'a later token'])('a copy by %s keeps out none that a successor needs', (by) => {
+  verifyNodeStatement('node/copy', copyBy(b, 1), a.member.fleet, bench.keys.verify);
+  const known = by === 'another site' ? copyBy(c) : copyBy(b, 1);
+  expect(merged([known], copyBy(b))).toEqual([known, copyBy(b)]);
+});

@@ -9,6 +9,7 @@ import { memoryMemos } from '../../../src/client/memo-store.ts';
 import { keepSpares } from '../../../src/client/seen-spares.ts';
 import { certifySpare, requestWithdrawal } from '../../../src/hsm/provisioning/certify-spare.ts';
 import { OwnSuccession } from '../../../src/node/core/fleet/incarnation.ts';
+import { KnownWithdrawals } from '../../../src/node/core/fleet/withdrawals.ts';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 import {
   encodeSuccession,
@@ -258,4 +259,83 @@ test('a running core takes up only later succession files, and a withdrawn spare
   });
   expect(taken).toEqual([undefined, 2, 2, 3]);
   expect(() => new OwnSuccession(config, entry, spares[0]!.identityKey)).toThrow(/was withdrawn/);
+});
+
+function memoryFile(first?: string) {
+  let text = first;
+  return {
+    read: () => text,
+    write(next: string) {
+      text = next;
+    },
+  };
+}
+
+test('a core holds a request against the certificates that it has stored', async () => {
+  const file = memoryFile();
+  new KnownWithdrawals({ ...made }, verify, file).learn(certificates.slice(0, 1));
+  const again = await voteOf(0, certificates[1]![0]!, { ordinal: 1 });
+  expect(() => new KnownWithdrawals({ ...made }, verify, file).accept(again)).toThrow(/more spares/);
+});
+
+test('a core does not take a whole file that it cannot parse for an empty one', () => {
+  expect(() => new KnownWithdrawals({ ...made }, verify, memoryFile('{"later":1}'))).toThrow(/withdrawals/);
+});
+
+test('each site counts its own withdrawals', async () => {
+  const other = await successorsOf(made, nodes[1]!, 1);
+  const asked = await requestWithdrawal(other.succession, other.tokens[0]!.sign, newPair().publicKey);
+  expect(acceptWithdrawal({ ...made }, verify, asked, [], certificates)).toEqual([asked]);
+  const votes = [asked, await voteOf(2, asked)];
+  expect(mergeWithdrawals({ ...made }, verify, [votes], certificates)).toContain(votes);
+});
+
+test('a session erases no statement that shows a takeover', async () => {
+  const memos = memoryMemos();
+  const start = () => ({ fleet: { ...made }, memos });
+  const { steps } = await certifySpare(succession, { ...own, sign: tokens[1]!.sign }, newSpare());
+  const early = start();
+  await keepSpares(early, verify);
+  await keepSpares(start(), verify, [steps[1]!.spare]);
+  await keepSpares(early, verify, [steps[0]!.spare]);
+  const last = start();
+  await keepSpares(last, verify, [], certificates);
+  expect(followed(last.fleet)).toEqual([0]);
+});
+
+test('a session stores a certificate again that another has overwritten', async () => {
+  const memos = memoryMemos();
+  const start = () => ({ fleet: { ...made }, memos });
+  const [one, two, last] = [start(), start(), start()];
+  await keepSpares(start(), verify, [], certificates.slice(0, 1));
+  await Promise.all([
+    keepSpares(one, verify, [], certificates),
+    keepSpares(two, verify, [], certificates.slice(0, 2)),
+  ]);
+  await keepSpares(one, verify);
+  await keepSpares(last, verify);
+  expect(followed(last.fleet)).toEqual([3]);
+});
+
+test('a stored vote survives a start with an earlier pin', () => {
+  const file = memoryFile();
+  const start = (pinned: number) => {
+    const fleet = { ...made };
+    pinSuccessors(fleet, site.id, [spares[pinned]!.identityKey]);
+    return { fleet, known: new KnownWithdrawals(fleet, verify, file) };
+  };
+  start(1).known.accept(certificates[1]![0]!);
+  const { fleet, known } = start(0);
+  known.learn(certificates.slice(0, 1));
+  expect(JSON.parse(file.read()!).requests).toHaveLength(1);
+  expect(followed(fleet)).not.toContain(1);
+});
+
+test('a stored vote yields to a pin that names the spare as in force', () => {
+  const file = memoryFile();
+  new KnownWithdrawals({ ...made }, verify, file).accept(request);
+  const fleet = { ...made };
+  pinSuccessors(fleet, site.id, [spares[0]!.identityKey], 1);
+  new KnownWithdrawals(fleet, verify, file).learn([]);
+  expect(followed(fleet)).toEqual([0]);
 });

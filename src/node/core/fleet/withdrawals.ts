@@ -3,8 +3,8 @@
  * (docs/spec/spares.md). They are in a file of the core, where the server cannot hide them.
  */
 import { decodeText, encodeText, signedStatement, withdrawals } from '#protocol/api';
-import { type Fleet, type Signed, tryVerify, type Verify } from '#protocol/formats';
-import { acceptWithdrawal } from '#protocol/member';
+import type { Fleet, Signed, Verify } from '#protocol/formats';
+import { acceptWithdrawal, recallWithdrawal } from '#protocol/member';
 import * as v from '#protocol/schema';
 import { mergeWithdrawals, type WithdrawalVotes } from '#protocol/votes';
 import type { WithdrawalsFile } from './withdrawals-file.ts';
@@ -16,7 +16,7 @@ export class KnownWithdrawals {
   readonly #verify: Verify;
   readonly #file: WithdrawalsFile;
   #certificates: readonly WithdrawalVotes[];
-  #requests: readonly Signed[] = [];
+  #requests: readonly Signed[];
 
   /** Make it before any chain is verified. */
   constructor(fleet: Fleet, verify: Verify, file: WithdrawalsFile) {
@@ -26,9 +26,8 @@ export class KnownWithdrawals {
     const text = file.read();
     const read = text === undefined ? undefined : decodeText(saved, text, 'the withdrawals');
     this.#certificates = mergeWithdrawals(fleet, verify, read?.certificates ?? []);
-    for (const request of read?.requests ?? [])
-      this.#requests =
-        tryVerify(() => acceptWithdrawal(fleet, verify, request, this.#requests)) ?? this.#requests;
+    this.#requests = read?.requests ?? [];
+    for (const request of this.#requests) recallWithdrawal(fleet, verify, request);
   }
 
   /** @returns all certificates that this member knows */

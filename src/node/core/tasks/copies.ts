@@ -35,11 +35,16 @@ export function copiesTask(parts: MemberParts, driver: Driver, options: CopiesOp
   /** Of the spare that the cursors are for. A replacement needs all copies again. */
   let withdrawals: number | undefined;
 
+  /** The succession file may be from before the withdrawal, and that spare may be stolen. */
+  const isGivenUp = ({ incarnation, spareSealingKey }: Spare): boolean =>
+    isWithdrawn(parts.fleet, parts.self, incarnation + 1, spareSealingKey);
+
   /** If it throws, the cursor stays, and the page is read again. */
   const copyPage = async (spare: Spare, after: number, stop: AbortSignal) => {
     const { changes, next, head } = await store.changesAfter(after, PAGE);
     await pacer.each(changes, async ({ slot, proof }) => {
       stop.throwIfAborted();
+      if (isGivenUp(spare)) return false;
       const outcome = needsCopy(proof, spare) ? await copy(parts, driver, spare, slot) : 'nothing';
       if (outcome === 'made') made += 1;
       if (outcome === 'lost') driver.lostShares.add(slot);
@@ -54,8 +59,7 @@ export function copiesTask(parts: MemberParts, driver: Driver, options: CopiesOp
     const spare = parts.spare();
     // A copy takes the token four times as long as a record, and the fleet needs this member's vote first.
     if (spare === undefined || driver.isHealing) return intervalMs;
-    // The succession file is from before the withdrawal, and that spare may be stolen.
-    if (isWithdrawn(parts.fleet, parts.self, spare.incarnation + 1, spare.spareSealingKey)) return intervalMs;
+    if (isGivenUp(spare)) return intervalMs;
     const pauseMs = pacer.beginStep();
     if (recent === undefined || withdrawals !== spare.withdrawals) {
       recent = (await store.changesAfter(0, 1)).head;

@@ -5,8 +5,14 @@
 import { equalBytes } from '../../base/bytes.ts';
 import { fail } from '../../base/errors.ts';
 import type { Fleet } from '../../fleet/fleet.ts';
-import { firstOther, INCARNATION_SHIFT, isWithdrawn } from '../../statements/chain.ts';
-import type { Signed, Verify } from '../../statements/signed.ts';
+import {
+  firstOther,
+  INCARNATION_SHIFT,
+  isWithdrawn,
+  knownInForce,
+  noteWithdrawn,
+} from '../../statements/chain.ts';
+import { type Signed, tryVerify, type Verify } from '../../statements/signed.ts';
 import { verifyNodeStatement } from '../certificate.ts';
 import { type Machine, perform } from '../effects.ts';
 import type { Member } from '../requests.ts';
@@ -61,4 +67,15 @@ export function acceptWithdrawal(
   if (isNumberUsed) fail('not-allowed', 'that site has withdrawn more spares than this request counts');
   if (!applyWithdrawal(fleet, withdrawal)) fail('not-allowed', TAKEN_OVER);
   return earlier ? known : [...known, request];
+}
+
+/**
+ * Binds a member to a vote from before its start, even if it now knows other spares of that site, as from an
+ * earlier entry. Only a source that names the spare as in force outranks the vote.
+ */
+export function recallWithdrawal(fleet: Fleet, verify: Verify, request: Signed): void {
+  if (tryVerify(() => acceptWithdrawal(fleet, verify, request, []))) return;
+  const withdrawal = readWithdrawal([request]);
+  if (knownInForce(fleet, withdrawal.site) < withdrawal.spareIncarnation)
+    noteWithdrawn(fleet, withdrawal.site, withdrawal);
 }
