@@ -3,7 +3,7 @@
  * try first. What works is decided by the probe (probe.ts), and never by the name of an HSM.
  * docs/operate/hsm.md has the sources.
  *
- * `tried: false` means that the profile was written from the maker's documents and never ran on the HSM.
+ * `tried: false` means that the profile was written from the vendor's documents and never ran on the HSM.
  */
 
 import { P11, type TokenInfo } from './binding/pkcs11.ts';
@@ -67,7 +67,7 @@ export const profiles: readonly Profile[] = [
     matches: ({ manufacturerID, model }) => manufacturerID.startsWith('IBM') && /^(IBM )?Soft/.test(model),
   },
   {
-    // The maker's name is not enough: it is also on ProtectServer and on that product's software emulator.
+    // The vendor's name is not enough: it is also on ProtectServer and on that product's software emulator.
     ...GENERIC,
     name: 'thales-luna',
     matches: ({ manufacturerID, model }) =>

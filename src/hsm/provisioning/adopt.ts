@@ -1,5 +1,5 @@
 /**
- * Takes over a token that its maker's tool initialised: HSMs without C_InitToken, or with a security officer
+ * Takes over a token that its vendor's tool initialised: HSMs without C_InitToken, or with a security officer
  * elsewhere. The token may hold only keys that the tool made for Holdfast. It gets another PIN, so whoever
  * knew the old one loses access, unless the HSM cannot change PINs.
  */

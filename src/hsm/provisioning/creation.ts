@@ -107,7 +107,7 @@ export function openCreation(config: TokenConfig, hook?: CallHook): Creation {
     tryMisuse: (targets) => {
       const suite =
         targets === undefined ? probeToken(module, slot, session, info, config.profile).suite : undefined;
-      // A key from a maker's tool may lack a permission. It would then refuse every misuse, and its use too.
+      // A key from a vendor's tool may lack a permission. It would then refuse every misuse, and its use too.
       if (suite !== undefined) tryNodeKeys(session, suite);
       return tryMisuse(session, targets, suite, (look) => session.withoutLogin(config.pin, look));
     },

@@ -25,7 +25,7 @@ export const applianceLocation = v.strictObject({
   url: v.httpsUrl(255),
   /** The measurements of the images that it may run. */
   images: v.list(v.nonEmptyText(64), 1),
-  /** PEM: the authorities of TPM makers, and the endorsement certificate of a TPM that does not hold it. */
+  /** PEM: the authorities of TPM vendors, and the endorsement certificate of a TPM that does not hold it. */
   makers: v.nonEmptyText(MAKERS_BYTES_MAX),
   endorsement: v.optional(v.nonEmptyText(1 << 14)),
   /** The digests of the programs that its firmware may run before the image. */
@@ -71,7 +71,7 @@ export const hsmLocation = v.strictObject({
   /** Serial number of the token, if several have the label. */
   serial: v.optional(v.nonEmptyText()),
   /**
-   * For a token that the maker's tool initialised: the file with the PIN that the tool set, relative to the
+   * For a token that the vendor's tool initialised: the file with the PIN that the tool set, relative to the
    * ceremony's folder. The ceremony replaces the PIN, and removes the file. If the HSM has no C_SetPIN, or
    * with `keepPin`, the custodians get shares of that PIN instead.
    */
@@ -108,7 +108,7 @@ export const location = v.lazy((json) => (Object.hasOwn(json ?? {}, 'softhsm') ?
 export type TokenLocation = v.Output<typeof location>;
 
 /**
- * The file with the PIN that a maker's tool set. @returns undefined if the ceremony initialises the token
+ * The file with the PIN that a vendor's tool set. @returns undefined if the ceremony initialises the token
  * itself
  */
 export const adoptedPinFile = (configured: TokenLocation): string | undefined =>

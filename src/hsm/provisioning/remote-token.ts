@@ -54,7 +54,7 @@ export class RemoteToken {
   }
 
   /**
-   * Replaces the PIN that the maker's tool set. @throws `configuration` if the token holds more than keys for
+   * Replaces the PIN that the vendor's tool set. @throws `configuration` if the token holds more than keys for
    * Holdfast; `pin-refused`
    */
   adopt(old: Pin, pin: Pin): Promise<void> {

@@ -1,5 +1,5 @@
 /**
- * Diagnostics for operators: words and numbers, but never a secret or a pass. Nothing in them depends on
+ * Diagnostics for operators: words and numbers, but never a secret or an access token. Nothing in them depends on
  * whether a guess was right (law 3).
  */
 import { withPriority } from '#platform/output';

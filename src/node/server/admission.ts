@@ -18,7 +18,7 @@ export interface Work {
   /** Requests for one account share a place. They wait for each other's slots anyway. */
   readonly account: Id;
   readonly stage: Stage;
-  /** How long it has been at this node already. A busy core is slow to check a pass. */
+  /** How long it has been at this node already. A busy core is slow to check an access token. */
   readonly waitedMs?: number;
 }
 

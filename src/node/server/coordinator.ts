@@ -286,7 +286,7 @@ export class Coordinator implements CoordinatorPort {
 }
 
 /**
- * Refuses statements about another account than the one that the pass names. They are self-authenticating,
+ * Refuses statements about another account than the one that the access token names. They are self-authenticating,
  * but every node must verify them. (Attack: somebody with one login sends other people's statements through
  * all nodes again and again.)
  * @throws `pass-refused`

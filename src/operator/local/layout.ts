@@ -24,7 +24,7 @@ export const DEFAULT_FOLDER = resolve(MAIN.endsWith('.ts') ? PROJECT : '.', '.ho
 
 /**
  * One program of the fleet: a node or the account service. In a fleet whose keys are published over the air,
- * also the witness and the third party.
+ * also the witness and the cosigner.
  */
 export interface Member {
   /** `node-1`, `accounts`, `witness` or `third-party`: also the name of its folder. */
@@ -53,7 +53,7 @@ export interface FleetLayout {
   readonly spares: readonly Member[];
   readonly accounts: Member;
   /**
-   * The witness and the third party, who cosign keys that are published over the air. Empty in a pinned
+   * The witness and the cosigner, who cosign keys that are published over the air. Empty in a pinned
    * fleet.
    */
   readonly witnesses: readonly Member[];
@@ -68,7 +68,7 @@ export const TRANSPARENCY_FILES = {
   operator: 'operator',
   witness: 'witness',
   thirdParty: 'third-party',
-  /** Configuration of the witness and of the third party. */
+  /** Configuration of the witness and of the cosigner. */
   config: 'witness.json',
   operatorConfig: 'operator.json',
   /** PEM: the authority that issued their TLS certificates. */
@@ -179,7 +179,7 @@ function hostMember(fleetFolder: string, { name, node, isSpare, agentPort }: Sim
   return isSpare ? { ...host, url: agent, ready: agent } : { ...nodeMember(fleetFolder, node), ...host };
 }
 
-/** Describes a witness. The third party is the same program without its own log. */
+/** Describes a witness. The cosigner is the same program without its own log. */
 function witnessMember(fleetFolder: string, name: string, port: number): Member {
   const url = `https://127.0.0.1:${port}`;
   return {

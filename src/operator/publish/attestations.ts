@@ -1,4 +1,4 @@
-/** Puts makers' attestations into a fleet. Each file goes to the token whose sealing key it contains. Pure. */
+/** Puts vendors' attestations into a fleet. Each file goes to the token whose sealing key it contains. Pure. */
 
 import { containsKey } from '#platform/deployment';
 import { fail, fromBase64url } from '#protocol/base';

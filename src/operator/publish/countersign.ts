@@ -1,6 +1,6 @@
 /**
  * Makes a bundle for clients from a log that check-log.ts has verified. It countersigns the checkpoint, waits for
- * the cosignatures of the witness and the third parties, adds the proof, and makes every check that a client
+ * the cosignatures of the witness and the cosigners, adds the proof, and makes every check that a client
  * will make.
  */
 import { fail } from '#protocol/base';
@@ -23,7 +23,7 @@ const COSIGNATURE_AGE_MAX_MS = FRESHNESS_MS / 2;
 
 /**
  * @param checked from check-log.ts just now, because nothing else may be countersigned
- * @returns the bundle, and the names of third parties that are not in it although enough others are
+ * @returns the bundle, and the names of cosigners that are not in it although enough others are
  * @throws `unreachable` naming those whose cosignatures are missing
  */
 export async function countersignAndBundle(

@@ -24,7 +24,7 @@ export interface NodeOverview extends NodeState {
   readonly name: string;
   readonly region: string;
   readonly operator: string;
-  /** Number of ways in that it keeps, of all accounts. */
+  /** Number of recovery methods that it keeps, of all accounts. */
   readonly slots?: number;
   /** Calls that wait for the token. */
   readonly waiting?: number;

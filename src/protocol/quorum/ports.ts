@@ -131,7 +131,7 @@ export interface CoordinatorPort {
   status(request: RequestBody<'status'>): Promise<StatusOutcome>;
   register(request: RequestBody<'register-vote'>): Promise<Replies>;
   /**
-   * @param place the slot that the pass names
+   * @param place the slot that the access token names
    * @throws `pass-refused` if the registration belongs to another
    */
   activate(proven: ProvenRegistration, place: SlotAddress, copies?: readonly Signed[]): Promise<Replies>;

@@ -62,7 +62,7 @@ export interface Announcement {
 
 /**
  * The owner's objection to an announced registration, signed by a key of the active registration at `by`,
- * which is a way in of the same account.
+ * which is a recovery method of the same account.
  */
 export interface Cancelled {
   readonly by: SlotAddress;

@@ -15,18 +15,18 @@ import type { Assertion } from './assertion.ts';
 import type { Cancelled, Confirmed, Moment, ProvenRegistration } from './record.ts';
 
 /**
- * Who sends a request. The pass proves it, and `verifyRequest` checks the request's signature with the key
- * that the pass names.
+ * Who sends a request. The access token proves it, and `verifyRequest` checks the request's signature with the key
+ * that the access token names.
  */
 export interface Caller {
   readonly place: SlotAddress;
-  /** 33 bytes, a compressed point. The pass contains its thumbprint (`cnf.jkt`). */
+  /** 33 bytes, a compressed point. The access token contains its thumbprint (`cnf.jkt`). */
   readonly clientKey: Uint8Array;
   /** RFC 7638 thumbprint of the client key. */
   readonly clientKeyId: Id;
-  /** The pass itself. Every member checks it. */
+  /** The access token itself. Every member checks it. */
   readonly pass: Secret<string>;
-  /** The pass is that of a guest who may not create an account. */
+  /** The access token is that of a guest who may not create an account. */
   readonly existingAccountOnly?: true;
 }
 

@@ -27,7 +27,7 @@ export interface FoundToken {
 /** Texts of CK_TOKEN_INFO are padded with blanks. Some HSMs pad them with zeros. */
 export const unpadded = (text: string): string => text.replace(/[\0 ]+$/, '');
 
-/** A fleet entry needs a model. A token that states none goes by its maker. */
+/** A fleet entry needs a model. A token that states none goes by its vendor. */
 export const modelOf = ({ model, manufacturerID }: TokenInfo): string =>
   unpadded(model) || unpadded(manufacturerID) || 'unknown';
 

@@ -40,7 +40,7 @@ export interface HsmReport extends Claims {
   /** The PKCS#11 library. */
   readonly library: string;
   readonly profile: string;
-  /** False if the profile was written from the maker's manual. */
+  /** False if the profile was written from the vendor's manual. */
   readonly profileTried: boolean;
   /** How shares open in this HSM, or why they do not. */
   readonly suite: { readonly found: Pick<ShareSuite, 'wrapping' | 'points'> } | { readonly problem: string };

@@ -87,7 +87,7 @@ export function supportLookup({
     );
 }
 
-/** The state of a way in, as one node sees it. */
+/** The state of a recovery method, as one node sees it. */
 export interface WayReport {
   readonly way: WayKind;
   readonly generation: number;

@@ -12,7 +12,7 @@ import {
 } from '#platform/system';
 import type * as v from '#protocol/schema';
 
-/** The longest that today's schema allows. Release 0.1 took passes of any lifetime. */
+/** The longest that today's schema allows. Release 0.1 took access tokens of any lifetime. */
 const PASS_LIFE_MAX_MS = 30 * 86_400_000;
 /** Longer intervals were allowed once. They now mean the longest. */
 const CATCH_UP_INTERVAL_MAX_MS = 20_000;

@@ -18,7 +18,7 @@ const httpsUrl = v.pipe(
 
 /**
  * Three typing errors cost no time. All ten guesses take more than three
- * hours, in which the owner may notice and take another way in.
+ * hours, in which the owner may notice and take another recovery method.
  */
 const DEFAULT_GUESS_DELAYS_MS: readonly number[] = [0, 0, 0, 60_000, 300_000, 900_000, 3_600_000];
 

@@ -1,9 +1,9 @@
 /**
  * The public keys with which an account service signs passes, fetched from its URL. A node looks for new ones
- * regularly, and at once when a pass names an unknown key.
+ * regularly, and at once when an access token names an unknown key.
  *
  * If the account service does not answer, the keys that were fetched stay valid for a configured time, even
- * after this node restarts. So an outage of the account service stops nobody who holds a pass.
+ * after this node restarts. So an outage of the account service stops nobody who holds an access token.
  */
 import {
   createLocalJWKSet,
@@ -45,7 +45,7 @@ export interface IssuerKeysOptions {
 }
 
 export interface IssuerKeys {
-  /** Finds the key of a pass. @throws `account-service-away` if it must be fetched and nobody answers */
+  /** Finds the key of an access token. @throws `account-service-away` if it must be fetched and nobody answers */
   readonly find: JWTVerifyGetKey;
   /** Fetches the keys again. Call it regularly. @throws `account-service-away` */
   readonly refresh: () => Promise<void>;

@@ -1,14 +1,14 @@
 /**
  * Passes: JWTs (RFC 7519) by which the account service identifies the caller. Every node checks every pass
- * itself, at both listeners, before it does anything else. A pass names a client key, by `cnf.jkt` or by
+ * itself, at both listeners, before it does anything else. An access token names a client key, by `cnf.jkt` or by
  * the `nonce` of an ID token. It is valid only together with that key's signature, so a coordinator that sees
- * a pass cannot use it.
+ * an access token cannot use it.
  *
  * Whoever has the signing key of the account service can log in as anyone. They can spend guesses, and
- * announce replacements, which the owner can cancel. A pass reveals no secret of a backup.
+ * announce replacements, which the owner can cancel. An access token reveals no secret of a backup.
  *
- * A node refuses passes of another issuer, audience or application, with an algorithm that is not listed,
- * without `exp` or a subject, or for no or another client key. Errors never repeat the pass or the values of
+ * A node refuses access tokens of another issuer, audience or application, with an algorithm that is not listed,
+ * without `exp` or a subject, or for no or another client key. Errors never repeat the access token or the values of
  * its claims.
  */
 import { hash } from 'node:crypto';
@@ -29,29 +29,32 @@ import { accountId, canonicalIssuer, nonceNamesKey, thumbprintOf, type WayIn } f
 import type { Caller } from '#protocol/member';
 import { existingAccountAudience } from './guests.ts';
 
-/** An account service, and which of its passes a node accepts. */
+/** An account service, and which of its access tokens a node accepts. */
 export interface Issuer {
-  /** `iss` of its passes. It is unique among the account services. */
+  /** `iss` of its access tokens. It is unique among the account services. */
   readonly issuer: string;
-  /** `aud` of its passes: this, or one of these. */
+  /** `aud` of its access tokens: this, or one of these. */
   readonly audience: string | readonly string[];
-  /** Whether `nonce` may name the client key of a pass without `cnf`. */
+  /** Whether `nonce` may name the client key of an access token without `cnf`. */
   readonly boundByNonce?: boolean;
   /** The claim that names the account. Default `sub`. */
   readonly subjectClaim?: string;
   /**
-   * The applications for which its passes are accepted (`azp`, `client_id` of RFC 9068, or Okta's `cid`).
+   * The applications for which its access tokens are accepted (`azp`, `client_id` of RFC 9068, or Okta's `cid`).
    * Empty for all. (Attack: another application of the same account service asks for passes for this
    * audience.)
    */
   readonly clients: readonly string[];
-  /** How people must have signed in: for each claim, the values of which a pass needs one. */
+  /** How people must have signed in: for each claim, the values of which an access token needs one. */
   readonly requiredClaims?: Readonly<Record<string, readonly string[] | undefined>>;
   /** The tenant to whom its accounts belong. */
   readonly tenant: string;
-  /** Finds the public key of a pass. */
+  /** Finds the public key of an access token. */
   readonly keys: JWTVerifyGetKey;
-  /** The maximum remaining lifetime of a pass. (Attack: somebody steals a pass that never expires.) */
+  /**
+   * The maximum remaining lifetime of an access token. (Attack: somebody steals an access token that never
+   * expires.)
+   */
   readonly lifeMaxMs: number;
 }
 
@@ -59,16 +62,17 @@ export interface Issuer {
 const PASS_ALGORITHMS = ['ES256', 'ES384', 'EdDSA', 'PS256', 'RS256'];
 
 /**
- * Verified passes to remember. A pass serves several requests, and each verification costs a signature check.
+ * Verified access tokens to remember. An access token serves several requests, and each verification costs a
+ * signature check.
  */
 const CACHE_MAX = 4096;
-/** How long a pass stays valid here after the issuer withdrew the key that signed it. */
+/** How long an access token stays valid here after the issuer withdrew the key that signed it. */
 const CACHE_MS = 60_000;
 const CLOCK_TOLERANCE_SECONDS = 5;
 /** Limit of registration/slot.ts. */
 const SUBJECT_BYTES_MAX = 255;
 
-/** How a pass names its client key. */
+/** How an access token names its client key. */
 interface Binding {
   readonly claim: 'cnf.jkt' | 'nonce';
   readonly value: string;
@@ -88,7 +92,7 @@ interface Verified {
 
 export interface Passes {
   /**
-   * Verifies a pass.
+   * Verifies an access token.
    * @param clientKey 33 bytes
    * @throws `pass-refused`; `account-service-away` if the issuer's keys cannot be fetched
    */
@@ -121,8 +125,8 @@ export function makePasses(namespace: string, issuers: readonly Issuer[], clock:
 }
 
 /**
- * Remembers the client key of a pass, because computing its thumbprint takes a square root, and a pass is
- * used many times.
+ * Remembers the client key of an access token, because computing its thumbprint takes a square root, and an access
+ * token is used many times.
  */
 function boundKey(verified: Verified, clientKey: Uint8Array): Id {
   const { clientKey: known, binding } = verified;
@@ -153,7 +157,7 @@ function bindingOf({ cnf, nonce }: JWTPayload, boundByNonce: boolean): Binding {
   );
 }
 
-/** Finds the account service that a pass names. Its signature is not verified yet. */
+/** Finds the account service that an access token names. Its signature is not verified yet. */
 function issuerOf(pass: string, issuers: readonly Issuer[]): Issuer {
   const named = (): unknown => {
     try {

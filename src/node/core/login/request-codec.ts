@@ -1,7 +1,7 @@
 /**
  * Converts requests between members from their form in the program (quorum/requests.ts) to JSON
- * (codec/peer-api.ts) and back. The caller is sent as pass, way in and client key. The receiving node makes its
- * own `Caller` from them, so that a coordinator cannot vouch for one.
+ * (codec/peer-api.ts) and back. The caller is sent as access token, recovery method and client key. The receiving
+ * node makes its own `Caller` from them, so that a coordinator cannot vouch for one.
  */
 
 import { type Fleet, parseRegistration } from '#protocol/formats';

@@ -87,7 +87,7 @@ function nextNoteMs({ noted }: WaitProgress, now: Moment, eachMs = SAVE_PROGRESS
 
 /**
  * Schedules the saving of each waiting time's progress. A finished wait needs none, because progress never
- * goes back. A tenant's act lapses after twice the waiting time (member/tenant-reset.ts).
+ * goes back. A tenant's signed order lapses after twice the waiting time (member/tenant-reset.ts).
  */
 function notes(
   { announcements = [], lock, grace, erased, freeing }: SlotRecord,

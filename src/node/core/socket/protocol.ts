@@ -177,7 +177,7 @@ export const coreOperations = {
   start: operation(v.strictObject({ isHealing: flag }), nothing),
   healed: operation(nothing, nothing),
   health: operation(nothing, health),
-  /** Says whose pass this is. It grants nothing: `ask` and `events` check the pass again. */
+  /** Says whose access token this is. It grants nothing: `ask` and `events` check the access token again. */
   login: operation(v.strictObject(login), v.strictObject({ place, clientKeyId: id })),
 
   ask: peerOperations.ask,

@@ -1,6 +1,6 @@
 /**
  * The core's side of the socket: everything that a server can make the core do. The channel has parsed each
- * body. A caller exists only if the core itself has checked the pass, and the member checks the rest.
+ * body. A caller exists only if the core itself has checked the access token, and the member checks the rest.
  */
 
 import type { Duplex } from 'node:stream';

@@ -1,6 +1,6 @@
 /**
- * Refuses people in lasting overload without asking the core. To check a pass and look a slot up, only to refuse
- * it, would take the time of those who are served.
+ * Refuses people in lasting overload without asking the core. To check an access token and look a slot up, only to
+ * refuse it, would take the time of those who are served.
  */
 import { decodeJwt } from 'jose';
 import { type Admission, add } from '../admission.ts';
@@ -20,7 +20,7 @@ export class LoadShedder {
     this.#admission = admission;
   }
 
-  /** Call it when the core has verified a pass. */
+  /** Call it when the core has verified an access token. */
   learn(pass: string, tenant: string): void {
     const iss = issuerOf(pass);
     if (!this.#issuers.has(iss)) this.#issuers.set(iss, { tenant, passes: new Map() });

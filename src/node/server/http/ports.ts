@@ -2,8 +2,8 @@
  * The interfaces of the vault behind the listeners. The public and the peer listener call them, and
  * server/service.ts implements them, so that this folder only knows HTTP.
  *
- * The public listener checks the pass and makes the `Caller` from it. A peer's request carries the pass too,
- * because a member does not trust a coordinator. The core checks every pass again, and everything else.
+ * The public listener checks the access token and makes the `Caller` from it. A peer's request carries the access
+ * token too, because a member does not trust a coordinator. The core checks each one again, and everything else.
  *
  * Methods reject with a coded error (base/errors.ts). A `Refusal` is a value and is sent as one. Every call
  * ends within the limits of the configuration.

@@ -1,5 +1,5 @@
 /**
- * The routes for clients. They check the pass, parse the body, call the vault, and put the result into an
+ * The routes for clients. They check the access token, parse the body, call the vault, and put the result into an
  * envelope.
  */
 

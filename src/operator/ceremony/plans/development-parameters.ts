@@ -36,7 +36,7 @@ export const developmentParameters = v.strictObject({
   accountsPort: port,
   /** Port of the web client; older fleets have none. */
   vaultPagePort: v.exactOptional(port),
-  /** Ports of the log's witness and of the third party. Only if the fleet's keys come over the air. */
+  /** Ports of the log's witness and of the cosigner. Only if the fleet's keys come over the air. */
   overTheAir: v.exactOptional(
     v.strictObject({ witnessPort: port, operatorPort: port, thirdPartyPort: port }),
   ),

@@ -9,7 +9,7 @@ import type { Facts } from '../plan.ts';
 export const FILL_IN = 'FILL IN';
 
 export const shortText = v.nonEmptyText(255);
-/** The vkey of a third party, which may have a long ML-DSA-44 key. */
+/** The vkey of a cosigner, which may have a long ML-DSA-44 key. */
 export const longVkey = v.nonEmptyText(VKEY_LENGTH_MAX);
 
 /** @throws `malformed` naming the member */

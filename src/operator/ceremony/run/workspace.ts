@@ -69,7 +69,7 @@ export class CeremonyWorkspace extends Folder implements TokenWorkspace {
   }
 
   /**
-   * Returns the PINs that makers' tools set and the ceremony cannot replace, by token. @throws `pin-refused`
+   * Returns the PINs that vendors' tools set and the ceremony cannot replace, by token. @throws `pin-refused`
    */
   async unchangeablePins(): Promise<Map<string, Secret<string>>> {
     const unchangeable = new Map<string, Secret<string>>();
@@ -84,7 +84,7 @@ export class CeremonyWorkspace extends Folder implements TokenWorkspace {
   }
 
   /**
-   * Gives a token that its maker's tool initialised the custodians' PIN. The file with the old PIN goes last,
+   * Gives a token that its vendor's tool initialised the custodians' PIN. The file with the old PIN goes last,
    * so that an interrupted ceremony can continue.
    */
   async adopt(token: string): Promise<void> {

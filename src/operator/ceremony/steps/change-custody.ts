@@ -31,7 +31,7 @@ function pinFileOf({ folder }: CeremonyWorkspace, { token }: NamedToken): string
   return file && resolve(folder, file);
 }
 
-/** The PIN from the old cards, or the one that the maker's tool has set since. */
+/** The PIN from the old cards, or the one that the vendor's tool has set since. */
 async function oldPin(workspace: CeremonyWorkspace, token: TokenInCustody, whose: PinId['pin']) {
   const file = whose === 'user' ? pinFileOf(workspace, token) : undefined;
   return file === undefined

@@ -95,7 +95,7 @@ function isKnownToLack(recorded: RecordedFacts, token: string, attribute: string
 }
 
 /**
- * Some HSMs refuse these attributes, and makers' tools do not set them. The key stays inside all the same.
+ * Some HSMs refuse these attributes, and vendors' tools do not set them. The key stays inside all the same.
  */
 function restrictionConditions(token: string, kind: KeyKind): Condition[] {
   const conditions: Condition[] = [

@@ -16,7 +16,7 @@ export const hostParameters = v.strictObject({
   url: v.httpsUrl(255),
   /** The measurement of the image that it has booted. */
   image: v.nonEmptyText(64),
-  /** PEM: the authorities of TPM makers that this deployment believes. */
+  /** PEM: the authorities of TPM vendors that this deployment believes. */
   makers: v.nonEmptyText(MAKERS_BYTES_MAX),
   /** PEM: the TPM's endorsement certificate, if it does not hold it. */
   endorsement: v.exactOptional(v.nonEmptyText(1 << 14)),

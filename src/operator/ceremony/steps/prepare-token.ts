@@ -1,5 +1,5 @@
 /**
- * The first steps for a token: initialise it (common.ts), or take it over from its maker's tool. Some
+ * The first steps for a token: initialise it (common.ts), or take it over from its vendor's tool. Some
  * HSMs have no C_InitToken, and some have their security officer elsewhere. Such a token may have been used
  * before, so the transcript records who takes responsibility for it.
  */

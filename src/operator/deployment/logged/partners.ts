@@ -1,4 +1,4 @@
-/** The witness, its standby and the third parties of a logged deployment, from the offers that they sent. */
+/** The witness, its standby and the cosigners of a logged deployment, from the offers that they sent. */
 import { type Offer, readOffer } from '#platform/deployment';
 import { fail } from '#protocol/base';
 import { parseVkey } from '#protocol/trust';

@@ -8,9 +8,9 @@ import type { AccountsConfig } from './service.ts';
 const config = v.strictObject({
   host: v.optional(v.string(), '127.0.0.1'),
   port,
-  /** `iss` of the passes. */
+  /** `iss` of the access tokens. */
   issuer: word,
-  /** `aud` of the passes. */
+  /** `aud` of the access tokens. */
   audience: word,
   /** Relative to this file. */
   dataDir: v.string(),

@@ -1,7 +1,7 @@
 /**
  * Enough of OpenID Connect for a web page to sign in: the authorization code flow (OpenID Connect Core,
  * section 3.1) with PKCE (RFC 7636) and tokens that are bound to the page's client key (DPoP, RFC 9449). The
- * access token is the pass.
+ * access token is the one that nodes check.
  *
  *   GET  /.well-known/openid-configuration
  *   GET  /authorize    asks for a name, and nothing else: for development only
@@ -21,7 +21,7 @@ export interface OpenIdOptions {
   readonly sign: (claims: JWTPayload, lifetime: string) => Promise<string>;
   /** @throws for a token that this service did not sign for that audience */
   readonly verify: (token: string, audience: string) => Promise<JWTPayload>;
-  /** `aud` of the passes. */
+  /** `aud` of the access tokens. */
   readonly audience: string;
 }
 

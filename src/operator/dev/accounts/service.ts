@@ -1,5 +1,5 @@
 /**
- * The account service for development. It gives a pass to anybody, under any name. A real deployment has its
+ * The account service for development. It gives an access token to anybody, under any name. A real deployment has its
  * own login instead, and the nodes only need its public keys. It refuses to run in production.
  *
  *   POST /login {"user", "clientKey": public JWK}    -> {"pass": JWT}
@@ -7,7 +7,7 @@
  *   openid.ts                                         the same for web pages, by OpenID Connect
  *   notices.ts                                        the nodes' notices about accounts
  *
- * A pass (RFC 7519) is signed with ES256, is valid for 15 minutes, and names the client key by its thumbprint
+ * An access token (RFC 7519) is signed with ES256, is valid for 15 minutes, and names the client key by its thumbprint
  * (`cnf.jkt`, RFC 9449, section 6.1).
  */
 import { readFile } from 'node:fs/promises';

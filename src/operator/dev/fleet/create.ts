@@ -1,6 +1,6 @@
 /**
  * Creates a development fleet. Its ceremony makes the nodes. For keys over the air, this file adds the
- * operator's folder, a witness with its log, a third party, and the root that clients pin. In production these
+ * operator's folder, a witness with its log, a cosigner, and the root that clients pin. In production these
  * are three organisations, each with its own ceremony. Here one program plays all three, but each has its own
  * token and process, so that every check of production runs.
  *
@@ -71,7 +71,7 @@ async function setUpTransparency(
     workspace.write([TRANSPARENCY_FILES.witness, TRANSPARENCY_FILES.config], jsonText(configs.witness));
     workspace.write([TRANSPARENCY_FILES.thirdParty, TRANSPARENCY_FILES.config], jsonText(configs.thirdParty));
   };
-  // The witness and the third party each name the other's key in their configuration, and each setup makes
+  // The witness and the cosigner each name the other's key in their configuration, and each setup makes
   // its own key. So write the configurations without these keys, run both setups, and write them again with
   // the keys.
   write({});

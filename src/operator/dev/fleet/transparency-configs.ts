@@ -1,4 +1,4 @@
-/** The configurations of a development fleet's operator, witness and third party. */
+/** The configurations of a development fleet's operator, witness and cosigner. */
 
 import { SOFTHSM_MODULE } from '#hsm/config';
 import { spkiOf } from '#platform/system';

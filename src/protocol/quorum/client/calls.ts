@@ -54,8 +54,8 @@ export function verifiedStatements<T extends MessageType>(
 
 /**
  * Runs a machine, and returns undefined if it fails with an error of the fleet. The caller has a result
- * already that must not be lost because the nodes no longer answer or the pass has expired. (Argon2id can
- * take longer on a slow phone than a pass is valid. A person who does not learn that the passcode was wrong
+ * already that must not be lost because the nodes no longer answer or the access token has expired. (Argon2id can
+ * take longer on a slow phone than an access token is valid. A person who does not learn that the passcode was wrong
  * would make the same guess again.)
  */
 export function* ifAnswered<T>(machine: ClientMachine<T>): ClientMachine<T | undefined> {

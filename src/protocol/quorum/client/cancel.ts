@@ -24,7 +24,7 @@ export interface Announced {
   readonly digest: Id;
 }
 
-/** The owner key, and a registration in force that names it. It can belong to any way in of the account. */
+/** The owner key, and a registration in force that names it. It can belong to any recovery method of the account. */
 export interface Objector {
   readonly registration: Registration;
   readonly owner: Owner;

@@ -209,7 +209,7 @@ function isOverruled(
 ): boolean {
   if (pending.votes === undefined) return true;
   const begun = parseRegistration(pending.registration, client.fleet);
-  // Another way in may have been opened, and each counts its own generations.
+  // Another recovery method may have been opened, and each counts its own generations.
   return begun.slot === slot && begun.generation <= generation;
 }
 

@@ -43,7 +43,7 @@ export type RecoveredByPasskey =
  * Fetches the nodes' nonces for the challenge. While some are missing, it asks through one node more than may
  * lie. (Attack: the coordinator leaves out honest nodes, and nothing answers the passkey, however often the
  * person touches it.)
- * @param client of any way in of the account
+ * @param client of any recovery method of the account
  * @throws `no-quorum` if fewer than t nodes answer
  */
 export function* fetchNonces(client: Client): ClientMachine<Assertion['nonces']> {

@@ -4,7 +4,7 @@
  *
  * The owner of the backup key has the account's owner key, and decides at once. Somebody who only has a login
  * must announce a registration and wait, and the owner can object during this time. So a login alone neither
- * replaces a way in nor adds one. (Attack: a thief with a stolen login locks the passcode, registers the
+ * replaces a recovery method nor adds one. (Attack: a thief with a stolen login locks the passcode, registers the
  * first recovery code, and objects to everything that the owner announces.)
  */
 

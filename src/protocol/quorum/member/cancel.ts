@@ -1,5 +1,5 @@
 /**
- * Accepts the owner's objection to an announced registration. It is signed by the unlock key of any way in of
+ * Accepts the owner's objection to an announced registration. It is signed by the unlock key of any recovery method of
  * the account, or by the owner key.
  */
 

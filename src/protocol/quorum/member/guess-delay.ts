@@ -1,7 +1,7 @@
 /**
  * Delays guesses at a passcode. After some wrong guesses in a row, a member counts the next one only after
  * the tenant's delay, which grows with each further one. A guess that comes too soon is refused and costs
- * nothing. The refusal is signed, so that a client waits only if members say so. Ways in that cannot be
+ * nothing. The refusal is signed, so that a client waits only if members say so. Recovery methods that cannot be
  * guessed have no delay.
  *
  * Each member measures the time since the last guess that it counted, with the steady clock of its process.

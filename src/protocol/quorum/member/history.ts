@@ -51,7 +51,7 @@ export function guessEvent(
  * @param waiting announcements that still wait; their lines are always kept. (Attack: while the owner objects
  *   to one after the other, the thief announces more, until one is dropped from the history that comes into
  *   force later.)
- * @param way the way in whose history this is
+ * @param way the recovery method whose history this is
  */
 export function appendEvent(
   history: readonly SlotEvent[],

@@ -153,7 +153,7 @@ function* checkAuthority(
   const freed = yield* isFreed(member, request, isEmpty);
   if (typeof freed === 'object') return freed;
   const approved = isApproved(member, firstDepositor ? [firstDepositor] : owners, registration, approval);
-  // With the tenant's act, a passkey can only be deleted, even one that was never activated.
+  // With the tenant's signed order, a passkey can only be deleted, even one that was never activated.
   if (!approved && needsOwnerKey(registration, account) && !(freed && registration.core.tombstone))
     return refuse(
       'not-allowed',
@@ -184,8 +184,8 @@ function* checkApprover(
 }
 
 /**
- * Refuses a registration that begins an account, or removes the last way in of an owner key, while somebody
- * may hold votes for another way in. Votes do not expire. (Attack: a thief who once owned the account, or had
+ * Refuses a registration that begins an account, or removes the last recovery method of an owner key, while somebody
+ * may hold votes for another recovery method. Votes do not expire. (Attack: a thief who once owned the account, or had
  * the backup key, holds back votes. After the account has another owner key, the thief activates them and
  * regains control.)
  */
@@ -193,7 +193,7 @@ function checkOpenVotes(account: Account, next: Registration): Refusal | undefin
   const before = ownersOf(account);
   const after = ownersAfter(account, next);
   const allStay = before.length > 0 && before.every((owner) => hasKey(after, owner));
-  // If no way in remains, the account is empty again.
+  // If no recovery method remains, the account is empty again.
   if (allStay || after.length === 0) return undefined;
   const open = account.open.find(({ way }) => slotId({ ...next.core.place, way }) !== next.slot);
   if (open === undefined) return undefined;

@@ -1,13 +1,13 @@
 /**
  * Lets the tenant free an account that somebody else registered before its owner (docs/spec/protocol.md, "The tenant
- * frees an account"). Two people of the tenant sign the act. It is announced, nobody can object to it, and it
+ * frees an account"). Two people of the tenant sign the order. It is announced, nobody can object to it, and it
  * waits for the tenant's maximum waiting time. After that, the registrations in the account no longer count,
- * and the owner registers again. The act opens no backup.
+ * and the owner registers again. The order opens no backup.
  *
- * The act names a key of the owner's device. This key must approve each registration that uses the act.
- * (Attack: the thief gets hold of the act, and uses it before the owner does.)
+ * The order names a key of the owner's device. This key must approve each registration that uses the order.
+ * (Attack: the thief gets hold of the order, and uses it before the owner does.)
  *
- * From then on, members accept a registration of this account only with the act, until it was used, or the
+ * From then on, members accept a registration of this account only with the order, until it was used, or the
  * same time passed again without use. (Attack: the thief also has a login, and registers again and again with
  * another owner key.) An act must be announced within one waiting time and is used after it, so it never
  * counts twice.
@@ -28,11 +28,11 @@ import { clockBoundsMs, passedMs, startWaiting } from './cooling-off.ts';
 const SIGNERS_MIN = 2;
 
 /**
- * Tells whether the tenant's act lets a registration become active at once.
+ * Tells whether the tenant's signed order lets a registration become active at once.
  * @param isEmpty true if nothing is in force in the account. Then nothing needs to be announced, and an
  *   announced act has no more waiting time. (Attack: the thief deletes the registration, and registers again
- *   without the act, or puts something else in its place.)
- * @returns a refusal while the act waits, or if it is missing
+ *   without the order, or puts something else in its place.)
+ * @returns a refusal while the order waits, or if it is missing
  */
 export function* isFreed(
   member: Member,
@@ -83,8 +83,8 @@ export function* isFreed(
 }
 
 /**
- * Checks that no other way in remains. A registration that replaces or deletes the passcode uses up the act,
- * so the other ways in must be deleted first, also those that only have votes. (Attack: the thief holds back
+ * Checks that no other recovery method remains. A registration that replaces or deletes the passcode uses up the order,
+ * so the other recovery methods must be deleted first, also those that only have votes. (Attack: the thief holds back
  * votes for a recovery code, and activates it after the owner has registered. The thief's owner key would
  * decide again.)
  */

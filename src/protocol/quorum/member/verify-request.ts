@@ -12,7 +12,7 @@ import { hash, verifySigned } from '../../statements/signed.ts';
 import type { Member, SignedRequest } from '../requests.ts';
 
 /**
- * Maximum time for which a request is valid. A pass is valid for many requests, but a single request only for
+ * Maximum time for which a request is valid. An access token is valid for many requests, but a single request only for
  * its use.
  */
 const REQUEST_LIFETIME_MAX_SECONDS = 300;
@@ -27,7 +27,7 @@ export function verifyRequest(
   const message = verifySigned('client/request', request, member.fleet.id, keyOf, member.verify);
   if (message.operation !== operation)
     fail('malformed', `expected a request for ${operation}`, { got: message.operation });
-  // The slot must match the pass, so that nobody can ask about another account.
+  // The slot must match the access token, so that nobody can ask about another account.
   if (message.slot !== slotId(caller.place))
     fail('pass-refused', 'the access token is for another account or recovery method');
   const left = Number(message.expiry) - member.now.wallMs / 1000;
