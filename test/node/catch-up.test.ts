@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import type { MemberPort } from '../../src/node/core/member/ports.ts';
 import { openRecords } from '../../src/node/core/store/records.ts';
 import type { Store } from '../../src/node/core/store/store.ts';
 import { systemTimer } from '../../src/node/core/timers.ts';
@@ -17,7 +18,6 @@ import { sqliteTables } from '../../src/node/server/store/sqlite.ts';
 import { type CatchUpOptions, catchUpTask } from '../../src/node/server/tasks/catch-up.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import { type Code, HoldfastError } from '../../src/protocol/base/errors.ts';
-import type { MemberPort } from '../../src/protocol/quorum/ports.ts';
 import type { ChangePage, Proof } from '../../src/protocol/quorum/record.ts';
 import { anyRecord, tagOf } from './server/store/records.ts';
 

@@ -1,11 +1,11 @@
 import { describe, expect, test, vi } from 'vitest';
+import type { MemberPort } from '../../src/node/core/member/ports.ts';
 import { systemTimer } from '../../src/node/core/timers.ts';
 import { type MemberAccess, runConversation } from '../../src/node/server/conversation.ts';
 import { type Id, utf8 } from '../../src/protocol/base/bytes.ts';
 import { HoldfastError } from '../../src/protocol/base/errors.ts';
 import { gather } from '../../src/protocol/quorum/coordinator/gather.ts';
 import type { StatementRequest } from '../../src/protocol/quorum/member/handler.ts';
-import type { MemberPort } from '../../src/protocol/quorum/ports.ts';
 import { type Reply, refuse } from '../../src/protocol/quorum/requests.ts';
 
 const ids = ['a', 'b', 'c'].map((letter) => letter.repeat(64) as Id);

@@ -13,6 +13,7 @@ import { openToken, type Token, type TokenConfig } from '../../src/hsm/pkcs11/to
 import { createNodeKeys, openCreation } from '../../src/hsm/provisioning/creation.ts';
 import type { Readmission } from '../../src/node/core/counters/readmission.ts';
 import type { EventName } from '../../src/node/core/log.ts';
+import type { MemberPort, PeersPort } from '../../src/node/core/member/ports.ts';
 import type { RunningCode } from '../../src/node/core/startup/measurement.ts';
 import { openRecords } from '../../src/node/core/store/records.ts';
 import type { Store } from '../../src/node/core/store/store.ts';
@@ -22,7 +23,6 @@ import { sqliteTables } from '../../src/node/server/store/sqlite.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import { type Id, toHex } from '../../src/protocol/base/bytes.ts';
 import { type Fleet, type FleetNode, makeFleet } from '../../src/protocol/fleet/fleet.ts';
-import type { MemberPort, PeersPort } from '../../src/protocol/quorum/ports.ts';
 import { type HSMS, makeHsm } from '../hsm/pkcs11/faults/hsm.ts';
 import { makeSoftHsm, openSoftHsm, SOFTHSM, type SoftHsm } from '../hsm/pkcs11/softhsm.ts';
 import { type JoinedNode, joinNode, type NodeParts } from './joined.ts';

@@ -2,9 +2,9 @@
 import { randomBytes } from 'node:crypto';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import type { Holding } from '../../src/node/core/member/ports.ts';
 import { countShares, type InventoryOf } from '../../src/node/server/share-counts.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
-import type { Holding } from '../../src/protocol/quorum/ports.ts';
 import { TestFleet } from './fleet.ts';
 import { Person } from './person.ts';
 

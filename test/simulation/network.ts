@@ -3,11 +3,11 @@
  * or overtaken. If it arrives after its receiver's restart, the new process reads it.
  */
 
+import type { MemberPort } from '../../src/node/core/member/ports.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import type { HoldfastError } from '../../src/protocol/base/errors.ts';
 import type { Call, CallResult } from '../../src/protocol/quorum/client/effects.ts';
 import type { StatementRequest } from '../../src/protocol/quorum/member/handler.ts';
-import type { MemberPort } from '../../src/protocol/quorum/ports.ts';
 import type { Cancelled, ChangePage, Proof } from '../../src/protocol/quorum/record.ts';
 import type { Caller, Refusal, Reply, SignedRequest } from '../../src/protocol/quorum/requests.ts';
 import type { CountersReply } from '../../src/protocol/quorum/resync/list.ts';

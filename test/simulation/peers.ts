@@ -2,8 +2,8 @@
  * The other members as a simulated process reaches them. Each call is a letter, and an answer may never come.
  */
 
+import type { MemberPort, PeersPort } from '../../src/node/core/member/ports.ts';
 import { HoldfastError } from '../../src/protocol/base/errors.ts';
-import type { MemberPort, PeersPort } from '../../src/protocol/quorum/ports.ts';
 import type { AnswerTo, LetterKind, LetterOf } from './network.ts';
 import type { Node } from './node.ts';
 import type { Simulation } from './simulation.ts';

@@ -8,12 +8,12 @@ import {
   type Arrival,
   type CoordinatorEffect,
   type CoordinatorMachine,
-  type MemberPort,
   type MemberRequest,
   type Reply,
   refuse,
   type StatementRequest,
 } from '#protocol/member';
+import type { MemberPort } from '../core/member/ports.ts';
 import { type Timer, withTimeout } from '../core/timers.ts';
 
 export interface MemberAccess {

@@ -24,23 +24,25 @@ import {
 import {
   type Caller,
   type Cancelled,
-  type CancelOutcome,
   type Confirmed,
-  type CoordinatorPort,
-  type EventsOutcome,
   gather,
   isRefusal,
-  type MemberPort,
   type ProvenRegistration,
   type Refusal,
   type Replies,
   refuse,
   type SignedRequest,
   type StatementRequest,
-  type StatusOutcome,
   type Timeouts,
 } from '#protocol/member';
 import { verifyNodeStatement } from '#protocol/votes';
+import type {
+  CancelOutcome,
+  CoordinatorPort,
+  EventsOutcome,
+  MemberPort,
+  StatusOutcome,
+} from '../core/member/ports.ts';
 import { withTimeout } from '../core/timers.ts';
 import { type MemberAccess, runConversation } from './conversation.ts';
 import type { ServerParts } from './members.ts';

@@ -5,7 +5,7 @@
  */
 import { Gauge, type Registry } from 'prom-client';
 import type { Id } from '#protocol/base';
-import type { ShareCounts } from '#protocol/member';
+import type { ShareCounts } from '../core/member/ports.ts';
 import type { ServicePort } from './http/ports.ts';
 
 /** The pause after a count is this many times as long as the count took, and at least `PAUSE_MIN_MS`. */

@@ -5,8 +5,8 @@
 import { type Clock, HoldfastError, type Id } from '#protocol/base';
 import type { coordinateAttempt, coordinateLock } from '#protocol/coordinator';
 import type { Fleet, Verify } from '#protocol/formats';
-import type { MemberPort, PeersPort } from '#protocol/member';
 import { type LogEvent, messageOf } from '../core/log.ts';
+import type { MemberPort, PeersPort } from '../core/member/ports.ts';
 import type { CorePort } from '../core/ports.ts';
 import { systemTimer, type Timer } from '../core/timers.ts';
 import type { MemberAccess } from './conversation.ts';

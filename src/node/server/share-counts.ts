@@ -10,7 +10,7 @@
 
 import type { Id } from '#protocol/base';
 import type { Fleet } from '#protocol/formats';
-import type { Holding, InventoryPage, ShareCounts, SpareCount } from '#protocol/member';
+import type { Holding, InventoryPage, ShareCounts, SpareCount } from '../core/member/ports.ts';
 
 const PAGE = 500;
 

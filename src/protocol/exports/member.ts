@@ -67,18 +67,6 @@ export { signStatement } from '../quorum/member/sign.ts';
 export { reportEvents } from '../quorum/member/status.ts';
 export { acceptWithdrawal, recallWithdrawal, requireNoTakeover } from '../quorum/member/withdrawal.ts';
 export type {
-  CancelOutcome,
-  CoordinatorPort,
-  EventsOutcome,
-  Holding,
-  InventoryPage,
-  MemberPort,
-  PeersPort,
-  ShareCounts,
-  SpareCount,
-  StatusOutcome,
-} from '../quorum/ports.ts';
-export type {
   Announcement,
   Cancelled,
   Certified,

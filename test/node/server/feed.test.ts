@@ -1,9 +1,9 @@
 /** What a node fetches of a peer's feed: summaries, and only the proofs that it lacks. */
 import { expect, it } from 'vitest';
+import type { MemberPort } from '../../../src/node/core/member/ports.ts';
 import { feedReader } from '../../../src/node/server/tasks/feed.ts';
 import type { Id } from '../../../src/protocol/base/bytes.ts';
 import { fail } from '../../../src/protocol/base/errors.ts';
-import type { MemberPort } from '../../../src/protocol/quorum/ports.ts';
 import type { Proof } from '../../../src/protocol/quorum/record.ts';
 
 const SLOTS = Array.from({ length: 30 }, (_, i) => i.toString(16).padStart(64, '0') as Id);

@@ -18,11 +18,8 @@ import {
   type Cancelled,
   type ChangePage,
   type EventsReply,
-  type Holding,
-  type InventoryPage,
   isBehindToken,
   isRefusal,
-  type MemberPort,
   type Proof,
   type ProvenRegistration,
   type Refusal,
@@ -41,6 +38,7 @@ import { proofOf } from '../store/row.ts';
 import type { Driver } from './driver.ts';
 import { MACHINES, type Machines } from './machines.ts';
 import type { MemberParts } from './member-parts.ts';
+import type { Holding, InventoryPage, MemberPort } from './ports.ts';
 import { completedProof, coversSummary, newParts, slotsOf, summaryOf } from './proof-diff.ts';
 
 /** Requests that begin something. A member that refuses one has counted nothing. */

@@ -12,8 +12,8 @@
 import type { Candidate, ServedBundle } from '#protocol/api';
 import type { Id } from '#protocol/base';
 import type { Fleet, Signed } from '#protocol/formats';
-import type { CoordinatorPort, MemberPort, ShareCounts } from '#protocol/member';
 import type { WithdrawalVotes } from '#protocol/votes';
+import type { CoordinatorPort, MemberPort, ShareCounts } from '../../core/member/ports.ts';
 import type { MemberHealth } from '../../core/ports.ts';
 
 export interface Health extends Omit<MemberHealth, 'peerMeasurements'> {

@@ -25,8 +25,9 @@ import {
 import { fail } from '#protocol/base';
 import { openApi } from '#protocol/coordinator';
 import { parseRegistration, type Signed, slotId, withStanding } from '#protocol/formats';
-import type { Caller, CoordinatorPort } from '#protocol/member';
+import type { Caller } from '#protocol/member';
 import type { Passes } from '../../core/login/pass.ts';
+import type { CoordinatorPort } from '../../core/member/ports.ts';
 import type { Admission, Stage } from '../admission.ts';
 import { LoadShedder } from './load-shedding.ts';
 import { withoutChains, withoutReplacements } from './old-clients.ts';

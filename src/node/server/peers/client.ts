@@ -15,16 +15,15 @@ import { decodeJson, encodeText, errorBody, REQUEST_ID_HEADER, traceparentOf } f
 import { fail, HoldfastError, type Id } from '#protocol/base';
 import type { Fleet, Signed } from '#protocol/formats';
 import {
-  type MemberPort,
   PEER_REPLY_BYTES_MAX,
   type PeerOperation,
-  type PeersPort,
   peerOperations,
   type StatementRequest,
 } from '#protocol/member';
 import type { Output } from '#protocol/schema';
 import type { WithdrawalVotes } from '#protocol/votes';
 import { encodeCaller, toPeerRequest } from '../../core/login/request-codec.ts';
+import type { MemberPort, PeersPort } from '../../core/member/ports.ts';
 import { catchUpReadBytes } from '../traffic.ts';
 import type { PeerClocks } from './clock-skew.ts';
 import { type Answer, type Call, StreamOpener } from './stream/client.ts';

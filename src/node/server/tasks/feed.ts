@@ -4,7 +4,8 @@
  */
 
 import { HoldfastError, type Id } from '#protocol/base';
-import type { Change, ChangePage, MemberPort } from '#protocol/member';
+import type { Change, ChangePage } from '#protocol/member';
+import type { MemberPort } from '../../core/member/ports.ts';
 import type { OwnMember } from '../../core/ports.ts';
 
 /** If this member lacks more proofs of a page, one request for the whole page is cheaper. */

@@ -2,6 +2,7 @@
 import { generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
 import type { Passes } from '../../../../src/node/core/login/pass.ts';
 import { authenticateRequest } from '../../../../src/node/core/login/request-codec.ts';
+import type { MemberPort } from '../../../../src/node/core/member/ports.ts';
 import { issueLeaf } from '../../../../src/node/core/tls.ts';
 import type { PublicationPort, ServicePort } from '../../../../src/node/server/http/ports.ts';
 import type { TlsCredentials } from '../../../../src/platform/tls/credentials.ts';
@@ -9,7 +10,6 @@ import { encode } from '../../../../src/protocol/base/schema.ts';
 import { decodeText } from '../../../../src/protocol/codec/json.ts';
 import { peerOperations } from '../../../../src/protocol/codec/peer-api.ts';
 import { makeFleet } from '../../../../src/protocol/fleet/fleet.ts';
-import type { MemberPort } from '../../../../src/protocol/quorum/ports.ts';
 
 interface Pair {
   readonly privateKey: KeyObject;

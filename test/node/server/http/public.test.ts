@@ -9,6 +9,7 @@ import { gzipSync } from 'node:zlib';
 import { pino } from 'pino';
 import { Agent, request } from 'undici';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import type { CoordinatorPort } from '../../../../src/node/core/member/ports.ts';
 import { Admission } from '../../../../src/node/server/admission.ts';
 import type { Health, TokenHealth } from '../../../../src/node/server/http/ports.ts';
 import { publicApp, startPublicListener } from '../../../../src/node/server/http/public-listener.ts';
@@ -27,7 +28,6 @@ import {
 import { decodeJson, encodeJson } from '../../../../src/protocol/codec/json.ts';
 import { openApi } from '../../../../src/protocol/codec/openapi.ts';
 import { CHECKED_BYTES } from '../../../../src/protocol/oprf/checked.ts';
-import type { CoordinatorPort } from '../../../../src/protocol/quorum/ports.ts';
 import { PASSCODE } from '../../../../src/protocol/registration/slot.ts';
 import { calm } from './calm.ts';
 import { newFleet, newPair, type TestNode, unpublished, vaultOf } from './fleet.ts';

@@ -8,12 +8,12 @@ import { request as httpsRequest, type RequestOptions } from 'node:https';
 import { connect as connectTls } from 'node:tls';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { MemberPort } from '../../../../src/node/core/member/ports.ts';
 import { connectPeers } from '../../../../src/node/server/peers/client.ts';
 import { comparePeerClocks } from '../../../../src/node/server/peers/clock-skew.ts';
 import { startPeerListener } from '../../../../src/node/server/peers/listener.ts';
 import type { TlsCredentials } from '../../../../src/platform/tls/credentials.ts';
 import { type Id, NO_ID } from '../../../../src/protocol/base/bytes.ts';
-import type { MemberPort } from '../../../../src/protocol/quorum/ports.ts';
 import { PASSCODE } from '../../../../src/protocol/registration/slot.ts';
 import { hash } from '../../../../src/protocol/statements/signed.ts';
 import {

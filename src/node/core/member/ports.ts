@@ -5,15 +5,24 @@
  * Methods reject with a coded error (base/errors.ts). A `Refusal` is a value and is sent as one.
  */
 
-import type { Id } from '../base/bytes.ts';
-import type { SlotAddress } from '../registration/slot.ts';
-import type { Signed } from '../statements/signed.ts';
-import type { AttemptOutcome } from './coordinator/attempt.ts';
-import type { Replies } from './coordinator/gather.ts';
-import type { StatementRequest } from './member/handler.ts';
-import type { Cancelled, ChangePage, Confirmed, Proof, ProvenRegistration } from './record.ts';
-import type { EventsReply, MemberRequest, Refusal, Reply, SignedRequest } from './requests.ts';
-import type { CountersReply } from './resync/list.ts';
+import type { Id } from '#protocol/base';
+import type { AttemptOutcome } from '#protocol/coordinator';
+import type { Signed, SlotAddress } from '#protocol/formats';
+import type {
+  Cancelled,
+  ChangePage,
+  Confirmed,
+  CountersReply,
+  EventsReply,
+  MemberRequest,
+  Proof,
+  ProvenRegistration,
+  Refusal,
+  Replies,
+  Reply,
+  SignedRequest,
+  StatementRequest,
+} from '#protocol/member';
 
 /** What a member holds of a slot with a registration in force. */
 export interface Holding {
