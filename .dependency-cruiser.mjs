@@ -44,6 +44,9 @@ const OPERATOR_ORDER = [
   ...['deployment', 'evidence', 'doctor', 'local', 'dev', 'cli', 'exports'],
 ].map((name) => `operator/${name}`);
 
+/** Rules and formats that lie beside their only user. Like the protocol, they reach no I/O. */
+const PURE = ['client/(passcode|attachments)', 'transparency/(rules|tiles)'];
+
 /** npm packages that only these folders may import. */
 const IMPORTERS = {
   pkcs11js: ['hsm/pkcs11'],
@@ -129,6 +132,12 @@ export default {
         pathNot: folders(['client/testing']),
       },
       { path: [folders(['protocol/quorum/member']), '^src/protocol/exports/member[.]ts$'] },
+    ),
+    rule(
+      'pure',
+      'this folder has no I/O: it may import only the protocol, and other pure folders',
+      { path: folders(PURE) },
+      { pathNot: [folders(PURE), entryPoints('protocol'), packages(['@zxcvbn-ts']).path] },
     ),
     rule('browser-no-node', 'this code runs in browsers', browser, { dependencyTypes: ['core'] }),
     rule('browser-no-node-code', 'this code runs in browsers', browser, {

@@ -5,7 +5,7 @@ const AREAS = {
     tests: ['test/protocol/{quorum,statements}/*.test.ts', 'test/node/assertion.test.ts'],
   },
   trust: {
-    mutate: ['src/protocol/trust/*.ts'],
+    mutate: ['src/protocol/trust/*.ts', 'src/transparency/rules/*.ts'],
     tests: [
       'test/protocol/trust/**/*.test.ts',
       'test/operator/successions.test.ts',

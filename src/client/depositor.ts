@@ -11,7 +11,6 @@ import {
   type Input,
   ownerOf,
   type Permission,
-  passcodeSalt,
   type SlotStatus,
 } from '#protocol/client';
 import {
@@ -25,6 +24,7 @@ import {
 import { loadKept, saveKept } from './kept-registration.ts';
 import { memoryMemos } from './memo-store.ts';
 import { DEFAULT_POLICY, type DepositOptions, type RemoveOptions } from './options.ts';
+import { passcodeSalt } from './passcode/encoding.ts';
 import type { Inputs, Session } from './session.ts';
 import { fleetForClosing, isRemoval } from './tombstones.ts';
 

@@ -9,21 +9,16 @@ export {
   type Argon2id,
   type Authority,
   canonicalCode,
-  canonicalPasscode,
-  choosePasscode,
   type Deposited,
   failWithCause,
   generateRecoveryCode,
-  guessesNeeded,
   type Memo,
   medianTimeMs,
-  normalisePasscode,
   type Objected,
   type Owner,
   ownerFrom,
   ownerOf,
   ownerScalar,
-  passcodeInputs,
   type Recovered,
   type RecoveredByPasskey,
   type Refusals,
@@ -117,6 +112,10 @@ export {
   type RemoveOptions,
   type SessionOptions,
 } from './options.ts';
+export { canonicalPasscode } from './passcode/canonical.ts';
+export { passcodeInputs } from './passcode/encoding.ts';
+export { choosePasscode, normalisePasscode } from './passcode/passcode.ts';
+export { guessesNeeded } from './passcode/strength.ts';
 export {
   type ActiveWay,
   type NewPasskey,

@@ -5,10 +5,10 @@
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { configSchema as node } from '../../src/node/core/config/config.ts';
-import { withOldNodeKeys } from '../../src/node/core/config/old-config.ts';
+import { OLD_KEYS } from '../../src/node/core/config/old-config.ts';
 import { configSchema as exchange } from '../../src/node/exchange/config.ts';
 import { operatorConfigSchema as operator } from '../../src/operator/config.ts';
-import { withProxyCount } from '../../src/platform/files/old-keys.ts';
+import { withOldKeys } from '../../src/platform/files/old-keys.ts';
 import * as v from '../../src/protocol/base/schema.ts';
 import { configSchema as witness } from '../../src/transparency/witness/config.ts';
 import { frozenNames, type Names, namesIn, type Section } from './names/list.ts';
@@ -134,8 +134,8 @@ describe.each(RELEASES)('release $version', ({ version }) => {
 });
 
 const READERS: Readonly<Record<string, v.Schema>> = {
-  node: withOldNodeKeys(node),
-  witness: withProxyCount(witness),
+  node: withOldKeys(node, OLD_KEYS),
+  witness: withOldKeys(witness),
   operator,
   exchange,
 };

@@ -10,6 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { assembleRoot, makeRoot } from '../../src/operator/ceremony/plans/make-root.ts';
 import { start, stop } from '../../src/operator/dev/fleet/processes.ts';
 import { fleetStatus } from '../../src/operator/dev/fleet/status.ts';
 import {
@@ -20,7 +21,6 @@ import {
   tokenEnvironment,
 } from '../../src/operator/local/layout.ts';
 import { parseVkey } from '../../src/protocol/tlog/vkey.ts';
-import { assembleRoot, makeRoot } from '../../src/protocol/trust/make-root.ts';
 import { newFleet } from '../ceremonies.ts';
 import { holdfast, MAIN } from '../cli/holdfast.ts';
 import { end } from '../end.ts';

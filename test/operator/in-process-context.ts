@@ -22,7 +22,6 @@ import {
   parseNote,
   signNote,
 } from '../../src/protocol/tlog/note.ts';
-import { encodeEntries, tileBytes } from '../../src/protocol/tlog/tile.ts';
 import { openRoot } from '../../src/protocol/trust/root-chain.ts';
 import {
   entryText,
@@ -30,6 +29,7 @@ import {
   parseSignedEntry,
   signerOf,
 } from '../../src/protocol/trust/signed-entry.ts';
+import { encodeEntries, tileBytes } from '../../src/transparency/tiles/tile.ts';
 import { goodFleet, NOW_MS, signAsNode, World } from '../protocol/trust/world.ts';
 
 export class Interrupted extends Error {}

@@ -12,12 +12,12 @@ import {
 } from '../../src/protocol/fleet/entry.ts';
 import { destroyedStatement } from '../../src/protocol/fleet/tokens.ts';
 import { linkStatement } from '../../src/protocol/statements/chain.ts';
-import { approvalIdsIn } from '../../src/protocol/trust/changes.ts';
 import { checkNodeSignatures } from '../../src/protocol/trust/entry-checks.ts';
-import { checkAbsent, checkRestored, checkSuccessions } from '../../src/protocol/trust/history-rules.ts';
 import { requireTrusted } from '../../src/protocol/trust/verdict.ts';
 import { verifyBundle } from '../../src/protocol/trust/verify.ts';
 import { auditBundle } from '../../src/transparency/audit/bundle.ts';
+import { approvalIdsIn } from '../../src/transparency/rules/changes.ts';
+import { checkAbsent, checkRestored, checkSuccessions } from '../../src/transparency/rules/history.ts';
 import { publicKey } from '../protocol/fleet/entries.ts';
 import { goodFleet, honestNode, signAsNode, without } from '../protocol/trust/world.ts';
 import { ATTESTATION, planned, TestOperator } from './in-process-context.ts';

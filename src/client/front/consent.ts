@@ -1,7 +1,7 @@
 /** Finds what a rotation would lose for good, so that the person decides (docs/spec/rotation.md, law 3). */
 import { fail } from '#protocol/base';
-import { type AppSecrets, mergeAppSecrets } from '#protocol/client';
 import { KEY_HISTORY, SECRETS } from '#protocol/formats';
+import { type AppSecrets, mergeAppSecrets } from '../attachments/app-secrets.ts';
 import { type BackupKey, keeps } from './account.ts';
 import { secretsIn } from './secrets.ts';
 import { isOccupied, type Slot } from './slots.ts';

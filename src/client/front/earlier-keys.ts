@@ -1,13 +1,13 @@
 /** Reads and writes the earlier backup keys of an account (docs/spec/rotation.md). */
 import { fail, RECORD_LOST } from '#protocol/base';
+import type { Deposited } from '#protocol/client';
+import { KEY_HISTORY, PASSCODE, type Policy, type Registration } from '#protocol/formats';
 import {
-  type Deposited,
   distinctKeys,
   EARLIER_KEYS_MAX,
   sealKeyHistory,
   withEarlierKeys,
-} from '#protocol/client';
-import { KEY_HISTORY, PASSCODE, type Policy, type Registration } from '#protocol/formats';
+} from '../attachments/key-history.ts';
 import { type Account, type BackupKey, inAllFleets, refuseKey, skipFleet } from './account.ts';
 import { isMadeWith, readSlot, registrationsOf, type Slot, writeData } from './slots.ts';
 

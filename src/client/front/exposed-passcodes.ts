@@ -1,9 +1,11 @@
 /** Whoever has a key tests the passcodes that it was stored under without a limit. So a rotation refuses them. */
 
 import { fail, type Id, toHex, utf8 } from '#protocol/base';
-import { canonicalPasscode, isInputOf, spellingsOf } from '#protocol/client';
+import { isInputOf } from '#protocol/client';
 import { dropShares, hash, PASSCODE, parseRegistration, type Registration } from '#protocol/formats';
 import { loadKept, saveKept } from '../kept-registration.ts';
+import { canonicalPasscode } from '../passcode/canonical.ts';
+import { spellingsOf } from '../passcode/spelling.ts';
 import type { Account, BackupKey } from './account.ts';
 import { inputFor } from './guesses.ts';
 import { isMadeWith } from './slots.ts';

@@ -3,19 +3,16 @@
 import { fromUtf8, HoldfastError, requireRecord, utf8 } from '#protocol/base';
 import {
   guessesLeft,
-  hasCode,
   type Input,
   isInputOf,
-  passcodeInputs,
   type Recovered,
   type RecoveredByPasskey,
   readRecoveryCode,
-  refuseCode,
-  refuseTooShort,
 } from '#protocol/client';
 import { PASSCODE, parseRegistration, RECOVERY_CODE, type Registration } from '#protocol/formats';
 import { loadKept } from '../kept-registration.ts';
 import type { RecoverOptions } from '../options.ts';
+import { hasCode, passcodeInputs, refuseCode, refuseTooShort } from '../passcode/encoding.ts';
 import type { PasskeyOptions } from '../passkeys.ts';
 import { type Account, type BackupKey, ignoreFleetFailure, keeps, refuseKey } from './account.ts';
 import { refuseIfChanged, settle, told } from './interrupted.ts';

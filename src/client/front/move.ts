@@ -4,8 +4,9 @@
  */
 
 import { equalBytes, fail, type Id, RECORD_LOST } from '#protocol/base';
-import { type Deposited, withEarlierKeys } from '#protocol/client';
+import type { Deposited } from '#protocol/client';
 import { isDataSlot, KEY_HISTORY, PASSCODE, type Registration, SECRETS } from '#protocol/formats';
+import { withEarlierKeys } from '../attachments/key-history.ts';
 import { type Account, type BackupKey, requireDeposited } from './account.ts';
 import { claimOlderFleets, isClaim } from './admission.ts';
 import { unopenedAmong } from './consent.ts';

@@ -1,9 +1,10 @@
 /** Takes all power from the old keys once a new one is in force: steps 4 to 8 of docs/spec/rotation.md. */
 import { fail } from '#protocol/base';
-import { type AppSecrets, type Deposited, hasOpenVote, isSettled, ownerOf } from '#protocol/client';
+import { type Deposited, hasOpenVote, isSettled, ownerOf } from '#protocol/client';
 import { isDataSlot, KEY_HISTORY, PASSCODE, SECRETS } from '#protocol/formats';
 import { sleep } from '../abort.ts';
 import { cancelChanges, pendingChanges } from '../announced.ts';
+import type { AppSecrets } from '../attachments/app-secrets.ts';
 import { type Account, type BackupKey, keeps, requireDeposited } from './account.ts';
 import { requireConsent, unopenedAmong } from './consent.ts';
 import { addEarlierKeys } from './earlier-keys.ts';

@@ -3,9 +3,10 @@
  * is a compare-and-swap, so devices that write at the same time lose nothing.
  */
 import { fail } from '#protocol/base';
-import { type Deposited, isAtMost, mergeAppSecrets, openAppSecrets } from '#protocol/client';
+import { type Deposited, isAtMost } from '#protocol/client';
 import { PASSCODE, type Registration, type WayIn } from '#protocol/formats';
 import { sleep } from '../abort.ts';
+import { mergeAppSecrets, openAppSecrets } from '../attachments/app-secrets.ts';
 import { randomFraction } from '../call-fleet.ts';
 import { type Account, type BackupKey, requireDeposited, skipFleet } from './account.ts';
 import { deleteSlot, endsOriginals, isMadeWith, readRecord, readSlot, type Slot } from './slots.ts';

@@ -11,22 +11,18 @@ import {
   toHex,
   withoutInvisible,
 } from '#protocol/base';
+import { failWithCause, guessesLeft, type Input, ownerOf } from '#protocol/client';
+import { KEY_HISTORY, PASSCODE, type Policy, type Registration, SINGLE_WAYS } from '#protocol/formats';
 import {
-  choosePasscode,
   distinctKeys,
   EARLIER_KEYS_MAX,
-  failWithCause,
-  guessesLeft,
-  type Input,
   isSuccessorOf,
-  ownerOf,
-  PIN_DIGITS_MIN,
-  passcodeInputs,
   sealLatestKeys,
   withEarlierKeys,
-} from '#protocol/client';
-import { KEY_HISTORY, PASSCODE, type Policy, type Registration, SINGLE_WAYS } from '#protocol/formats';
+} from '../attachments/key-history.ts';
 import { DEFAULT_POLICY } from '../options.ts';
+import { passcodeInputs } from '../passcode/encoding.ts';
+import { choosePasscode, PIN_DIGITS_MIN } from '../passcode/passcode.ts';
 import {
   type Account,
   type BackupKey,

@@ -1,14 +1,14 @@
 /** The app's own secrets. `Vault` documents these calls. */
 import { equalBytes, fail } from '#protocol/base';
+import type { Deposited } from '#protocol/client';
+import { PASSCODE, type Policy, SECRETS, tryVerify } from '#protocol/formats';
 import {
   type AppSecrets,
-  type Deposited,
   mergeAppSecrets,
   openAppSecrets,
   sealAppSecrets,
-  withEarlierKeys,
-} from '#protocol/client';
-import { PASSCODE, type Policy, SECRETS, tryVerify } from '#protocol/formats';
+} from '../attachments/app-secrets.ts';
+import { withEarlierKeys } from '../attachments/key-history.ts';
 import { type Account, type BackupKey, keeps, requireKey } from './account.ts';
 import { type Held, read, rewrite } from './rewrite.ts';
 import { isMadeWith, type Slot, writeData } from './slots.ts';

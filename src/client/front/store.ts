@@ -1,19 +1,18 @@
 /** The changes of a `Vault` that concern the key itself. `Vault` documents them. */
 import { equalBytes, fail, HoldfastError, Secret, toHex, unlessLost, withoutInvisible } from '#protocol/base';
 import {
-  choosePasscode,
   credibleMax,
   type Owner,
   ownerFrom,
   ownerOf,
   ownerScalar,
-  PIN_DIGITS_MIN,
   readRecoveryCode,
   type SlotStatus,
   type UnreportedOwner,
 } from '#protocol/client';
 import { isFromRotation, PASSCODE, PASSKEYS, RECOVERY_CODE, UNLIMITED_GUESSES } from '#protocol/formats';
 import { DEFAULT_POLICY } from '../options.ts';
+import { choosePasscode, PIN_DIGITS_MIN } from '../passcode/passcode.ts';
 import type { NewPasskey } from '../passkeys.ts';
 import {
   type Account,

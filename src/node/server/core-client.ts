@@ -1,7 +1,7 @@
 /** The core as the rest of the server uses it: the operations of the socket behind their ports. */
 
-import type { ServedBundle } from '#protocol/api';
 import { fail, Secret } from '#protocol/base';
+import type { ServedBundle } from '../core/fleet/bundle-check.ts';
 import type { Passes } from '../core/login/pass.ts';
 import { encodeCaller, toPeerRequest } from '../core/login/request-codec.ts';
 import type { CorePort, MemberHealth, NoticesPort, OwnMember } from '../core/ports.ts';

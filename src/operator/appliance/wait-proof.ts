@@ -1,19 +1,12 @@
 /** Collects from the log what a host's gate needs to accept a change (node/appliance/custody/gate.ts). */
+
 import type { Approval, WaitProof } from '#node/appliance';
 import { changeIdsIn, headPrefix } from '#protocol/attestation';
 import { fail, fromUtf8, type Id, toBase64url } from '#protocol/base';
 import * as v from '#protocol/schema';
-import {
-  consistencyProof,
-  inclusionProof,
-  leafHash,
-  MemoryTree,
-  parseCheckpoint,
-  parseEntries,
-  TILE_WIDTH,
-  tilePath,
-} from '#protocol/tlog';
+import { consistencyProof, inclusionProof, leafHash, MemoryTree, parseCheckpoint } from '#protocol/tlog';
 import { parseNote, parseSignedEntry } from '#protocol/trust';
+import { leavesOf, tilePath } from '#transparency/tiles';
 import { Web } from '../clients/https.ts';
 
 export const logAccess = v.strictObject({
@@ -63,10 +56,7 @@ export async function fetchWaitProof(
     const { size } = parseCheckpoint(parseNote(head).text.slice(headPrefix(nonce, change).length));
     if (size < seen) fail('alarm', 'the log is shorter than this host has seen it', { size, seen });
     const leaves: Uint8Array[] = [];
-    for (let index = 0; leaves.length < size; index += 1) {
-      const width = Math.min(TILE_WIDTH, size - leaves.length);
-      leaves.push(...parseEntries(await get(tilePath({ level: 'entries', index, width })), width));
-    }
+    for await (const leaf of leavesOf(size, (tile) => get(tilePath(tile)))) leaves.push(leaf);
     const first =
       leaves.findLastIndex((leaf) => !changeIdsIn(parseSignedEntry(fromUtf8(leaf)).entry).includes(change)) +
       1;

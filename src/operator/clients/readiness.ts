@@ -1,7 +1,7 @@
 /** Asks the programs of a fleet whether they are ready. */
 import { HttpClient } from '#platform/http';
-import { parseReadyJson } from '#protocol/api';
 import * as v from '#protocol/schema';
+import { parseReadyJson } from './ready-json.ts';
 
 /** Maximum time for an answer. A healthy program needs much less. */
 const READINESS_TIMEOUT_MS = 2000;

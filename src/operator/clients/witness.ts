@@ -5,8 +5,8 @@
 
 import { readConfiguredFile } from '#platform/system';
 import { fail, fromUtf8 } from '#protocol/base';
-import { type Tile, tilePath } from '#protocol/tlog';
 import { formatNote, type Note } from '#protocol/trust';
+import { type Tile, tilePath } from '#transparency/tiles';
 import type { OperatorConfig } from '../config.ts';
 import { Web, type WebOptions } from './https.ts';
 

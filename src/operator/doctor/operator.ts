@@ -1,11 +1,11 @@
 /** Checks what `holdfast operator publish` needs besides its tokens, and then the published fleet. */
 import { join } from 'node:path';
-import { newestOf, readRoots } from '#platform/deployment';
 import { readAuthorities, readCertificates, readConfiguredFile } from '#platform/system';
 import { fail, fromUtf8 } from '#protocol/base';
 import { tryVerify } from '#protocol/formats';
 import { parseCheckpoint, parseProof } from '#protocol/tlog';
 import { parseBundle, parseNote } from '#protocol/trust';
+import { newestOf, readRoots } from '#transparency/witness';
 import { verifyTranscript } from '../ceremony/transcript/verify.ts';
 import { hostOf, Web } from '../clients/https.ts';
 import { type OperatorConfig, readOperatorConfig } from '../config.ts';

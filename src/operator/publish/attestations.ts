@@ -1,9 +1,9 @@
 /** Puts vendors' attestations into a fleet. Each file goes to the token whose sealing key it contains. Pure. */
 
-import { containsKey } from '#platform/deployment';
 import { fail, fromBase64url } from '#protocol/base';
 import { type EntryFleet, hash } from '#protocol/formats';
 import type { RuleResult } from '#protocol/trust';
+import { containsKey } from '#transparency/admission';
 import type { PlannedFleet } from './draft.ts';
 
 export interface AttestationFile {

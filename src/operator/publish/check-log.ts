@@ -12,14 +12,12 @@ import {
   inclusionProof,
   leafHash,
   openCheckpoint,
-  parseEntries,
   type SignedCheckpoint,
-  TILE_WIDTH,
-  tileReader,
   verifyConsistency,
   verifyInclusion,
 } from '#protocol/tlog';
 import { formatNote, type Vkey } from '#protocol/trust';
+import { leafAt, tileReader } from '#transparency/tiles';
 import type { LogReader } from '../clients/witness.ts';
 import type { OperatorState } from './state.ts';
 
@@ -108,7 +106,7 @@ async function requireOwnEntries(
 ): Promise<void> {
   const { size, root } = checkpoint;
   for (let index = check.seen?.size ?? 0; index < size; index += 1) {
-    const leaf = await leafAt(check.log, index, checkpoint);
+    const leaf = await leafAt(index, checkpoint.size, (tile) => check.log.tile(tile));
     const shown = { [`${index}.entry`]: leaf };
     const proof = await inclusionProof(index, size, read);
     if (!verifyInclusion({ leaf: leafHash(leaf), index, size, root, proof }))
@@ -131,13 +129,6 @@ async function lastOf(
   if (note === undefined || !verifyInclusion({ leaf, index, size, root, proof }))
     return refuse(check, 'another-entry', 'the last entry of the log has changed since it was last seen');
   return { note, index, proof };
-}
-
-export async function leafAt(log: LogReader, index: number, { size }: SignedCheckpoint): Promise<Uint8Array> {
-  const at = Math.floor(index / TILE_WIDTH);
-  const width = Math.min(TILE_WIDTH, size - at * TILE_WIDTH);
-  const leaves = parseEntries(await log.tile({ level: 'entries', index: at, width }), width);
-  return leaves[index - at * TILE_WIDTH] as Uint8Array;
 }
 
 /** @param what part of the name of the evidence folder */

@@ -16,7 +16,7 @@ import {
   requireKnown,
 } from '#protocol/formats';
 import { forEarlierReleases, withTakeover } from '#protocol/publishing';
-import { isSameRestore } from '#protocol/trust';
+import { isSameRestore } from '#transparency/admission';
 import { HOST_MEMBER } from '../ceremony/steps/fleet-entry.ts';
 import { VALID_DAYS_MAX } from '../config.ts';
 

@@ -1,6 +1,7 @@
 /** Reads from the operator's files what a proof of a wait needs. It opens no token. */
-import { newestOf, readRoots } from '#platform/deployment';
+
 import { readConfiguredFile } from '#platform/system';
+import { newestOf, readRoots } from '#transparency/witness';
 import type { LogAccess } from '../appliance/wait-proof.ts';
 import { readOperatorConfig } from '../config.ts';
 import { OperatorState } from './state.ts';

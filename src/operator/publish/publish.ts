@@ -6,19 +6,14 @@
  * A command may be interrupted at every arrow. The next one continues with the same entry, and finds in the
  * log what was submitted. The operator countersigns only a log that `checkLog` has just verified.
  */
-import { changeIdsIn, checkChanges, checkFirmwares, checkPolicies } from '#protocol/attestation';
+
+import { changeIdsIn } from '#protocol/attestation';
 import { EXPIRIES, fail, HoldfastError, type Id, REMEDIES } from '#protocol/base';
 import type { EntryFleet, FleetEntry } from '#protocol/formats';
 import { parseProof } from '#protocol/tlog';
 import {
   checkCustody,
-  checkPresent,
-  checkPrevious,
-  checkRestored,
-  checkSequence,
   checkSpread,
-  checkSuccessions,
-  checkValidity,
   isoTime,
   lastSignedBy,
   linesOf,
@@ -28,6 +23,7 @@ import {
   type SignedEntry,
   signingFleets,
 } from '#protocol/trust';
+import { checkDraft } from '#transparency/admission';
 import { checkAttested } from './attestations.ts';
 import { addSignatures, type Candidate, readCandidate } from './candidate.ts';
 import { type CheckedLog, checkLog } from './check-log.ts';
@@ -200,15 +196,7 @@ const validityLeft = ({ validFrom, validUntil }: FleetEntry, nowMs: number): num
 /** Checks the entry as the witness will, before anybody signs it. */
 function requireAdmissible(entry: FleetEntry, last: FleetEntry | undefined, root: Root, nowMs: number): void {
   const violations = [
-    checkSequence(entry, last),
-    checkPrevious(entry, last),
-    checkValidity(entry, nowMs),
-    checkSuccessions(entry, last),
-    checkPolicies(entry, last),
-    checkRestored(entry, last),
-    checkFirmwares(entry, last),
-    ...entry.fleets.map((fleet) => checkChanges(fleet)),
-    ...signingFleets(entry).map(checkPresent),
+    checkDraft(entry, last, nowMs),
     ...signingFleets(entry).map((fleet) => checkSpreadUnder(root, fleet)),
     ...signingFleets(entry).map(checkAttested),
     ...entry.fleets.map((fleet) => (fleet.state === 'active' ? checkCustody(fleet, root) : undefined)),

@@ -2,6 +2,7 @@
  * `holdfast operator recover-state`: rebuilds a lost or old state from the log. The operator countersigns only trees
  * of its own entries, so its own cosignature says which those are. It trusts neither the witness nor the nodes.
  */
+
 import { alarm, fail, fromUtf8 } from '#protocol/base';
 import { tryVerify } from '#protocol/formats';
 import {
@@ -13,12 +14,11 @@ import {
   openCheckpoint,
   parseCheckpoint,
   parseProof,
-  tileReader,
   verifyConsistency,
   verifyInclusion,
 } from '#protocol/tlog';
 import { parseBundle, parseNote, parseRoot, parseSignedEntry, type Root } from '#protocol/trust';
-import { leafAt } from './check-log.ts';
+import { leafAt, tileReader } from '#transparency/tiles';
 import type { OperatorContext } from './context.ts';
 
 /**
@@ -50,7 +50,7 @@ export async function recoverState(context: OperatorContext, accepted: readonly 
   // A key that was replaced may be a thief's, so it vouches for no entry.
   const ownSize = Math.max(0, ...treesUnder(roots.latest).map((tree) => tree.size));
   for (let index = 0; index < size; index += 1) {
-    const bytes = await leafAt(witness, index, head);
+    const bytes = await leafAt(index, head.size, (tile) => witness.tile(tile));
     const [leaf, note] = [leafHash(bytes), fromUtf8(bytes)];
     if (!verifyInclusion({ leaf, index, size, root, proof: await inclusionProof(index, size, read) }))
       alarm('the log shows an entry that is not in the tree it signed', { index });

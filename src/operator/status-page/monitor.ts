@@ -5,11 +5,12 @@
  * Nodes do not serve this page themselves, because people need it most when a node is down.
  */
 
-import { parseReadyJson, readiness } from '#protocol/api';
+import { readiness } from '#protocol/api';
 import type { Clock } from '#protocol/base';
 import { type EntryFleet, type EntryNode, verifyP256, withStanding } from '#protocol/formats';
 import { parse } from '#protocol/schema';
 import { verifyBundle } from '#protocol/trust';
+import { parseReadyJson } from '../clients/ready-json.ts';
 import { fetchCertificate } from '../clients/tls-certificate.ts';
 import { History, type Metrics, parseMetrics, sumOf } from './metrics.ts';
 import type { Expiry, NodeOverview, Overview } from './overview.ts';

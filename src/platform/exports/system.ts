@@ -15,17 +15,7 @@ export {
   word,
 } from '../files/configuration.ts';
 export { readBytes, readJson, readJsonLine, readSecret, readText } from '../files/input.ts';
-export {
-  isObject,
-  type Json,
-  type Listening,
-  type Path,
-  type Refuse,
-  type Translated,
-  translating,
-  type WithProxyCount,
-  withProxyCount,
-} from '../files/old-keys.ts';
+export { isObject, type Translation, withOldKeys } from '../files/old-keys.ts';
 export { requireSafeNode } from '../files/runtime.ts';
 export {
   CHAIN_HEADER,

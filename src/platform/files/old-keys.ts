@@ -4,8 +4,8 @@
  */
 import * as v from '#protocol/schema';
 
-export type Json = Readonly<Record<string, unknown>>;
-export type Path = readonly unknown[];
+type Json = Readonly<Record<string, unknown>>;
+type Path = readonly unknown[];
 
 export const isObject = (value: unknown): value is Json =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
@@ -13,17 +13,17 @@ export const isObject = (value: unknown): value is Json =>
 const PROXY_COUNT_MAX = 8;
 
 /** Today's form of a configuration, and how to translate paths in errors back. */
-export interface Translated {
+interface Translated {
   readonly json: Json;
   readonly pathOf?: (path: Path) => Path;
 }
 
-export type Refuse = (path: Path, message: string) => void;
+type Refuse = (path: Path, message: string) => void;
 
-export function translating<T>(
-  schema: v.Schema<T>,
-  translate: (json: Json, refuse: Refuse) => Translated,
-): v.Schema<T> {
+/** Rewrites the keys of one earlier spelling. */
+export type Translation = (json: Json, refuse: Refuse) => Translated;
+
+function translating<T>(schema: v.Schema<T>, translate: Translation): v.Schema<T> {
   return v.pipe(
     v.unknown(),
     v.rawTransform(({ dataset, addIssue, NEVER }) => {
@@ -46,11 +46,11 @@ export function translating<T>(
   );
 }
 
-export interface Listening {
+interface Listening {
   readonly public: { readonly proxies: readonly string[] };
 }
 
-export type WithProxyCount<T extends Listening> = Omit<T, 'public'> & {
+type WithProxyCount<T extends Listening> = Omit<T, 'public'> & {
   public: Omit<T['public'], 'proxies'> & { proxies: readonly string[] | number };
 };
 
@@ -58,7 +58,7 @@ export type WithProxyCount<T extends Listening> = Omit<T, 'public'> & {
  * `public.proxies` was the number of proxies in front of a node or a witness. No list of addresses says the
  * same.
  */
-export function withProxyCount<T extends Listening>(schema: v.Schema<T>): v.Schema<WithProxyCount<T>> {
+function withProxyCount<T extends Listening>(schema: v.Schema<T>): v.Schema<WithProxyCount<T>> {
   return v.lazy((input): v.Schema<WithProxyCount<T>> => {
     const listener = isObject(input) && isObject(input.public) ? input.public : {};
     const count = v.examine(v.int(0, PROXY_COUNT_MAX), listener.proxies);
@@ -70,4 +70,12 @@ export function withProxyCount<T extends Listening>(schema: v.Schema<T>): v.Sche
       ),
     );
   });
+}
+
+/** Makes the schema of a service's configuration accept what earlier releases did. The last translation runs first. */
+export function withOldKeys<T extends Listening>(
+  schema: v.Schema<T>,
+  translations: readonly Translation[] = [],
+): v.Schema<WithProxyCount<T>> {
+  return withProxyCount(translations.reduce(translating<T>, schema));
 }

@@ -7,7 +7,6 @@
  *   POST /v1/entry            a candidate, for this node's signature
  *   GET  /v1/live?nonce=      what this node runs and serves, now
  */
-import type { Id } from '../base/bytes.ts';
 import * as v from '../base/schema.ts';
 import { nodeStatementJson } from './client-api.ts';
 import { id } from './values.ts';
@@ -15,17 +14,6 @@ import { id } from './values.ts';
 export const BUNDLE_BYTES_MAX = 256 * 1024;
 /** The HTTP header by which a client names the bundle that it has: SHA-256 in hex, zeros for none. */
 export const BUNDLE_HEADER = 'holdfast-bundle';
-
-/** The bundle that a node serves. */
-export interface ServedBundle {
-  readonly text: string;
-  /** SHA-256 of the text. */
-  readonly digest: Id;
-  /**
-   * Clients register new keys with this bundle until this time. They can still recover with it afterwards.
-   */
-  readonly freshUntilMs: number;
-}
 
 /** Maximum length of a signed entry, because a leaf of the log has at most 65,535 bytes. */
 const ENTRY_LENGTH_MAX = 65_535;

@@ -8,7 +8,6 @@ export {
   type Candidate,
   candidate,
   nodeStatement,
-  type ServedBundle,
 } from '../codec/bundle-api.ts';
 export {
   ACCEPTS_WITHDRAWALS,
@@ -18,7 +17,6 @@ export {
   PASS_LENGTH_MAX,
   PUBLIC_BODY_BYTES_MAX,
   type PublicOperation,
-  parseReadyJson,
   publicOperations,
   type Readiness,
   type RequestOf,

@@ -12,6 +12,7 @@ export {
   idToBytes,
   isBytes,
   isId,
+  isWellFormed,
   NO_ID,
   setBase64url,
   startsWith,
@@ -46,4 +47,4 @@ export {
 export { escapeInvisible, escapeInvisibleJson } from '../base/text/escape.ts';
 export { jsonLineOf, jsonText, parseJsonFile, parseJsonText } from '../base/text/json.ts';
 export { capitalised, sentence } from '../base/text/sentence.ts';
-export { asSymbols, runsOf } from '../base/text/symbols.ts';
+export { asSymbols, runsOf, withLatinDigits } from '../base/text/symbols.ts';

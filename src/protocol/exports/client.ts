@@ -54,13 +54,7 @@ export {
   type SlotStatus,
   type Status,
 } from '../quorum/client/status.ts';
-export {
-  type AppSecrets,
-  mergeAppSecrets,
-  openAppSecrets,
-  sealAppSecrets,
-} from '../registration/app-secrets.ts';
-export { canonicalPasscode } from '../registration/canonical-passcode.ts';
+export { openAttachment, sealAttachment } from '../registration/attachment.ts';
 export {
   type ContactList,
   checkContacts,
@@ -71,25 +65,13 @@ export {
 } from '../registration/contacts.ts';
 export { type Argon2id, HARDENED_BYTES, portableArgon2id } from '../registration/hardening.ts';
 export { openKept } from '../registration/kept-keys.ts';
-export {
-  distinctKeys,
-  EARLIER_KEYS_MAX,
-  isSuccessorOf,
-  sealKeyHistory,
-  sealLatestKeys,
-  withEarlierKeys,
-} from '../registration/key-history.ts';
 export { ownerScalar } from '../registration/owner-key.ts';
-export { choosePasscode, normalisePasscode, PIN_DIGITS_MIN } from '../registration/passcode.ts';
-export {
-  hasCode,
-  passcodeInputs,
-  passcodeSalt,
-  refuseCode,
-  refuseTooShort,
-} from '../registration/passcode-encoding.ts';
-export { spellingsOf } from '../registration/passcode-spelling.ts';
-export { guessesNeeded } from '../registration/passcode-strength.ts';
 export { isSignedByPasskey, readPasskeyKey } from '../registration/passkey-signature.ts';
-export { canonicalCode, generateRecoveryCode, readRecoveryCode } from '../registration/recovery-code.ts';
+export {
+  canonicalCode,
+  findCodes,
+  generateRecoveryCode,
+  readRecoveryCode,
+} from '../registration/recovery-code.ts';
+export { SALT_BYTES } from '../registration/sizes.ts';
 export { answerWithShare, unsealShare } from '../registration/software-token.ts';

@@ -1,6 +1,7 @@
 /** The binary encoding of signed statements, to define further ones. */
 
 export {
+  bytes,
   decode,
   type Field,
   flag,

@@ -2,4 +2,4 @@
 
 export { fingerprintWords } from '../base/text/fingerprint.ts';
 export { safetyNumber } from '../base/text/safety-number.ts';
-export { sharedOrganisation } from '../trust/spread.ts';
+export { type Spread, sharedOrganisation } from '../trust/spread.ts';

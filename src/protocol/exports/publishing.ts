@@ -1,20 +1,13 @@
 /** What only operators and witnesses need: making roots, and the takeover by a standby witness. */
 
 export { forEarlierReleases, withTakeover } from '../fleet/entry-successions.ts';
-export { assembleRoot, makeRoot, serialiseRoot } from '../trust/make-root.ts';
 export {
   hasAttested,
   hasReplaced,
-  heartbeatText,
-  type Observation,
-  observe,
-  observedSilence,
-  openHeartbeat,
   type Silence,
   type SilenceState,
   silenceFor,
   silenceText,
-  witnessUrlOf,
 } from '../trust/silence.ts';
 export {
   draftTakeover,
@@ -29,4 +22,3 @@ export {
   takeoverOf,
   witnessIdOf,
 } from '../trust/standby.ts';
-export { policyOf } from '../trust/tlog-policy.ts';

@@ -11,7 +11,7 @@ export {
   type SignedCheckpoint,
   type TreeHead,
 } from '../tlog/checkpoint.ts';
-export { cosign, cosignatureMessage, cosignatureTime } from '../tlog/cosignature.ts';
+export { cosign, cosignatureMessage, cosignatureTime, u64 } from '../tlog/cosignature.ts';
 export {
   type Algorithms,
   cosignSubtree,
@@ -27,23 +27,12 @@ export {
   LEAF_BYTES_MAX,
   leafHash,
   MemoryTree,
+  nodeHash,
   type Subtree,
+  subtreeProof,
   treeRoot,
   verifyConsistency,
   verifyInclusion,
   verifySubtree,
 } from '../tlog/merkle.ts';
-export { formatAddEntries, type MirrorInfo, nextPackage, parseMirrorInfo } from '../tlog/mirror.ts';
 export { formatProof, parseProof } from '../tlog/proof.ts';
-export {
-  encodeEntries,
-  narrowed,
-  newTiles,
-  parseEntries,
-  parseTilePath,
-  TILE_WIDTH,
-  type Tile,
-  tileBytes,
-  tilePath,
-  tileReader,
-} from '../tlog/tile.ts';

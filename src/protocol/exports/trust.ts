@@ -31,20 +31,9 @@ export { type Check, Checklist, type CheckName, type CheckResult, checkNames } f
 export { CHECK_SUMMARIES } from '../trust/check-summaries.ts';
 export { ALLOWANCES, checkCustody, checkTpmCustody, custodiesOf, WAIT_SECONDS } from '../trust/custody.ts';
 export { checkFleetSpread, checkSimulated, type Purpose } from '../trust/entry-checks.ts';
-export { checkPresent, checkValidity, isoTime, type RuleResult } from '../trust/entry-rules.ts';
-export {
-  checkAbsent,
-  checkContinuity,
-  checkKeys,
-  checkPrevious,
-  checkReadmitted,
-  checkRestored,
-  checkSequence,
-  checkSuccessions,
-  isSameRestore,
-} from '../trust/history-rules.ts';
+export { checkPresent, isoTime, type RuleResult, violation } from '../trust/entry-rules.ts';
 export { FRESHNESS_MS } from '../trust/log-checks.ts';
-export { parseRoot, ROOT_BYTES_MAX, type Root, tufKeyId } from '../trust/root.ts';
+export { parseRoot, ROOT_BYTES_MAX, type Root, tufKey, tufKeyId } from '../trust/root.ts';
 export { openRoot, openRoots, verifyNextRoot } from '../trust/root-chain.ts';
 export {
   compareViews,
@@ -58,6 +47,7 @@ export {
 } from '../trust/seen.ts';
 export {
   entryText,
+  isReplacedUnlogged,
   isSignedByNode,
   lastSignedBy,
   linesOf,

@@ -23,8 +23,8 @@
  * tombstone, which members vote for and certify like any other generation, so a deletion cannot race with a
  * registration.
  *
- * `credential` is the passkey, if the registration is of one (passkey-credential.ts), or what contacts.ts,
- * app-secrets.ts or key-history.ts encrypt. In a tombstone it is empty, or the 32-byte id of the fleet to which
+ * `credential` is the passkey, if the registration is of one (passkey-credential.ts), or what contacts.ts
+ * or src/client/attachments encrypt. In a tombstone it is empty, or the 32-byte id of the fleet to which
  * the key moved. This tells the operator of the old fleet how many people are left.
  */
 import { concatBytes, type Id, idToBytes } from '../base/bytes.ts';

@@ -5,7 +5,7 @@
  * with another pinned root is the way out: a pinned root takes precedence over what the client saw, unless
  * that is newer.
  *
- * verdict.ts, the witness and the operator use this. Ceremonies make roots with make-root.ts.
+ * verdict.ts, the witness and the operator use this. Roots are made in src/operator/ceremony.
  */
 import { equalBytes } from '../base/bytes.ts';
 import { fail } from '../base/errors.ts';

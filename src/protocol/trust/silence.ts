@@ -1,32 +1,11 @@
-/** A witness's heartbeat, and what cosigners state when it stops (docs/spec/standby.md, "Silence"). */
+/** What cosigners state when a witness's heartbeat stops (docs/spec/standby.md, "Silence"). */
 import type { Id } from '../base/bytes.ts';
-import { fail } from '../base/errors.ts';
 import { tryVerify } from '../statements/signed.ts';
 import { cosignatureTime } from '../tlog/cosignature.ts';
-import { isSignedBy, parseNote } from '../tlog/note.ts';
+import { parseNote } from '../tlog/note.ts';
 import type { Vkey } from '../tlog/vkey.ts';
 import type { Root } from './root.ts';
-import { openRoot } from './root-chain.ts';
-import { requireStandby, rootKeyId, standbyOf, witnessIdOf } from './standby.ts';
-
-/** The second line of each text in this file is no number, so none passes for a checkpoint. */
-const heartbeatPrefix = (nonce: Id): string => `holdfast/heartbeat/v1\nnonce ${nonce}\n`;
-
-/** What the log's key signs. With the newest root, so that the operator cannot keep one from the cosigners. */
-export const heartbeatText = (nonce: Id, { text }: Root): string => `${heartbeatPrefix(nonce)}${text}\n`;
-
-/** From the name that the witness gave its own key. (Attack: the operator names a relay, and later cuts it.) */
-export const witnessUrlOf = ({ witness }: Root): string => `https://${witness.name.split('/')[0]}`;
-
-/** @returns the root in it. The caller checks whose that is. @throws `not-signed`, `malformed` */
-export function openHeartbeat(text: string, nonce: Id): Root {
-  const note = parseNote(text);
-  const prefix = heartbeatPrefix(nonce);
-  if (!note.text.startsWith(prefix)) fail('not-signed', 'the heartbeat is for another nonce');
-  const root = openRoot(note.text.slice(prefix.length));
-  if (!isSignedBy(note, root.log)) fail('not-signed', 'the log did not sign the heartbeat');
-  return root;
-}
+import { requireStandby, rootKeyId, witnessIdOf } from './standby.ts';
 
 /** This witness of this log gave no heartbeat for so long, and its newest root names this standby. */
 export interface Silence {
@@ -50,7 +29,7 @@ export function silenceFor(root: Root): Silence {
   };
 }
 
-/** What a cosigner signs, with the time. */
+/** What a cosigner signs, with the time. The second line is no number, so it never passes for a checkpoint. */
 export const silenceText = (state: SilenceState, { origin, witness, standby, seconds }: Silence): string =>
   `holdfast/silence/v1\nstate ${state}\norigin ${origin}\nwitness ${witness}\nstandby ${standby}\nseconds ${seconds}\n`;
 
@@ -81,31 +60,4 @@ export function hasAttested(
 ): boolean {
   const times = statements.flatMap((text) => statedAt(text, 'silent', wanted, cosigner) ?? []);
   return times.some((atMs) => nowMs - atMs <= SILENT_VALID_MS) || hasReplaced(cosigner, wanted, statements);
-}
-
-/** What a cosigner knows of a witness that it has heard at least once. */
-export interface Observation {
-  /** From the last heartbeat. */
-  readonly root: Root;
-  readonly silentMs: number;
-}
-
-/**
- * @param heard the root in the witness's heartbeat, if there was one
- * @param watchedMs for how long the cosigner has been watching since its previous poll
- */
-export function observe(
-  before: Observation | undefined,
-  heard: Root | undefined,
-  watchedMs: number,
-): Observation | undefined {
-  // Attack: with a log key that was replaced, bring back the standby of an earlier root.
-  if (heard && heard.version >= (before?.root.version ?? 0)) return { root: heard, silentMs: 0 };
-  return before && { root: before.root, silentMs: before.silentMs + watchedMs };
-}
-
-/** @returns the silence that the cosigner may state now */
-export function observedSilence({ root, silentMs }: Observation): Silence | undefined {
-  const silence = standbyOf(root) && silenceFor(root);
-  return silence && silentMs >= silence.seconds * 1000 ? silence : undefined;
 }

@@ -1,11 +1,5 @@
 /** Asks the TPM of an appliance what it has booted, for a nonce of our own (src/protocol/trust/quote.ts). */
-import {
-  type Attested,
-  firmwaresWaitingFor,
-  isSignedByHost,
-  parseQuote,
-  verifyHost,
-} from '#protocol/attestation';
+import { type Attested, isSignedByHost, parseQuote, verifyHost } from '#protocol/attestation';
 import { HoldfastError, type Id, idFromBytes, type Random } from '#protocol/base';
 import {
   custodyOf,
@@ -16,6 +10,7 @@ import {
   tokensOf,
   type Verify,
 } from '#protocol/formats';
+import { firmwaresWaitingFor } from '../rules/changes.ts';
 import { auditHeld } from './custody.ts';
 import { auditLogin } from './login.ts';
 import { type Finding, finding, type Result } from './report.ts';

@@ -3,7 +3,7 @@
  * their keys.
  */
 
-import { changesOf, describeChange } from '#protocol/attestation';
+import { changesOf } from '#protocol/attestation';
 import { toHex } from '#protocol/base';
 import {
   custodyOf,
@@ -19,6 +19,7 @@ import {
 } from '#protocol/formats';
 import { lastSignedBy } from '#protocol/trust';
 import { openersOf } from './custody.ts';
+import { describeChange } from './describe-change.ts';
 
 /**
  * Describes in words what changed from one entry to the next.

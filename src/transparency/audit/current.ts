@@ -5,10 +5,11 @@
  */
 import type { Id } from '#protocol/base';
 import { tryVerify } from '#protocol/formats';
-import { consistencyProof, tilePath, tileReader } from '#protocol/tlog';
+import { consistencyProof } from '#protocol/tlog';
 import { compareViews, parseBundle, type Seen, signingFleets, type VerifyOptions } from '#protocol/trust';
 import type { Files } from '../evidence/derived.ts';
 import { ABOUT_FILE, parseAbout } from '../evidence/publication.ts';
+import { tilePath, tileReader } from '../tiles/tile.ts';
 import { auditBundle, type BundleAudit } from './bundle.ts';
 import { auditLive, type LiveOptions } from './live.ts';
 import { type LogSource, readWhole } from './log-source.ts';

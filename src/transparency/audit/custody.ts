@@ -1,15 +1,10 @@
 /** Says who can open the tokens of a fleet in which TPMs keep PINs (docs/understand/threat-model.md). */
-import {
-  changeId,
-  changesOf,
-  describeChange,
-  type HeldToken,
-  isPolicyOf,
-  policyDigest,
-} from '#protocol/attestation';
+import { changeId, changesOf, type HeldToken, policyDigest } from '#protocol/attestation';
 import { toBase64url } from '#protocol/base';
 import { type EntryCustody, type EntryFleet, type EntryNode, tokensOf } from '#protocol/formats';
 import { ALLOWANCES, checkTpmCustody, custodiesOf, type Root, WAIT_SECONDS } from '#protocol/trust';
+import { isPolicyOf } from '../rules/changes.ts';
+import { describeChange } from './describe-change.ts';
 import { guessBound } from './guess-bound.ts';
 import { type Finding, finding } from './report.ts';
 

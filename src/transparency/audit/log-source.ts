@@ -4,8 +4,9 @@
  */
 
 import { fromUtf8, HoldfastError, sentence } from '#protocol/base';
-import { openCheckpoint, parseEntries, type SignedCheckpoint, TILE_WIDTH, tilePath } from '#protocol/tlog';
+import { openCheckpoint, type SignedCheckpoint } from '#protocol/tlog';
 import type { Vkey } from '#protocol/trust';
+import { leavesOf, tilePath } from '../tiles/tile.ts';
 import { type Finding, finding } from './report.ts';
 
 /** Where a log's files are read from: an address or a folder. */
@@ -60,10 +61,6 @@ export async function readCheckpoint(source: LogSource, log: Vkey): Promise<Sign
 }
 
 /** Yields all leaves of a tree of this size, in order. @throws `malformed`; `Unreadable` */
-export async function* readLeaves(source: LogSource, size: number): AsyncGenerator<Uint8Array> {
-  for (let first = 0; first < size; first += TILE_WIDTH) {
-    const width = Math.min(TILE_WIDTH, size - first);
-    const path = tilePath({ level: 'entries', index: first / TILE_WIDTH, width });
-    yield* parseEntries(await readWhole(source, path), width);
-  }
+export function readLeaves(source: LogSource, size: number): AsyncGenerator<Uint8Array> {
+  return leavesOf(size, (tile) => readWhole(source, tilePath(tile)));
 }

@@ -7,16 +7,7 @@
 
 import { equalBytes, fromUtf8, idToBytes } from '#protocol/base';
 import type { Verify } from '#protocol/formats';
-import {
-  cosignatureTime,
-  leafHash,
-  MemoryTree,
-  newTiles,
-  type SignedCheckpoint,
-  tileBytes,
-  tilePath,
-  treeRoot,
-} from '#protocol/tlog';
+import { cosignatureTime, leafHash, MemoryTree, type SignedCheckpoint, treeRoot } from '#protocol/tlog';
 import {
   FRESHNESS_MS,
   isoTime,
@@ -27,6 +18,7 @@ import {
   verifyNextRoot,
   viewOf,
 } from '#protocol/trust';
+import { newTiles, tileBytes, tilePath } from '../tiles/tile.ts';
 import {
   errorFinding,
   type LogSource,

@@ -7,21 +7,11 @@
  * An entry may be signed under any root of the chain, but not under an older one than the previous entry.
  */
 
-import { checkFirmwares, checkPolicies } from '#protocol/attestation';
 import { fail, fromUtf8, HoldfastError, sentence } from '#protocol/base';
 import type { FleetEntry, Verify } from '#protocol/formats';
 import {
-  checkAbsent,
-  checkContinuity,
-  checkKeys,
   checkPresent,
-  checkPrevious,
-  checkReadmitted,
-  checkRestored,
-  checkSequence,
   checkSpread,
-  checkSuccessions,
-  checkValidity,
   isSignedByNode,
   parseSignedEntry,
   type Root,
@@ -30,6 +20,18 @@ import {
   type SignedEntry,
   signingFleets,
 } from '#protocol/trust';
+import { checkFirmwares, checkPolicies } from '../rules/changes.ts';
+import {
+  checkAbsent,
+  checkContinuity,
+  checkKeys,
+  checkPrevious,
+  checkReadmitted,
+  checkRestored,
+  checkSequence,
+  checkSuccessions,
+} from '../rules/history.ts';
+import { checkValidity } from '../rules/validity.ts';
 import { changesBetween } from './changes.ts';
 import { errorFinding } from './log-source.ts';
 import { type Finding, finding } from './report.ts';

@@ -1,6 +1,17 @@
-/** A witness's configuration and key file, and what cosigners report of it. */
+/** A witness's configuration, the files that it exchanges with an operator, and what cosigners report of it. */
 
 export type { ConfigFile } from '../witness/config.ts';
 export { makeKeyFile } from '../witness/keys/tls.ts';
+export {
+  makeRequest,
+  type Offer,
+  readOffer,
+  readRequest,
+  readTakeover,
+  requestDigest,
+  rootKey,
+  type Takeover,
+} from '../witness/partner-files.ts';
+export { newestOf, readRoots } from '../witness/root-files.ts';
 export { checkpointsOf } from '../witness/standby/import-log.ts';
 export { askCosigners, statementsIn, summariseReports } from '../witness/standby/reports.ts';

@@ -16,7 +16,7 @@ import {
   port,
   proxies,
   readConfiguration,
-  withProxyCount,
+  withOldKeys,
   word,
 } from '#platform/system';
 import { toId } from '#protocol/base';
@@ -235,7 +235,7 @@ const config = v.strictObject({
 });
 
 export const configSchema = config;
-const readable = withProxyCount(config);
+const readable = withOldKeys(config);
 export type Config = v.Output<typeof readable>;
 export type LogConfig = NonNullable<Config['log']>;
 /** The configuration as it is written. */

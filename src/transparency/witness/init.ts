@@ -4,12 +4,12 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { readPin, resolveLocation, SOFTHSM_MODULE } from '#hsm/config';
 import { RemoteToken } from '#hsm/provisioning';
-import { readOffer } from '#platform/deployment';
 import { writeAtomically } from '#platform/system';
 import { fail } from '#protocol/base';
 import { rootKeyId } from '#protocol/publishing';
 import { parseVkey } from '#protocol/trust';
 import type { ConfigFile } from './config.ts';
+import { readOffer } from './partner-files.ts';
 
 export interface InitOptions {
   readonly url: string;

@@ -5,7 +5,6 @@
  */
 import { dirname, join } from 'node:path';
 import type { PinOptions } from '#hsm/config';
-import type { Request, Takeover } from '#platform/deployment';
 import { readJson, writeAtomically } from '#platform/system';
 import { equalBytes, fail, jsonText, systemClock } from '#protocol/base';
 import { draftTakeover, hasWitness, signAsWitness, standbyOf, witnessIdOf } from '#protocol/publishing';
@@ -25,6 +24,7 @@ import { Files } from './files.ts';
 import { lockDataFolder } from './folder-lock.ts';
 import { withRootKey } from './keys/root.ts';
 import { isStandingBy, newestRootOf } from './log/roots.ts';
+import type { Request, Takeover } from './partner-files.ts';
 import { readMarkedKeys } from './setup.ts';
 import { followRoot, watchOf } from './standby/follow.ts';
 import { importLog, requireReplaced } from './standby/import-log.ts';

@@ -5,11 +5,16 @@ import { concatBytes } from '../../../src/protocol/base/bytes.ts';
 import { fail } from '../../../src/protocol/base/errors.ts';
 import { checkpointText, parseCheckpoint } from '../../../src/protocol/tlog/checkpoint.ts';
 import { verifySubtree } from '../../../src/protocol/tlog/merkle.ts';
-import { parseMirrorInfo } from '../../../src/protocol/tlog/mirror.ts';
 import { formatNote, parseNote } from '../../../src/protocol/tlog/note.ts';
 import { formatProof, parseProof } from '../../../src/protocol/tlog/proof.ts';
-import { encodeEntries, parseEntries, parseTilePath, tilePath } from '../../../src/protocol/tlog/tile.ts';
 import { parseVkey } from '../../../src/protocol/tlog/vkey.ts';
+import { parseMirrorInfo } from '../../../src/transparency/tiles/mirror.ts';
+import {
+  encodeEntries,
+  parseEntries,
+  parseTilePath,
+  tilePath,
+} from '../../../src/transparency/tiles/tile.ts';
 import {
   formatAddCheckpoint,
   parseAddCheckpoint,

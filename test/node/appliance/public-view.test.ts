@@ -9,12 +9,12 @@ import { type FleetEntry, parseEntry } from '../../../src/protocol/fleet/entry.t
 import { isAbsent, replacementsOf } from '../../../src/protocol/fleet/tokens.ts';
 import { verifyP256 } from '../../../src/protocol/registration/unlock.ts';
 import { changeId, changeIdsIn } from '../../../src/protocol/trust/changes.ts';
-import { checkSuccessions } from '../../../src/protocol/trust/history-rules.ts';
 import { openRoot } from '../../../src/protocol/trust/root-chain.ts';
 import { auditImage } from '../../../src/transparency/audit/attestation.ts';
 import { auditBundle } from '../../../src/transparency/audit/bundle.ts';
 import { auditCustody } from '../../../src/transparency/audit/custody.ts';
 import { guessBound } from '../../../src/transparency/audit/guess-bound.ts';
+import { checkSuccessions } from '../../../src/transparency/rules/history.ts';
 import { approve, withdraw } from '../../../src/transparency/witness/admission/approvals.ts';
 import { evaluatePolicy } from '../../../src/transparency/witness/admission/policy.ts';
 import { Files } from '../../../src/transparency/witness/files.ts';

@@ -6,8 +6,9 @@ import { firstState } from '../../../src/node/appliance/custody/first-state.ts';
 import { decodeState, encodeState } from '../../../src/node/appliance/custody/origin.ts';
 import { systemRandom } from '../../../src/protocol/exports/base.ts';
 import { hash } from '../../../src/protocol/statements/signed.ts';
-import { checkChanges, checkFirmwares, policyDigest } from '../../../src/protocol/trust/changes.ts';
+import { policyDigest } from '../../../src/protocol/trust/changes.ts';
 import { WAIT_SECONDS } from '../../../src/protocol/trust/custody.ts';
+import { checkChanges, checkFirmwares } from '../../../src/transparency/rules/changes.ts';
 import { noteKey } from '../../protocol/tlog/keys.ts';
 import {
   FIRST,

@@ -3,9 +3,9 @@ import './model/faults.ts';
 import { expect, test } from 'vitest';
 import { requireKnownWithdrawals } from '../../../src/node/core/fleet/entry-check.ts';
 import { type FleetEntry, parseEntry } from '../../../src/protocol/fleet/entry.ts';
-import { checkChanges } from '../../../src/protocol/trust/changes.ts';
-import { checkKeys, checkSuccessions } from '../../../src/protocol/trust/history-rules.ts';
 import { guessBound } from '../../../src/transparency/audit/guess-bound.ts';
+import { checkChanges } from '../../../src/transparency/rules/changes.ts';
+import { checkKeys, checkSuccessions } from '../../../src/transparency/rules/history.ts';
 import { ModelFleet, offerSpare, spareChange } from './model/fleet.ts';
 
 const without = ({ line }: FleetEntry, member: string): FleetEntry =>

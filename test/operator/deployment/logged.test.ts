@@ -33,9 +33,9 @@ import { rootCeremony } from '../../../src/operator/deployment/logged/root-cerem
 import { readDeployment } from '../../../src/operator/deployment/read.ts';
 import { readRelease } from '../../../src/operator/deployment/release.ts';
 import { plannedOf } from '../../../src/operator/publish/open-context.ts';
-import { readRoots } from '../../../src/platform/files/roots.ts';
 import { spkiOf } from '../../../src/platform/x509.ts';
 import { readConfig } from '../../../src/transparency/witness/config.ts';
+import { readRoots } from '../../../src/transparency/witness/root-files.ts';
 import { MAIN, ran } from '../../cli/holdfast.ts';
 import { FACTS, layOut } from '../../node/release/small.ts';
 import { aKey, exampleParameters, ScriptedPrompter } from '../ceremony/prompter.ts';

@@ -7,9 +7,9 @@ import type { Deployment } from '../../../src/operator/deployment/deployment.ts'
 import type { History } from '../../../src/operator/deployment/history.ts';
 import { checkStandby } from '../../../src/operator/doctor/standby.ts';
 import { writeAtomically } from '../../../src/platform/files/atomic-write.ts';
-import { OFFER } from '../../../src/platform/files/partner-files.ts';
 import { toBase64url } from '../../../src/protocol/base/bytes.ts';
 import { rootKeyId } from '../../../src/protocol/trust/standby.ts';
+import { OFFER } from '../../../src/transparency/witness/partner-files.ts';
 import { ROOT_KEYS, STANDBY, standbyRoot } from '../../protocol/trust/standby-world.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-doctor-'));

@@ -1,6 +1,7 @@
 import { createCipheriv, createDecipheriv, createECDH } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { nativeArgon2id } from '../../../src/client/node/index.ts';
+import { normalisePasscode } from '../../../src/client/passcode/passcode.ts';
 import { concatBytes } from '../../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
@@ -10,7 +11,6 @@ import { type Fleet, makeFleet } from '../../../src/protocol/fleet/fleet.ts';
 import { checkIn, elementIn } from '../../../src/protocol/oprf/element.ts';
 import { evaluate } from '../../../src/protocol/oprf/oprf.ts';
 import { KDF_MIN } from '../../../src/protocol/registration/kdf.ts';
-import { normalisePasscode } from '../../../src/protocol/registration/passcode.ts';
 import {
   coreOf,
   parseRegistration,

@@ -1,11 +1,11 @@
 import { createCipheriv, createDecipheriv, createECDH } from 'node:crypto';
 import { expect, test } from 'vitest';
+import { normalisePasscode } from '../../../src/client/passcode/passcode.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import { blind, evaluate, finalize } from '../../../src/protocol/oprf/oprf.ts';
 import { combineElements } from '../../../src/protocol/oprf/sharing.ts';
 import { deal, sealAll } from '../../../src/protocol/registration/deal.ts';
-import { normalisePasscode } from '../../../src/protocol/registration/passcode.ts';
 import { publicKeyOf } from '../../../src/protocol/registration/unlock.ts';
 import { refused } from '../../refusal.ts';
 

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
+import { passcodeInputs, passcodeSalt } from '../../../src/client/passcode/encoding.ts';
+import { choosePasscode, normalisePasscode } from '../../../src/client/passcode/passcode.ts';
 import { fromUtf8, utf8 } from '../../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
-import { choosePasscode, normalisePasscode } from '../../../src/protocol/registration/passcode.ts';
-import { passcodeInputs, passcodeSalt } from '../../../src/protocol/registration/passcode-encoding.ts';
 import type { Registration } from '../../../src/protocol/registration/registration.ts';
 
 const LATIN1 = Buffer.from('Grüße aus Köln\r\n', 'latin1');

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { choosePasscode, normalisePasscode } from '../../../src/protocol/registration/passcode.ts';
+import { choosePasscode, normalisePasscode } from '../../../src/client/passcode/passcode.ts';
 import { refused } from '../../refusal.ts';
 
 const text = (typed: string) => new TextDecoder().decode(normalisePasscode(typed).reveal());

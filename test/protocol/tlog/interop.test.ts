@@ -24,8 +24,8 @@ import {
   verifyInclusion,
 } from '../../../src/protocol/tlog/merkle.ts';
 import { formatNote, isSignedBy, parseNote, signNote } from '../../../src/protocol/tlog/note.ts';
-import { newTiles, tileBytes, tilePath, tileReader } from '../../../src/protocol/tlog/tile.ts';
 import { parseVkey } from '../../../src/protocol/tlog/vkey.ts';
+import { newTiles, tileBytes, tilePath, tileReader } from '../../../src/transparency/tiles/tile.ts';
 import { cosignatureKey, noteKey } from './keys.ts';
 
 /**

@@ -28,7 +28,7 @@ import {
   tileBytes,
   tilePath,
   tileReader,
-} from '../../../src/protocol/tlog/tile.ts';
+} from '../../../src/transparency/tiles/tile.ts';
 import { refusalOf } from '../../refusal.ts';
 
 /** The eight leaves with which implementations of RFC 6962 are tested, and the roots of their prefixes. */

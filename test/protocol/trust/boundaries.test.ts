@@ -13,12 +13,12 @@ import {
   checkValidNow,
 } from '../../../src/protocol/trust/entry-checks.ts';
 import { checkPresent } from '../../../src/protocol/trust/entry-rules.ts';
-import { checkAbsent } from '../../../src/protocol/trust/history-rules.ts';
 import { checkFreshness, type Included } from '../../../src/protocol/trust/log-checks.ts';
 import { openRoots } from '../../../src/protocol/trust/root-chain.ts';
 import { findSplit, type Seen } from '../../../src/protocol/trust/seen.ts';
 import { requireTrusted } from '../../../src/protocol/trust/verdict.ts';
 import { verifyBundle } from '../../../src/protocol/trust/verify.ts';
+import { checkAbsent } from '../../../src/transparency/rules/history.ts';
 import { refused } from '../../refusal.ts';
 import { DAY_MS, goodFleet, NOW_MS, World, without } from './world.ts';
 

@@ -6,7 +6,6 @@ import { ALGORITHMS } from '../../../src/protocol/tlog/cosignature.ts';
 import { consistencyProof, treeRoot } from '../../../src/protocol/tlog/merkle.ts';
 import { isNewer, rankOf } from '../../../src/protocol/trust/bundle-rank.ts';
 import { checkNodeSignatures } from '../../../src/protocol/trust/entry-checks.ts';
-import { checkReadmitted, checkSuccessions } from '../../../src/protocol/trust/history-rules.ts';
 import {
   checkCosignature,
   checkInclusion,
@@ -19,6 +18,7 @@ import { compareViews, parseSeen, type Seen } from '../../../src/protocol/trust/
 import { lastSignedBy } from '../../../src/protocol/trust/signed-entry.ts';
 import { sharedOrganisation, spreadViolation } from '../../../src/protocol/trust/spread.ts';
 import { requireTrusted, type Verdict } from '../../../src/protocol/trust/verdict.ts';
+import { checkReadmitted, checkSuccessions } from '../../../src/transparency/rules/history.ts';
 import { refused } from '../../refusal.ts';
 import { type BundleFaults, DAY_MS, goodFleet, NOW_MS, World } from './world.ts';
 

@@ -3,15 +3,16 @@ import { describe, expect, test } from 'vitest';
 import { fromBase64url, type Id, NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { type FleetEntry, makeEntry } from '../../../src/protocol/fleet/entry.ts';
 import { makeFleet } from '../../../src/protocol/fleet/fleet.ts';
-import { checkValidity, isoTime } from '../../../src/protocol/trust/entry-rules.ts';
+import { isoTime } from '../../../src/protocol/trust/entry-rules.ts';
+import { checkSpread } from '../../../src/protocol/trust/spread.ts';
 import {
   checkContinuity,
   checkKeys,
   checkPrevious,
   checkReadmitted,
   checkSequence,
-} from '../../../src/protocol/trust/history-rules.ts';
-import { checkSpread } from '../../../src/protocol/trust/spread.ts';
+} from '../../../src/transparency/rules/history.ts';
+import { checkValidity } from '../../../src/transparency/rules/validity.ts';
 import { DAY_MS, goodFleet, NAMESPACE, NOW_MS } from './world.ts';
 
 type Value = Parameters<typeof makeEntry>[0];

@@ -1,6 +1,7 @@
 /** A deployment whose witness has one root key and a standby, with three cosigners. */
+
+import { makeRoot, type RootPlan, serialiseRoot } from '../../../src/operator/ceremony/plans/make-root.ts';
 import { toBase64url } from '../../../src/protocol/base/bytes.ts';
-import { makeRoot, type RootPlan, serialiseRoot } from '../../../src/protocol/trust/make-root.ts';
 import { parseRoot, type Root, tufKeyId } from '../../../src/protocol/trust/root.ts';
 import { openRoot } from '../../../src/protocol/trust/root-chain.ts';
 import { type Standby, signAsWitness } from '../../../src/protocol/trust/standby.ts';

@@ -12,6 +12,7 @@
  */
 import { ed25519 } from '@noble/curves/ed25519.js';
 import { sha256 } from '@noble/hashes/sha2.js';
+import { assembleRoot, makeRoot, type RootPlan } from '../../../src/operator/ceremony/plans/make-root.ts';
 import { verifyEd25519WithOpenSsl } from '../../../src/platform/openssl/ed25519.ts';
 import { type Id, NO_ID, toHex, utf8 } from '../../../src/protocol/base/bytes.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
@@ -29,7 +30,6 @@ import { formatNote, type NoteSignature, signNote } from '../../../src/protocol/
 import { formatProof } from '../../../src/protocol/tlog/proof.ts';
 import { type Bundle, makeBundle } from '../../../src/protocol/trust/bundle.ts';
 import { isoTime } from '../../../src/protocol/trust/entry-rules.ts';
-import { assembleRoot, makeRoot, type RootPlan } from '../../../src/protocol/trust/make-root.ts';
 import { openRoot } from '../../../src/protocol/trust/root-chain.ts';
 import {
   entryText,

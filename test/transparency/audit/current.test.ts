@@ -10,7 +10,6 @@ import { nodeStatement } from '../../../src/protocol/codec/bundle-api.ts';
 import { encodeText } from '../../../src/protocol/codec/json.ts';
 import { verifyP256 } from '../../../src/protocol/registration/unlock.ts';
 import { encodeMessage } from '../../../src/protocol/statements/message.ts';
-import { parseTilePath, tileBytes } from '../../../src/protocol/tlog/tile.ts';
 import type { Bundle } from '../../../src/protocol/trust/bundle.ts';
 import { checkNames } from '../../../src/protocol/trust/check.ts';
 import { parseSignedEntry } from '../../../src/protocol/trust/signed-entry.ts';
@@ -18,6 +17,7 @@ import { auditCurrent, auditGiven } from '../../../src/transparency/audit/curren
 import { failureOf } from '../../../src/transparency/audit/failures.ts';
 import type { LogSource } from '../../../src/transparency/audit/log-source.ts';
 import { finding, reportOf } from '../../../src/transparency/audit/report.ts';
+import { parseTilePath, tileBytes } from '../../../src/transparency/tiles/tile.ts';
 import { noteKey } from '../../protocol/tlog/keys.ts';
 import { DAY_MS, goodFleet, NOW_MS, signAsNode, World } from '../../protocol/trust/world.ts';
 

@@ -4,8 +4,14 @@
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { encodeEntries, newTiles, TILE_WIDTH, tileBytes, tilePath } from '../../../src/protocol/tlog/tile.ts';
 import { isoTime } from '../../../src/protocol/trust/entry-rules.ts';
+import {
+  encodeEntries,
+  newTiles,
+  TILE_WIDTH,
+  tileBytes,
+  tilePath,
+} from '../../../src/transparency/tiles/tile.ts';
 import { type BundleFaults, DAY_MS, type EntrySigners, World } from '../../protocol/trust/world.ts';
 
 /** The commands use the machine's clock. */

@@ -4,7 +4,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { containsKey } from '../../../src/platform/attested-key.ts';
 import { NO_ID, utf8 } from '../../../src/protocol/base/bytes.ts';
 import { decodePoint, encodeUncompressed } from '../../../src/protocol/oprf/point.ts';
 import { verifyP256 } from '../../../src/protocol/registration/unlock.ts';
@@ -13,6 +12,7 @@ import { isoTime } from '../../../src/protocol/trust/entry-rules.ts';
 import { openRoot } from '../../../src/protocol/trust/root-chain.ts';
 import type { SignedEntry } from '../../../src/protocol/trust/signed-entry.ts';
 import { readCertificates } from '../../../src/transparency/witness/admission/attestation.ts';
+import { containsKey } from '../../../src/transparency/witness/admission/attested-key.ts';
 import { type Fetched, filesOf } from '../../../src/transparency/witness/admission/evidence.ts';
 import {
   evaluatePolicy,

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { utf8 } from '../../../src/protocol/base/bytes.ts';
 import { leafHash, MemoryTree } from '../../../src/protocol/tlog/merkle.ts';
-import { type Tile, tilePath } from '../../../src/protocol/tlog/tile.ts';
+import { type Tile, tilePath } from '../../../src/transparency/tiles/tile.ts';
 import { Files } from '../../../src/transparency/witness/files.ts';
 import {
   PUBLIC,

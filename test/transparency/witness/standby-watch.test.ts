@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { formatNote, signNote } from '../../../src/protocol/tlog/note.ts';
-import { heartbeatText, observe, openHeartbeat } from '../../../src/protocol/trust/silence.ts';
 import { takeoverOf } from '../../../src/protocol/trust/standby.ts';
+import { heartbeatText, observe, openHeartbeat } from '../../../src/transparency/rules/heartbeat.ts';
 import { followRoot } from '../../../src/transparency/witness/standby/follow.ts';
 import { Watcher } from '../../../src/transparency/witness/standby/watcher.ts';
 import { noteKey } from '../../protocol/tlog/keys.ts';

@@ -8,11 +8,21 @@
  */
 
 import { configuredLocation, locationAt } from '#hsm/config';
-import { count, daemonKeys, documented, ms, port, proxies, readConfiguration, word } from '#platform/system';
+import {
+  count,
+  daemonKeys,
+  documented,
+  ms,
+  port,
+  proxies,
+  readConfiguration,
+  withOldKeys,
+  word,
+} from '#platform/system';
 import * as v from '#protocol/schema';
 import { FRESHNESS_MS } from '#protocol/trust';
 import { DEFAULT_LOCK_DELAY_MS, DEFAULT_TIMING } from '../time.ts';
-import { withOldNodeKeys } from './old-config.ts';
+import { OLD_KEYS } from './old-config.ts';
 import { tenants } from './tenants.ts';
 
 const DENY = 'deny service at this node';
@@ -267,7 +277,7 @@ const config = v.strictObject({
 });
 
 export const configSchema = config;
-const readable = withOldNodeKeys(config);
+const readable = withOldKeys(config, OLD_KEYS);
 export type Config = v.Output<typeof readable>;
 /** The configuration as the operator writes it. */
 export type ConfigFile = v.Input<typeof config>;

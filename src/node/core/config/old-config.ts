@@ -1,16 +1,6 @@
 /** The keys that a node's configuration had in earlier releases. */
-import {
-  isObject,
-  type Json,
-  type Listening,
-  type Path,
-  type Refuse,
-  type Translated,
-  translating,
-  type WithProxyCount,
-  withProxyCount,
-} from '#platform/system';
-import type * as v from '#protocol/schema';
+import type { Translation } from '#platform/system';
+import { isObject } from '#platform/system';
 
 /** The longest that today's schema allows. Release 0.1 took access tokens of any lifetime. */
 const PASS_LIFE_MAX_MS = 30 * 86_400_000;
@@ -18,7 +8,7 @@ const PASS_LIFE_MAX_MS = 30 * 86_400_000;
 const CATCH_UP_INTERVAL_MAX_MS = 20_000;
 
 /** `passes` and `guessDelaysMs` describe a node's only tenant. */
-function singleTenant(json: Json, refuse: Refuse): Translated {
+const singleTenant: Translation = (json, refuse) => {
   const { passes, guessDelaysMs, ...rest } = json;
   if (passes === undefined && guessDelaysMs === undefined) return { json };
   if (rest.tenants !== undefined)
@@ -32,17 +22,17 @@ function singleTenant(json: Json, refuse: Refuse): Translated {
   }
   const { tenant: name, ...service } = passes;
   const tenant = { name, accountServices: [{ passLifeMaxMs: PASS_LIFE_MAX_MS, ...service }], guessDelaysMs };
-  const pathOf = (path: Path): Path => {
+  const pathOf = (path: readonly unknown[]) => {
     const [top, , key, ...below] = path;
     if (top !== 'tenants') return path;
     if (key === 'guessDelaysMs') return [key, ...below];
     return key === 'name' ? ['passes', 'tenant'] : ['passes', ...below.slice(1)];
   };
   return { json: { ...rest, tenants: [tenant] }, pathOf };
-}
+};
 
 /** The people in `tenants[].keys` had both rights that now have a list each. */
-function tenantKeys(json: Json, refuse: Refuse): Translated {
+const tenantKeys: Translation = (json, refuse) => {
   if (!Array.isArray(json.tenants)) return { json };
   const translated = new Set<unknown>();
   const tenants = json.tenants.map((tenant: unknown, index) => {
@@ -56,14 +46,14 @@ function tenantKeys(json: Json, refuse: Refuse): Translated {
     translated.add(index);
     return { ...rest, supportKeys: keys, erasureKeys: keys };
   });
-  const pathOf = (path: Path): Path =>
+  const pathOf = (path: readonly unknown[]) =>
     path[0] === 'tenants' && translated.has(path[1])
       ? path.map((key) => (key === 'supportKeys' || key === 'erasureKeys' ? 'keys' : key))
       : path;
   return { json: { ...json, tenants }, pathOf };
-}
+};
 
-function longCatchUpInterval(json: Json): Translated {
+const longCatchUpInterval: Translation = (json) => {
   const { timing } = json;
   if (!isObject(timing) || typeof timing.catchUpIntervalMs !== 'number') return { json };
   return {
@@ -72,8 +62,6 @@ function longCatchUpInterval(json: Json): Translated {
       timing: { ...timing, catchUpIntervalMs: Math.min(timing.catchUpIntervalMs, CATCH_UP_INTERVAL_MAX_MS) },
     },
   };
-}
+};
 
-export function withOldNodeKeys<T extends Listening>(schema: v.Schema<T>): v.Schema<WithProxyCount<T>> {
-  return withProxyCount([singleTenant, tenantKeys, longCatchUpInterval].reduce(translating<T>, schema));
-}
+export const OLD_KEYS: readonly Translation[] = [singleTenant, tenantKeys, longCatchUpInterval];

@@ -5,7 +5,6 @@
 
 import { fastVerify, verifyMlDsa44 } from '#platform/openssl';
 import { readJsonLine } from '#platform/system';
-import type { ServedBundle } from '#protocol/api';
 import { fail, type Id } from '#protocol/base';
 import { type FleetEntry, requireKnown, type Verify } from '#protocol/formats';
 import type { Algorithms } from '#protocol/tlog';
@@ -108,4 +107,15 @@ export function publicationPolicy({ transparency }: Config): PublicationPolicy |
     );
   }
   return { root, thirdParties, freshnessMs, verify: fastVerify() };
+}
+
+/** The bundle that a node serves. */
+export interface ServedBundle {
+  readonly text: string;
+  /** SHA-256 of the text. */
+  readonly digest: Id;
+  /**
+   * Clients register new keys with this bundle until this time. They can still recover with it afterwards.
+   */
+  readonly freshUntilMs: number;
 }

@@ -9,12 +9,13 @@
 
 import type { Token } from '#hsm/token';
 import { oneAtATime } from '#platform/system';
-import type { Candidate, ServedBundle } from '#protocol/api';
+import type { Candidate } from '#protocol/api';
 import { type Clock, fail, type Id, NO_ID } from '#protocol/base';
 import { encodeMessage, type FleetEntry, requireKnown, type Signed, withChain } from '#protocol/formats';
 import { isNewer, nodeStatement, openRoots, parseSignedEntry, releaseSigners } from '#protocol/trust';
 import { messageOf } from '../log.ts';
 import type { Store } from '../store/store.ts';
+import type { ServedBundle } from './bundle-check.ts';
 import { type CheckedBundle, checkBundle, type PublicationPolicy } from './bundle-check.ts';
 import {
   type OwnDescription,

@@ -9,10 +9,11 @@
  * ends within the limits of the configuration.
  */
 
-import type { Candidate, ServedBundle } from '#protocol/api';
+import type { Candidate } from '#protocol/api';
 import type { Id } from '#protocol/base';
 import type { Fleet, Signed } from '#protocol/formats';
 import type { WithdrawalVotes } from '#protocol/votes';
+import type { ServedBundle } from '../../core/fleet/bundle-check.ts';
 import type { CoordinatorPort, MemberPort, ShareCounts } from '../../core/member/ports.ts';
 import type { MemberHealth } from '../../core/ports.ts';
 

@@ -7,7 +7,6 @@
 import { join } from 'node:path';
 import { location } from '#hsm/config';
 import { fromBase64url, HoldfastError, toBase64url } from '#protocol/base';
-import { makeRoot, serialiseRoot } from '#protocol/publishing';
 import * as v from '#protocol/schema';
 import { parseRoot, type Root, SPREADS, tufKeyId, type Vkey, verifyNextRoot } from '#protocol/trust';
 import {
@@ -32,6 +31,7 @@ import {
 } from '../steps/sign-root.ts';
 import { signingKeyOf, signingKeyStepId } from '../steps/signing-token.ts';
 import { type CeremonyKind, locationsOf, namesIn } from './kind.ts';
+import { makeRoot, serialiseRoot } from './make-root.ts';
 import { asFacts, longVkey, parametersParser, shortText } from './parameters.ts';
 import { nextRootTemplate } from './templates.ts';
 

@@ -3,11 +3,12 @@
  * log and sign roots, and signs the first root. The witness is not in the room: it adds its signature later
  * (src/transparency/witness/join.ts). `holdfast deploy root` takes the parameters from the deployment file.
  */
-import { rootKey } from '#platform/deployment';
+
 import { fromBase64url } from '#protocol/base';
-import { makeRoot, serialiseRoot, standbySchema } from '#protocol/publishing';
+import { standbySchema } from '#protocol/publishing';
 import * as v from '#protocol/schema';
 import { SPREADS, tufKeyId } from '#protocol/trust';
+import { rootKey } from '#transparency/witness';
 import {
   ageRecipient,
   attendedParameters,
@@ -32,6 +33,7 @@ import {
 } from '../steps/sign-root.ts';
 import { machinePinStep, signingKeyOf, signingKeySteps } from '../steps/signing-token.ts';
 import { type CeremonyKind, locationsOf, type NamedToken, namesIn } from './kind.ts';
+import { makeRoot, serialiseRoot } from './make-root.ts';
 import { asFacts, longVkey, parametersParser, shortText } from './parameters.ts';
 import { type KeyedToken, purposeOf, vkeyOf } from './release-signing-parameters.ts';
 

@@ -6,7 +6,6 @@
  */
 
 import { location } from '#hsm/config';
-import { assembleRoot, makeRoot } from '#protocol/publishing';
 import * as v from '#protocol/schema';
 import { parseVkey, SPREADS } from '#protocol/trust';
 import {
@@ -31,6 +30,7 @@ import {
 } from '../steps/sign-root.ts';
 import { signingKeyOf, signingKeySteps } from '../steps/signing-token.ts';
 import { type CeremonyKind, locationsOf, namesIn } from './kind.ts';
+import { assembleRoot, makeRoot } from './make-root.ts';
 import { asFacts, longVkey, parametersParser, shortText } from './parameters.ts';
 import { rootKeysTemplate } from './templates.ts';
 

@@ -19,7 +19,7 @@ import {
   signMessage,
   signWithUnlock,
 } from '#protocol/formats';
-import { makeRoot, serialiseRoot } from '#protocol/publishing';
+import { makeRoot, serialiseRoot } from './make-root.ts';
 import { FILL_IN } from './parameters.ts';
 
 export interface TemplateOptions {

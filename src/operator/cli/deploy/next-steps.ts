@@ -2,10 +2,10 @@
 
 import { existsSync } from 'node:fs';
 import { relative } from 'node:path';
-import { readRequest, requestDigest } from '#platform/deployment';
 import { print } from '#platform/output';
 import { rootKeyId, standbyOf } from '#protocol/publishing';
 import { parseRoot } from '#protocol/trust';
+import { readRequest, requestDigest } from '#transparency/witness';
 import type { Deployment, Site } from '../../deployment/deployment.ts';
 import { formerCustodians } from '../../deployment/former-custodians.ts';
 import type { History } from '../../deployment/history.ts';

@@ -1,14 +1,14 @@
 /** The generated files of a logged deployment: the request to the partners, and the folder `operator`. */
+
 import { X509Certificate } from 'node:crypto';
 import { existsSync, globSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { basename, join, relative, resolve } from 'node:path';
-import { REQUEST, type Request, STANDBY_REQUEST } from '#platform/deployment';
 import { spkiDigest } from '#platform/server';
 import { readText } from '#platform/system';
 import { changesOf, IMAGE_SOURCES, imageEvidence, type Proposal } from '#protocol/attestation';
 import { fail, type Id, jsonText, toId } from '#protocol/base';
-import { standbyOf } from '#protocol/publishing';
+import { makeRequest } from '#transparency/witness';
 import { IMAGE } from '../../appliance/build.ts';
 import { TRANSCRIPT_FILE } from '../../ceremony/run/run.ts';
 import { type OperatorConfig, VALID_DAYS_MAX } from '../../config.ts';
@@ -39,13 +39,11 @@ export function loggedFiles(deployment: Deployment, history: History, release: R
   if (root === undefined) return {};
   const { witness, thirdParties } = readPartners(deployment);
   const takeover = takeoverFor(deployment, root);
-  const request: Request = {
-    type: takeover || standbyOf(root) ? STANDBY_REQUEST : REQUEST,
-    root: root.text,
+  const request = makeRequest(root, {
     client: spkiDigest(new X509Certificate(readText(deployment.at(`${OPERATOR}/tls.pem`)))),
     thirdParties: thirdParties.map(({ type: _, log: __, ...cosigner }) => cosigner),
     ...(takeover && { takeover }),
-  };
+  });
   const place = history.locationOf(LOGGED_ROLES.publishing[1]);
   return {
     [REQUEST_FILE]: jsonText(request),

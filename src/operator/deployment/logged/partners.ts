@@ -1,7 +1,8 @@
 /** The witness, its standby and the cosigners of a logged deployment, from the offers that they sent. */
-import { type Offer, readOffer } from '#platform/deployment';
+
 import { fail } from '#protocol/base';
 import { parseVkey } from '#protocol/trust';
+import { type Offer, readOffer } from '#transparency/witness';
 import type { Deployment } from '../deployment.ts';
 
 export type Logged = NonNullable<Deployment['logged']>;

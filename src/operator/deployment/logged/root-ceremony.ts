@@ -2,9 +2,10 @@
 
 import { equalBytes, fail, fromBase64url, isoSeconds } from '#protocol/base';
 import type { EntryFleet } from '#protocol/formats';
-import { isTakeoverOf, makeRoot, serialiseRoot, takeoverOf } from '#protocol/publishing';
+import { isTakeoverOf, takeoverOf } from '#protocol/publishing';
 import { checkTpmCustody, type Root, type Spread, spreadViolation } from '#protocol/trust';
 import type { NamedToken } from '../../ceremony/plans/kind.ts';
+import { makeRoot, serialiseRoot } from '../../ceremony/plans/make-root.ts';
 import { type FirstRoot, OPERATOR_KEYS } from '../../ceremony/plans/operator-keys.ts';
 import { checkAttested } from '../../publish/attestations.ts';
 import { nextEntry } from '../../publish/draft.ts';

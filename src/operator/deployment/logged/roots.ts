@@ -3,11 +3,11 @@
  * those that both have signed are in the folder `roots`.
  */
 import { existsSync } from 'node:fs';
-import { readRoots } from '#platform/deployment';
 import { writeAtomically } from '#platform/system';
 import { equalBytes, fail, fromUtf8 } from '#protocol/base';
 import { standbyOf, takeoverOf } from '#protocol/publishing';
 import { openRoot, parseRoot, type Root, verifyNextRoot } from '#protocol/trust';
+import { readRoots } from '#transparency/witness';
 import { ROOT_FILE } from '../../ceremony/steps/sign-root.ts';
 import { Web } from '../../clients/https.ts';
 import type { Deployment } from '../deployment.ts';

@@ -3,9 +3,9 @@
  *
  *   roots/<version>.takeover.json   for the root that is a takeover: the cosigners' statements, and the log
  */
+
 import { existsSync } from 'node:fs';
-import { type Takeover, takeoverSchema } from '#platform/deployment';
-import { readConfiguration, writeAtomically } from '#platform/system';
+import { writeAtomically } from '#platform/system';
 import { fail, jsonText } from '#protocol/base';
 import {
   hasAttested,
@@ -16,7 +16,14 @@ import {
   standbyOf,
 } from '#protocol/publishing';
 import { formatNote, type Root } from '#protocol/trust';
-import { askCosigners, checkpointsOf, statementsIn, summariseReports } from '#transparency/witness';
+import type { Takeover } from '#transparency/witness';
+import {
+  askCosigners,
+  checkpointsOf,
+  readTakeover,
+  statementsIn,
+  summariseReports,
+} from '#transparency/witness';
 import { rebuildLog } from '../../publish/rebuild-log.ts';
 import { OperatorState } from '../../publish/state.ts';
 import type { Deployment } from '../deployment.ts';
@@ -29,7 +36,7 @@ const fileAfter = ({ at }: Deployment, before: Root): string =>
 
 function savedAfter(deployment: Deployment, before: Root): Takeover | undefined {
   const file = fileAfter(deployment, before);
-  return existsSync(file) ? readConfiguration(file, takeoverSchema).value : undefined;
+  return existsSync(file) ? readTakeover(file) : undefined;
 }
 
 /** The last root whose standby is the witness in the deployment file. */

@@ -3,9 +3,9 @@
 import type { KeySpec } from '#hsm/config';
 import type { RemoteToken } from '#hsm/provisioning';
 import { fromBase64url } from '#protocol/base';
-import { assembleRoot, makeRoot } from '#protocol/publishing';
 import { COSIGNATURE_KEY, makeVkey, NOTE_KEY, type Vkey } from '#protocol/trust';
 import type { DevelopmentParameters } from '../../ceremony/plans/development-parameters.ts';
+import { assembleRoot, makeRoot } from '../../ceremony/plans/make-root.ts';
 import { OPERATOR_KEY, RELEASE_KEY } from '../../keys.ts';
 
 const ROOT_KEYS: readonly KeySpec[] = [1, 2].map((i) => ({ label: `holdfast-root-${i}`, kind: 'ed25519' }));

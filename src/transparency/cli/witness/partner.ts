@@ -6,7 +6,6 @@ import { dirname, join, resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import { useFilesBeside } from '#hsm/config';
 import { requestCertificate } from '#hsm/provisioning';
-import { OFFER, type Offer, readRequest, requestDigest } from '#platform/deployment';
 import { print, say, stderrLogger } from '#platform/output';
 import { confirmed, Stopped } from '#platform/prompts';
 import { readConfiguredFile } from '#platform/system';
@@ -23,6 +22,7 @@ import {
 } from '../../witness/init.ts';
 import { joinDeployment } from '../../witness/join.ts';
 import { withRootKey } from '../../witness/keys/root.ts';
+import { makeOffer, readRequest, requestDigest } from '../../witness/partner-files.ts';
 import { ensureSelfSigned } from '../../witness/self-signed.ts';
 import { setUpWitness } from '../../witness/setup.ts';
 
@@ -118,8 +118,7 @@ async function initialise(
     fail('configuration', `${file} is not that of a standby for this witness: take another folder`);
   const { witness, log, tls } = await setUpWitness(config, pinOptions());
   const authority = selfSigned ? await ensureSelfSigned(config, address) : given;
-  const offer: Offer = {
-    type: OFFER,
+  const offer = makeOffer({
     vkey: witness.text,
     url: address.origin,
     ...(authority && { authority }),
@@ -131,7 +130,7 @@ async function initialise(
           rootKey: await withRootKey(config.log, pinOptions(), ({ publicKey }) => toBase64url(publicKey)),
         },
       }),
-  };
+  });
   const [offerFile, csrFile] = [join(folder, 'offer.json'), join(folder, 'tls.csr')];
   writeFileSync(offerFile, jsonText(offer));
   const csr = selfSigned ? undefined : await certificateRequest(config, tls, address.origin);

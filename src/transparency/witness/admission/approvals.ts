@@ -5,10 +5,10 @@
  *   approved/<change id>/since   the size of the log at the approval
  */
 
-import { approvalIdsIn } from '#protocol/attestation';
 import type { Id } from '#protocol/base';
 import type { FleetEntry } from '#protocol/formats';
 import { parseDecimal } from '#protocol/tlog';
+import { approvalIdsIn } from '../../rules/changes.ts';
 import type { Files } from '../files.ts';
 import { readHead } from '../log/head.ts';
 

@@ -8,14 +8,6 @@
  * operator sees all faults at once.
  */
 
-import { containsKey } from '#platform/deployment';
-import {
-  approvalIdsIn,
-  checkChanges,
-  checkFirmwares,
-  checkPolicies,
-  isPolicyOf,
-} from '#protocol/attestation';
 import { type Evidence, HoldfastError, type Id, toHex } from '#protocol/base';
 import {
   type EntryFleet,
@@ -27,18 +19,9 @@ import {
 } from '#protocol/formats';
 import { hasWitness } from '#protocol/publishing';
 import {
-  checkAbsent,
-  checkContinuity,
   checkCustody,
-  checkKeys,
   checkPresent,
-  checkPrevious,
-  checkReadmitted,
-  checkRestored,
-  checkSequence,
   checkSpread,
-  checkSuccessions,
-  checkValidity,
   isSignedByNode,
   parseSignedEntry,
   type Root,
@@ -47,7 +30,26 @@ import {
   type SignedEntry,
   signingFleets,
 } from '#protocol/trust';
+import {
+  approvalIdsIn,
+  checkChanges,
+  checkFirmwares,
+  checkPolicies,
+  isPolicyOf,
+} from '../../rules/changes.ts';
+import {
+  checkAbsent,
+  checkContinuity,
+  checkKeys,
+  checkPrevious,
+  checkReadmitted,
+  checkRestored,
+  checkSequence,
+  checkSuccessions,
+} from '../../rules/history.ts';
+import { checkValidity } from '../../rules/validity.ts';
 import { type AttestationRoots, whyNotAttested } from './attestation.ts';
+import { containsKey } from './attested-key.ts';
 import { type Fetched, filesOf } from './evidence.ts';
 import type { AdmissionItem } from './responses.ts';
 

@@ -1,8 +1,8 @@
 /** The interfaces of the witness behind its listeners. src/transparency/witness implements them. */
 
 import type { Id } from '#protocol/base';
-import type { Tile } from '#protocol/tlog';
 import type { NoteSignature } from '#protocol/trust';
+import type { Tile } from '../../tiles/tile.ts';
 import type { AdmissionItem } from '../admission/responses.ts';
 import type { Refusal } from '../cosigner/add-checkpoint.ts';
 import type { SilenceReport } from '../standby/reports.ts';

@@ -27,8 +27,8 @@ import {
   textBody,
 } from '#platform/server';
 import { fail, toId } from '#protocol/base';
-import { parseTilePath, TILE_WIDTH } from '#protocol/tlog';
 import { formatSignatureLine } from '#protocol/trust';
+import { parseTilePath, TILE_WIDTH } from '../../tiles/tile.ts';
 import type { CosignResponse, LogPort, WitnessPort } from './ports.ts';
 
 /** Enough for 63 lines of proof and sixteen post-quantum signatures. */

@@ -10,10 +10,9 @@
  */
 
 import { oneAtATime } from '#platform/system';
-import { approvalIdsIn, headPrefix } from '#protocol/attestation';
+import { headPrefix } from '#protocol/attestation';
 import { alarm, type Clock, equalBytes, fail, HoldfastError, type Id, utf8 } from '#protocol/base';
 import { type FleetEntry, tryVerify, type Verify } from '#protocol/formats';
-import { heartbeatText } from '#protocol/publishing';
 import {
   checkpointText,
   consistencyProof,
@@ -21,7 +20,6 @@ import {
   leafHash,
   type MemoryTree,
   parseCheckpoint,
-  type Tile,
   treeRoot,
 } from '#protocol/tlog';
 import {
@@ -35,6 +33,9 @@ import {
   signNote,
   type Vkey,
 } from '#protocol/trust';
+import { approvalIdsIn } from '../../rules/changes.ts';
+import { heartbeatText } from '../../rules/heartbeat.ts';
+import type { Tile } from '../../tiles/tile.ts';
 import { isApproved } from '../admission/approvals.ts';
 import type { AttestationRoots } from '../admission/attestation.ts';
 import { filesOf } from '../admission/evidence.ts';

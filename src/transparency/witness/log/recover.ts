@@ -10,17 +10,13 @@ import type { FleetEntry } from '#protocol/formats';
 import {
   leafHash,
   MemoryTree,
-  newTiles,
   openCheckpoint,
-  parseEntries,
   type SignedCheckpoint,
-  type Tile,
   type TreeHead,
-  tileBytes,
-  tilePath,
   treeRoot,
 } from '#protocol/tlog';
 import { parseNote, parseSignedEntry, signaturesOf, type Vkey } from '#protocol/trust';
+import { newTiles, parseEntries, type Tile, tileBytes, tilePath } from '../../tiles/tile.ts';
 import type { Files } from '../files.ts';
 import { readHead } from './head.ts';
 import { CHECKPOINT, PUBLIC } from './tiles.ts';

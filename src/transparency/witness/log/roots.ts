@@ -5,12 +5,12 @@
  */
 
 import { globSync } from 'node:fs';
-import { followRoots, newestOf, type RootChain, readRoots } from '#platform/deployment';
 import { fail, HoldfastError } from '#protocol/base';
 import { hasWitness } from '#protocol/publishing';
 import type { Root, Vkey } from '#protocol/trust';
 import type { LogConfig } from '../config.ts';
 import type { WitnessKeys } from '../keys/token.ts';
+import { followRoots, newestOf, type RootChain, readRoots } from '../root-files.ts';
 
 /** The configuration key of the folder. */
 const KEY = 'log.rootsDir';

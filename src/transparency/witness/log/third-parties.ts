@@ -12,13 +12,9 @@ import { fromUtf8, HoldfastError } from '#protocol/base';
 import {
   consistencyProof,
   cosignatureTime,
-  formatAddEntries,
   type HashReader,
-  type MirrorInfo,
-  nextPackage,
   parseCheckpoint,
   parseDecimal,
-  parseMirrorInfo,
 } from '#protocol/tlog';
 import {
   formatNote,
@@ -28,6 +24,7 @@ import {
   signaturesOf,
   type Vkey,
 } from '#protocol/trust';
+import { formatAddEntries, type MirrorInfo, nextPackage, parseMirrorInfo } from '../../tiles/mirror.ts';
 import { formatAddCheckpoint } from '../cosigner/add-checkpoint.ts';
 
 export interface ThirdParty {

@@ -3,16 +3,16 @@
  * that needs them last.
  */
 
+import type { MemoryTree } from '#protocol/tlog';
 import {
   encodeEntries,
-  type MemoryTree,
   narrowed,
   newTiles,
   TILE_WIDTH,
   type Tile,
   tileBytes,
   tilePath,
-} from '#protocol/tlog';
+} from '../../tiles/tile.ts';
 import type { Files } from '../files.ts';
 
 export const PUBLIC = 'log/public';

@@ -1,18 +1,18 @@
 /** What `holdfast witness join` changes in a cosigner's configuration: whose log it cosigns, and whom it watches. Pure. */
-import type { Takeover } from '#platform/deployment';
+
 import { fail } from '#protocol/base';
 import {
   hasAttested,
   hasWitness,
-  type Observation,
   requireStandby,
   type Silence,
   silenceFor,
   standbyOf,
-  witnessUrlOf,
 } from '#protocol/publishing';
 import { parseVkey, type Root } from '#protocol/trust';
+import { type Observation, witnessUrlOf } from '../../rules/heartbeat.ts';
 import type { Config, Watched } from '../config.ts';
+import type { Takeover } from '../partner-files.ts';
 import { rootBeforeTakeover } from './takeover.ts';
 
 export type Followed = Pick<Config, 'witnessed' | 'watched'>;

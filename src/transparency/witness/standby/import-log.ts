@@ -1,5 +1,5 @@
 /** The standby takes the log of a witness that the cosigners have replaced (docs/spec/standby.md, "Takeover"). */
-import type { Takeover } from '#platform/deployment';
+
 import { equalBytes, fail, utf8 } from '#protocol/base';
 import { tryVerify } from '#protocol/formats';
 import { hasReplaced, requireStandby, silenceFor } from '#protocol/publishing';
@@ -15,6 +15,7 @@ import { formatNote, type Root, signaturesOf } from '#protocol/trust';
 import type { Files } from '../files.ts';
 import { writeHead } from '../log/head.ts';
 import { CHECKPOINT, publishTiles } from '../log/tiles.ts';
+import type { Takeover } from '../partner-files.ts';
 import { type CosignerReport, statementsIn, summariseReports } from './reports.ts';
 
 /** @param before the witness's last root @throws `not-allowed` */

@@ -1,11 +1,12 @@
 /** Asks cosigners what they know of a witness that has a standby. The operator and the standby use it. */
-import type { Request } from '#platform/deployment';
+
 import { HttpClient } from '#platform/http';
 import { fail, utf8 } from '#protocol/base';
 import { hash } from '#protocol/formats';
 import { silenceFor } from '#protocol/publishing';
 import * as v from '#protocol/schema';
 import { NOTE_BYTES_MAX, parseVkey, type Root } from '#protocol/trust';
+import type { Request } from '../partner-files.ts';
 
 /** The answer of `GET /<origin hash>/silence/<witness>`. Only `statement` is signed. */
 const silenceReport = v.object({

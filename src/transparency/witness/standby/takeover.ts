@@ -1,8 +1,9 @@
 /** Reads an operator's request that the standby take over. Pure. */
-import type { Takeover } from '#platform/deployment';
+
 import { fail } from '#protocol/base';
 import { isTakeoverOf } from '#protocol/publishing';
 import { openRoot, parseRoot, type Root, verifyEd25519, verifyNextRoot } from '#protocol/trust';
+import type { Takeover } from '../partner-files.ts';
 
 /**
  * @param next the root in the request

@@ -7,20 +7,17 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Diagnostics } from '#platform/server';
 import { alarm, type Clock, type Id, idFromBytes, jsonText, systemRandom, utf8 } from '#protocol/base';
 import { hash, tryVerify } from '#protocol/formats';
+import { hasWitness, type Silence, type SilenceState, silenceText } from '#protocol/publishing';
+import * as v from '#protocol/schema';
+import { cosign } from '#protocol/tlog';
+import { formatNote, openRoot, type Root, type SignBytes, type Vkey } from '#protocol/trust';
 import {
-  hasWitness,
   type Observation,
   observe,
   observedSilence,
   openHeartbeat,
-  type Silence,
-  type SilenceState,
-  silenceText,
   witnessUrlOf,
-} from '#protocol/publishing';
-import * as v from '#protocol/schema';
-import { cosign } from '#protocol/tlog';
-import { formatNote, openRoot, type Root, type SignBytes, type Vkey } from '#protocol/trust';
+} from '../../rules/heartbeat.ts';
 import type { Watched } from '../config.ts';
 import type { Files } from '../files.ts';
 import type { SilenceReport } from './reports.ts';

@@ -88,7 +88,7 @@ vi.mock(import('../../../../src/node/appliance/custody/refusals.ts'), async (ori
   return { ...real, refuseUnless };
 });
 
-vi.mock(import('../../../../src/protocol/trust/changes.ts'), async (original) => {
+vi.mock(import('../../../../src/transparency/rules/changes.ts'), async (original) => {
   const real = await original();
   return {
     ...real,

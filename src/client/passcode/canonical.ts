@@ -1,8 +1,7 @@
 /** Compares passcodes. All spellings of a passcode open its registration, so they count as one. */
-import { fromUtf8 } from '../base/bytes.ts';
-import { withoutInvisible } from '../base/text/decode.ts';
+import { fromUtf8, withoutInvisible } from '#protocol/base';
 import { normalisePasscode } from './passcode.ts';
-import { plainSpelling } from './passcode-spelling.ts';
+import { plainSpelling } from './spelling.ts';
 
 /**
  * Gives all spellings of a passcode the same text, to compare two passcodes. Store a passcode as it was typed.

@@ -2,14 +2,13 @@
  * The earlier backup keys of an account, as attachments under its current key (docs/spec/rotation.md,
  * "Formats"). The slot `key-history` has all of them. The passcode that a rotation registers has the latest.
  */
-import { concatBytes, equalBytes, type Id } from '../base/bytes.ts';
-import { assert } from '../base/errors.ts';
-import type { Random } from '../base/ports.ts';
-import { Secret } from '../base/secret.ts';
-import { Reader, u8 } from '../statements/field.ts';
-import { tryVerify } from '../statements/signed.ts';
-import { openAttachment, sealAttachment } from './attachment.ts';
-import type { Registration } from './registration.ts';
+
+import type { Random } from '#protocol/base';
+import { assert, concatBytes, equalBytes, type Id, Secret } from '#protocol/base';
+import { openAttachment, sealAttachment } from '#protocol/client';
+import { Reader, u8 } from '#protocol/fields';
+import type { Registration } from '#protocol/formats';
+import { tryVerify } from '#protocol/formats';
 
 type BackupKey = Secret<Uint8Array>;
 

@@ -3,13 +3,10 @@
  * their own tokens, and `assembleRoot` adds the signatures. Both refuse a root that clients would refuse.
  */
 import { canonicalize } from '@tufjs/canonical-json';
-import { fromUtf8, type Id, toHex } from '../base/bytes.ts';
-import { fail } from '../base/errors.ts';
-import { parseVkey } from '../tlog/vkey.ts';
-import { parseRoot, type Root, tufKey, tufKeyId } from './root.ts';
-import { openRoot, verifyNextRoot } from './root-chain.ts';
-import type { Spread } from './spread.ts';
-import { draftTakeover, type Standby } from './standby.ts';
+import { fail, fromUtf8, type Id, toHex } from '#protocol/base';
+import type { Spread } from '#protocol/fingerprints';
+import { draftTakeover, type Standby } from '#protocol/publishing';
+import { openRoot, parseRoot, parseVkey, type Root, tufKey, tufKeyId, verifyNextRoot } from '#protocol/trust';
 
 export interface RootPlan {
   readonly version: number;

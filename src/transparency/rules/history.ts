@@ -1,11 +1,23 @@
-/** How an entry must follow the earlier entries of its log. entry-rules.ts says who checks these rules. */
-import { type Id, NO_ID } from '../base/bytes.ts';
-import { type EntryFleet, type EntryNode, type FleetEntry, nodeText } from '../fleet/entry.ts';
-import type { Restored } from '../fleet/entry-fields.ts';
-import { isAbsent, replacementsOf, successionOf, tokensOf, withdrawnOf } from '../fleet/tokens.ts';
-import { hash } from '../statements/signed.ts';
-import { type RuleResult, violation } from './entry-rules.ts';
-import { isReplacedUnlogged } from './signed-entry.ts';
+/**
+ * How an entry must follow the earlier entries of its log (docs/spec/transparency.md). The witness refuses entries
+ * by these rules, and audits of the log repeat them. Each returns the fault, or undefined.
+ */
+
+import type { Restored } from '#protocol/attestation';
+import { type Id, NO_ID } from '#protocol/base';
+import {
+  type EntryFleet,
+  type EntryNode,
+  type FleetEntry,
+  hash,
+  isAbsent,
+  nodeText,
+  replacementsOf,
+  successionOf,
+  tokensOf,
+  withdrawnOf,
+} from '#protocol/formats';
+import { isReplacedUnlogged, type RuleResult, violation } from '#protocol/trust';
 
 /**
  * `sequence`: must be exactly one more.

@@ -3,8 +3,8 @@
  * the log's signature, and cosignatures of the witness, the operator and some cosigners. A policy says
  * nothing about how fresh they must be.
  */
-import { fail } from '../base/errors.ts';
-import type { Root } from './root.ts';
+import { fail } from '#protocol/base';
+import type { Root } from '#protocol/trust';
 
 /**
  * @param wanted how many cosigners must have cosigned

@@ -12,12 +12,8 @@
  * It keeps the case, and turns inner spaces into U+0020. It refuses control characters and malformed UTF-16,
  * which come from errors and never from a keyboard.
  */
-import { isWellFormed, utf8 } from '../base/bytes.ts';
-import { fail } from '../base/errors.ts';
-import { Secret } from '../base/secret.ts';
-import { withoutInvisible } from '../base/text/decode.ts';
-import { withLatinDigits } from '../base/text/symbols.ts';
-import { refuseWeak } from './passcode-strength.ts';
+import { fail, isWellFormed, Secret, utf8, withLatinDigits, withoutInvisible } from '#protocol/base';
+import { refuseWeak } from './strength.ts';
 
 export const PIN_DIGITS_MIN = 6;
 const PASSWORD_LENGTH_MIN = 8;

@@ -13,9 +13,8 @@
  * with a signed root.
  */
 
-import { concatBytes } from '../base/bytes.ts';
-import { fail } from '../base/errors.ts';
-import { type HashReader, LEAF_BYTES_MAX, nodeHash } from './merkle.ts';
+import { concatBytes, fail } from '#protocol/base';
+import { type HashReader, LEAF_BYTES_MAX, nodeHash } from '#protocol/tlog';
 
 export const TILE_WIDTH = 256;
 const TILE_HEIGHT = 8;
@@ -28,6 +27,8 @@ export interface Tile {
   /** 1 to 256. A full tile has 256. */
   readonly width: number;
 }
+
+type FetchTile = (tile: Tile) => Promise<Uint8Array>;
 
 /** @returns the path relative to the log's address, without a leading slash */
 export function tilePath({ level, index, width }: Tile): string {
@@ -95,7 +96,7 @@ export async function tileBytes({ level, index, width }: Tile, read: HashReader)
  * gone
  * @throws `malformed` if a tile has another width than its path says
  */
-export function tileReader(size: number, fetchTile: (tile: Tile) => Promise<Uint8Array>): HashReader {
+export function tileReader(size: number, fetchTile: FetchTile): HashReader {
   const fetched = new Map<string, Promise<Uint8Array>>();
   const bytesOf = async (tile: Tile): Promise<Uint8Array> => {
     const path = tilePath(tile);
@@ -162,4 +163,20 @@ export function parseEntries(bytes: Uint8Array, width: number): Uint8Array[] {
         got: leaves.length,
         expected: width,
       });
+}
+
+/** Yields all leaves of a tree of `size` leaves, in order. @throws `malformed` */
+export async function* leavesOf(size: number, fetchTile: FetchTile): AsyncGenerator<Uint8Array> {
+  for (let first = 0; first < size; first += TILE_WIDTH) yield* await bundleAt(first, size, fetchTile);
+}
+
+/** Reads one leaf of a tree of `size` leaves. @throws `malformed` */
+export async function leafAt(index: number, size: number, fetchTile: FetchTile): Promise<Uint8Array> {
+  const leaves = await bundleAt(index, size, fetchTile);
+  return leaves[index % TILE_WIDTH] as Uint8Array;
+}
+
+async function bundleAt(position: number, size: number, fetchTile: FetchTile): Promise<Uint8Array[]> {
+  const tile: Tile = { ...tileAt(0, position, size), level: 'entries' };
+  return parseEntries(await fetchTile(tile), tile.width);
 }

@@ -5,9 +5,9 @@
  */
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { readJsonLine } from '#platform/system';
 import { fail, HoldfastError } from '#protocol/base';
 import { openRoot, parseRoot, type Root, verifyNextRoot } from '#protocol/trust';
-import { readJsonLine } from './input.ts';
 
 const FILE = /^([1-9][0-9]{0,6})\.root\.json$/;
 

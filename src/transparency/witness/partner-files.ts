@@ -3,11 +3,13 @@
  * the operator an offer, and all get the same request back. Both are public.
  */
 
+import { readConfiguration, readJson } from '#platform/system';
 import { fail, HoldfastError, utf8 } from '#protocol/base';
 import { hash } from '#protocol/formats';
+import { standbyOf } from '#protocol/publishing';
 import * as v from '#protocol/schema';
+import type { Root } from '#protocol/trust';
 import { NOTE_KEY, parseVkey, ROOT_BYTES_MAX, VKEY_LENGTH_MAX } from '#protocol/trust';
-import { readJson } from './input.ts';
 
 function isVkey(text: string, ofLog: boolean): boolean {
   try {
@@ -34,7 +36,7 @@ const cosigner = {
 };
 
 export const OFFER = 'holdfast/witness-offer/v1';
-export const REQUEST = 'holdfast/witness-request/v1';
+const REQUEST = 'holdfast/witness-request/v1';
 /** With a standby. Earlier releases refuse it: they would join without doing their part for the standby. */
 export const STANDBY_REQUEST = 'holdfast/witness-request/v2';
 
@@ -45,7 +47,7 @@ const offer = v.strictObject({
   log: v.optional(v.strictObject({ vkey: vkey(true), operatorUrl: v.httpsUrl(255), rootKey })),
 });
 
-export const takeoverSchema = v.strictObject({
+const takeoverSchema = v.strictObject({
   /** All roots so far, oldest first. */
   roots: v.list(v.text(ROOT_BYTES_MAX), 1),
   /** Of cosigners, about the witness's silence. */
@@ -70,6 +72,12 @@ const request = v.strictObject({
 export type Offer = v.Output<typeof offer>;
 export type Request = v.Output<typeof request>;
 
+export const makeOffer = (fields: Omit<Offer, 'type'>): Offer => ({ type: OFFER, ...fields });
+
+export function makeRequest(root: Root, fields: Omit<Request, 'type' | 'root'>): Request {
+  return { type: fields.takeover || standbyOf(root) ? STANDBY_REQUEST : REQUEST, root: root.text, ...fields };
+}
+
 /** What people compare. It is the same after a mail program has changed the line ends. */
 export const requestDigest = (read: Request): string => hash(utf8(JSON.stringify(read)));
 
@@ -88,3 +96,5 @@ export const readOffer = (file: string): Offer => read(offer, file, 'the offer o
 /** @throws `configuration` naming the file */
 export const readRequest = (file: string): Request =>
   read(request, file, 'the request of "holdfast deploy root"');
+/** @throws `configuration` naming the file */
+export const readTakeover = (file: string): Takeover => readConfiguration(file, takeoverSchema).value;

@@ -6,12 +6,8 @@
  *   package   ( u16 length, leaf ) up to the next multiple of 256 | u8 count | hashes of a subtree proof
  *   202, 409  three lines: the size of a pending checkpoint, the first missing leaf, a ticket in base64
  */
-import { fromBase64 } from '../base/base64.ts';
-import { concatBytes, utf8 } from '../base/bytes.ts';
-import { fail } from '../base/errors.ts';
-import { parseDecimal } from './checkpoint.ts';
-import { u64 } from './cosignature.ts';
-import { type HashReader, subtreeProof } from './merkle.ts';
+import { concatBytes, fail, fromBase64, utf8 } from '#protocol/base';
+import { type HashReader, parseDecimal, subtreeProof, u64 } from '#protocol/tlog';
 import { encodeEntries, TILE_WIDTH } from './tile.ts';
 
 /** How far a mirror is with a tree. */

@@ -3,13 +3,12 @@
  *
  *   data = u8 count | count x (text name | bytes value) | zeros up to a multiple of 256 bytes
  */
-import { equalBytes, type Id, utf8 } from '../base/bytes.ts';
-import { fail } from '../base/errors.ts';
-import type { Random } from '../base/ports.ts';
-import type { Secret } from '../base/secret.ts';
-import { bytes, Reader, struct, text, u8 } from '../statements/field.ts';
-import { openAttachment, sealAttachment } from './attachment.ts';
-import type { Registration } from './registration.ts';
+
+import type { Random, Secret } from '#protocol/base';
+import { equalBytes, fail, type Id, utf8 } from '#protocol/base';
+import { openAttachment, sealAttachment } from '#protocol/client';
+import { bytes, Reader, struct, text, u8 } from '#protocol/fields';
+import type { Registration } from '#protocol/formats';
 
 const [SECRETS_MAX, NAME_BYTES_MAX, VALUE_BYTES_MAX] = [16, 32, 4096];
 const BLOCK_BYTES = 256;

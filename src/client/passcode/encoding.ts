@@ -8,16 +8,22 @@
  * the passcode is spelled, and how short it may be. 64 random bits remain, and each
  * registration has its own OPRF key too.
  */
-import { concatBytes, fromUtf8, startsWith, utf8 } from '../base/bytes.ts';
-import { fail, HoldfastError } from '../base/errors.ts';
-import type { Random } from '../base/ports.ts';
-import { Secret } from '../base/secret.ts';
-import { secretLines } from '../base/text/decode.ts';
+
+import type { Random } from '#protocol/base';
+import {
+  concatBytes,
+  fail,
+  fromUtf8,
+  HoldfastError,
+  Secret,
+  secretLines,
+  startsWith,
+  utf8,
+} from '#protocol/base';
+import { findCodes, SALT_BYTES } from '#protocol/client';
+import type { Registration } from '#protocol/formats';
 import { isPlain, isShort, normalisePasscode, refuseShort } from './passcode.ts';
-import { SPELLINGS, spellingsOf } from './passcode-spelling.ts';
-import { findCodes } from './recovery-code.ts';
-import type { Registration } from './registration.ts';
-import { SALT_BYTES } from './sizes.ts';
+import { SPELLINGS, spellingsOf } from './spelling.ts';
 
 type Input = Secret<Uint8Array>;
 

@@ -5,7 +5,7 @@
  * list of leaked passwords also has the common PINs. The estimator is ten times as large as the rest of the
  * client, so it is loaded on first use.
  */
-import { fail } from '../base/errors.ts';
+import { fail } from '#protocol/base';
 
 /**
  * Refuses a PIN among the first 10,000 guesses. That is one PIN in a hundred, and an attacker's ten guesses

@@ -1,0 +1,53 @@
+/** A witness's heartbeat, and how a cosigner measures its silence (docs/spec/standby.md, "Silence"). */
+import type { Id } from '#protocol/base';
+import { fail } from '#protocol/base';
+import type { Silence } from '#protocol/publishing';
+import { silenceFor, standbyOf } from '#protocol/publishing';
+import type { Root } from '#protocol/trust';
+import { isSignedBy, openRoot, parseNote } from '#protocol/trust';
+
+/** The second line is no number, so a heartbeat never passes for a checkpoint. */
+const heartbeatPrefix = (nonce: Id): string => `holdfast/heartbeat/v1\nnonce ${nonce}\n`;
+
+/** What the log's key signs. With the newest root, so that the operator cannot keep one from the cosigners. */
+export const heartbeatText = (nonce: Id, { text }: Root): string => `${heartbeatPrefix(nonce)}${text}\n`;
+
+/** From the name that the witness gave its own key. (Attack: the operator names a relay, and later cuts it.) */
+export const witnessUrlOf = ({ witness }: Root): string => `https://${witness.name.split('/')[0]}`;
+
+/** @returns the root in it. The caller checks whose that is. @throws `not-signed`, `malformed` */
+export function openHeartbeat(text: string, nonce: Id): Root {
+  const note = parseNote(text);
+  const prefix = heartbeatPrefix(nonce);
+  if (!note.text.startsWith(prefix)) fail('not-signed', 'the heartbeat is for another nonce');
+  const root = openRoot(note.text.slice(prefix.length));
+  if (!isSignedBy(note, root.log)) fail('not-signed', 'the log did not sign the heartbeat');
+  return root;
+}
+
+/** What a cosigner knows of a witness that it has heard at least once. */
+export interface Observation {
+  /** From the last heartbeat. */
+  readonly root: Root;
+  readonly silentMs: number;
+}
+
+/**
+ * @param heard the root in the witness's heartbeat, if there was one
+ * @param watchedMs for how long the cosigner has been watching since its previous poll
+ */
+export function observe(
+  before: Observation | undefined,
+  heard: Root | undefined,
+  watchedMs: number,
+): Observation | undefined {
+  // Attack: with a log key that was replaced, bring back the standby of an earlier root.
+  if (heard && heard.version >= (before?.root.version ?? 0)) return { root: heard, silentMs: 0 };
+  return before && { root: before.root, silentMs: before.silentMs + watchedMs };
+}
+
+/** @returns the silence that the cosigner may state now */
+export function observedSilence({ root, silentMs }: Observation): Silence | undefined {
+  const silence = standbyOf(root) && silenceFor(root);
+  return silence && silentMs >= silence.seconds * 1000 ? silence : undefined;
+}
