@@ -100,7 +100,7 @@ test('hostile servers that leave slots out or hide fences get no second guess', 
 test('the simulation finds a token that takes nothing from the lists', { timeout: 1_800_000 }, async () => {
   const machines: Machines = {
     ...WITHOUT_ATTEMPTS,
-    raiseSlot: (target, entry) => REAL.raiseSlot({ ...target, tried: 0 }, entry),
+    resyncSlot: (member, slot) => REAL.resyncSlot(member, { ...slot, target: { ...slot.target, tried: 0 } }),
   };
   const all = async () => {
     for (const plan of plans('lying coordinators')) {

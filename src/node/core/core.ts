@@ -7,13 +7,7 @@
 
 import { fail, type Id, NO_ID, type Random, systemRandom, toBase64url } from '#protocol/base';
 import { ALL_WAYS, type Message, nodeOf, onFork, type Signed, slotId } from '#protocol/formats';
-import {
-  answersToRejoin,
-  requireNoTakeover,
-  type SnapshotReply,
-  signStatement,
-  startsId,
-} from '#protocol/member';
+import { answersToRejoin, requireNoTakeover, signStatement, startsId } from '#protocol/member';
 import { readWithdrawal } from '#protocol/votes';
 import type { WayReport } from './accounts/support.ts';
 import { CounterLists } from './counters/counter-lists.ts';
@@ -23,6 +17,7 @@ import { Driver } from './member/driver.ts';
 import { MemberService } from './member/member.ts';
 import type { MemberParts } from './member/member-parts.ts';
 import type { CorePort, MemberHealth, ServerPort } from './ports.ts';
+import type { SnapshotReply } from './snapshot/api.ts';
 import { SnapshotImporter } from './snapshot/importer.ts';
 import { SnapshotWriter } from './snapshot/writer.ts';
 import { permits, type RunningCode } from './startup/measurement.ts';

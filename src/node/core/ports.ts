@@ -8,7 +8,8 @@
 
 import type { Id } from '#protocol/base';
 import type { Signed, SlotAddress } from '#protocol/formats';
-import type { CountersReply, EventKind, Obstacle, Proof, Replies, Summary } from '#protocol/member';
+import type { EventKind, Proof, Replies, Summary } from '#protocol/member';
+import type { CountersReply, Obstacle } from '#protocol/resync';
 import type { MemberPort } from './member/ports.ts';
 import type { Repair } from './tasks/repair-progress.ts';
 

@@ -6,17 +6,25 @@
  * that it can write to the server's folder: it names a file there by the hash of a secret, and sends the
  * secret with each request.
  */
+
 import { randomBytes } from 'node:crypto';
 import { closeSync, existsSync, fsyncSync, openSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { HttpClient } from '#platform/http';
 import type { Answer } from '#platform/server';
-import { decodeText, encodeText } from '#protocol/api';
+import { decodeText, encodeText, id } from '#protocol/api';
 import { fail, type Id, idFromBytes, idToBytes } from '#protocol/base';
-import { DRILL_FORMAT, drillPage, drillShare, drillShareOf, hash } from '#protocol/formats';
+import { DRILL_FORMAT, drillShare, drillShareOf, hash } from '#protocol/formats';
+import * as v from '#protocol/schema';
 import type { Config } from '../core/config/config.ts';
 import type { NodeNames } from '../core/log.ts';
 import type { ServicePort } from './http/ports.ts';
+
+/** POST /copies at a node's metrics listener. */
+const drillPage = {
+  request: v.strictObject({ secret: id, site: v.text(255), after: v.int(0) }),
+  reply: v.strictObject({ node: id, shares: v.array(drillShare), next: v.exactOptional(v.int(0)) }),
+};
 
 const PAGE = 200;
 const PAGE_MS = 60_000;

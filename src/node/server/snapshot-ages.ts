@@ -9,9 +9,10 @@ import { writeAtomically } from '#platform/system';
 import { decodeText } from '#protocol/api';
 import { fail, type Id } from '#protocol/base';
 import { type Fleet, keyId, type Signed, tryVerify, type Verify, verifySigned } from '#protocol/formats';
-import { type SiteAges, type SnapshotPart, verifySnapshot } from '#protocol/member';
 import * as v from '#protocol/schema';
+import { type SnapshotPart, verifySnapshot } from '#protocol/snapshot';
 import type { NodeNames } from '../core/log.ts';
+import type { SiteAges } from '../core/snapshot/api.ts';
 import type { KnownSpares } from './spares.ts';
 
 /** By the id of a spare's sealing key. */

@@ -1,5 +1,5 @@
 /**
- * POST /snapshot/OPERATION at the metrics listener (protocol/codec/snapshot.ts). A snapshot keeps shares that nodes
+ * POST /snapshot/OPERATION at the metrics listener (core/snapshot/api.ts). A snapshot keeps shares that nodes
  * erase later, so being able to read metrics is not enough: each request shows the operator's secret.
  */
 import type { Page } from '#platform/server';
@@ -7,8 +7,8 @@ import { toErrorData } from '#platform/system';
 import { decodeText, encodeText } from '#protocol/api';
 import { codes, fail, HoldfastError, utf8 } from '#protocol/base';
 import { hash } from '#protocol/formats';
-import { SNAPSHOT_PAGE_LENGTH_MAX, snapshotApi, snapshotOperations } from '#protocol/member';
 import type * as v from '#protocol/schema';
+import { SNAPSHOT_PAGE_LENGTH_MAX, snapshotApi, snapshotOperations } from '../core/snapshot/api.ts';
 import type { Call } from '../core/socket/channel.ts';
 import type { CoreOperations } from '../core/socket/protocol.ts';
 import type { SnapshotAges } from './snapshot-ages.ts';

@@ -1,16 +1,16 @@
 /** Calls the routes of node/server/snapshot-routes.ts. */
 import { refusal } from '#hsm/config';
-import { HttpClient } from '#platform/http';
-import { readSecret } from '#platform/system';
-import { decodeText, encodeText } from '#protocol/api';
-import { fail, Secret } from '#protocol/base';
-import { tryVerify } from '#protocol/formats';
 import {
   type SnapshotOperation,
   type SnapshotReply,
   type SnapshotRequest,
   snapshotApi,
-} from '#protocol/member';
+} from '#node/snapshot';
+import { HttpClient } from '#platform/http';
+import { readSecret } from '#platform/system';
+import { decodeText, encodeText } from '#protocol/api';
+import { fail, Secret } from '#protocol/base';
+import { tryVerify } from '#protocol/formats';
 import type * as v from '#protocol/schema';
 
 /** One call may compare a whole store with its token. */

@@ -1,8 +1,9 @@
 /** For `doctor`: the ages of the last snapshot and of each spare's last drill. */
+
+import { siteAges } from '#node/snapshot';
 import { HttpClient } from '#platform/http';
 import { decodeText } from '#protocol/api';
 import { isoSeconds, REMEDIES } from '#protocol/base';
-import { siteAges } from '#protocol/member';
 import { DAY_MS, type Duty } from '../report.ts';
 
 /** deploy/alerts.yml has the same days. */

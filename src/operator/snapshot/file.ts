@@ -1,7 +1,7 @@
 /** Reads the file of a snapshot. */
 import { open } from 'node:fs/promises';
 import { fastVerify } from '#platform/openssl';
-import { readSnapshot, type SnapshotFile, type SnapshotPage } from '#protocol/member';
+import { readSnapshot, type SnapshotFile, type SnapshotPage } from '#protocol/snapshot';
 
 /** Reads and checks the whole file. @throws as `readSnapshot` */
 export async function scanSnapshot(

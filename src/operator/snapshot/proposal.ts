@@ -3,8 +3,8 @@
 import type { Proposal } from '#protocol/attestation';
 import { equalBytes, fail, type Id } from '#protocol/base';
 import { type FleetEntry, type FleetInput, fleetById, makeEntry, nodeOf, restored } from '#protocol/formats';
-import type { SnapshotFile } from '#protocol/member';
 import * as v from '#protocol/schema';
+import type { SnapshotFile } from '#protocol/snapshot';
 import { fleetsOf } from '../publish/draft.ts';
 import type { SnapshotNode } from './client.ts';
 

@@ -1,5 +1,5 @@
 /** Tells the nodes of a saved snapshot or a passed drill, for `doctor` and the alerts. */
-import type { SnapshotRequest } from '#protocol/member';
+import type { SnapshotRequest } from '#node/snapshot';
 import type { SnapshotNode } from './client.ts';
 
 /** @returns the cause at each node that did not take it */

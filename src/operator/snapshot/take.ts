@@ -1,19 +1,18 @@
 /** Takes a snapshot of a running fleet. The file appears only when it is whole, checked and on the disk. */
+
 import { createReadStream, existsSync } from 'node:fs';
 import { appendFile, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { sync } from '#platform/system';
-import { encodeText } from '#protocol/api';
 import { fail, HoldfastError } from '#protocol/base';
 import { type EntryFleet, type FleetEntry, incarnationOf } from '#protocol/formats';
 import {
+  encodeManifest,
   firstPartDigest,
   nextPartDigest,
-  SNAPSHOT_FORMAT,
   type Snapshot,
   type SnapshotPart,
-  snapshotManifest,
-} from '#protocol/member';
+} from '#protocol/snapshot';
 import { weakQuorum } from '#protocol/votes';
 import type { SnapshotNode } from './client.ts';
 import { scanSnapshot } from './file.ts';
@@ -51,13 +50,7 @@ export async function takeSnapshot(
       );
     const whole = join(folder, 'whole');
     const parts = fetched.map(({ part }) => part);
-    const manifest = encodeText(snapshotManifest, {
-      format: SNAPSHOT_FORMAT,
-      entry: line,
-      fleet: fleet.id,
-      parts,
-    });
-    await writeFile(whole, `${manifest}\n`, { mode: 0o600 });
+    await writeFile(whole, `${encodeManifest(line, fleet.id, parts)}\n`, { mode: 0o600 });
     for (const { file } of fetched) await writeFile(whole, createReadStream(file), { flag: 'a' });
     sync(whole);
     const snapshot = await scanSnapshot(whole);

@@ -31,12 +31,6 @@ export type DrillShare = v.Output<typeof drillShare>;
 /** The last line. It shows that the file is whole. */
 export const drillEnd = v.strictObject({ shares: v.int(0) });
 
-/** POST /copies at a node's metrics listener (server/copies-export.ts). */
-export const drillPage = {
-  request: v.strictObject({ secret: id, site: v.text(255), after: v.int(0) }),
-  reply: v.strictObject({ node: id, shares: v.array(drillShare), next: v.exactOptional(v.int(0)) }),
-};
-
 /** @returns undefined if the slot has no share of this member any more */
 export function drillShareOf(fleet: Fleet, node: Id, { standing, copies }: Proof): DrillShare | undefined {
   if (standing === undefined) return undefined;

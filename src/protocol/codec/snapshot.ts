@@ -14,13 +14,12 @@ import { INCARNATION_MAX } from '../statements/chain.ts';
 import type { Message } from '../statements/message.ts';
 import { hash, type Verify } from '../statements/signed.ts';
 import { decodeText, encodeText } from './json.ts';
-import { binary, id, NODES_MAX, point, signedStatement, votes } from './values.ts';
+import { binary, id, NODES_MAX, point, signedStatement } from './values.ts';
 
-export const SNAPSHOT_FORMAT = 'holdfast-snapshot/1';
-export const SNAPSHOT_PAGE_LENGTH_MAX = 3 << 20;
+const SNAPSHOT_FORMAT = 'holdfast-snapshot/1';
 
 /** The key of one part: a share, with a copy for each spare (registration/copy.ts). */
-const sealedKey = v.strictObject({
+export const sealedSnapshotKey = v.strictObject({
   from: point,
   wrapped: binary(WRAPPED_BYTES),
   recipients: v.list(
@@ -34,77 +33,31 @@ const sealedKey = v.strictObject({
     NODES_MAX,
   ),
 });
-export type SealedSnapshotKey = v.Output<typeof sealedKey>;
+export type SealedSnapshotKey = v.Output<typeof sealedSnapshotKey>;
 
-const part = v.strictObject({ key: sealedKey, signed: signedStatement });
-const parts = v.list(part, 1, NODES_MAX);
+const part = v.strictObject({ key: sealedSnapshotKey, signed: signedStatement });
+export const snapshotParts = v.list(part, 1, NODES_MAX);
 export type SnapshotPart = v.Output<typeof part>;
 
 /** It has the entry's line, so that the file can be checked without any other. */
-export const snapshotManifest = v.strictObject({
+const snapshotManifest = v.strictObject({
   format: v.literal(SNAPSHOT_FORMAT),
   entry: v.string(),
   fleet: id,
-  parts,
+  parts: snapshotParts,
 });
 
-const page = v.pipe(v.string(), v.maxLength(SNAPSHOT_PAGE_LENGTH_MAX), v.regex(/^[\w-]+$/));
+/** Makes the first line of the file. @param entry the line of the fleet entry */
+export function encodeManifest(entry: string, fleet: Id, parts: readonly SnapshotPart[]): string {
+  return encodeText(snapshotManifest, { format: SNAPSHOT_FORMAT, entry, fleet, parts });
+}
 
-const empty = v.strictObject({});
-
-/** What the operator asks of a core, through the metrics listener of its server. */
-export const snapshotOperations = {
-  /** The server adds the `node/spare` statements that it knows. */
-  beginSnapshot: {
-    request: v.strictObject({ spares: v.optional(votes) }),
-    reply: sealedKey,
-  },
-  /** `digest` is that of the part so far. The statement follows the last page. */
-  snapshotPage: {
-    request: v.strictObject({ digest: id }),
-    reply: v.strictObject({ page: v.exactOptional(page), signed: v.exactOptional(signedStatement) }),
-  },
-  restoreState: {
-    request: empty,
-    reply: v.strictObject({
-      node: id,
-      sealingKey: v.optional(point),
-      votes: v.boolean(),
-      /** A spare that runs, and has no slot yet. Only a snapshot or a surviving node can bring its shares. */
-      isNewSuccessor: v.boolean(),
-      /** The one that the fleet entry approves, and whether this token has yet to import it. */
-      snapshot: v.optional(id),
-      isPending: v.boolean(),
-      /** After the import: for how many other nodes nobody waits. */
-      othersAbsent: v.int(0),
-    }),
-  },
-  beginRestore: { request: v.strictObject({ parts }), reply: empty },
-  /** `first` names the part. */
-  restorePage: { request: v.strictObject({ first: id, index: v.int(0), page }), reply: empty },
-  endRestore: { request: empty, reply: empty },
-} as const;
-
-/** All routes. The server itself takes reports of a saved snapshot, and of a drill (`node/drilled`). */
-export const snapshotApi = {
-  ...snapshotOperations,
-  report: {
-    request: v.strictObject({ parts: v.optional(parts), receipt: v.optional(signedStatement) }),
-    reply: empty,
-  },
-} as const;
-
-/** GET /snapshots: for each site with a spare, in milliseconds since 1970; 0 for never. */
-export const siteAges = v.array(v.object({ name: v.text(255), snapshotMs: v.int(0), drilledMs: v.int(0) }));
-export type SiteAges = v.Output<typeof siteAges>;
-
-type Operations = typeof snapshotApi;
-export type SnapshotOperation = keyof Operations;
-export type SnapshotRequest<Op extends SnapshotOperation> = v.Output<Operations[Op]['request']>;
-export type SnapshotReply<Op extends SnapshotOperation> = v.Output<Operations[Op]['reply']>;
+/** Tells a snapshot from other files by its first line. */
+export const isSnapshot = (firstLine: string): boolean =>
+  firstLine.startsWith(`{"format":"${SNAPSHOT_FORMAT}"`);
 
 /** The digest of a part is a hash chain over its key and its pages. */
-export const firstPartDigest = (key: SealedSnapshotKey): Id => hash(utf8(encodeText(sealedKey, key)));
+export const firstPartDigest = (key: SealedSnapshotKey): Id => hash(utf8(encodeText(sealedSnapshotKey, key)));
 export const nextPartDigest = (before: Id, next: string): Id => hash(utf8(before + next));
 
 export interface VerifiedPart extends SnapshotPart, Message<'node/snapshot'> {}

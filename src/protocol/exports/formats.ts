@@ -5,7 +5,6 @@ export {
   type DrillShare,
   drillEnd,
   drillHeader,
-  drillPage,
   drillShare,
   drillShareOf,
 } from '../codec/drill.ts';

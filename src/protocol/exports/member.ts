@@ -10,28 +10,6 @@ export {
   summary,
 } from '../codec/peer-api.ts';
 export {
-  firstPartDigest,
-  nextPartDigest,
-  readSnapshot,
-  type SealedSnapshotKey,
-  type SiteAges,
-  SNAPSHOT_FORMAT,
-  SNAPSHOT_PAGE_LENGTH_MAX,
-  type Snapshot,
-  type SnapshotFile,
-  type SnapshotOperation,
-  type SnapshotPage,
-  type SnapshotPart,
-  type SnapshotReply,
-  type SnapshotRequest,
-  siteAges,
-  snapshotApi,
-  snapshotManifest,
-  snapshotOperations,
-  type VerifiedPart,
-  verifySnapshot,
-} from '../codec/snapshot.ts';
-export {
   type Arrival,
   type CoordinatorEffect,
   type CoordinatorMachine,
@@ -95,30 +73,6 @@ export {
   type SignedRequest,
   type TenantRules,
 } from '../quorum/requests.ts';
-export {
-  acceptRequest,
-  asksForShown,
-  type CountersReply,
-  type Entry,
-  encodeEntries,
-  OBSTACLES,
-  type Obstacle,
-  PAGE_ENTRIES,
-  type Page,
-  resyncNonce,
-  type SignedPage,
-  verifyPage,
-} from '../quorum/resync/list.ts';
-export {
-  lacksProof,
-  mergeHeads,
-  mergeSlot,
-  plausible,
-  raiseSlot,
-  reaches,
-  unsupportedFences,
-  withSupport,
-} from '../quorum/resync/merge.ts';
 export {
   decodeEvidence,
   epochOf,

@@ -5,7 +5,7 @@
 import { canonicalize } from '@tufjs/canonical-json';
 import { type Id, utf8 } from '../base/bytes.ts';
 import * as v from '../base/schema.ts';
-import { type EntryFleet, type FleetEntry } from '../fleet/entry.ts';
+import type { EntryFleet, FleetEntry } from '../fleet/entry.ts';
 import {
   type custodyPolicy,
   firmwareChange,

@@ -1,8 +1,8 @@
 /** The operator's secret guards each route that takes a request. */
 import { expect, test } from 'vitest';
+import { snapshotApi } from '../../../src/node/core/snapshot/api.ts';
 import { snapshotRoutes } from '../../../src/node/server/snapshot-routes.ts';
 import { utf8 } from '../../../src/protocol/base/bytes.ts';
-import { snapshotApi } from '../../../src/protocol/codec/snapshot.ts';
 import { hash } from '../../../src/protocol/statements/signed.ts';
 
 const SECRET = 'a'.repeat(64);

@@ -1,7 +1,8 @@
 /** The other side of tools.ts, in the process that has the module. */
+
 import { serve } from '#platform/system';
 import { Secret } from '#protocol/base';
-import { SNAPSHOT_FORMAT } from '#protocol/member';
+import { isSnapshot } from '#protocol/snapshot';
 import { asRefusal } from '../../pkcs11/binding/failure.ts';
 import { findToken, type OpenConfig } from '../../pkcs11/binding/find.ts';
 import { Module } from '../../pkcs11/binding/pkcs11.ts';
@@ -50,8 +51,9 @@ async function drillFile(config: OpenConfig): Promise<DrillResult | SnapshotDril
     if (!first.done) yield first.value;
     yield* rest;
   }
-  const isSnapshot = !first.done && first.value.startsWith(`{"format":"${SNAPSHOT_FORMAT}"`);
-  return isSnapshot ? drillSnapshot(config, lines()) : drillSpare(config, lines());
+  return !first.done && isSnapshot(first.value)
+    ? drillSnapshot(config, lines())
+    : drillSpare(config, lines());
 }
 
 const api = {

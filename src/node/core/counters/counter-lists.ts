@@ -5,22 +5,17 @@
  * A list is made in the background and kept in memory, 48 bytes a slot.
  */
 
-import { assert, concatBytes, equalBytes, fail, type Id, idToBytes } from '#protocol/base';
-import { hash, type Message, type Signed } from '#protocol/formats';
+import { assert, equalBytes, fail, type Id } from '#protocol/base';
+import type { Message, Signed } from '#protocol/formats';
+import { epochOf, perform, signStatement, skippedIn } from '#protocol/member';
 import {
   acceptRequest,
-  asksForShown,
   type CountersReply,
   type Entry,
-  encodeEntries,
-  epochOf,
+  ListWriter,
   type Obstacle,
-  PAGE_ENTRIES,
-  perform,
-  type SignedPage,
-  signStatement,
-  skippedIn,
-} from '#protocol/member';
+  type UnsignedPage,
+} from '#protocol/resync';
 import { messageOf } from '../log.ts';
 import type { Driver } from '../member/driver.ts';
 import type { MemberParts } from '../member/member-parts.ts';
@@ -34,14 +29,9 @@ const KEPT_MS = 600_000;
 /** After a list, a member waits this many times as long for the next. (Attack: it asks without end.) */
 const PAUSE_FACTOR = 3;
 
-interface List {
-  readonly head: Omit<Message<'node/counters'>, 'fleet' | 'signer' | 'page' | 'entries'>;
-  readonly pages: readonly Omit<SignedPage, 'signed'>[];
-}
-
 interface Job {
   readonly nonce: Uint8Array;
-  result: List | Obstacle;
+  result: UnsignedPage[] | Obstacle;
   /** When the member may have another list, by the monotonic clock. */
   nextMs: number;
   done?: Promise<void>;
@@ -76,8 +66,7 @@ export class CounterLists {
     if (!equalBytes(job.nonce, hello.nonce)) return { obstacle: 'preparing' };
     job.cancelExpiry?.();
     job.cancelExpiry = timer(KEPT_MS, () => this.#jobs.delete(hello.signer));
-    const content = result.pages[page] ?? fail('not-found', 'the list has no such page');
-    const fields = { ...result.head, page, entries: hash(content.entries) };
+    const { fields, ...content } = result[page] ?? fail('not-found', 'the list has no such page');
     const signed = await this.#driver.run([], (member) => signStatement(member, 'node/counters', fields));
     return { signed, ...content };
   }
@@ -113,7 +102,8 @@ export class CounterLists {
     return job;
   }
 
-  async #make({ signer, nonce, started }: Message<'node/hello'>, job: Job): Promise<List | Obstacle> {
+  async #make(hello: Message<'node/hello'>, job: Job): Promise<UnsignedPage[] | Obstacle> {
+    const { signer, started } = hello;
     const { fleet, token, store, syncToken, logEvent } = this.#parts;
     const { limits, locks } = this.#driver;
     const { readmitted } = token.counters;
@@ -123,38 +113,28 @@ export class CounterLists {
     // A machine that began before the fence may still count an old vote.
     await locks.drain();
     await token.counters.list(signer, reservedSlots(fleet));
-    const pages: Omit<SignedPage, 'signed'>[] = [];
-    const pending: Entry[] = [];
-    const shown = new Map<Id, readonly Signed[]>();
-    const addPage = (entries: readonly Entry[]) => {
-      const own = entries.flatMap(({ slot }) => {
-        const statuses = shown.get(slot);
-        return statuses ? { slot, statuses } : [];
-      });
-      pages.push({ entries: encodeEntries(entries), ...(asksForShown(nonce) && { shown: own }) });
-    };
+    const list = new ListWriter(hello);
     let after: Id | undefined;
     do {
       if (this.#jobs.get(signer) !== job) return 'preparing';
       const { records, next } = await store.recordsAfter(after, SLOTS_PER_STEP);
-      for (const { slot, record } of records) if (record.shown) shown.set(slot, record.shown);
+      const shown = new Map(records.map(({ slot, record }) => [slot, record.shown]));
       const slots = records.map(({ slot }) => slot);
-      pending.push(...(await this.#entries(signer, slots, readmitted)));
-      if (pending.length > PAGE_ENTRIES) addPage(pending.splice(0, PAGE_ENTRIES));
+      for (const entry of await this.#entries(signer, slots, readmitted))
+        list.add(entry, shown.get(entry.slot));
       after = next;
     } while (after !== undefined);
-    addPage(pending);
     let unlisted = await token.counters.unlisted(signer);
     while (unlisted === undefined) unlisted = await token.counters.unlisted(signer);
     if (unlisted.active > 0) {
       logEvent('records-lacking', { peer: signer, slots: unlisted.active });
       return 'lacks-records';
     }
-    const list = hash(concatBytes(...pages.map(({ entries }) => idToBytes(hash(entries)))));
     const floor = Math.max(unlisted.voted, limits.current?.floor ?? 0);
     const fences = fleet.nodes.map(({ id }) => limits.current?.fences.get(id) ?? 0);
+    const pages = list.finish({ floor, fences, readmitted });
     logEvent('counters-listed', { peer: signer, pages: pages.length });
-    return { head: { subject: signer, nonce, list, pages: pages.length, floor, fences, readmitted }, pages };
+    return pages;
   }
 
   async #entries(census: Id, slots: readonly Id[], readmitted: number): Promise<Entry[]> {

@@ -3,16 +3,8 @@
  * that it detects a broken one.
  */
 
-import {
-  cancel,
-  erase,
-  handleRequest,
-  learn,
-  learnLock,
-  mergeSlot,
-  raiseSlot,
-  rejoin,
-} from '#protocol/member';
+import { cancel, erase, handleRequest, learn, learnLock, rejoin } from '#protocol/member';
+import { resyncSlot } from '#protocol/resync';
 
 export const MACHINES = {
   reply: handleRequest,
@@ -21,8 +13,7 @@ export const MACHINES = {
   cancel,
   erase,
   rejoin,
-  mergeSlot,
-  raiseSlot,
+  resyncSlot,
 };
 
 export type Machines = typeof MACHINES;

@@ -12,7 +12,6 @@ import type {
   Cancelled,
   ChangePage,
   Confirmed,
-  CountersReply,
   EventsReply,
   MemberRequest,
   Proof,
@@ -23,6 +22,7 @@ import type {
   SignedRequest,
   StatementRequest,
 } from '#protocol/member';
+import type { CountersReply } from '#protocol/resync';
 
 /** What a member holds of a slot with a registration in force. */
 export interface Holding {

@@ -6,21 +6,14 @@ import { SnapshotCipher } from '#hsm/token';
 import { oneAtATime } from '#platform/system';
 import { type Code, fail, HoldfastError, type Id, utf8 } from '#protocol/base';
 import { hash, type Restored } from '#protocol/formats';
-import {
-  importProof,
-  nextPartDigest,
-  type Proof,
-  type ProvenRegistration,
-  type SnapshotPart,
-  type SnapshotRequest,
-  type VerifiedPart,
-  verifySnapshot,
-} from '#protocol/member';
+import { importProof, type Proof, type ProvenRegistration } from '#protocol/member';
+import { nextPartDigest, type SnapshotPart, type VerifiedPart, verifySnapshot } from '#protocol/snapshot';
 import { registrationOf } from '#protocol/votes';
 import type { Driver } from '../member/driver.ts';
 import type { MemberParts } from '../member/member-parts.ts';
 import { completedProof, newParts, slotsOf } from '../member/proof-diff.ts';
 import { countLostRecords } from '../tasks/lost-records.ts';
+import type { SnapshotRequest } from './api.ts';
 
 const CENSUS = hash(utf8('restore'));
 const INVALID_PROOF: readonly Code[] = [

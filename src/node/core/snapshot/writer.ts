@@ -3,18 +3,13 @@ import { SnapshotCipher } from '#hsm/token';
 import { oneAtATime } from '#platform/system';
 import { equalBytes, fail, type Id, utf8 } from '#protocol/base';
 import { drillShareOf, hash, type Signed } from '#protocol/formats';
-import {
-  firstPartDigest,
-  nextPartDigest,
-  type Proof,
-  type SealedSnapshotKey,
-  type SnapshotReply,
-  signStatement,
-} from '#protocol/member';
+import { type Proof, signStatement } from '#protocol/member';
+import { firstPartDigest, nextPartDigest, type SealedSnapshotKey } from '#protocol/snapshot';
 import { mergeSpares, registrationOf } from '#protocol/votes';
 import type { Driver } from '../member/driver.ts';
 import type { MemberParts } from '../member/member-parts.ts';
 import { checkedFeed } from '../tasks/lost-records.ts';
+import type { SnapshotReply } from './api.ts';
 
 const CENSUS = hash(utf8('snapshot'));
 

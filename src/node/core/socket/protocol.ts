@@ -18,16 +18,11 @@ import {
   votes,
   withdrawals,
 } from '#protocol/api';
-import {
-  CHANGES_MAX,
-  type EventKind,
-  OBSTACLES,
-  peerOperations,
-  snapshotOperations,
-  summary,
-} from '#protocol/member';
+import { CHANGES_MAX, type EventKind, peerOperations, summary } from '#protocol/member';
+import { OBSTACLES } from '#protocol/resync';
 import * as v from '#protocol/schema';
 import type { MemberHealth, NoticeMessage } from '../ports.ts';
+import { snapshotOperations } from '../snapshot/api.ts';
 import type { Write } from '../store/tables.ts';
 import { repairs } from '../tasks/repair-progress.ts';
 

@@ -8,7 +8,6 @@ import { stackOf } from '#platform/output';
 import { oneAtATime } from '#platform/system';
 import { fail } from '#protocol/base';
 import type { Fleet } from '#protocol/formats';
-import type { snapshotOperations } from '#protocol/member';
 import type { Core } from '../core.ts';
 import type { Publication } from '../fleet/publication.ts';
 import type { KnownWithdrawals } from '../fleet/withdrawals.ts';
@@ -16,6 +15,7 @@ import type { Log } from '../log.ts';
 import type { Passes } from '../login/pass.ts';
 import { authenticateCaller, authenticateRequest } from '../login/request-codec.ts';
 import type { NoticesPort } from '../ports.ts';
+import type { snapshotOperations } from '../snapshot/api.ts';
 import { Channel, type Handlers, type Result } from './channel.ts';
 import {
   CORE_LINE_BYTES_MAX,

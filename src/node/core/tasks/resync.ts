@@ -6,22 +6,16 @@
 
 import type { Id, Random } from '#protocol/base';
 import type { Message, Signed } from '#protocol/formats';
+import { epochOf, signStatement } from '#protocol/member';
 import {
-  type Entry,
-  epochOf,
+  ListMerge,
   lacksProof,
-  mergeHeads,
+  type MergedSlot,
   type Obstacle,
-  PAGE_ENTRIES,
   type Page,
-  plausible,
-  reaches,
   resyncNonce,
-  signStatement,
-  unsupportedFences,
   verifyPage,
-  withSupport,
-} from '#protocol/member';
+} from '#protocol/resync';
 import { weakQuorum } from '#protocol/votes';
 import type { Driver } from '../member/driver.ts';
 import { MACHINES } from '../member/machines.ts';
@@ -45,20 +39,6 @@ interface Request {
   readonly started: bigint;
   /** Turns since there were enough lists. */
   waited: number;
-}
-
-/** A list that is being read. */
-interface Cursor extends Page {
-  /** The index of the next entry. */
-  at: number;
-  readonly shown: ReadonlyMap<Id, readonly Signed[]>;
-}
-
-interface Report {
-  readonly from: Id;
-  readonly floor: number;
-  readonly entry: Entry | undefined;
-  readonly shown: readonly Signed[];
 }
 
 export class Resync {
@@ -97,12 +77,13 @@ export class Resync {
     request.waited += 1;
     if (first.length < others.length && request.waited <= PATIENCE[isAtWork ? 'atWork' : 'silent'])
       return false;
-    const named = new Set<Id>();
-    const merging = this.#merge(request, plausible(fleet, first), named, stop);
-    const heads = (await merging.finally(() => this.progress.update(0)))?.map(({ head }) => head);
-    if (heads === undefined) return false;
-    for (const peer of await this.#driver.run([], (member) => unsupportedFences(member, heads)))
-      named.add(peer);
+    const merge = new ListMerge(fleet, first);
+    const named = await this.#raiseAll(request, merge, stop).finally(() => this.progress.update(0));
+    if (named === undefined) return false;
+    const { unsupported, floor, fences, readmitted } = await this.#driver.run([], (member) =>
+      merge.conclude(member),
+    );
+    for (const peer of unsupported) named.add(peer);
     this.#named = named;
     for (const peer of others.filter((id) => named.has(id) || first.some(({ head }) => head.signer === id)))
       this.#note(peer, undefined);
@@ -111,7 +92,6 @@ export class Resync {
       this.#request = undefined;
       return false;
     }
-    const { floor, fences, readmitted } = mergeHeads(fleet, heads);
     const byNode = new Map(fleet.nodes.map(({ id }, i) => [id, fences[i] ?? 0]));
     await this.#driver.limits.raise({ floor, fences: byNode.set(self, epochOf(request.started)) });
     await token.counters.readmit(readmitted, false);
@@ -131,14 +111,12 @@ export class Resync {
   }
 
   /** Fetches the first page of a peer's list, or the one after `before`. */
-  async #fetch({ hello, nonce }: Request, peer: Id, before?: Page): Promise<Cursor | undefined> {
+  async #fetch({ hello, nonce }: Request, peer: Id, before?: Page): Promise<Page | undefined> {
     const reply = await this.#parts.server.counters(peer, hello, before ? before.head.page + 1 : 0);
     if ('obstacle' in reply) return this.#note(peer, reply.obstacle);
     const page = verifyPage(this.#parts, { from: peer, nonce }, reply, before);
     this.#note(peer, page ? undefined : 'invalid');
-    return (
-      page && { ...page, at: 0, shown: new Map(reply.shown?.map(({ slot, statuses }) => [slot, statuses])) }
-    );
+    return page;
   }
 
   #note(peer: Id, obstacle: Obstacle | undefined): undefined {
@@ -148,70 +126,35 @@ export class Resync {
     this.obstacles.set(peer, why);
   }
 
-  /**
-   * Reads the lists side by side, and raises each slot. A list that breaks off is left out from there on:
-   * any n-q+1 suffice for a slot.
-   * @param named gets the reporters of numbers that nothing supports
-   * @returns the lists that were read to their ends; undefined if they are too few
-   */
-  async #merge(
-    request: Request,
-    first: readonly Cursor[],
-    named: Set<Id>,
-    stop: AbortSignal,
-  ): Promise<Cursor[] | undefined> {
-    const { fleet } = this.#parts;
-    const { readmitted } = mergeHeads(
-      fleet,
-      first.map(({ head }) => head),
-    );
-    let lists = [...first];
-    while (lists.length >= weakQuorum(fleet) && !stop.aborted) {
-      this.progress.update(Math.max(...lists.map(entriesLeft)));
-      const slots = new Map<Id, readonly Report[]>();
-      while (slots.size < SLOTS_AT_ONCE && !lists.some(needsPage)) {
-        const [slot] = lists.flatMap(({ entries, at }) => entries[at]?.slot ?? []).sort();
-        if (slot === undefined) break;
-        const reports = lists.map((list) => ({
-          from: list.head.signer,
-          floor: list.head.floor,
-          shown: list.shown.get(slot) ?? [],
-          entry: list.entries[list.at]?.slot === slot ? list.entries[list.at++] : undefined,
-        }));
-        slots.set(slot, reports);
-      }
-      if (slots.size === 0) return lists;
-      const raised = await Promise.all(
-        [...slots].map(([slot, reports]) => this.#raise(slot, reports, readmitted)),
-      );
+  /** @returns the reporters of numbers that nothing supports; undefined if too few lists were read to their ends */
+  async #raiseAll(request: Request, merge: ListMerge, stop: AbortSignal): Promise<Set<Id> | undefined> {
+    const named = new Set<Id>();
+    while (merge.hasEnoughLists && !stop.aborted) {
+      this.progress.update(merge.entriesLeft);
+      const slots = merge.take(SLOTS_AT_ONCE);
+      if (slots.length === 0) return named;
+      const raised = await Promise.all(slots.map((slot) => this.#raise(slot)));
       for (const peer of raised.flat()) named.add(peer);
-      lists = (await Promise.all(lists.map((list) => this.#refill(request, list)))).flatMap((it) => it ?? []);
+      await Promise.all(
+        merge.pagesToTurn.map(async (page) => merge.turnPage(page, await this.#fetchAfter(request, page))),
+      );
     }
     return undefined;
   }
 
-  async #refill(request: Request, list: Cursor): Promise<Cursor | undefined> {
-    let next = needsPage(list) ? undefined : list;
+  async #fetchAfter(request: Request, before: Page): Promise<Page | undefined> {
+    let next: Page | undefined;
     for (let tries = 0; next === undefined && tries < TRIES_PER_PAGE; tries += 1)
-      next = await this.#fetch(request, list.head.signer, list);
+      next = await this.#fetch(request, before.head.signer, before);
     return next;
   }
 
-  /** @returns the reporters that keep the slot from being raised */
-  async #raise(slot: Id, reports: readonly Report[], readmitted: number): Promise<Id[]> {
-    const { fleet, server, machines = MACHINES } = this.#parts;
-    const target = machines.mergeSlot(fleet, slot, reports);
-    if (await this.#driver.run([slot], (member) => lacksProof(member, target))) await server.pull(slot);
-    const shown = reports.map((report) => report.shown);
-    const isRaised = await this.#driver.run([slot], function* (member) {
-      return yield* machines.raiseSlot(yield* withSupport(member, target, shown, readmitted), readmitted);
-    });
-    return isRaised ? [] : reports.filter(({ entry }) => reaches(entry, target)).map(({ from }) => from);
+  /** @returns as `resyncSlot` */
+  async #raise(merged: MergedSlot): Promise<Id[]> {
+    const { server, machines = MACHINES } = this.#parts;
+    const { slot } = merged.target;
+    if (await this.#driver.run([slot], (member) => lacksProof(member, merged.target)))
+      await server.pull(slot);
+    return await this.#driver.run([slot], (member) => machines.resyncSlot(member, merged));
   }
 }
-
-const needsPage = ({ head, entries, at }: Cursor): boolean =>
-  at === entries.length && head.page + 1 < head.pages;
-
-const entriesLeft = ({ head, entries, at }: Cursor): number =>
-  (head.pages - head.page - 1) * PAGE_ENTRIES + entries.length - at;

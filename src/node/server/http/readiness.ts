@@ -6,7 +6,7 @@
 import type { Diagnostics } from '#platform/server';
 import { type Readiness, stateProblem } from '#protocol/api';
 import { type Clock, EXPIRIES, remedyFor, type Trouble, troubleName } from '#protocol/base';
-import type { Obstacle } from '#protocol/member';
+import type { Obstacle } from '#protocol/resync';
 import { weakQuorum } from '#protocol/votes';
 import type { AccountServiceHealth } from '../../core/ports.ts';
 import { describeProgress, type Repair } from '../../core/tasks/repair-progress.ts';

@@ -5,7 +5,7 @@ import { readJsonLine, writeAtomically } from '#platform/system';
 import { decodeText, signedStatement } from '#protocol/api';
 import { fail, jsonText } from '#protocol/base';
 import { parseEntry } from '#protocol/formats';
-import type { Snapshot } from '#protocol/member';
+import type { Snapshot } from '#protocol/snapshot';
 import { type NodeAccess, type SnapshotNode, snapshotNodes } from '../../snapshot/client.ts';
 import { scanSnapshot } from '../../snapshot/file.ts';
 import { pinnedEntryFor, planRestore, proposalOf, type RestorePlan } from '../../snapshot/proposal.ts';

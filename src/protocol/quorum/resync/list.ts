@@ -4,7 +4,7 @@
  *
  *   entry = 32 slot | u32 voted | u32 active | u32 tried | u32 skipped          in ascending order of slots
  */
-import { concatBytes, equalBytes, type Id, startsWith, utf8 } from '../../base/bytes.ts';
+import { concatBytes, equalBytes, type Id, idToBytes, startsWith, utf8 } from '../../base/bytes.ts';
 import { fail } from '../../base/errors.ts';
 import { id, Reader, struct, u32 } from '../../statements/field.ts';
 import type { Message } from '../../statements/message.ts';
@@ -52,6 +52,8 @@ export type CountersReply = SignedPage | { readonly obstacle: Obstacle };
 export interface Page {
   readonly head: Message<'node/counters'>;
   readonly entries: readonly Entry[];
+  /** As in `SignedPage`, by slot. */
+  readonly shown: ReadonlyMap<Id, readonly Signed[]>;
 }
 
 /** A hello whose nonce begins with these bytes asks for a list. */
@@ -64,8 +66,6 @@ export function resyncNonce(random: Uint8Array): Uint8Array {
   return concatBytes(ASKS_FOR_SHOWN, random.subarray(ASKS_FOR_SHOWN.length));
 }
 
-export const asksForShown = (nonce: Uint8Array): boolean => startsWith(nonce, ASKS_FOR_SHOWN);
-
 /**
  * Verifies the hello that asks for a list, and remembers its start.
  * @throws `not-allowed`, and the errors of `verifyNodeStatement`
@@ -76,6 +76,52 @@ export function* acceptRequest(member: Member, signed: Signed): Machine<Message<
     fail('not-allowed', 'expected the hello of another member that resynchronises');
   yield* mergeEvidence(member, [signed]);
   return hello;
+}
+
+type ListFields = Pick<Page['head'], 'floor' | 'fences' | 'readmitted'>;
+
+/** A page, with the fields of the statement that its member signs. */
+export interface UnsignedPage extends Omit<SignedPage, 'signed'> {
+  readonly fields: Omit<Page['head'], 'fleet' | 'signer'>;
+}
+
+/** Divides the entries of a list into pages. It keeps 48 bytes of each. */
+export class ListWriter {
+  readonly #hello: Message<'node/hello'>;
+  readonly #pages: Omit<SignedPage, 'signed'>[] = [];
+  readonly #pending: Entry[] = [];
+  readonly #shown = new Map<Id, readonly Signed[]>();
+
+  /** @param hello from `acceptRequest` */
+  constructor(hello: Message<'node/hello'>) {
+    this.#hello = hello;
+  }
+
+  /** Call it in ascending order of slots. @param shown `SlotRecord.shown` */
+  add(one: Entry, shown: readonly Signed[] | undefined): void {
+    if (this.#pending.length === PAGE_ENTRIES) this.#endPage();
+    this.#pending.push(one);
+    if (shown) this.#shown.set(one.slot, shown);
+  }
+
+  /** @returns at least one page */
+  finish(ofList: ListFields): UnsignedPage[] {
+    this.#endPage();
+    const { signer: subject, nonce } = this.#hello;
+    const list = hash(concatBytes(...this.#pages.map(({ entries }) => idToBytes(hash(entries)))));
+    const head = { subject, nonce, list, pages: this.#pages.length, ...ofList };
+    return this.#pages.map((content, page) => ({
+      ...content,
+      fields: { ...head, page, entries: hash(content.entries) },
+    }));
+  }
+
+  #endPage(): void {
+    const entries = encodeEntries(this.#pending.splice(0));
+    const shown = [...this.#shown].map(([slot, statuses]) => ({ slot, statuses }));
+    this.#shown.clear();
+    this.#pages.push({ entries, ...(startsWith(this.#hello.nonce, ASKS_FOR_SHOWN) && { shown }) });
+  }
 }
 
 export function encodeEntries(entries: readonly Entry[]): Uint8Array {
@@ -91,7 +137,7 @@ export function encodeEntries(entries: readonly Entry[]): Uint8Array {
 export function verifyPage(
   { fleet, verify, self }: Pick<Member, 'fleet' | 'verify' | 'self'>,
   { from, nonce }: { readonly from: Id; readonly nonce: Uint8Array },
-  { signed, entries: bytes }: SignedPage,
+  { signed, entries: bytes, shown = [] }: SignedPage,
   before: Page | undefined,
 ): Page | undefined {
   const head = tryVerifyFrom('node/counters', signed, from, fleet, verify);
@@ -108,7 +154,8 @@ export function verifyPage(
   const ascends = entries.every(
     ({ slot }, i) => slot > ((entries[i - 1] ?? before?.entries.at(-1))?.slot ?? ''),
   );
-  return ascends ? { head, entries } : undefined;
+  if (!ascends) return undefined;
+  return { head, entries, shown: new Map(shown.map(({ slot, statuses }) => [slot, statuses])) };
 }
 
 function isSameList(a: Page['head'], b: Page['head']): boolean {

@@ -1,0 +1,65 @@
+/** The requests by which an operator takes and restores snapshots (docs/spec/restore.md). */
+import { id, point, signedStatement, votes } from '#protocol/api';
+import * as v from '#protocol/schema';
+import { sealedSnapshotKey, snapshotParts } from '#protocol/snapshot';
+
+export const SNAPSHOT_PAGE_LENGTH_MAX = 3 << 20;
+
+const page = v.pipe(v.string(), v.maxLength(SNAPSHOT_PAGE_LENGTH_MAX), v.regex(/^[\w-]+$/));
+
+const empty = v.strictObject({});
+
+/** What the operator asks of a core, through the metrics listener of its server. */
+export const snapshotOperations = {
+  /** The server adds the `node/spare` statements that it knows. */
+  beginSnapshot: {
+    request: v.strictObject({ spares: v.optional(votes) }),
+    reply: sealedSnapshotKey,
+  },
+  /** `digest` is that of the part so far. The statement follows the last page. */
+  snapshotPage: {
+    request: v.strictObject({ digest: id }),
+    reply: v.strictObject({ page: v.exactOptional(page), signed: v.exactOptional(signedStatement) }),
+  },
+  restoreState: {
+    request: empty,
+    reply: v.strictObject({
+      node: id,
+      sealingKey: v.optional(point),
+      votes: v.boolean(),
+      /** A spare that runs, and has no slot yet. Only a snapshot or a surviving node can bring its shares. */
+      isNewSuccessor: v.boolean(),
+      /** The one that the fleet entry approves, and whether this token has yet to import it. */
+      snapshot: v.optional(id),
+      isPending: v.boolean(),
+      /** After the import: for how many other nodes nobody waits. */
+      othersAbsent: v.int(0),
+    }),
+  },
+  beginRestore: { request: v.strictObject({ parts: snapshotParts }), reply: empty },
+  /** `first` names the part. */
+  restorePage: { request: v.strictObject({ first: id, index: v.int(0), page }), reply: empty },
+  endRestore: { request: empty, reply: empty },
+} as const;
+
+/** All routes. The server itself takes reports of a saved snapshot, and of a drill (`node/drilled`). */
+export const snapshotApi = {
+  ...snapshotOperations,
+  report: {
+    request: v.strictObject({ parts: v.optional(snapshotParts), receipt: v.optional(signedStatement) }),
+    reply: empty,
+  },
+} as const;
+
+/** GET /snapshots: for each site with a spare, in milliseconds since 1970; 0 for never. */
+export const siteAges = v.array(v.object({ name: v.text(255), snapshotMs: v.int(0), drilledMs: v.int(0) }));
+
+export type SiteAges = v.Output<typeof siteAges>;
+
+type Operations = typeof snapshotApi;
+
+export type SnapshotOperation = keyof Operations;
+
+export type SnapshotRequest<Op extends SnapshotOperation> = v.Output<Operations[Op]['request']>;
+
+export type SnapshotReply<Op extends SnapshotOperation> = v.Output<Operations[Op]['reply']>;

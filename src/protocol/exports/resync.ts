@@ -1,0 +1,16 @@
+/** How a member that has lost its counters learns them from the lists of the others. */
+
+export {
+  acceptRequest,
+  type CountersReply,
+  type Entry,
+  ListWriter,
+  OBSTACLES,
+  type Obstacle,
+  type Page,
+  resyncNonce,
+  type UnsignedPage,
+  verifyPage,
+} from '../quorum/resync/list.ts';
+export { ListMerge, type MergedSlot, resyncSlot } from '../quorum/resync/list-merge.ts';
+export { lacksProof } from '../quorum/resync/merge.ts';

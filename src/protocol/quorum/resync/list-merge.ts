@@ -1,0 +1,124 @@
+/** Reads the lists of several members side by side, and applies the rules of merge.ts to each slot. */
+import type { Id } from '../../base/bytes.ts';
+import type { Fleet } from '../../fleet/fleet.ts';
+import type { Signed } from '../../statements/signed.ts';
+import { weakQuorum } from '../certificate.ts';
+import type { Machine } from '../effects.ts';
+import type { Member } from '../requests.ts';
+import { type Entry, PAGE_ENTRIES, type Page } from './list.ts';
+import {
+  mergeHeads,
+  mergeSlot,
+  plausible,
+  raiseSlot,
+  reaches,
+  type Target,
+  unsupportedFences,
+  withSupport,
+} from './merge.ts';
+
+interface Cursor {
+  readonly page: Page;
+  /** The index of the next entry. */
+  at: number;
+}
+
+interface Report {
+  readonly from: Id;
+  readonly floor: number;
+  readonly entry: Entry | undefined;
+  readonly shown: readonly Signed[];
+}
+
+export interface MergedSlot {
+  readonly target: Target;
+  readonly reports: readonly Report[];
+  /** As in `raiseSlot`. */
+  readonly readmitted: number;
+}
+
+/** What holds for all slots. */
+interface Conclusion extends Pick<Page['head'], 'floor' | 'fences' | 'readmitted'> {
+  /** The reporters of fences that nothing supports. If there are any, the rest must not be used. */
+  readonly unsupported: readonly Id[];
+}
+
+export class ListMerge {
+  readonly #fleet: Fleet;
+  readonly #readmitted: number;
+  #cursors: readonly Cursor[];
+
+  /** @param firstPages of n-q+1 or more members, from `verifyPage` */
+  constructor(fleet: Fleet, firstPages: readonly Page[]) {
+    this.#fleet = fleet;
+    this.#cursors = plausible(fleet, firstPages).map((page) => ({ page, at: 0 }));
+    this.#readmitted = mergeHeads(fleet, this.#heads).readmitted;
+  }
+
+  /** Any n-q+1 lists suffice for a slot. */
+  get hasEnoughLists(): boolean {
+    return this.#cursors.length >= weakQuorum(this.#fleet);
+  }
+
+  /** Of the longest list. Its last page counts as full until it is fetched. */
+  get entriesLeft(): number {
+    const leftIn = ({ page: { head, entries }, at }: Cursor): number =>
+      (head.pages - head.page - 1) * PAGE_ENTRIES + entries.length - at;
+    return Math.max(...this.#cursors.map(leftIn));
+  }
+
+  /** The pages that are read, and not the last of their lists. `take` waits until each is turned. */
+  get pagesToTurn(): Page[] {
+    return this.#cursors.filter(needsPage).map(({ page }) => page);
+  }
+
+  /** @param next undefined leaves the list out from here on */
+  turnPage(before: Page, next: Page | undefined): void {
+    this.#cursors = this.#cursors.flatMap((cursor) => {
+      if (cursor.page !== before) return cursor;
+      return next ? { page: next, at: 0 } : [];
+    });
+  }
+
+  /** @returns the next slots; none if all lists have ended, or a page must be turned */
+  take(countMax: number): MergedSlot[] {
+    const slots: MergedSlot[] = [];
+    while (slots.length < countMax && !this.#cursors.some(needsPage)) {
+      const [slot] = this.#cursors.flatMap(({ page, at }) => page.entries[at]?.slot ?? []).sort();
+      if (slot === undefined) break;
+      const reports = this.#cursors.map((cursor) => takeReport(cursor, slot));
+      slots.push({ target: mergeSlot(this.#fleet, slot, reports), reports, readmitted: this.#readmitted });
+    }
+    return slots;
+  }
+
+  /** Run it when all lists have ended. Those that broke off have no say. */
+  *conclude(member: Member): Machine<Conclusion> {
+    const heads = this.#heads;
+    return { ...mergeHeads(this.#fleet, heads), unsupported: yield* unsupportedFences(member, heads) };
+  }
+
+  get #heads(): Page['head'][] {
+    return this.#cursors.map(({ page }) => page.head);
+  }
+}
+
+const needsPage = ({ page: { head, entries }, at }: Cursor): boolean =>
+  at === entries.length && head.page + 1 < head.pages;
+
+function takeReport(cursor: Cursor, slot: Id): Report {
+  const { head, entries, shown } = cursor.page;
+  const entry = entries[cursor.at]?.slot === slot ? entries[cursor.at++] : undefined;
+  return { from: head.signer, floor: head.floor, entry, shown: shown.get(slot) ?? [] };
+}
+
+/**
+ * Raises the counters of a slot to what the lists demand, unless nothing supports that.
+ * @returns the reporters that keep the slot from being raised
+ */
+export function* resyncSlot(member: Member, { target, reports, readmitted }: MergedSlot): Machine<Id[]> {
+  const shown = reports.map((report) => report.shown);
+  const supported = yield* withSupport(member, target, shown, readmitted);
+  if (yield* raiseSlot(supported, readmitted)) return [];
+  return reports.filter(({ entry }) => reaches(entry, target)).map(({ from }) => from);
+}
