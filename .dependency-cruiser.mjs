@@ -31,7 +31,7 @@ const LAYERS = {
     registration: PRIMITIVES,
     quorum: [...PRIMITIVES, 'registration'],
     device: [...PRIMITIVES, 'registration', 'quorum'],
-    v1: [...PRIMITIVES, 'registration', 'quorum'],
+    v1: [...PRIMITIVES, 'registration', 'quorum', 'codec'],
     codec: [...PRIMITIVES, 'registration', 'quorum'],
     trust: [...PRIMITIVES, 'tlog'],
   },

@@ -6,7 +6,7 @@ import { isSignedByPasskey, readPasskeyKey } from '#protocol/client';
 import { holdsEquation } from '#protocol/ed25519';
 import { decodeCredential, encodeCredential, hash, type PasskeyCredential } from '#protocol/formats';
 import * as v from '#protocol/schema';
-import { FLAGS_AT, faultOfAssertion, USER_VERIFIED } from '#protocol/votes';
+import { checkAssertion, isUserUnverified } from '#protocol/votes';
 import {
   type Authenticators,
   awaitCredential,
@@ -75,7 +75,7 @@ function parseCreated(credential: PublicKeyCredential) {
     readPasskeyKey(bytesOf(response.getPublicKey() ?? new Uint8Array())) ??
     fail('passkey-unsuitable', 'the fleet does not support the signature algorithm of this passkey');
   // Some native libraries give no authenticator data here. The assertion has the same flag.
-  if (((bytesOf(response.getAuthenticatorData())[FLAGS_AT] ?? USER_VERIFIED) & USER_VERIFIED) === 0)
+  if (isUserUnverified(bytesOf(response.getAuthenticatorData())))
     fail(
       'passkey-unsuitable',
       'this passkey does not check who uses it: set a PIN, a fingerprint or a screen lock for it',
@@ -112,9 +112,9 @@ async function provenValue(
   const challenge = randomChallenge();
   const asserted = await getAssertion(authenticators, relyingParty, [id], challenge);
   requireWholeValue(asserted.value);
-  const why = faultOfAssertion(credential, asserted, challenge, (bytes) =>
+  const checked = checkAssertion(credential, asserted, challenge, (bytes) =>
     isSignedByPasskey(publicKey, bytes, asserted.signature, holdsEquation),
   );
-  if (why !== undefined) fail('passkey-unsuitable', `the nodes would refuse this passkey: ${why}`);
+  if ('why' in checked) fail('passkey-unsuitable', `the nodes would refuse this passkey: ${checked.why}`);
   return asserted.value;
 }

@@ -14,19 +14,19 @@ import {
   type ClientMachine,
   type Feed,
   fetchOwners,
+  isVersion1,
   openRegistration,
   tryElement,
 } from '#protocol/client';
 import { elementIn } from '#protocol/curve';
 import { clientKeyId, encodeMessage, type Signed, slotId } from '#protocol/formats';
-import { isVersion1 } from '#protocol/v1';
+import type { Version1Fleet } from '#protocol/v1';
 import { expiryAt, sendPatiently } from './call-fleet.ts';
 import { keepDeposited } from './kept-registration.ts';
 import { keepSpares } from './seen-spares.ts';
 import type { Inputs, Session } from './session.ts';
-import type { Version1Fleet } from './version1-fleet.ts';
 
-const loadVersion1 = () => import('./version1-fleet.ts');
+const loadVersion1 = () => import('#protocol/v1');
 const version1Fleets = new WeakMap<Session, Version1Fleet>();
 
 /** @returns undefined unless the session's fleet has proven a registration of format version 1 */

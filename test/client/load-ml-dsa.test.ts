@@ -5,7 +5,7 @@ import { memoryKnown } from '../../src/client/fleet-keys/known-store.ts';
 import { learnFleet } from '../../src/client/fleet-keys/learn.ts';
 import { concatBytes, utf8 } from '../../src/protocol/base/bytes.ts';
 import { parseCheckpoint } from '../../src/protocol/tlog/checkpoint.ts';
-import { u64 } from '../../src/protocol/tlog/cosignature.ts';
+import { u64 } from '../../src/protocol/tlog/cosignature-format.ts';
 import { formatNote, parseNote } from '../../src/protocol/tlog/note.ts';
 import { formatProof, parseProof } from '../../src/protocol/tlog/proof.ts';
 import { ML_DSA_COSIGNATURE_KEY, makeVkey } from '../../src/protocol/tlog/vkey.ts';

@@ -9,9 +9,9 @@ import {
   coordinateAttempt,
   coordinateConfirm,
   coordinateLock,
+  coordinateQuorum,
   coordinateStatus,
   type QuorumRequest,
-  replyMatcher,
 } from '#protocol/coordinator';
 import { parseRegistration, slotId } from '#protocol/formats';
 import {
@@ -20,7 +20,6 @@ import {
   type CoordinatorMachine,
   cancel,
   erase,
-  gather,
   isRefusal,
   learn,
   learnLock,
@@ -116,9 +115,7 @@ export class Coordinator {
 
   #gather(request: QuorumRequest): Replies {
     const { fleet, verify } = this.#self.member;
-    const expected = { enough: fleet.quorum, counts: replyMatcher(request, fleet, verify) };
-    const members = fleet.nodes.map(({ id }) => id);
-    return this.#converse(gather(members, request, TIMEOUTS, expected));
+    return this.#converse(coordinateQuorum(fleet, verify, request, TIMEOUTS));
   }
 
   /** For operations whose answer is not one statement. */

@@ -1,4 +1,5 @@
 /** A node in memory: the real rules of a member, with keys in plain variables in place of a token. */
+
 import { fail, type Id, systemRandom, toHex } from '#protocol/base';
 import { answerWithShare, isSignedByPasskey, unsealShare } from '#protocol/client';
 import { isProven } from '#protocol/curve';
@@ -24,7 +25,7 @@ import {
   type ResultOf,
   type StatementRequest,
 } from '#protocol/member';
-import { COUNTER_AT, faultOfAssertion } from '#protocol/votes';
+import { checkAssertion } from '#protocol/votes';
 import { generateClientScalar } from '../client-key.ts';
 import { MemoryMember, type TokenEffect } from './member.ts';
 
@@ -102,13 +103,9 @@ export class MemoryNode extends MemoryMember {
         return this.#spend(toHex(effect.nonce), effect.element);
       case 'verify': {
         const { credential, assertion, challenge } = effect;
-        const why = faultOfAssertion(credential, assertion, challenge, (signed) =>
+        return checkAssertion(credential, assertion, challenge, (signed) =>
           isSignedByPasskey(credential.publicKey, signed, assertion.signature, holdsEquation),
         );
-        if (why !== undefined) return { why };
-        return {
-          signCount: new DataView(Uint8Array.from(assertion.authenticatorData).buffer).getUint32(COUNTER_AT),
-        };
       }
     }
   }

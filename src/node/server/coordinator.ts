@@ -8,10 +8,10 @@ import {
   type AttemptOutcome,
   coordinateAttempt,
   coordinateConfirm,
+  coordinateQuorum,
   coordinateStatus,
   eventsMatcher,
   type QuorumRequest,
-  replyMatcher,
 } from '#protocol/coordinator';
 import {
   decodeMessage,
@@ -25,7 +25,6 @@ import {
   type Caller,
   type Cancelled,
   type Confirmed,
-  gather,
   isRefusal,
   type ProvenRegistration,
   type Refusal,
@@ -203,10 +202,9 @@ export class Coordinator implements CoordinatorPort {
     originals?: 'preferred',
   ): Promise<Replies> {
     const { fleet, verify } = this.#parts;
-    const expected = { enough: fleet.quorum, counts: replyMatcher(request, fleet, verify), slot };
     return runConversation(
       this.#members,
-      gather(this.#memberIds, request, this.#timeouts(lingerMs, originals), expected),
+      coordinateQuorum(fleet, verify, request, this.#timeouts(lingerMs, originals), slot),
       this.#stop,
     );
   }

@@ -1,4 +1,4 @@
-/** The files that operators, witnesses and users hand to each other. */
+/** The profile that an operator gives to users, and the lock on an operator's folder. */
 
 export { withFolderLock } from '../files/folder-lock.ts';
 export {

@@ -11,7 +11,6 @@ import * as v from '../base/schema.ts';
 import { nodeStatementJson } from './client-api.ts';
 import { id } from './values.ts';
 
-export const BUNDLE_BYTES_MAX = 256 * 1024;
 /** The HTTP header by which a client names the bundle that it has: SHA-256 in hex, zeros for none. */
 export const BUNDLE_HEADER = 'holdfast-bundle';
 

@@ -15,7 +15,13 @@ import { type Fleet, nodeOf } from '../fleet/fleet.ts';
 import type { Spare } from '../fleet/spares.ts';
 import { verifyNodeStatement } from '../quorum/certificate.ts';
 import { verifyWithdrawal, type Withdrawal, type WithdrawalVotes } from '../quorum/withdrawal.ts';
-import { followChain, INCARNATION_MAX, WITHDRAWALS_MAX } from '../statements/chain.ts';
+import {
+  followChain,
+  INCARNATION_MAX,
+  noteWithdrawn,
+  pinSuccessors,
+  WITHDRAWALS_MAX,
+} from '../statements/chain.ts';
 import type { Verify } from '../statements/signed.ts';
 
 /** Step k is what incarnation k signed about incarnation k+1. */
@@ -155,4 +161,11 @@ export function encodeSuccession({ fleet, node, steps }: Omit<Succession, 'withd
 
 export function incarnationWith(succession: Succession, identityKey: Uint8Array): Incarnation | undefined {
   return succession.incarnations.find((one) => equalBytes(one.identityKey, identityKey));
+}
+
+/** Makes `fleet` refuse chains that leave the tokens of this succession, or lead to a withdrawn spare. */
+export function pinSuccession(fleet: Fleet, { node, incarnations, withdrawn }: Succession): void {
+  for (const spare of withdrawn) noteWithdrawn(fleet, node, spare);
+  const keys = incarnations.slice(1).map(({ identityKey }) => identityKey);
+  pinSuccessors(fleet, node, keys);
 }

@@ -1,7 +1,6 @@
 /** The JSON bodies, headers and limits of a node's HTTP API. */
 
 export {
-  BUNDLE_BYTES_MAX,
   BUNDLE_HEADER,
   bundleReceipt,
   CANDIDATE_BYTES_MAX,

@@ -1,4 +1,4 @@
-/** A device's side of the protocol: passcodes and codes, registrations, and the machines that deposit and recover. */
+/** A device's side of the protocol: the machines that deposit and recover, and the cryptography for their effects. */
 
 export { memoSchema, unversionedMemoSchema } from '../codec/memo.ts';
 export { dealAgain, dealRegistration, dealTombstone } from '../device/make-registration.ts';
@@ -16,7 +16,6 @@ export { homeOf } from '../fleet/home.ts';
 export { type Announced, cancel, type Objected, type Objector } from '../quorum/client/cancel.ts';
 export { type Authority, type Deposited, deposit, type Permission } from '../quorum/client/deposit.ts';
 export type {
-  Answer,
   Call,
   CallResult,
   Client,
@@ -25,8 +24,6 @@ export type {
   Feed,
   Memo,
   NewRegistration,
-  Opened,
-  OpenResult,
   Owner,
   PendingDeposit,
   UnreportedOwner,
@@ -75,3 +72,4 @@ export {
 } from '../registration/recovery-code.ts';
 export { SALT_BYTES } from '../registration/sizes.ts';
 export { answerWithShare, unsealShare } from '../registration/software-token.ts';
+export { isVersion1 } from '../v1/format.ts';

@@ -1,4 +1,4 @@
-/** What only operators and witnesses need: making roots, and the takeover by a standby witness. */
+/** The takeover by a standby witness, and how an entry lists a token that has taken over. */
 
 export { forEarlierReleases, withTakeover } from '../fleet/entry-successions.ts';
 export {

@@ -1,4 +1,4 @@
-/** The transparency log of C2SP: checkpoints, cosignatures, Merkle proofs and tiles. */
+/** The transparency log of C2SP: checkpoints, cosignatures and Merkle proofs. */
 
 export {
   type Checkpoint,
@@ -11,7 +11,7 @@ export {
   type SignedCheckpoint,
   type TreeHead,
 } from '../tlog/checkpoint.ts';
-export { cosign, cosignatureMessage, cosignatureTime, u64 } from '../tlog/cosignature.ts';
+export { cosign, cosignatureMessage, cosignatureTime } from '../tlog/cosignature.ts';
 export {
   type Algorithms,
   cosignSubtree,

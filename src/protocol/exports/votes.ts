@@ -1,7 +1,7 @@
 /** What clients and nodes both verify: the votes of a quorum, guess counters, and passkey assertions. */
 
 export { type Assertion, challengeOf } from '../quorum/assertion.ts';
-export { COUNTER_AT, FLAGS_AT, faultOfAssertion, USER_VERIFIED } from '../quorum/assertion-checks.ts';
+export { checkAssertion, isUserUnverified } from '../quorum/assertion-checks.ts';
 export { maxFaulty, verifyNodeStatement, weakQuorum } from '../quorum/certificate.ts';
 export { copiesIn, selectCopies } from '../quorum/copies.ts';
 export {

@@ -2,17 +2,18 @@
  * The steps of WebAuthn Level 3, section 7.2, but for the signature. Nodes take them for every assertion, and
  * a client before it adds a passkey.
  */
+
 import { concatBytes, fromUtf8, idAt, idToBytes, toBase64url, utf8 } from '../base/bytes.ts';
 import * as v from '../base/schema.ts';
 import type { PasskeyCredential } from '../registration/passkey-credential.ts';
+import { Reader, u32 } from '../statements/field.ts';
 import { hash } from '../statements/signed.ts';
 import type { Assertion } from './assertion.ts';
 
 /** Authenticator data (section 6.1): 32 hash of the relying party | u8 flags | u32 counter | extensions. */
-export const [FLAGS_AT, COUNTER_AT] = [32, 33];
+const [FLAGS_AT, COUNTER_AT] = [32, 33];
 const EXTENSIONS_AT = 37;
-export const USER_VERIFIED = 0x04;
-const [USER_PRESENT, BACKUP_ELIGIBLE, BACKED_UP] = [0x01, 0x08, 0x10];
+const [USER_PRESENT, USER_VERIFIED, BACKUP_ELIGIBLE, BACKED_UP] = [0x01, 0x04, 0x08, 0x10];
 
 const collected = v.object({
   type: v.string(),
@@ -24,8 +25,23 @@ const collected = v.object({
 
 /**
  * @param isSigned tells whether the assertion's signature is the passkey's of these bytes
- * @returns why the assertion is refused; undefined if it verifies
+ * @returns why the assertion is refused, or else the authenticator's counter
  */
+export function checkAssertion(
+  credential: PasskeyCredential,
+  assertion: Pick<Assertion, 'authenticatorData' | 'clientData'>,
+  challenge: Uint8Array,
+  isSigned: (bytes: Uint8Array) => boolean,
+): { readonly why: string } | { readonly signCount: number } {
+  const why = faultOfAssertion(credential, assertion, challenge, isSigned);
+  if (why !== undefined) return { why };
+  return { signCount: u32.read(new Reader(assertion.authenticatorData.subarray(COUNTER_AT))) };
+}
+
+/** Tells whether the data has flags, and these say that the authenticator did not check who uses it. */
+export const isUserUnverified = (authenticatorData: Uint8Array): boolean =>
+  ((authenticatorData[FLAGS_AT] ?? USER_VERIFIED) & USER_VERIFIED) === 0;
+
 export function faultOfAssertion(
   { origins, relyingParty }: PasskeyCredential,
   { authenticatorData: data, clientData }: Pick<Assertion, 'authenticatorData' | 'clientData'>,

@@ -10,7 +10,7 @@ import { verifyMlDsa44 } from './ml-dsa.ts';
 import type { Note, NoteSignature } from './note.ts';
 import type { SignBytes, Vkey } from './vkey.ts';
 
-export { cosignatureMessage, u64 };
+export { cosignatureMessage };
 
 export const ALGORITHMS: Algorithms = { ed25519: verifyEd25519, mlDsa44: verifyMlDsa44 };
 

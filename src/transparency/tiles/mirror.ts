@@ -6,8 +6,10 @@
  *   package   ( u16 length, leaf ) up to the next multiple of 256 | u8 count | hashes of a subtree proof
  *   202, 409  three lines: the size of a pending checkpoint, the first missing leaf, a ticket in base64
  */
+
 import { concatBytes, fail, fromBase64, utf8 } from '#protocol/base';
-import { type HashReader, parseDecimal, subtreeProof, u64 } from '#protocol/tlog';
+import { u64 } from '#protocol/fields';
+import { type HashReader, parseDecimal, subtreeProof } from '#protocol/tlog';
 import { encodeEntries, TILE_WIDTH } from './tile.ts';
 
 /** How far a mirror is with a tree. */
@@ -36,7 +38,12 @@ export async function formatAddEntries(
   read: HashReader,
 ): Promise<Uint8Array> {
   const { size, next, ticket } = info;
-  const head = concatBytes(encodeEntries([utf8(origin)]), u64(next), u64(size), encodeEntries([ticket]));
+  const head = concatBytes(
+    encodeEntries([utf8(origin)]),
+    u64.write(BigInt(next)),
+    u64.write(BigInt(size)),
+    encodeEntries([ticket]),
+  );
   if (next === size) return head;
   const { start, end } = nextPackage(info);
   const proof = await subtreeProof(start, end, size, read);

@@ -3,6 +3,7 @@
  * fleet entry. A successor is named only by the succession file beside the entry, whose links lead from the
  * entry's key to this token's.
  */
+
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { TokenCounters } from '#hsm/token';
@@ -16,9 +17,8 @@ import {
   type Incarnation,
   incarnationWith,
   keyId,
-  noteWithdrawn,
   parseSuccession,
-  pinSuccessors,
+  pinSuccession,
   pinTokens,
   type Spare,
   type Succession,
@@ -89,11 +89,7 @@ export function pinMembers(
     .map(({ name }) => join(dirname(entryFile), successionFileName(name)))
     .filter((file) => existsSync(file))
     .flatMap((file) => tryVerify(() => parseSuccession(readText(file), [fleet], verify)) ?? []);
-  for (const { node, incarnations, withdrawn } of successions) {
-    for (const spare of withdrawn) noteWithdrawn(fleet, node, spare);
-    const keys = incarnations.slice(1).map(({ identityKey }) => identityKey);
-    pinSuccessors(fleet, node, keys);
-  }
+  for (const succession of successions) pinSuccession(fleet, succession);
   pinTokens(fleet, newest.fleets.find((one) => one.fleet.id === fleet.id) ?? {});
   return successions;
 }

@@ -1,8 +1,9 @@
 /** Verifies a passkey's assertion (WebAuthn Level 3, section 7.2), with OpenSSL for its signature. */
+
 import { createPublicKey, verify } from 'node:crypto';
 import type { PasskeyCredential } from '#protocol/formats';
 import type { ResultOf } from '#protocol/member';
-import { type Assertion, COUNTER_AT, faultOfAssertion } from '#protocol/votes';
+import { type Assertion, checkAssertion } from '#protocol/votes';
 
 const ALGORITHMS = {
   ES256: { type: 'ec', curve: 'prime256v1', digest: 'sha256' },
@@ -16,13 +17,10 @@ export function verifyAssertion(
   assertion: Assertion,
   challenge: Uint8Array,
 ): ResultOf<'verify'> {
-  const why = faultOfAssertion(credential, assertion, challenge, (signed) => {
+  return checkAssertion(credential, assertion, challenge, (signed) => {
     const key = createPublicKey({ key: Buffer.from(credential.publicKey), format: 'der', type: 'spki' });
     const { type, curve, digest } = ALGORITHMS[credential.algorithm];
     const isOfAlgorithm = key.asymmetricKeyType === type && key.asymmetricKeyDetails?.namedCurve === curve;
     return isOfAlgorithm && verify(digest, signed, key, assertion.signature);
   });
-  return why === undefined
-    ? { signCount: Buffer.from(assertion.authenticatorData).readUInt32BE(COUNTER_AT) }
-    : { why };
 }

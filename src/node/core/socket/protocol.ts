@@ -4,7 +4,6 @@
  */
 
 import {
-  BUNDLE_BYTES_MAX,
   binary,
   candidate,
   helloReply,
@@ -21,6 +20,7 @@ import {
 import { CHANGES_MAX, type EventKind, peerOperations, summary } from '#protocol/member';
 import { OBSTACLES } from '#protocol/resync';
 import * as v from '#protocol/schema';
+import { BUNDLE_BYTES_MAX } from '#protocol/trust';
 import type { MemberHealth, NoticeMessage } from '../ports.ts';
 import { snapshotOperations } from '../snapshot/api.ts';
 import type { Write } from '../store/tables.ts';

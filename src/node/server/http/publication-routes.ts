@@ -7,7 +7,6 @@ import type { IncomingMessage } from 'node:http';
 import express, { type Express, type RequestHandler } from 'express';
 import { isJson, jsonBody } from '#platform/server';
 import {
-  BUNDLE_BYTES_MAX,
   BUNDLE_HEADER,
   bundleReceipt,
   CANDIDATE_BYTES_MAX,
@@ -17,6 +16,7 @@ import {
   nodeStatement,
 } from '#protocol/api';
 import { fail, type Id, idToBytes, isId } from '#protocol/base';
+import { BUNDLE_BYTES_MAX } from '#protocol/trust';
 import type { PublicationPort } from './ports.ts';
 
 /** Requests of one address in a minute. An operator needs a few, and a person who verifies needs one. */

@@ -1,28 +1,37 @@
 /**
  * Lets today's client use a fleet that still runs release 0.1, far enough to leave it: status, recovery,
  * objection and deletion. The client's protocol machines are today's; this file translates where the formats
- * differ. run-machine.ts loads it when a node shows a registration of that version. Nobody can make a client
+ * differ. The client loads it when a node shows a registration of that version. Nobody can make a client
  * fall back to it in a newer fleet, because that registration needs the votes of a quorum.
  */
 
-import { decodeText, parseEvents, point, requests, signedStatement } from '#protocol/api';
-import { fail, type HoldfastError, type Id } from '#protocol/base';
-import {
-  type Answer,
-  type Call,
-  type CallResult,
-  type Client,
-  type ClientMachine,
-  type Deposited,
-  type Feed,
-  fetchStatus,
-  type Opened,
-  type OpenResult,
-} from '#protocol/client';
-import { type Registration, type Sign, slotId, tryVerify } from '#protocol/formats';
-import * as v from '#protocol/schema';
-import { isVersion1, openAnswers, parseRegistration, remove } from '#protocol/v1';
-import { verifyProvenRegistration } from '#protocol/votes';
+import type { Id } from '../base/bytes.ts';
+import { fail, type HoldfastError } from '../base/errors.ts';
+import * as v from '../base/schema.ts';
+import { requests } from '../codec/client-api.ts';
+import { parseEvents } from '../codec/events.ts';
+import { decodeText } from '../codec/json.ts';
+import { point, signedStatement } from '../codec/values.ts';
+import type { Deposited } from '../quorum/client/deposit.ts';
+import type {
+  Answer,
+  Call,
+  CallResult,
+  Client,
+  ClientMachine,
+  Feed,
+  Opened,
+  OpenResult,
+} from '../quorum/client/effects.ts';
+import { fetchStatus } from '../quorum/client/status.ts';
+import { verifyProvenRegistration } from '../quorum/proofs.ts';
+import type { Registration } from '../registration/registration.ts';
+import { slotId } from '../registration/slot.ts';
+import { type Sign, tryVerify } from '../statements/signed.ts';
+import { isVersion1 } from './format.ts';
+import { openAnswers } from './open-secret.ts';
+import { parseRegistration } from './registration.ts';
+import { remove } from './remove.ts';
 
 const attemptBody = v.strictObject({ ...requests.status.entries, element: point });
 const registerBody = v.strictObject({ ...requests.register.entries, replace: signedStatement });
