@@ -1,4 +1,4 @@
-/** Derives the keys of a way in from the OPRF output, and the owner key from the backup key. */
+/** Derives the keys of a recovery method from the OPRF output, and the owner key from the backup key. */
 import { nativeArgon2id } from '../../src/client/node/index.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
 import { harden } from '../../src/protocol/registration/hardening.ts';

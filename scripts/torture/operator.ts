@@ -1,5 +1,5 @@
 /**
- * The operator, who refreshes the fleet's keys again and again. The witness and a third party must cosign
+ * The operator, who refreshes the fleet's keys again and again. The witness and a cosigner must cosign
  * them.
  */
 import { execFile } from 'node:child_process';

@@ -20,7 +20,7 @@ const SPARED = 3;
 /** How often somebody tries at the end, when everything has healed. It is enough to use up all guesses. */
 const TRIES = 12;
 const TRY_AGAIN_MS = 3000;
-/** A pass is valid for a quarter of an hour. */
+/** An access token is valid for a quarter of an hour. */
 const LOGIN_EVERY_MS = 240_000;
 
 export class Person {
@@ -73,7 +73,7 @@ export class Person {
     await Promise.all([this.#stayLoggedIn(stop), ...Object.entries(this.#persona.devices).map(loop)]);
   }
 
-  /** Finishes what was interrupted, gets the key back through each way in, and sets a new passcode. */
+  /** Finishes what was interrupted, gets the key back through each recovery method, and sets a new passcode. */
   async settle(): Promise<void> {
     await this.#account.logIn();
     for (const device of Object.keys(this.#persona.devices)) await this.#account.finish(device);

@@ -29,7 +29,7 @@ def findings(acts, lines, final):
 
 
 def impossible_outcomes(acts):
-    """Whatever the way in, only the deposited key comes out, and each error has a known cause."""
+    """Whatever the recovery method, only the deposited key comes out, and each error has a known cause."""
     for act in acts:
         if act.outcome == "opened" and not act.told["right"]:
             yield f"another key came out: {act}"

@@ -1,6 +1,6 @@
 /**
- * The operator's keys, which are in tokens: the cosigning key for checkpoints, the release keys for entries,
- * and the TLS key that the witness knows. Release keys are open only while they sign.
+ * The operator's keys, which are in tokens: the cosigning key for checkpoints, the entry-signing keys,
+ * and the TLS key that the witness knows. Entry-signing keys are open only while they sign.
  */
 
 import { type KeySpec, NODE_KEYS, type PinOptions } from '#hsm/config';
@@ -38,8 +38,8 @@ export async function openCosigningKey(
 }
 
 /**
- * Signs with the available release keys, one token after the other, until there are enough signatures.
- * @param wanted the release keys of the roots
+ * Signs with the available entry-signing keys, one token after the other, until there are enough signatures.
+ * @param wanted the entry-signing keys of the roots
  * @returns the results of `sign`, one for each key
  * @throws `configuration` if too few of the roots' keys are available
  */

@@ -1,6 +1,6 @@
 /**
  * An entry that is not in the log yet: its line, and the signatures collected so far. It is saved after each
- * signature, so that an interrupted command continues with the same entry, and asks no release key and no
+ * signature, so that an interrupted command continues with the same entry, and asks no entry-signing key and no
  * node twice.
  */
 

@@ -1,7 +1,7 @@
 /**
  * The operator checks the log before it countersigns. The signed tree must contain the one that was seen
  * before, and every entry since then must be the operator's own. (Attacks: the witness, or somebody with its
- * keys, logs a fleet of their own with stolen release keys; somebody rolls back the log, or shows two trees.)
+ * keys, logs a fleet of their own with stolen entry-signing keys; somebody rolls back the log, or shows two trees.)
  * What is refused is kept as evidence. An accepted checkpoint is saved before it is returned.
  */
 

@@ -31,7 +31,7 @@ export interface OperatorContext {
   readonly thirdParties: number;
   /** How long to wait for cosignatures. */
   readonly cosignaturesLimitMs: number;
-  /** Signs the entry with as many release keys as the roots require. Returns the signature lines. */
+  /** Signs the entry with as many entry-signing keys as the roots require. Returns the signature lines. */
   readonly release: (entry: FleetEntry) => Promise<readonly NoteSignature[]>;
   /** Whether `release` needs no people, because this machine has the PINs. */
   readonly isReleaseUnattended: boolean;

@@ -1,7 +1,7 @@
 /**
  * `holdfast operator publish`, `refresh` and `retire`: put an entry into the log, and a bundle to the nodes.
  *
- *   check log -> draft -> release keys -> nodes -> submit -> check log -> countersign -> bundle -> deliver
+ *   check log -> draft -> sign -> nodes -> submit -> check log -> countersign -> bundle -> deliver
  *
  * A command may be interrupted at every arrow. The next one continues with the same entry, and finds in the
  * log what was submitted. The operator countersigns only a log that `checkLog` has just verified.
@@ -91,7 +91,7 @@ export async function publish(
 }
 
 /**
- * Gets new cosignatures for the log as it is. If this machine has the PINs of the release keys anyway, it also
+ * Gets new cosignatures for the log as it is. If this machine has the PINs of the entry-signing keys anyway, it also
  * renews an entry that is due.
  * @throws `missing` if nothing was published yet; `configuration` if the entry or the root has ended
  */
@@ -243,7 +243,7 @@ async function distribute(
   };
 }
 
-// What ends by itself in a published fleet, and how the operator renews it. Pure.
+// What expires in a published fleet, and how the operator renews it. Pure.
 
 const DAY_MS = 24 * 3_600_000;
 

@@ -1,5 +1,5 @@
 /**
- * Collects the signatures for a candidate: from release keys, and from every node that has not signed yet. A
+ * Collects the signatures for a candidate: from entry-signing keys, and from every node that has not signed yet. A
  * node signs only what is true about itself, so a wrong statement about a node is found here, before the
  * entry reaches the log.
  */
@@ -20,7 +20,7 @@ import { addSignatures, type Candidate } from './candidate.ts';
 import type { OperatorContext } from './context.ts';
 
 /**
- * @throws `configuration` if there are too few release keys; `untrue-entry`, `unreachable`. The collected
+ * @throws `configuration` if there are too few entry-signing keys; `untrue-entry`, `unreachable`. The collected
  *   signatures are kept.
  */
 export async function signEntry(context: OperatorContext, drafted: Candidate): Promise<SignedEntry> {
@@ -58,7 +58,7 @@ async function withReleaseSignatures(context: OperatorContext, candidate: Candid
   const lines = await context.release(entry);
   context.report({
     step: 'release',
-    message: `signed with ${lines.length} release ${lines.length === 1 ? 'key' : 'keys'}`,
+    message: `signed with ${lines.length} entry-signing ${lines.length === 1 ? 'key' : 'keys'}`,
   });
   return addSignatures(context.state, candidate, lines);
 }
@@ -86,7 +86,7 @@ function lineOf(candidate: Candidate, fleet: EntryFleet, node: EntryNode): NoteS
 }
 
 /**
- * Sorts the signatures, so that the leaf does not depend on who answered first: release keys first, then
+ * Sorts the signatures, so that the leaf does not depend on who answered first: entry-signing keys first, then
  * nodes in the order of the entry.
  */
 function inOrder(candidate: Candidate): readonly NoteSignature[] {

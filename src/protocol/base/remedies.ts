@@ -80,7 +80,7 @@ export const troubleName = (trouble: string): string => trouble.replace(/:.*/s, 
 export const remedyFor = (name: string): string | undefined =>
   Object.hasOwn(REMEDIES, name) ? REMEDIES[name as Problem] : undefined;
 
-/** What ends by itself, and how many days before its end page, doctor and alerts begin to warn. */
+/** What expires, and how many days earlier the status page, doctor and alerts begin to warn. */
 export const EXPIRIES = {
   // A weekly renewal by ACME never lets a certificate come this close to its end.
   tls: { problem: 'certificate-ends', warnDays: 21 },

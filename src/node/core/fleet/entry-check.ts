@@ -58,7 +58,7 @@ export function ownPartIn({ fleets }: FleetEntry, self: Id): OwnPart | undefined
 
 /**
  * Checks that the entry describes absent nodes exactly as the previous entry did, which they signed. (Attack:
- * somebody with the release keys changes the operator or the token of a node that cannot object. Clients see
+ * somebody with the entry-signing keys changes the operator or the token of a node that cannot object. Clients see
  * only one entry. The quorum of nodes that sign it compares it with the previous one.)
  * @param before the entry that this node serves, or its configured one
  * @throws `untrue-entry`
@@ -99,7 +99,7 @@ export function requireAccurateEntry(
   const { sealingKey, token = node.token } = successor ?? node;
   if (name !== own.name)
     fail('untrue-entry', 'the entry calls this node by another name', { entry: name, self: own.name });
-  // Attack: the operator, or somebody with its release keys, lists this node with a sealing key of their own.
+  // Attack: the operator, or somebody with its entry-signing keys, lists this node with a sealing key of their own.
   if (!equalBytes(sealingKey, own.sealingKey))
     fail('untrue-entry', 'the entry names another sealing key for this node', { node: name });
   if (token.class !== description.class)
@@ -158,8 +158,8 @@ export function requireOwnTokens({ entryFleet, node }: OwnPart, own: OwnDescript
 }
 
 /**
- * An entry has no room for the certificates, so the nodes that sign it vouch for them. (Attack: with the release keys,
- * a retired token lists its successor as withdrawn.)
+ * An entry has no room for the certificates, so the nodes that sign it vouch for them. (Attack: with the
+ * entry-signing keys, a retired token lists its successor as withdrawn.)
  * @param fleet the object under which this node keeps what it knows of chains
  * @throws `untrue-entry`
  */

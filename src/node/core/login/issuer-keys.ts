@@ -1,5 +1,5 @@
 /**
- * The public keys with which an account service signs passes, fetched from its URL. A node looks for new ones
+ * The public keys with which an account service signs access tokens, fetched from its URL. A node looks for new ones
  * regularly, and at once when an access token names an unknown key.
  *
  * If the account service does not answer, the keys that were fetched stay valid for a configured time, even

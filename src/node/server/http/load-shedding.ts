@@ -7,13 +7,13 @@ import { type Admission, add } from '../admission.ts';
 
 interface Issuer {
   readonly tenant: string;
-  /** Its passes that have a first request here now, with the number of those. A device sends several at once. */
+  /** Its access tokens that have a first request here now, with the number of those. A device sends several at once. */
   readonly passes: Map<string, number>;
 }
 
 export class LoadShedder {
   readonly #admission: Admission;
-  /** By `iss`. Only verified passes add one, so a stranger cannot fill it. */
+  /** By `iss`. Only verified access tokens add one, so a stranger cannot fill it. */
   readonly #issuers = new Map<unknown, Issuer>();
 
   constructor(admission: Admission) {
@@ -27,7 +27,7 @@ export class LoadShedder {
   }
 
   /**
-   * Runs a first request. Its pass is not verified yet, so that decides only whether to refuse it.
+   * Runs a first request. Its access token is not verified yet, so that decides only whether to refuse it.
    * @throws `overloaded` without having called `perform`
    */
   async run(pass: string, perform: () => Promise<void>): Promise<void> {

@@ -75,7 +75,7 @@ export interface PublicationPort {
    */
   offer(text: string): Promise<boolean>;
   /**
-   * Signs an entry that the release keys signed, if it tells the truth about this node.
+   * Signs an entry that the entry-signing keys signed, if it tells the truth about this node.
    * @throws `untrue-entry` naming the false statement
    */
   signEntry(candidate: Candidate): Promise<Signed>;
