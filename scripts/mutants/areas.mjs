@@ -9,6 +9,7 @@ const AREAS = {
     tests: [
       'test/protocol/trust/**/*.test.ts',
       'test/operator/successions.test.ts',
+      'test/transparency/rules/*.test.ts',
       'test/transparency/witness/policy.test.ts',
     ],
   },

@@ -13,7 +13,7 @@ import {
   checkSequence,
 } from '../../../src/transparency/rules/history.ts';
 import { checkValidity } from '../../../src/transparency/rules/validity.ts';
-import { DAY_MS, goodFleet, NAMESPACE, NOW_MS } from './world.ts';
+import { DAY_MS, goodFleet, NAMESPACE, NOW_MS } from '../../protocol/trust/world.ts';
 
 type Value = Parameters<typeof makeEntry>[0];
 

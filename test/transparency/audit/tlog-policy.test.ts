@@ -9,8 +9,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { formatProof, parseProof } from '../../../src/protocol/tlog/proof.ts';
 import { holdfast } from '../../cli/holdfast.ts';
-import { askTorchwood, hasOthers } from '../../transparency/witness/others.ts';
-import { World } from './world.ts';
+import { World } from '../../protocol/trust/world.ts';
+import { askTorchwood, hasOthers } from '../witness/others.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-policy-'));
 afterAll(() => rmSync(folder, { recursive: true }));
