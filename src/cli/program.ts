@@ -8,7 +8,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { Command, CommanderError } from 'commander';
 import { readArguments } from '#backup/commands';
 import { loadOldFleetCommand } from '#operator/commands';
-import { EXIT, EXIT_CODES, plain, reportFailure, say, watchOutput } from '#platform/output';
+import { EXIT, EXIT_CODES, exitCodeOf, plain, printError, say, watchOutput } from '#platform/output';
 import { endWaiting, Stopped } from '#platform/prompts';
 import { commands } from './commands.ts';
 
@@ -77,7 +77,8 @@ export async function runProgram(): Promise<void> {
       // End by the same signal, so that the parent process sees it: a shell ends its loop then.
       process.kill(process.pid, error.signal);
     } else {
-      reportFailure(error, process.argv.includes('--json'));
+      printError(error, process.argv.includes('--json'));
+      process.exitCode = exitCodeOf(error);
     }
   }
 }

@@ -7,7 +7,7 @@ import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { foreground, tryAgain } from '#hsm/config';
 import { hashWithOpenSsl, verifyEd25519WithOpenSsl } from '#platform/openssl';
-import { reportFailure } from '#platform/output';
+import { exitCodeOf, printError } from '#platform/output';
 import { useNativeBase64url } from '#platform/system';
 import { readConfig } from '../core/config/config.ts';
 import { ServerFailed } from '../core/socket/servers.ts';
@@ -56,7 +56,7 @@ export async function runCore(
       config.token.pin?.custodians && ['token-unavailable', 'configuration', 'disk-full'],
     );
   } catch (error) {
-    if (error instanceof ServerFailed) process.exitCode = error.exitCode;
-    else reportFailure(error, false);
+    if (!(error instanceof ServerFailed)) printError(error, false);
+    process.exitCode = error instanceof ServerFailed ? error.exitCode : exitCodeOf(error);
   }
 }

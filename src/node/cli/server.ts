@@ -4,7 +4,7 @@ import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { foreground } from '#hsm/config';
 import { hashWithOpenSsl, verifyEd25519WithOpenSsl } from '#platform/openssl';
-import { reportFailure, watchOutput } from '#platform/output';
+import { exitCodeOf, printError, watchOutput } from '#platform/output';
 import { useNativeBase64url } from '#platform/system';
 import { readConfig } from '../core/config/config.ts';
 import { startServer } from '../server/main.ts';
@@ -32,6 +32,7 @@ export async function runServer({ config: file, heal, standby }: NodeOptions): P
         `node ${node.self}: clients ${node.public.host}:${node.public.port}, peers ${node.peer.host}:${node.peer.port}`,
     );
   } catch (error) {
-    reportFailure(error, false);
+    printError(error, false);
+    process.exitCode = exitCodeOf(error);
   }
 }

@@ -81,12 +81,6 @@ export function printError(error: unknown, json: boolean): void {
   process.stderr.write(`${withPriority(text, 50)}\n`);
 }
 
-/** Prints the error that ends a command, and sets the exit code for it. @param json as in `printError` */
-export function reportFailure(error: unknown, json: boolean): void {
-  printError(error, json);
-  process.exitCode = exitCodeOf(error);
-}
-
 /** Marks each line as sd-daemon(3) says, if standard error is systemd's journal. @param level as in pino */
 export function withPriority(text: string, level: number): string {
   const journal = process.env['JOURNAL_STREAM'];
