@@ -1,6 +1,6 @@
 /** The profile that an operator gives to users, and the lock on an operator's folder. */
 
-export { withFolderLock } from '../files/folder-lock.ts';
+export { withFolderLock, withLockFile } from '../files/folder-lock.ts';
 export {
   type PublishedProfile,
   parseAs,

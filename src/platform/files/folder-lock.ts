@@ -2,13 +2,21 @@
  * Lets one command at a time change a fleet's folder. Two commands that make a fleet at the same time would
  * mix two fleets in one folder.
  */
-import { linkSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, linkSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fail } from '#protocol/base';
 
+const BOOT_ID = '/proc/sys/kernel/random/boot_id';
+
+/** After a power cut, another program may have the pid in a lock. */
+const thisBoot = (): string => (existsSync(BOOT_ID) ? readFileSync(BOOT_ID, 'utf8').trim() : '');
+
 /** @throws `overloaded` while another command holds the lock */
-export async function withFolderLock<T>(folder: string, run: () => Promise<T>): Promise<T> {
-  const file = join(folder, 'lock');
+export const withFolderLock = <T>(folder: string, run: () => Promise<T>): Promise<T> =>
+  withLockFile(join(folder, 'lock'), run);
+
+/** For a folder of the user's, where the name `lock` may be taken. @throws as `withFolderLock` */
+export async function withLockFile<T>(file: string, run: () => Promise<T>): Promise<T> {
   acquire(file);
   try {
     return await run();
@@ -19,14 +27,16 @@ export async function withFolderLock<T>(folder: string, run: () => Promise<T>): 
 
 function acquire(file: string): void {
   const own = `${file}.${process.pid}`;
-  writeFileSync(own, `${process.pid}`, { mode: 0o600 });
+  writeFileSync(own, `${process.pid} ${thisBoot()}`, { mode: 0o600 });
   try {
     // A link appears with its whole content. A new file would be visible before its pid is written.
     linkSync(own, file);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
-    const holder = Number(readFileSync(file, 'utf8'));
-    if (isAlive(holder)) fail('overloaded', 'another command is changing this fleet', { pid: holder });
+    const [holder, boot = thisBoot()] = readFileSync(file, 'utf8').split(' ');
+    const pid = Number(holder);
+    if (boot === thisBoot() && isAlive(pid))
+      fail('overloaded', 'another command is changing this folder', { pid, lock: file });
     // The process that held the lock was killed.
     rmSync(file, { force: true });
     acquire(file);
@@ -38,7 +48,8 @@ function acquire(file: string): void {
 function isAlive(pid: number): boolean {
   try {
     return pid > 0 && process.kill(pid, 0);
-  } catch {
-    return false;
+  } catch (error) {
+    // It runs as another user.
+    return (error as NodeJS.ErrnoException).code === 'EPERM';
   }
 }
