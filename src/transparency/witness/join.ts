@@ -5,6 +5,7 @@
  */
 import { dirname, join } from 'node:path';
 import type { PinOptions } from '#hsm/config';
+import { withLockFile } from '#platform/deployment';
 import { readJson, writeAtomically } from '#platform/system';
 import { equalBytes, fail, jsonText, systemClock } from '#protocol/base';
 import { draftTakeover, hasWitness, signAsWitness, standbyOf, witnessIdOf } from '#protocol/publishing';
@@ -56,14 +57,19 @@ export async function joinDeployment(
   }
   await requireNamed(config, root);
   await options.confirm(root);
-  if (log === undefined) await cosignLog(file, root, request.takeover);
-  else {
+  // Two requests at once could each be signed as the next root.
+  await withConfigLock(file, async () => {
+    if (log === undefined) return cosignLog(file, root, request.takeover);
     if (isStandby && request.takeover) await takeOver(config, log, request, request.takeover);
     await signRoot(log, root, options);
     admitPartners(file, request);
-  }
+  });
   return 'joined';
 }
+
+/** Lets one command at a time change a configuration, and the tokens and roots that it names. */
+export const withConfigLock = (file: string, run: () => Promise<void>): Promise<void> =>
+  withLockFile(`${file}.lock`, run);
 
 /** The file as it is written, with its relative paths and without defaults. */
 const readWritten = (file: string): ConfigFile => readJson(file) as ConfigFile;

@@ -8,7 +8,7 @@ import { useFilesBeside } from '#hsm/config';
 import { requestCertificate } from '#hsm/provisioning';
 import { print, say, stderrLogger } from '#platform/output';
 import { confirmed, Stopped } from '#platform/prompts';
-import { readConfiguredFile } from '#platform/system';
+import { readConfiguredFile, writeAtomically } from '#platform/system';
 import { fail, jsonText, toBase64url } from '#protocol/base';
 import { draftTakeover, rootKeyId, standbyOf } from '#protocol/publishing';
 import { isoTime, type Root } from '#protocol/trust';
@@ -20,11 +20,13 @@ import {
   parseAddress,
   standbyKeys,
 } from '../../witness/init.ts';
-import { joinDeployment } from '../../witness/join.ts';
+import { joinDeployment, withConfigLock } from '../../witness/join.ts';
 import { withRootKey } from '../../witness/keys/root.ts';
 import { makeOffer, readRequest, requestDigest } from '../../witness/partner-files.ts';
 import { ensureSelfSigned } from '../../witness/self-signed.ts';
 import { setUpWitness } from '../../witness/setup.ts';
+
+type Options = InitOptions & { config: string; softhsm?: true; ca?: string; selfSigned?: true };
 
 export const configOption = (): Option =>
   new Option('--config <file>', 'its configuration; the other files are beside it').default('witness.json');
@@ -58,7 +60,11 @@ export function partnerCommands(): Command[] {
       new Option('--self-signed', 'make that certificate here, and put it into the offer').conflicts('ca'),
     )
     .addOption(configOption())
-    .action(initialise);
+    .action((options: Options) => {
+      mkdirSync(dirname(options.config), { recursive: true });
+      // A second run could replace the PIN of a token that the first has just made.
+      return withConfigLock(options.config, () => initialise(options));
+    });
   const joining = new Command('join')
     .description("take the operator's request: sign its root, or become a cosigner of its log")
     .argument('<request>', 'request.json from the operator')
@@ -97,18 +103,15 @@ function startAfresh(config: string): void {
   fail('system', 'this system cannot replace a process: run "holdfast witness start"');
 }
 
-async function initialise(
-  options: InitOptions & { config: string; softhsm?: true; ca?: string; selfSigned?: true },
-) {
+async function initialise(options: Options): Promise<void> {
   const { config: file, softhsm, module, ca, selfSigned } = options;
   const [folder, address] = [dirname(file), parseAddress(options.url)];
   const given = ca && readConfiguredFile(ca, '--ca');
   if (!existsSync(file)) {
     if (!softhsm && module === undefined) fail('configuration', 'give --module, or --softhsm for a trial');
     const first = firstConfig(options);
-    mkdirSync(folder, { recursive: true });
     if (softhsm) await makeTrialTokens(resolve(folder), options);
-    writeFileSync(file, jsonText(first));
+    writeAtomically(file, jsonText(first), { isPublic: true });
   } else say(`${file} exists, and is used as it is.`);
   useFilesBeside(file);
   const config = readConfig(file);
