@@ -21,7 +21,7 @@ import { basename, join } from 'node:path';
 import { SOFTHSM_MODULE } from '#hsm/config';
 import { imagePcrsOf, measurementOf, moduleSchema, platformOf, runTool, SECTIONS } from '#node/appliance';
 import { checkEntries, measure, parseManifest, readArchive } from '#node/release';
-import { readConfiguration, writeAtomically } from '#platform/system';
+import { readConfiguration, sync, writeAtomically } from '#platform/system';
 import { fail, jsonText } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { contentsOf } from './contents.ts';
@@ -38,6 +38,8 @@ export const IMAGE = {
   release: 'release.tar',
   add: 'add.tar',
 } as const;
+/** Begins the name of the folder that is in an image's folder during its build. */
+export const WORK = 'work-';
 /** In the folder that `--add` names. */
 const MODULE_FILE = 'etc/holdfast-module.json';
 
@@ -98,7 +100,7 @@ export async function buildImage(options: BuildOptions, say: (line: string) => v
     lock,
     options.lock ? readFileSync(options.lock) : await lockPackages(options.kernel, options.packages),
   );
-  const work = mkdtempSync(join(out, 'work-'));
+  const work = mkdtempSync(join(out, WORK));
   try {
     const root = join(work, 'root');
     say('Debian packages');
@@ -134,6 +136,8 @@ export async function buildImage(options: BuildOptions, say: (line: string) => v
   }
   if (release !== join(out, IMAGE.release)) copyFileSync(release, join(out, IMAGE.release));
   if (add) await runTool('tar', ['-cf', join(out, IMAGE.add), '-C', add, '.']);
+  // The next file says that the image is whole, also after a power cut.
+  for (const name of [IMAGE.kernel, IMAGE.root, IMAGE.lock, IMAGE.release]) sync(join(out, name));
   const measurement = measurementOf(imagePcrsOf(readFileSync(join(out, IMAGE.kernel))));
   const made = { version: manifest.version, platform: platformOf(serial), measurement };
   writeAtomically(join(out, IMAGE.facts), jsonText({ ...made, release: measure(bytes) }), { isPublic: true });

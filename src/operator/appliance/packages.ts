@@ -42,6 +42,32 @@ export async function lockPackages(
     .join('\n')}\n`;
 }
 
+const linesOf = (lock: string): string[] => lock.match(/.+/g) ?? [];
+const digestIn = (line: string): string => line.slice(0, 64);
+
+/**
+ * Attack: the operator lists a package of their own, or one of Debian's with a known flaw. Each rebuild from
+ * that list has the same measurement.
+ * @returns `own` in the order of `claimed`, which depends on the builder's mirrors
+ * @throws `release-refused` naming the packages that only one of the two lock files has
+ */
+export function requireSamePackages(own: string, claimed: string): string {
+  const [ours, theirs] = [linesOf(own), linesOf(claimed)];
+  const namesOnlyIn = (lines: string[], others: string[]): string =>
+    lines
+      .filter((line) => !others.some((other) => digestIn(other) === digestIn(line)))
+      .map((line) => /[\w.+~%-]*$/.exec(line)?.[0] || '?')
+      .join(', ');
+  const [onlyInImage, onlyYours] = [namesOnlyIn(theirs, ours), namesOnlyIn(ours, theirs)];
+  if (onlyInImage || onlyYours)
+    fail(
+      'release-refused',
+      'the image has other packages than this machine would take. Run "apt-get update", and give the operator\'s --kernel and --packages. If Debian has updated them since, have the image built anew, or check each difference and give --lock',
+      { onlyInImage, onlyYours },
+    );
+  return `${theirs.map((line) => ours.find((one) => digestIn(one) === digestIn(line))).join('\n')}\n`;
+}
+
 /**
  * Downloads what `cache` lacks, and unpacks all packages into `root`.
  * @param mirror replaces what is before `/pool/` in each address
@@ -53,7 +79,7 @@ export async function unpackPackages(
   mirror?: string,
 ): Promise<void> {
   mkdirSync(cache, { recursive: true });
-  for (const line of readText(lock).match(/.+/g) ?? []) {
+  for (const line of linesOf(readText(lock))) {
     const [, digest = '', url = ''] =
       /^([0-9a-f]{64}) (\w+:\S+)$/.exec(line) ??
       fail('configuration', `${lock}: expected lines of SHA-256 and URL`);

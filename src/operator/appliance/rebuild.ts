@@ -1,11 +1,21 @@
 /** Builds an image unless it is there, or once more to check somebody else's. */
-import { createReadStream, existsSync, mkdtempSync, rmSync } from 'node:fs';
+import {
+  createReadStream,
+  existsSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { measure, readArchive } from '#node/release';
-import { readJson } from '#platform/system';
+import { withFolderLock } from '#platform/deployment';
+import { readJson, readText } from '#platform/system';
 import { fail } from '#protocol/base';
-import { type BuildOptions, buildImage, IMAGE, type ImageFacts, readImage } from './build.ts';
+import { type BuildOptions, buildImage, IMAGE, type ImageFacts, readImage, WORK } from './build.ts';
+import { lockPackages, requireSamePackages } from './packages.ts';
 
 type Say = (line: string) => void;
 
@@ -29,10 +39,21 @@ async function requireBuiltFrom(folder: string, release: string): Promise<void> 
     fail('release-refused', `${folder} was built from another release than ${release}`);
 }
 
+/** Two builds in one folder could leave the kernel of one with the root of the other. */
+function buildAlone(options: BuildOptions, say: Say): Promise<ImageFacts> {
+  const { out } = options;
+  mkdirSync(out, { recursive: true });
+  return withFolderLock(out, () => {
+    // Of a build that was cut short. This folder is served and sent to observers.
+    for (const name of globSync(`${WORK}*`, { cwd: out })) rmSync(join(out, name), { recursive: true });
+    return buildImage(options, say);
+  });
+}
+
 /** @throws `release-refused` if the folder has an image of another release or serial number */
 export async function ensureImage(options: BuildOptions, say: Say): Promise<ImageFacts> {
   const { out, release, serial } = options;
-  if (!hasImage(out)) return buildImage(options, say);
+  if (!hasImage(out)) return buildAlone(options, say);
   const image = readImage(out);
   await requireBuiltFrom(out, release);
   if (serialOf(image) !== serial) fail('release-refused', `${out} has the serial number ${serialOf(image)}`);
@@ -41,23 +62,24 @@ export async function ensureImage(options: BuildOptions, say: Say): Promise<Imag
 }
 
 /**
- * Takes only the list of packages and the serial number from the folder.
+ * Takes only the serial number and the order of the packages from the folder.
  * @throws `release-refused` unless that gives the same measurement
  */
 export async function reproduceImage(
   folder: string,
-  own: Pick<BuildOptions, 'release' | 'add' | 'cache' | 'mirror'>,
+  own: Omit<BuildOptions, 'out' | 'serial'>,
   say: Say,
 ): Promise<ImageFacts> {
   const claimed = readImage(folder);
   requireAdditions(folder, own);
   await requireBuiltFrom(folder, own.release);
+  const ownPackages = own.lock ? readText(own.lock) : await lockPackages(own.kernel, own.packages);
+  const packages = requireSamePackages(ownPackages, readText(join(folder, IMAGE.lock)));
   const out = mkdtempSync(join(tmpdir(), 'holdfast-rebuild-'));
   try {
-    const built = await buildImage(
-      { ...own, out, serial: serialOf(claimed), lock: join(folder, IMAGE.lock) },
-      say,
-    );
+    const lock = join(out, IMAGE.lock);
+    writeFileSync(lock, packages);
+    const built = await buildImage({ ...own, out, serial: serialOf(claimed), lock }, say);
     if (built.measurement !== claimed.measurement)
       fail('release-refused', `your build differs from ${folder}: do not confirm that image`, {
         got: built.measurement,

@@ -11,8 +11,7 @@ export const atLeast = (least: number) => (text: string) => {
 };
 export const absolute = (path: string): string => resolve(path);
 
-/** What a rebuild needs too. */
-export const withSources = (command: Command): Command =>
+export const withBuildOptions = (command: Command): Command =>
   command
     .argument('<release>', 'the archive that "npm run release" built', absolute)
     .option(
@@ -25,10 +24,7 @@ export const withSources = (command: Command): Command =>
       '--cache <folder>',
       'where downloaded packages are kept (default: ~/.cache/holdfast/debian)',
       absolute,
-    );
-
-export const withBuildOptions = (command: Command): Command =>
-  withSources(command)
+    )
     .option('--lock <file>', "packages.lock of the image to reproduce (default: today's packages)", absolute)
     .option('--kernel <package>', 'without --lock: another kernel of Debian than linux-image-amd64')
     .option('--packages <names...>', 'without --lock: more Debian packages, for their libraries');

@@ -1,6 +1,7 @@
 /** `holdfast deploy build` and `observe`: the operator builds the first image, and an observer builds it again. */
 import { dirname, join, relative, resolve } from 'node:path';
 import { Command } from 'commander';
+import { withFolderLock } from '#platform/deployment';
 import { print, say } from '#platform/output';
 import { fail, type Id, toId } from '#protocol/base';
 import type { BuildOptions } from '../../appliance/build.ts';
@@ -11,7 +12,7 @@ import { wordRows } from '../../ceremony/transcript/transcript.ts';
 import { readKey } from '../../deployment/edit.ts';
 import { DEPLOYMENT_FILE } from '../../deployment/read.ts';
 import { ensureSigningKey } from '../ceremony/signing-key.ts';
-import { absolute, pemOf, withBuildOptions, withSources } from '../image-options.ts';
+import { absolute, pemOf, withBuildOptions } from '../image-options.ts';
 import { showNext } from './next-steps.ts';
 
 type Options = Omit<BuildOptions, 'release' | 'out' | 'serial'>;
@@ -25,9 +26,9 @@ export function buildCommands(): Command[] {
       .description('for appliances: build the first image, and a disk with it')
       .option('--file <file>', 'the deployment file', DEPLOYMENT_FILE)
       .action(build),
-    withSources(new Command('observe'))
+    withBuildOptions(new Command('observe'))
       .description(
-        "for an observer: rebuild the operator's image from your own release, and print what to bring",
+        "for an observer: rebuild the operator's image from your own release and packages, and print what to bring",
       )
       .requiredOption('--image <folder>', "the operator's image", absolute)
       .option('--key <file>', 'your key for signing transcripts, which is made if it is missing')
@@ -44,7 +45,7 @@ async function build(release: string, { file, ...options }: Options & { file: st
   const root = readKey(file, 'level') === 'logged' ? ' --root' : '';
   const { measurement } = await ensureImage({ ...options, release, out, serial: 1 }, say);
   const disk = join(out, 'disk.raw');
-  await writeDisk(out, disk, { operatorKey, sizeGib: DISK_GIB });
+  await withFolderLock(out, () => writeDisk(out, disk, { operatorKey, sizeGib: DISK_GIB }));
   showNext(`The image has the measurement ${measurement}.`, [
     `Write ${relative('.', disk)} to the disk of each host, and boot them.`,
     `${toObserve(out)} --key KEY`,
@@ -62,7 +63,7 @@ async function observe(
   printWords('The measurement', toId(measurement));
   showNext("Your build is the same as the operator's.", [
     ...(line ? [`Send the operator your public key: ${line}`] : []),
-    'Bring these words on paper to the ceremony, and your signing key.',
+    "Bring these words on paper to the ceremony, and your signing key. To a first ceremony, also bring the partners' offers.",
   ]);
 }
 
