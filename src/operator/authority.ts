@@ -3,7 +3,7 @@
  * depend on TLS: its identity key signs what it says (docs/spec/token.md).
  */
 import 'reflect-metadata';
-import { generateKeyPairSync, type KeyObject } from 'node:crypto';
+import { createPublicKey, generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { isIP } from 'node:net';
 import * as x509 from '@peculiar/x509';
 
@@ -23,21 +23,26 @@ const P256 = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 const pem = (certificate: x509.X509Certificate): string => `${certificate.toString('pem')}\n`;
 const signing = (key: KeyObject) => key.toCryptoKey(P256, false, ['sign']) as CryptoKey;
 
-export async function makeAuthority(name: string, validity: Validity): Promise<Authority> {
-  const pair = generateKeyPairSync('ec', P256);
-  const publicKey = pair.publicKey.toCryptoKey(P256, true, ['verify']) as CryptoKey;
+export const makeAuthorityKey = (): KeyObject => generateKeyPairSync('ec', P256).privateKey;
+
+export async function makeAuthority(
+  name: string,
+  validity: Validity,
+  key = makeAuthorityKey(),
+): Promise<Authority> {
+  const publicKey = createPublicKey(key).toCryptoKey(P256, true, ['verify']) as CryptoKey;
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
     ...validity,
     signingAlgorithm: P256,
     name: [{ CN: [name] }],
-    keys: { publicKey, privateKey: signing(pair.privateKey) },
+    keys: { publicKey, privateKey: signing(key) },
     extensions: [
       new x509.BasicConstraintsExtension(true, 0, true),
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign, true),
       await x509.SubjectKeyIdentifierExtension.create(publicKey),
     ],
   });
-  return { certificate: pem(certificate), key: pair.privateKey };
+  return { certificate: pem(certificate), key };
 }
 
 /** @param publicKey SubjectPublicKeyInfo @param hosts names and IP addresses @returns PEM */

@@ -1,11 +1,13 @@
 /** `holdfast init`: writes the deployment file, to fill in. */
 
+import { createPrivateKey } from 'node:crypto';
 import { existsSync, globSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { Command, Option } from 'commander';
 import { print } from '#platform/output';
+import { readText, writeAtomically } from '#platform/system';
 import { fail, jsonText } from '#protocol/base';
-import { makeAuthority } from '../authority.ts';
+import { makeAuthority, makeAuthorityKey } from '../authority.ts';
 import { validFor } from '../deployment/certificates.ts';
 import { readKey } from '../deployment/edit.ts';
 import { DEPLOYMENT_FILE } from '../deployment/read.ts';
@@ -79,12 +81,22 @@ async function writeMissing(
 ): Promise<void> {
   const beside = (name: string): string => join(dirname(file), name);
   const key = operatorKey && (await ensureSigningKey(operatorKey));
-  if (options.authority && !existsSync(beside(CA_FILE))) {
-    const authority = await makeAuthority('Holdfast nodes', validFor(3650));
-    const pem = authority.key.export({ type: 'pkcs8', format: 'pem' });
-    writeFileSync(beside(CA_KEY_FILE), pem, { mode: 0o600, flag: 'wx' });
-    writeFileSync(beside(CA_FILE), authority.certificate);
-  }
+  if (options.authority && !existsSync(beside(CA_FILE)))
+    await writeAuthority(beside(CA_FILE), beside(CA_KEY_FILE));
   writeFileSync(beside(SCHEMA_FILE), jsonText(jsonSchema()));
-  writeFileSync(file, template({ ...options, key, sites: Number(sites), release }));
+  writeAtomically(file, template({ ...options, key, sites: Number(sites), release }), { isPublic: true });
+}
+
+/** A run that was cut short may have left the key without its certificate. */
+async function writeAuthority(file: string, keyFile: string): Promise<void> {
+  if (!existsSync(keyFile)) {
+    const pem = makeAuthorityKey().export({ type: 'pkcs8', format: 'pem' });
+    writeFileSync(keyFile, pem, { mode: 0o600, flag: 'wx', flush: true });
+  }
+  const { certificate } = await makeAuthority(
+    'Holdfast nodes',
+    validFor(3650),
+    createPrivateKey(readText(keyFile)),
+  );
+  writeAtomically(file, certificate, { isPublic: true });
 }

@@ -24,7 +24,7 @@ const tokenFile = v.strictObject({
 /** @param file must not exist @returns the public key */
 export function makeSigningKey(file: string): string {
   const pem = generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' }) as string;
-  writeFileSync(file, pem, { mode: 0o600, flag: 'wx' });
+  writeFileSync(file, pem, { mode: 0o600, flag: 'wx', flush: true });
   return signerFromPem(pem).key;
 }
 
