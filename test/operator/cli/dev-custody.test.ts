@@ -3,7 +3,17 @@
  * @needs appliance
  * @suite nightly
  */
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
@@ -50,6 +60,30 @@ test('a folder that has other files is refused, and left as it is', async () => 
   const { err } = await holdfast('dev', 'up', '--custody', 'tpm', '--dir', at('taken'));
   expect(err).toContain('needs an empty folder');
   expect(readdirSync(at('taken'))).toEqual(['ca-key.pem']);
+});
+
+/** Sends `dev up` this signal when the file is there. A negative `sign` includes its children, as Ctrl-C does. */
+async function cutAt(file: string, signal: NodeJS.Signals, sign: 1 | -1): Promise<void> {
+  const args = [MAIN, 'dev', 'up', '--custody', 'tpm', '--dir', at('fleet')];
+  const child = spawn(process.execPath, args, { detached: true, stdio: 'ignore' });
+  const ended = once(child, 'exit');
+  await expect
+    .poll(() => existsSync(at(file)) || child.exitCode !== null, { ...LONG, interval: 5 })
+    .toBe(true);
+  expect(child.exitCode).toBeNull();
+  process.kill(sign * child.pid!, signal);
+  await ended;
+}
+
+test('a run that is cut short leaves nothing running after "dev down"', LONG, async () => {
+  mkdirSync(at('fleet'));
+  writeFileSync(at('fleet/rehearsal.json.new'), '{');
+  await cutAt('fleet/cards/Dora', 'SIGKILL', -1);
+  await cutAt('fleet/node-3/settings/node.json', 'SIGTERM', 1);
+  await dev('down');
+  await expect.poll(async () => (await ran('pgrep', ['-af', at('fleet')])).out).toBe('');
+  // The next test finds a bundle that no node has.
+  await cutAt('fleet/operator/state/bundle.json', 'SIGKILL', -1);
 });
 
 test('one command makes a fleet whose root demands TPM custody, and it takes a backup', LONG, async () => {

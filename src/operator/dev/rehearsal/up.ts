@@ -6,6 +6,7 @@
 import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { withFolderLock } from '#platform/deployment';
+import { Stopped } from '#platform/prompts';
 import { readText, requireSafeNode, writeAtomically } from '#platform/system';
 import { fail, jsonText } from '#protocol/base';
 import type { Prompter } from '../../ceremony/run/session.ts';
@@ -40,6 +41,8 @@ export interface RehearsalOptions extends Choices {
 
 const SITES_DEFAULT = 3;
 const WATCH_MS = 1_000;
+/** What a run can leave that is cut short before it has saved its choices. */
+const OWN_FILE = /^(lock(\.\d+)?|rehearsal\.json\.new)$/;
 /** The path of a Unix socket has 107 bytes, and those of a host are in its folder. */
 const FOLDER_BYTES_MAX = 107 - '/node-1-spare-1/quotes'.length;
 
@@ -69,7 +72,7 @@ export async function startRehearsal(folder: string, options: RehearsalOptions):
 
 async function begin(folder: string, { size = SITES_DEFAULT, firstPort }: Choices): Promise<Rehearsal> {
   // It would overwrite the keys of another fleet, or of a real deployment.
-  if (readdirSync(folder).some((name) => name !== 'lock'))
+  if (readdirSync(folder).some((name) => !OWN_FILE.test(name)))
     fail('configuration', 'a fleet in TPM custody needs an empty folder: choose another with --dir', {
       folder,
     });
@@ -88,14 +91,6 @@ async function bringUp(
 ): Promise<FleetStatus> {
   const at = (path: string): string => join(layout.folder, path);
   const hosts = [...layout.nodes, ...layout.spares];
-  const deploy = (args: readonly string[], input = ''): Promise<unknown> =>
-    whileRunning(hosts, (signal) =>
-      runHoldfast(['deploy', ...args, '--file', at(DEPLOYMENT_FILE)], at(OPERATOR_FOLDER), {
-        say,
-        input,
-        signal,
-      }),
-    );
 
   startAll([...hosts, layout.accounts]);
   if (!existsSync(at(REQUEST_FILE))) {
@@ -107,38 +102,50 @@ async function bringUp(
   }
   await joinPartners(layout);
   startAll(layout.witnesses);
+  // The profile comes last, because `deploy up` saves its bundle before the nodes have it.
   if (!existsSync(at(FLEET_FILES.profile))) {
-    await ready(layout, layout.witnesses);
-    await deploy(['generate']);
-    // Where every development fleet has them.
-    for (const name of [FLEET_FILES.entry, FLEET_FILES.root, FLEET_FILES.profile])
-      writeAtomically(at(name), readText(at(`${CLIENTS}/${name}`)));
-  }
-  if (!existsSync(at(`${OPERATOR_FOLDER}/state/bundle.json`))) {
     await agentsListen(hosts);
     await ready(layout, [layout.accounts, ...layout.witnesses]);
     say('\nInstalling the hosts, and publishing the fleet: holdfast deploy up');
-    const key = people.keyFileOf(OPERATOR);
-    await deploy(['up', '--key', key, '--no-wait'], people.typedCards('publishing'));
+    const up = [
+      'deploy',
+      'up',
+      '--file',
+      at(DEPLOYMENT_FILE),
+      '--key',
+      people.keyFileOf(OPERATOR),
+      '--no-wait',
+    ];
+    const input = people.typedCards('publishing');
+    await whileRunning(hosts, (signal) => runHoldfast(up, at(OPERATOR_FOLDER), { say, input, signal }));
+    // Where every development fleet has them.
+    for (const name of [FLEET_FILES.entry, FLEET_FILES.root, FLEET_FILES.profile])
+      writeAtomically(at(name), readText(at(`${CLIENTS}/${name}`)));
   }
   const status = await ready(layout, membersOf(layout));
   await publishOrRefresh(layout, say);
   return status;
 }
 
-/** Ends `work` if a host ends, because `deploy up` would wait for it as long as for a real one. */
+/**
+ * Ends `work` if a host ends, because `deploy up` would wait for it as long as for a real one. SIGTERM ends it too,
+ * because `dev down` does not know its process.
+ */
 async function whileRunning<T>(
   hosts: readonly Member[],
   work: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const lost = new AbortController();
-  const watch = setInterval(() => hosts.some((host) => pidOf(host) === undefined) && lost.abort(), WATCH_MS);
+  const abort = (): void => lost.abort();
+  const watch = setInterval(() => hosts.some((host) => pidOf(host) === undefined) && abort(), WATCH_MS);
+  process.once('SIGTERM', abort);
   try {
     return await work(lost.signal);
   } catch (error) {
     requireRunning(hosts);
-    throw error;
+    throw lost.signal.aborted ? new Stopped('SIGTERM') : error;
   } finally {
     clearInterval(watch);
+    process.off('SIGTERM', abort);
   }
 }
