@@ -4,7 +4,16 @@
  * @suite nightly
  */
 import { once } from 'node:events';
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { createServer, type Server } from 'node:https';
 import { homedir, tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
@@ -177,15 +186,20 @@ test("the operator's commands can be run again, and ask nothing", LONG, async ()
   expect(read()).toEqual(before);
 });
 
-test('an upgrade of all sites and spares takes three commands', LONG, async () => {
+test("the observer takes no package from the operator's list", LONG, async () => {
+  const planted = `${'a'.repeat(64)} file:${at(observer, 'planted.deb')}\n`;
+  appendFileSync(at(observer, 'image-1/packages.lock'), planted);
+  expect((await observer.try(typed('3.'))).screen).toMatch(/other packages.*planted\.deb/s);
+});
+
+test('an upgrade of all sites and spares takes three commands, and survives cuts', LONG, async () => {
   const [key, cert] = ['tls-key.pem', 'tls.pem'].map((name) => readFileSync(at(third, name)));
   images = createServer({ key, cert }, express().use(express.static(at(operator, 'images'))));
   const before = total('commands');
   const custodians = room.inTurn(['Carl', 'Dora', 'Dora', 'Eve'], 'publishing');
-  const upgrade = begin(
-    operator,
-    `NODE_EXTRA_CA_CERTS=${at(third, 'tls.pem')} ${typed('Upgrade')}`,
-    (shown) => (operator.screen.includes('The ceremony is done') ? custodians(shown) : room.person(shown)),
+  const command = `NODE_EXTRA_CA_CERTS=${at(third, 'tls.pem')} ${typed('Upgrade')}`;
+  const upgrade = begin(operator, command, (shown) =>
+    operator.screen.includes('The ceremony is done') ? custodians(shown) : room.person(shown),
   );
 
   await upgrade.shows('Waiting: the server of logged.imagesUrl');
@@ -198,11 +212,29 @@ test('an upgrade of all sites and spares takes three commands', LONG, async () =
   send(operator, 'proposals.json', witness);
   await witness.type(typed('Upgrade', 2), agrees);
   await upgrade.shows('Waiting: Switch on node-1-spare-1, node-2-spare-1, node-3-spare-1');
-  for (const spare of hosts.slice(3)) await spare.powerOn(undefined, []);
-  const { code, screen } = await upgrade.ended;
-  expect(code, screen).toBe(0);
-
   expect(total('commands') - before).toBe(3);
+
+  await operator.interrupt();
+  expect(await operator.try(`${command} --no-wait`)).toMatchObject({
+    code: 6,
+    screen: expect.stringContaining('Switch on node-1-spare-1'),
+  });
+  for (const spare of hosts.slice(3)) await spare.powerOn(undefined, []);
+  // Cut it while a site restarts, and among the spares.
+  for (const isReached of [
+    () =>
+      fetchStatus(agents[1]!).then(
+        () => false,
+        () => true,
+      ),
+    async () => operator.screen.includes('node-1-spare-1 has image 2'),
+  ]) {
+    const again = begin(operator, command, () => undefined);
+    await again.shows('Handed out again');
+    await expect.poll(isReached, { timeout: 600_000, interval: 200 }).toBe(true);
+    await operator.interrupt();
+  }
+  await operator.type(command, custodians);
   for (const agent of agents)
     expect(await fetchStatus(agent)).toMatchObject({ image: measurement, settled: true });
   expect(await operator.type(typed('Upgrade'))).toContain('Handed out again: entry 3 of 3');

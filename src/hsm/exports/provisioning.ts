@@ -5,6 +5,7 @@ export { chooseProfile } from '../pkcs11/capabilities/probe.ts';
 export { parseCertificateRequest, requestCertificate } from '../provisioning/certificate-request.ts';
 export { certifySpare, requestWithdrawal, type SpareToken } from '../provisioning/certify-spare.ts';
 export type { HsmReport } from '../provisioning/check/index.ts';
+export { readCopies } from '../provisioning/copies-file.ts';
 export { PAGES_DEFAULT } from '../provisioning/creation.ts';
 export type { SnapshotDrill } from '../provisioning/drill-snapshot.ts';
 export type { Fact, Facts } from '../provisioning/facts.ts';

@@ -4,9 +4,8 @@
  * Calls block.
  */
 
-import { decodeText } from '#protocol/api';
-import { equalBytes, fail, type Id } from '#protocol/base';
-import { type DrillShare, drillEnd, drillHeader, drillShare } from '#protocol/formats';
+import { equalBytes, type Id } from '#protocol/base';
+import type { DrillShare } from '#protocol/formats';
 import { asRefusal } from '../pkcs11/binding/failure.ts';
 import { findToken, type OpenConfig } from '../pkcs11/binding/find.ts';
 import { type CallHook, Module, type Session } from '../pkcs11/binding/pkcs11.ts';
@@ -15,6 +14,7 @@ import { findKey, publicKey } from '../pkcs11/keys/keys.ts';
 import { NODE_KEYS } from '../pkcs11/keys/roles.ts';
 import { CONTEXT_BYTES } from '../pkcs11/shares/key-agreement.ts';
 import { opens, type ShareSuite } from '../pkcs11/shares/share.ts';
+import { readCopies } from './copies-file.ts';
 
 export interface DrillResult {
   readonly site: string;
@@ -37,20 +37,10 @@ export function drillSpare(
   return withSession(config, hook, async (session, suite) => {
     const tryShare = shareTrial(session, suite);
     const counts = { opened: 0, failed: 0, lacking: 0 };
-    let header: { readonly node: Id; readonly site: string } | undefined;
-    let last: string | undefined;
-    for await (const line of lines) {
-      if (header === undefined) header = decodeText(drillHeader, line, 'the first line of the file');
-      else {
-        if (last !== undefined) counts[tryShare(header.node, decodeText(drillShare, last, 'a share'))] += 1;
-        last = line;
-      }
-    }
-    const read = counts.opened + counts.failed + counts.lacking;
-    const isWhole =
-      last?.startsWith('{"shares"') && decodeText(drillEnd, last, 'the last line').shares === read;
-    if (header === undefined || !isWhole) return fail('malformed', 'the file is not whole: export it again');
-    return { site: header.site, ...counts };
+    const site = await readCopies(lines, (node, share) => {
+      counts[tryShare(node, share)] += 1;
+    });
+    return { site, ...counts };
   });
 }
 

@@ -35,7 +35,14 @@ import { replaceSpareParameters, requireWithdrawable } from '../deployment/withd
 import { collectPairs, rehearseIn } from './ceremony/hold.ts';
 import { buildCommands } from './deploy/build.ts';
 import { snapshotCommands } from './deploy/snapshot.ts';
-import { generateAll, type HoldOptions, hold, type LoadOptions, load } from './deploy/steps.ts';
+import {
+  generateAll,
+  type HoldOptions,
+  hold,
+  type LoadOptions,
+  load,
+  requireCopiesOf,
+} from './deploy/steps.ts';
 import { upCommand } from './deploy/up.ts';
 import { upgradeCommand } from './deploy/upgrade.ts';
 
@@ -157,6 +164,8 @@ export function deployCommands(): Command {
         self.error('error: expected either --dead or --copies');
       const loaded = await load(options);
       if (!options.again && !options.script) await requireLastReplacementFinished(loaded, node, options);
+      if (options.copies && !options.script && !loaded.history.unfinished)
+        await requireCopiesOf(node, options.copies);
       if (options.dead)
         say(
           `Shares of ${node} that "holdfast operator shares" counts as without a copy are lost with its token.`,

@@ -1,5 +1,6 @@
 /** Where things are: beside the deployment file, and on a node's host. */
 import { join } from 'node:path';
+import { withLockFile } from '#platform/deployment';
 import { readConfiguredFile } from '#platform/system';
 import { fail } from '#protocol/base';
 
@@ -37,6 +38,12 @@ export type Files = Readonly<Record<string, string | { readonly copyOf: string }
 
 export const within = (folder: string, files: Files): Files =>
   Object.fromEntries(Object.entries(files).map(([name, content]) => [`${folder}/${name}`, content]));
+
+/** Two commands at once could each make a key of the operator's, or mix their files. @throws `overloaded` */
+export const withDeploymentLock = <T>(
+  { file }: { readonly file: string },
+  run: () => Promise<T>,
+): Promise<T> => withLockFile(`${file}.lock`, run);
 
 /** Reads certificates that others get. @throws `configuration`, also if the file has a private key */
 export function readAuthority(file: string, key: string): string {

@@ -5,7 +5,9 @@ import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { requireUpgradable } from '../../../src/operator/cli/deploy/upgrade.ts';
 import { CustodyRecords } from '../../../src/operator/deployment/custody/records.ts';
+import type { Context } from '../../../src/operator/deployment/later-ceremonies.ts';
 import { copySettings, sparesObstacle } from '../../../src/operator/deployment/rollout.ts';
 import { writeAtomically } from '../../../src/platform/exports/system.ts';
 
@@ -41,6 +43,20 @@ test.for<[string, (socket: Socket) => void]>([
     ['odd', await agent(answer)],
   ]);
   await expect(sparesObstacle(spares)).rejects.toThrow(/^odd: no appliance answers at (?!.*--without)/);
+});
+
+test('an upgrade continues with its own serial number, never goes back, and leaves out only spares', () => {
+  const imagesUrl = 'https://example.org/images';
+  const context = {
+    deployment: { level: 'logged', logged: { imagesUrl } },
+    history: { policy: {} },
+    release: { platform: 'appliance.3' },
+  } as Context;
+  const check = (serial: number, ...without: string[]) =>
+    requireUpgradable(context, { spares: ['a-spare-1'] }, { file: 'holdfast.yaml', serial, without });
+  expect([check(3), check(4, 'a-spare-1')]).toEqual([imagesUrl, imagesUrl]);
+  expect(() => check(2)).toThrow('hosts never go back');
+  expect(() => check(4, 'a')).toThrow('a is none of the spares');
 });
 
 test('later runs know a spare that was left out, until it is replaced or upgraded', () => {

@@ -38,7 +38,7 @@ import { requestsOf } from '../steps/tls-request.ts';
 import { type Binding, custodyOutcome, custodySteps } from '../steps/tpm-custody.ts';
 import { fleetParameters, fleetSteps, spreadWarnings } from './first-fleet.ts';
 import { type CeremonyKind, locationsOf, type NamedToken, namesIn, type Outcome } from './kind.ts';
-import { firstRoot, firstRootSteps, rootOf, rootTokensIn } from './operator-keys.ts';
+import { firstRoot, firstRootSteps, partnerKeyLines, rootOf, rootTokensIn } from './operator-keys.ts';
 import { asFacts, parametersParser, shortText } from './parameters.ts';
 import { createKeySteps } from './release-signing.ts';
 import { type KeyedToken, releaseToSign, vkeyOf } from './release-signing-parameters.ts';
@@ -143,10 +143,11 @@ function deployment(value: unknown): Plan<CeremonyWorkspace> {
     closingStep(idsOf(making)),
   ];
   const checklists: Checklist[] = [
+    // The handover keeps its own question, because after an interruption it takes place on another day.
     {
       id: 'checklist/room',
       title: 'look at the room and the machine',
-      of: [OPENING, HANDOVER],
+      of: [OPENING],
       before: OPENING,
     },
     {
@@ -159,6 +160,7 @@ function deployment(value: unknown): Plan<CeremonyWorkspace> {
       id: 'checklist/sources',
       title: 'vouch for the release and the keys',
       of: idsOf([...signing, ...rooting]),
+      shows: root && partnerKeyLines(root),
       before: HANDOVER,
     },
     { id: 'checklist/tokens', title: HSM_TOPIC, of: idsOf(inspect), before: initialise[0]?.id ?? '' },

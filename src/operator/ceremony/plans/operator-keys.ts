@@ -70,6 +70,27 @@ export const rootTokensIn = ({ tokens }: FirstRoot): NamedToken[] => [
   tokens.operator,
 ];
 
+/** As the partners' offers spell them, so that an observer can compare. */
+export const partnerKeyLines = ({
+  witness,
+  log,
+  witnessRootKey,
+  thirdParties,
+  standby,
+}: FirstRoot): string[] => [
+  `witness, vkey: ${witness}`,
+  `witness, log.vkey: ${log}`,
+  `witness, log.rootKey: ${witnessRootKey}`,
+  ...thirdParties.map((vkey) => `cosigner, vkey: ${vkey}`),
+  ...(standby
+    ? [
+        `standby, vkey: ${standby.witness}`,
+        `standby, log.vkey: ${standby.log}`,
+        `standby, log.rootKey: ${standby.rootKey}`,
+      ]
+    : []),
+];
+
 const keyed = ({ tokens, namespace }: FirstRoot, purpose: 'entries' | 'operator'): KeyedToken => ({
   ...tokens[purpose],
   for: purpose,

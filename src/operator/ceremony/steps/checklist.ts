@@ -10,6 +10,8 @@ export interface Checklist {
   readonly of: readonly string[];
   /** The id of the step that it precedes. */
   readonly before: string;
+  /** Parameters that its statements speak of. People see these lines before they answer. */
+  readonly shows?: readonly string[] | undefined;
 }
 
 type Item = Confirmation & { readonly step: Step<never> };
@@ -36,12 +38,14 @@ export function withChecklist<Workspace>(
   ];
 }
 
-function checklistStep({ id, title }: Checklist, items: readonly Item[]): Step<unknown> {
+function checklistStep({ id, title, shows: lines = [] }: Checklist, items: readonly Item[]): Step<unknown> {
   const compared = items.filter(({ shows }) => shows !== undefined);
-  const shownIn = (recorded: RecordedFacts): string[] =>
-    compared.map(
+  const shownIn = (recorded: RecordedFacts): string[] => [
+    ...lines,
+    ...compared.map(
       ({ step, shows }) => `${step.id.split('/')[0]}: ${shows?.(recorded.get(step.id) ?? {}, [])}`,
-    );
+    ),
+  ];
   const statements = items.map(({ step, by, statement }) => ({ step: step.id, by, statement }));
   // Without their words, which a later version may change.
   const subjectsOf = (all: typeof statements): string[] => all.map(({ step, by }) => `${step} ${by}`);
@@ -54,7 +58,7 @@ function checklistStep({ id, title }: Checklist, items: readonly Item[]): Step<u
       ([by, own]): Confirmation => ({
         by,
         statement: numbered(own),
-        ...(compared.length > 0 && { shows: ({ shown }) => ['', shown].flat().join('\n  ') }),
+        ...(compared.length + lines.length > 0 && { shows: ({ shown }) => ['', shown].flat().join('\n  ') }),
       }),
     ),
     readBack: async (_, recorded) => ({ statements, shown: shownIn(recorded) }),

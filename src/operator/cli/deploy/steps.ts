@@ -1,9 +1,12 @@
 /** The steps that the commands of `holdfast deploy` share: read a deployment, hold a ceremony, write the files. */
 
-import { copyFileSync, mkdirSync, rmSync } from 'node:fs';
+import { copyFileSync, createReadStream, mkdirSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { createInterface } from 'node:readline';
+import { readCopies } from '#hsm/provisioning';
 import { print, say } from '#platform/output';
 import { fail, systemClock } from '#protocol/base';
+import { type Participants, signersOf } from '../../ceremony/participants.ts';
 import { DEPLOYMENT } from '../../ceremony/plans/deployment.ts';
 import { warningsOf } from '../../ceremony/plans/kind.ts';
 import { kindOf } from '../../ceremony/plans/kinds.ts';
@@ -17,6 +20,7 @@ import { firstParameters } from '../../deployment/first-ceremony.ts';
 import { generate, requireSameFleet } from '../../deployment/generate.ts';
 import { History } from '../../deployment/history.ts';
 import type { Context } from '../../deployment/later-ceremonies.ts';
+import { withDeploymentLock } from '../../deployment/layout.ts';
 import { writeOperatorSecrets } from '../../deployment/logged/operator-secrets.ts';
 import { firstRootOf } from '../../deployment/logged/root-ceremony.ts';
 import { readDeployment } from '../../deployment/read.ts';
@@ -50,12 +54,14 @@ export async function load({ file, softhsm = new Map() }: LoadOptions): Promise<
 }
 
 /** @returns the history as it is now */
-export async function writeFiles({ deployment, release }: Context): Promise<History> {
-  const history = new History(deployment);
-  await writeOperatorSecrets(deployment, history);
-  generate(deployment, history, release);
-  await certifyHosts(deployment);
-  return history;
+export function writeFiles({ deployment, release }: Context): Promise<History> {
+  return withDeploymentLock(deployment, async () => {
+    const history = new History(deployment);
+    await writeOperatorSecrets(deployment, history);
+    generate(deployment, history, release);
+    await certifyHosts(deployment);
+    return history;
+  });
 }
 
 export async function generateAll(context: Context): Promise<void> {
@@ -74,7 +80,11 @@ export async function hold(
       renderHtml(buildScript(kindOf(kind).plan(wanted), warningsOf(kindOf(kind), wanted))).trimEnd(),
     );
   if (options.check) {
-    await requireReady(loaded, kind, wanted, options);
+    const folder = await requireReady(loaded, kind, wanted, options);
+    if (loaded.history.unfinished)
+      return print(
+        `The ceremony in ${folder} has begun, so its tokens and hosts were not checked. To continue it, run this command without --check.`,
+      );
     return print('The checks have passed. When all meet, run this command without --check.');
   }
   await perform(loaded, kind, wanted, options);
@@ -92,7 +102,7 @@ async function requireReady(
 ): Promise<string> {
   const { history, release } = loaded;
   const plan = kindOf(kind).plan(wanted);
-  if (plan.participants && key) requireKeys(plan.participants, key);
+  if (plan.participants && key) checkKeys(plan.participants, key);
   // Afterwards the files are generated, which needs the signature.
   if (!('release' in wanted) && noteOf(release, history) === undefined)
     fail('configuration', `${release.file} is not signed yet: run "holdfast deploy sign" first`);
@@ -108,6 +118,20 @@ async function requireReady(
   return folder;
 }
 
+function checkKeys(participants: Participants, files: ReadonlyMap<string, string>): void {
+  requireKeys(participants, files);
+  const names = signersOf(participants).map(({ name }) => name);
+  for (const [name, file] of files)
+    if (!names.includes(name))
+      say(`Warning: ${file} is not used: --key takes NAME=FILE, and the names are ${names.join(', ')}`);
+}
+
+/** The spare opens the copies only after the custodians have typed their cards. */
+export async function requireCopiesOf(node: string, file: string): Promise<void> {
+  const site = await readCopies(createInterface(createReadStream(file)));
+  if (site !== node) fail('configuration', `--copies: ${file} was exported for ${site}, not for ${node}`);
+}
+
 /** Begins or resumes a ceremony. */
 export async function perform(
   loaded: Context,
@@ -120,10 +144,11 @@ export async function perform(
   const folder = await requireReady(loaded, kind, wanted, options);
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   if (options.copies !== undefined) copyFileSync(options.copies, join(folder, COPIES_FILE));
+  // Now, because a command that is cut short after the last signature does not come here again.
+  if (kind === DEPLOYMENT) makeSnapshotSecret(loaded.deployment, release);
   const parameters = history.unfinished?.parameters ?? wanted;
   await holdCeremony({ kind, folder, parameters, shares: [history.folder], prompter }, key);
   rmSync(join(folder, COPIES_FILE), { force: true });
-  if (kind === DEPLOYMENT) makeSnapshotSecret(loaded.deployment, release);
 }
 
 /** Does what `holdfast deploy ceremony --root` does, with answers from a script. */

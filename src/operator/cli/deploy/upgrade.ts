@@ -83,7 +83,12 @@ async function signImage(options: Options, { signer, wait }: Attendance): Promis
   const { deployment, history } = before;
   const hosts = new Rollout(before, signer, say);
   const imagesUrl = requireUpgradable(before, hosts, options);
-  const running = await hosts.runningImages();
+  let running: string[] = [];
+  // A run that was cut short may have left a host restarting.
+  await wait(async () => {
+    running = await hosts.runningImages();
+    return undefined;
+  });
 
   const isNamed = serial === serialOf(before.release);
   const path = isNamed ? deployment.release : join(dirname(deployment.release), `image-${serial}`);
@@ -110,10 +115,10 @@ async function signImage(options: Options, { signer, wait }: Attendance): Promis
 }
 
 /** @returns where the images are served */
-function requireUpgradable(
+export function requireUpgradable(
   { deployment, history, release }: Context,
-  { spares }: Rollout,
-  { file, serial, without = [] }: Options,
+  { spares }: Pick<Rollout, 'spares'>,
+  { file, serial, without = [] }: Pick<Options, 'file' | 'serial' | 'without'>,
 ): string {
   if (history.policy === undefined)
     fail(

@@ -13,7 +13,7 @@ import { openCards } from '../../ceremony/cards/encryption.ts';
 import { machinePinFile } from '../../ceremony/steps/signing-token.ts';
 import { type Deployment, LOGGED_ROLES } from '../deployment.ts';
 import type { History } from '../history.ts';
-import { OPERATOR } from '../layout.ts';
+import { OPERATOR, withDeploymentLock } from '../layout.ts';
 
 export const CREDENTIAL = 'holdfast-operator';
 
@@ -24,7 +24,9 @@ const identityOf = (deployment: Deployment): string =>
 /** Ceremonies encrypt the PIN to it, so that their folders hold no secret. */
 export async function machineRecipient(deployment: Deployment): Promise<string> {
   const file = identityFile(deployment);
-  if (!existsSync(file)) writeAtomically(file, `${await generateIdentity()}\n`);
+  await withDeploymentLock(deployment, async () => {
+    if (!existsSync(file)) writeAtomically(file, `${await generateIdentity()}\n`);
+  });
   return identityToRecipient(identityOf(deployment));
 }
 
