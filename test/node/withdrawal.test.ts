@@ -1,10 +1,14 @@
 /** When real cores vote to withdraw a spare, and what they do afterwards. The tests build on each other. */
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { KnownWithdrawals } from '../../src/node/core/fleet/withdrawals.ts';
 import { withdrawalsFile } from '../../src/node/core/fleet/withdrawals-file.ts';
+import { copiesTask } from '../../src/node/core/tasks/copies.ts';
+import { Pacer } from '../../src/node/core/tasks/pacer.ts';
+import { RepairProgress } from '../../src/node/core/tasks/repair-progress.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import { copiesIn } from '../../src/protocol/quorum/copies.ts';
+import { noteWithdrawn } from '../../src/protocol/statements/chain.ts';
 import { encodeMessage } from '../../src/protocol/statements/message.ts';
 import type { Signed } from '../../src/protocol/statements/signed.ts';
 import type { TestFleet } from './fleet.ts';
@@ -52,4 +56,19 @@ test('a core with an earlier succession file copies nothing for its withdrawn sp
     await expect.poll(() => copiersOf(person), PATIENT).toContain(at.idOf(1));
   }
   expect(await copiersOf(people[0]!)).toEqual([at.idOf(1)]);
+});
+
+test('a withdrawal ends the copies in the middle of a page', async () => {
+  const [self, keys] = [at.idOf(2), spared.tokens[2]![1]!];
+  const spare = { signer: self, incarnation: 0, spareSealingKey: keys.sealingKey, withdrawals: 0 };
+  const parts = { fleet: at.fleet, self, store: at.store(0), spare: () => spare, logEvent: () => undefined };
+  // Both records lack this site's copy, and the task loads a record only to copy its share.
+  const load = vi.fn(async () => noteWithdrawn(at.fleet, self, { ...keys, spareIncarnation: 1 }));
+  const turn = copiesTask(parts as never, { load, lostShares: new Set() } as never, {
+    intervalMs: 1,
+    pacer: new Pacer({ requests: () => 0 }),
+    progress: new RepairProgress('copies', parts),
+  });
+  await turn(new AbortController().signal);
+  expect(load).toHaveBeenCalledOnce();
 });
