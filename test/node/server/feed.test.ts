@@ -122,3 +122,21 @@ it('reads no more whole pages once another feed brings the backlog', async () =>
   expect(await proven()).toEqual([]);
   expect(calls).toEqual(['brief']);
 });
+
+it('reads long pages ahead, and short ones over a link that is too slow for those', async () => {
+  const asked: string[] = [];
+  const changes: MemberPort['changes'] = async (after, limit, brief) => {
+    if (!brief) asked.push(`${limit} after ${after}`);
+    if (limit > 100 && after > 100) throw new Error('too late');
+    const change = { slot: SLOTS[0]!, cursor: after + 1, proof: {}, ...(brief && { summary }) };
+    return { changes: [change], next: after + limit, head: 10_000 };
+  };
+  const read = feedReader({ lacking: async () => Array<Id>(100).fill(SLOTS[0]!) }, 100);
+  for (const [after, next] of [
+    [0, 100],
+    [100, 300],
+    [300, 400],
+  ] as const)
+    expect(await read({ changes } as MemberPort, after)).toMatchObject({ next });
+  expect(asked).toEqual(['100 after 0', '200 after 100', '200 after 300', '100 after 300', '200 after 400']);
+});

@@ -4,7 +4,7 @@
  */
 
 import { HoldfastError, type Id } from '#protocol/base';
-import type { Change, ChangePage } from '#protocol/member';
+import { CHANGES_MAX, type Change, type ChangePage } from '#protocol/member';
 import type { MemberPort } from '../../core/member/ports.ts';
 import type { OwnMember } from '../../core/ports.ts';
 
@@ -27,7 +27,10 @@ export function feedReader(
   let wholePages = 0;
   let isFarBehind = false;
   let postponed: { readonly after: number; readonly page: ChangePage } | undefined;
-  /** The next whole page, which the peer makes while this member learns the one before. */
+  /**
+   * The next whole page, which the peer makes while this member learns the one before. It is as long as a page
+   * may be, because the core idles at the end of each while the last records are written.
+   */
   let ahead: { readonly after: number; readonly page: Promise<ChangePage | undefined> } | undefined;
 
   const lackingIn = async ({ changes }: ChangePage): Promise<readonly Id[]> => {
@@ -45,7 +48,7 @@ export function feedReader(
       wholePages = more;
       const page = (await prefetched) ?? (await peer.changes(after, limit));
       if (more > 0 && page.next < page.head)
-        ahead = { after: page.next, page: peer.changes(page.next, limit).catch(() => undefined) };
+        ahead = { after: page.next, page: peer.changes(page.next, CHANGES_MAX).catch(() => undefined) };
       return page;
     };
     // After a failure another feed may have taken over, and would bring the same proofs.
