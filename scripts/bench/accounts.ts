@@ -14,7 +14,7 @@ import {
 export interface Account {
   readonly user: string;
   readonly clientKey: ClientKey;
-  /** Returns a pass that is valid for some minutes more. */
+  /** Returns an access token that is valid for some minutes more. */
   pass(): Promise<Secret<string>>;
 }
 
@@ -35,7 +35,7 @@ export interface BenchClient {
 export const BENCH_POLICY = { ...DEFAULT_POLICY, coolingOffSeconds: 3600, graceSeconds: 0 };
 export const INPUT = normalisePasscode('271828');
 
-/** A pass of the development account service lasts 15 minutes. */
+/** An access token of the development account service lasts 15 minutes. */
 const RENEW_MS = 10 * 60_000;
 
 /** @param accounts URL of the account service */

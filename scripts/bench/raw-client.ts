@@ -41,7 +41,7 @@ const toJson = ({ bytes, signature }: Signed): SignedJson => ({
 const LIFETIME_SECONDS = 120;
 const RETRY_MS = 100;
 
-/** @param issuer URL of the account service, which issued the passes */
+/** @param issuer URL of the account service, which issued the access tokens */
 export function rawClients(
   reach: FleetAccess,
   issuer: string,

@@ -1,5 +1,5 @@
 /**
- * Replaces imports of a package's entry point (`#protocol/formats`) by imports of the files that define the
+ * Replaces imports of a package's entry point (`#protocol/statements`) by imports of the files that define the
  * names. Entry points are for readers. Node would load all that one exports, in every thread, and a bundler
  * would put it into a page's first chunk. So releases, npm packages and pages are built from linked sources.
  */

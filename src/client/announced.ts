@@ -8,7 +8,7 @@ import {
   type Refusals,
   type SeenEvent,
 } from '#protocol/client';
-import { ALL_WAYS, type WayIn } from '#protocol/formats';
+import { ALL_WAYS, type WayIn } from '#protocol/registration';
 import type { VaultClient } from './vault-client.ts';
 
 /** A change that somebody asked for without the key. At `CONTACTS` it may also be a recovery. */

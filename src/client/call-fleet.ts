@@ -6,7 +6,8 @@
 import type { Envelope } from '#protocol/api';
 import { fail, HoldfastError, systemRandom } from '#protocol/base';
 import { type Call, mostCommonCause, REQUEST_LIFETIME_SECONDS } from '#protocol/client';
-import { decodeMessage, encodeMessage, type Fleet } from '#protocol/formats';
+import type { Fleet } from '#protocol/fleet';
+import { decodeMessage, encodeMessage } from '#protocol/statements';
 import { abortable, sleep } from './abort.ts';
 import type { ClientKey } from './client-key.ts';
 

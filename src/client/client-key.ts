@@ -2,7 +2,7 @@
 
 import { type Secret, systemRandom } from '#protocol/base';
 import { decodeUncompressed, encodePoint, randomSecretScalar } from '#protocol/curve';
-import { publicKeyOf, signWithUnlock } from '#protocol/formats';
+import { publicKeyOf, signWithUnlock } from '#protocol/statements';
 
 const ECDSA = { name: 'ECDSA', namedCurve: 'P-256' } as const;
 

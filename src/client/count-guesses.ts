@@ -8,7 +8,7 @@ import {
   type SeenEvent,
   type SlotStatus,
 } from '#protocol/client';
-import type { EntryFleet } from '#protocol/formats';
+import type { EntryFleet } from '#protocol/fleet';
 import { GUESSES_LEFT } from '#protocol/votes';
 
 interface SkippedGuesses {

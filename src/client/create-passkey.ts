@@ -4,8 +4,9 @@ import { decodeText } from '#protocol/api';
 import { fail, fromUtf8, Secret } from '#protocol/base';
 import { isSignedByPasskey, readPasskeyKey } from '#protocol/client';
 import { holdsEquation } from '#protocol/ed25519';
-import { decodeCredential, encodeCredential, hash, type PasskeyCredential } from '#protocol/formats';
+import { decodeCredential, encodeCredential, type PasskeyCredential } from '#protocol/registration';
 import * as v from '#protocol/schema';
+import { hash } from '#protocol/statements';
 import { checkAssertion, isUserUnverified } from '#protocol/votes';
 import {
   type Authenticators,

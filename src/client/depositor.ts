@@ -20,7 +20,7 @@ import {
   type Registration,
   type SlotAddress,
   type WayIn,
-} from '#protocol/formats';
+} from '#protocol/registration';
 import { loadKept, saveKept } from './kept-registration.ts';
 import { memoryMemos } from './memo-store.ts';
 import { DEFAULT_POLICY, type DepositOptions, type RemoveOptions } from './options.ts';

@@ -7,7 +7,9 @@
  */
 import { fail, type Id } from '#protocol/base';
 import { fetchHasOwner, homeOf } from '#protocol/client';
-import { type EntryFleet, PASSCODE, verifyP256 } from '#protocol/formats';
+import type { EntryFleet } from '#protocol/fleet';
+import { PASSCODE } from '#protocol/registration';
+import { verifyP256 } from '#protocol/statements';
 import { accountIn, openSession } from './open-session.ts';
 import type { ClientOptions } from './options.ts';
 import { runMachine } from './run-machine.ts';

@@ -26,7 +26,7 @@ import {
   whyFetchFailed,
 } from '#protocol/base';
 import { mostCommonCause } from '#protocol/client';
-import type { WayIn } from '#protocol/formats';
+import type { WayIn } from '#protocol/registration';
 import * as v from '#protocol/schema';
 
 /** The parts of a `Response` that clients read. */

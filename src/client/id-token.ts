@@ -8,7 +8,7 @@
 
 import { newRequestId } from '#protocol/api';
 import { fail, fromUtf8, idToBytes, readAtMost, toBase64url, utf8, whyFetchFailed } from '#protocol/base';
-import { clientKeyId, clientKeyJwk, nonceNamesKey } from '#protocol/formats';
+import { clientKeyId, clientKeyJwk, nonceNamesKey } from '#protocol/registration';
 import * as v from '#protocol/schema';
 import type { ClientKey } from './client-key.ts';
 import type { Fetch } from './fleet-http.ts';

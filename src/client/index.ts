@@ -26,21 +26,19 @@ export {
   type SeenEvent,
   type SlotStatus,
 } from '#protocol/client';
+export { type FleetEntry, parseEntry } from '#protocol/fleet';
 export {
   ALL_WAYS,
   CONTACTS,
   claimOf,
   clientKeyJwk,
   DEFAULT_KDF,
-  type FleetEntry,
-  type Fork,
   isFromRotation,
   KDF_MIN,
   type KdfParameters,
   KEY_HISTORY,
   PASSCODE,
   type Policy,
-  parseEntry,
   parseResetOrder,
   RECOVERY_CODE,
   type Registration,
@@ -48,7 +46,8 @@ export {
   SECRETS,
   UNLIMITED_GUESSES,
   type WayIn,
-} from '#protocol/formats';
+} from '#protocol/registration';
+export type { Fork } from '#protocol/statements';
 export {
   CHECK_SUMMARIES,
   type Check,

@@ -13,15 +13,9 @@ import {
   type SlotStatus,
   sendActivation,
 } from '#protocol/client';
-import {
-  ALL_WAYS,
-  decodeMessage,
-  type Fleet,
-  hash,
-  KEY_HISTORY,
-  slotId,
-  type WayIn,
-} from '#protocol/formats';
+import type { Fleet } from '#protocol/fleet';
+import { ALL_WAYS, KEY_HISTORY, slotId, type WayIn } from '#protocol/registration';
+import { decodeMessage, hash } from '#protocol/statements';
 import type { MemoStore } from './memo-store.ts';
 
 const memoOf = (slot: Id): Id => hash(utf8(`registration ${slot}`));

@@ -1,7 +1,7 @@
 /** Arguments and results of `@holdfast/client` as earlier releases had them, and the answers of their nodes. */
 import { HoldfastError } from '#protocol/base';
 import type { Authority, Objector, SlotStatus, Status } from '#protocol/client';
-import type { WayIn } from '#protocol/formats';
+import type { WayIn } from '#protocol/registration';
 
 /** `VaultClient.cancel` took the result of `recover` itself. */
 export function objectorOf(by: Objector | Authority): Objector {

@@ -3,16 +3,9 @@
  * fleets.
  */
 import { type Id, systemClock, systemRandom } from '#protocol/base';
-import {
-  accountId,
-  activeFleet,
-  type EntryFleet,
-  type FleetEntry,
-  fleetById,
-  fleetsBeside,
-  onFork,
-  type SlotAddress,
-} from '#protocol/formats';
+import { activeFleet, type EntryFleet, type FleetEntry, fleetById, fleetsBeside } from '#protocol/fleet';
+import { accountId, type SlotAddress } from '#protocol/registration';
+import { onFork } from '#protocol/statements';
 import { type BundleExchange, FleetHttp } from './fleet-http.ts';
 import type { LearnedFleet } from './fleet-keys/learn.ts';
 import type { ClientOptions } from './options.ts';

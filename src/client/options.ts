@@ -1,15 +1,9 @@
 /** The options of a client: its fleet, its session, and how it deposits. */
 import type { Clock, Id, Random, Secret } from '#protocol/base';
 import type { Argon2id, Authority, Owner } from '#protocol/client';
-import {
-  type FleetEntry,
-  type Fork,
-  type KdfParameters,
-  PASSCODE_GUESSES_MAX,
-  type Policy,
-  type Signed,
-  type Verify,
-} from '#protocol/formats';
+import type { FleetEntry } from '#protocol/fleet';
+import { type KdfParameters, PASSCODE_GUESSES_MAX, type Policy } from '#protocol/registration';
+import type { Fork, Signed, Verify } from '#protocol/statements';
 import type { ClientKey } from './client-key.ts';
 import type { Fetch } from './fleet-http.ts';
 import type { LearnedFleet } from './fleet-keys/learn.ts';

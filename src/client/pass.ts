@@ -1,6 +1,6 @@
 /** The access token of a session: reads whose it is, and renews it. */
 import { type Clock, fail, fromBase64url, fromUtf8, HoldfastError, type Secret } from '#protocol/base';
-import { canonicalIssuer } from '#protocol/formats';
+import { canonicalIssuer } from '#protocol/registration';
 import type { SessionOptions } from './options.ts';
 
 /** How long before its end an access token is renewed, so that it lasts for the request. */

@@ -23,7 +23,7 @@ import {
   SINGLE_WAYS,
   UNLIMITED_GUESSES,
   type WayIn,
-} from '#protocol/formats';
+} from '#protocol/registration';
 import { challengeOf } from '#protocol/votes';
 import type { ClientKey } from './client-key.ts';
 import { type ClientOptions, DEFAULT_POLICY, type DepositOptions } from './options.ts';

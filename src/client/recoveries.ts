@@ -12,7 +12,7 @@ import {
   requireShown,
   type SlotStatus,
 } from '#protocol/client';
-import type { SlotAddress, WayIn } from '#protocol/formats';
+import type { SlotAddress, WayIn } from '#protocol/registration';
 import { keepSeen, statusWithRepair } from './kept-registration.ts';
 import { emptyIfUnknown } from './old-names.ts';
 import type { RecoverOptions } from './options.ts';

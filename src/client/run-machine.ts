@@ -19,7 +19,8 @@ import {
   tryElement,
 } from '#protocol/client';
 import { elementIn } from '#protocol/curve';
-import { clientKeyId, encodeMessage, type Signed, slotId } from '#protocol/formats';
+import { clientKeyId, slotId } from '#protocol/registration';
+import { encodeMessage, type Signed } from '#protocol/statements';
 import type { Version1Fleet } from '#protocol/v1';
 import { expiryAt, sendPatiently } from './call-fleet.ts';
 import { keepDeposited } from './kept-registration.ts';

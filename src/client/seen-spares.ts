@@ -6,7 +6,9 @@
  */
 
 import { equalBytes, utf8 } from '#protocol/base';
-import { type Fleet, hash, type Signed, type Spares, type Verify } from '#protocol/formats';
+import type { Fleet } from '#protocol/fleet';
+import type { Spares } from '#protocol/spares';
+import { hash, type Signed, type Verify } from '#protocol/statements';
 import { mergeSpares, type WithdrawalVotes } from '#protocol/votes';
 import type { MemoStore } from './memo-store.ts';
 

@@ -1,6 +1,6 @@
 /** What a client's machines run with (run-machine.ts). */
 import type { ClientCrypto, Input, NewRegistration } from '#protocol/client';
-import type { Spares } from '#protocol/formats';
+import type { Spares } from '#protocol/spares';
 import type { Sender } from './call-fleet.ts';
 import type { FleetHttp } from './fleet-http.ts';
 import type { MemoStore } from './memo-store.ts';

@@ -1,6 +1,6 @@
 /** Tells a removal from the other reasons for a tombstone (docs/spec/rotation.md, "Removals in several fleets"). */
 import type { Id } from '#protocol/base';
-import type { Registration } from '#protocol/formats';
+import type { Registration } from '#protocol/registration';
 
 /** Every other tombstone names a fleet. */
 export const isRemoval = (registration: Registration | undefined): boolean =>

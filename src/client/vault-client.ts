@@ -23,16 +23,9 @@ import {
   type Recovered,
   type SlotStatus,
 } from '#protocol/client';
-import {
-  type EntryFleet,
-  PASSCODE,
-  type Registration,
-  type SlotAddress,
-  slotId,
-  type Verify,
-  verifyP256,
-  type WayIn,
-} from '#protocol/formats';
+import type { EntryFleet } from '#protocol/fleet';
+import { PASSCODE, type Registration, type SlotAddress, slotId, type WayIn } from '#protocol/registration';
+import { type Verify, verifyP256 } from '#protocol/statements';
 import { abortable } from './abort.ts';
 import type { Depositor } from './depositor.ts';
 import type { LearnedFleet } from './fleet-keys/learn.ts';

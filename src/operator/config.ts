@@ -9,7 +9,7 @@ import { configuredLocation, locationAt, ONE_SOURCE, oneSource } from '#hsm/conf
 import { documented, readConfiguration, word } from '#platform/system';
 import { firmwareChange, proposedChange } from '#protocol/attestation';
 import { isId, toId } from '#protocol/base';
-import { custodyPolicy } from '#protocol/formats';
+import { custodyPolicy } from '#protocol/fleet';
 import * as v from '#protocol/schema';
 
 /** The maximum that a witness admits. */

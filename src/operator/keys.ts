@@ -8,7 +8,7 @@ import { openSigner, withPin } from '#hsm/token';
 import { readConfiguredFile } from '#platform/system';
 import { tokenKey } from '#platform/tls';
 import { equalBytes, fail } from '#protocol/base';
-import type { SignBytes, Vkey } from '#protocol/trust';
+import type { SignBytes, Vkey } from '#protocol/notes';
 import type { WebOptions } from './clients/https.ts';
 import type { OperatorConfig } from './config.ts';
 

@@ -8,8 +8,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { HttpClient } from '#platform/http';
 import { fail } from '#protocol/base';
-import { type EntryFleet, type EntryNode, isAbsent } from '#protocol/formats';
+import type { EntryFleet, EntryNode } from '#protocol/fleet';
 import { answersToRejoin } from '#protocol/member';
+import { isAbsent } from '#protocol/spares';
 import { fetchReadiness } from './clients/readiness.ts';
 
 const POLL_MS = 500;

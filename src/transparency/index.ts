@@ -5,7 +5,8 @@
  */
 
 export { type Code, HoldfastError } from '#protocol/base';
-export { type FleetEntry, parseEntry, verifyP256 } from '#protocol/formats';
+export { type FleetEntry, parseEntry } from '#protocol/fleet';
+export { verifyP256 } from '#protocol/statements';
 export {
   type Bundle,
   type Check,

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { successionIn } from '../../src/operator/ceremony/steps/existing-fleet.ts';
 import { whyMaybeUnfinished } from '../../src/operator/deployment/last-replacement.ts';
-import { parseEntry } from '../../src/protocol/exports/formats.ts';
+import { parseEntry } from '../../src/protocol/exports/fleet.ts';
 import { PostgresServer } from '../node/server/store/postgres-server.ts';
 import { isSince, RELEASES } from './releases.ts';
 import { NODES, PASSCODE, StoredFleet } from './stored-fleet.ts';

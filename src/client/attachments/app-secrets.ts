@@ -8,7 +8,7 @@ import type { Random, Secret } from '#protocol/base';
 import { equalBytes, fail, type Id, utf8 } from '#protocol/base';
 import { openAttachment, sealAttachment } from '#protocol/client';
 import { bytes, Reader, struct, text, u8 } from '#protocol/fields';
-import type { Registration } from '#protocol/formats';
+import type { Registration } from '#protocol/registration';
 
 const [SECRETS_MAX, NAME_BYTES_MAX, VALUE_BYTES_MAX] = [16, 32, 4096];
 const BLOCK_BYTES = 256;

@@ -7,8 +7,8 @@ import type { Random } from '#protocol/base';
 import { assert, concatBytes, equalBytes, type Id, Secret } from '#protocol/base';
 import { openAttachment, sealAttachment } from '#protocol/client';
 import { Reader, u8 } from '#protocol/fields';
-import type { Registration } from '#protocol/formats';
-import { tryVerify } from '#protocol/formats';
+import type { Registration } from '#protocol/registration';
+import { tryVerify } from '#protocol/statements';
 
 type BackupKey = Secret<Uint8Array>;
 

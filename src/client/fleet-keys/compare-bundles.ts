@@ -1,5 +1,5 @@
 import { HoldfastError } from '#protocol/base';
-import type { FleetEntry } from '#protocol/formats';
+import type { FleetEntry } from '#protocol/fleet';
 import { type Algorithms, openCheckpointWith, parseProof } from '#protocol/tlog';
 import {
   type Check,

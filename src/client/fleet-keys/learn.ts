@@ -10,7 +10,7 @@
 
 import { type Clock, fail, type Id, systemClock } from '#protocol/base';
 import { mostCommonCause } from '#protocol/client';
-import { type Verify, verifyP256 } from '#protocol/formats';
+import { type Verify, verifyP256 } from '#protocol/statements';
 import {
   type Check,
   findSplit,

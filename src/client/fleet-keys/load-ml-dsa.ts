@@ -4,8 +4,9 @@
  * one.
  */
 import { fail, HoldfastError } from '#protocol/base';
+import { parseNote, type VerifyBytes } from '#protocol/notes';
 import { mayHaveMlDsa, parseProof } from '#protocol/tlog';
-import { parseBundle, parseNote, type VerifyBytes } from '#protocol/trust';
+import { parseBundle } from '#protocol/trust';
 
 /** @returns what verifies the cosignatures with ML-DSA-44 in this bundle, which may come from anyone */
 export async function mlDsaFor(bundle: string): Promise<VerifyBytes> {

@@ -4,8 +4,9 @@
  * the signatures that they ask about. WebCrypto verifies these, and the real checks look the answers up.
  */
 import { alarm, equalBytes } from '#protocol/base';
+import { isWellFormed, type VerifyBytes } from '#protocol/notes';
 import type { Algorithms } from '#protocol/tlog';
-import { isWellFormed, type VerifyBytes, type VerifyOptions, verifyBundleWith } from '#protocol/trust';
+import { type VerifyOptions, verifyBundleWith } from '#protocol/trust';
 import { mlDsaFor } from './load-ml-dsa.ts';
 
 type SignatureCheck = Parameters<VerifyBytes>;

@@ -2,7 +2,7 @@
 
 import type { Id } from '#protocol/base';
 import type { Owner } from '#protocol/client';
-import type { Registration, WayIn } from '#protocol/formats';
+import type { Registration, WayIn } from '#protocol/registration';
 import type { ActiveWay } from '../passkeys.ts';
 import type { CancelResult } from './announcements.ts';
 import { type Connection, changes } from './connection.ts';

@@ -1,7 +1,8 @@
 /** What the calls of a `Vault` work with, and the checks that they share. */
 import { equalBytes, fail, HoldfastError, type Id, idToBytes, isId, Secret, toHex } from '#protocol/base';
 import { type ClientCrypto, type Deposited, failWithCause, ownerOf } from '#protocol/client';
-import { type EntryFleet, type Fleet, PASSCODE, type Policy, type Registration } from '#protocol/formats';
+import type { EntryFleet, Fleet } from '#protocol/fleet';
+import { PASSCODE, type Policy, type Registration } from '#protocol/registration';
 import type { MemoStore } from '../memo-store.ts';
 import type { PasskeyClient } from '../passkeys.ts';
 

@@ -3,7 +3,7 @@
  * exist in another fleet"). An unfinished rotation may have left an older fleet with only an earlier key.
  */
 import { hasOpenVote } from '#protocol/client';
-import { KEY_HISTORY, PASSCODE } from '#protocol/formats';
+import { KEY_HISTORY, PASSCODE } from '#protocol/registration';
 import { type BackupKey, keeps, requireDeposited } from './account.ts';
 import { unopenedAmong } from './consent.ts';
 import { isMadeWith, isOccupied, overwriteVotes, type Slot, slotOf, writePlaceholder } from './slots.ts';

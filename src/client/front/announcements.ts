@@ -1,7 +1,7 @@
 /** What waits for the owner's objection, in all fleets of the account. `Vault` documents these calls. */
 import { equalBytes, type Id } from '#protocol/base';
 import { type Owner, ownerOf } from '#protocol/client';
-import { PASSCODE } from '#protocol/formats';
+import { PASSCODE } from '#protocol/registration';
 import {
   type Cancellation,
   cancelChanges,

@@ -2,15 +2,8 @@
 
 import { asConfiguration, fail, HoldfastError, type Id, Secret, systemRandom, toHex } from '#protocol/base';
 import type { Argon2id, Memo } from '#protocol/client';
-import {
-  checkPolicy,
-  clientKeyJwk,
-  fleetById,
-  fleetsBeside,
-  PASSCODE,
-  type PublicJwk,
-  RECOVERY_CODE,
-} from '#protocol/formats';
+import { fleetById, fleetsBeside } from '#protocol/fleet';
+import { checkPolicy, clientKeyJwk, PASSCODE, type PublicJwk, RECOVERY_CODE } from '#protocol/registration';
 import { abortable } from '../abort.ts';
 import { checkPlatform } from '../check-platform.ts';
 import type { ClientKey } from '../client-key.ts';

@@ -1,6 +1,6 @@
 /** Runs the calls of a `Vault`: one at a time, and in the fleet that has the account by then. */
 import type { Id } from '#protocol/base';
-import { PASSCODE } from '#protocol/formats';
+import { PASSCODE } from '#protocol/registration';
 import { type Account, isFleetFailure } from './account.ts';
 import { afterShowing, inTurn, once } from './calls.ts';
 import type { CallOptions, CodeOptions } from './results.ts';

@@ -1,6 +1,6 @@
 /** Finds what a rotation would lose for good, so that the person decides (docs/spec/rotation.md, law 3). */
 import { fail } from '#protocol/base';
-import { KEY_HISTORY, SECRETS } from '#protocol/formats';
+import { KEY_HISTORY, SECRETS } from '#protocol/registration';
 import { type AppSecrets, mergeAppSecrets } from '../attachments/app-secrets.ts';
 import { type BackupKey, keeps } from './account.ts';
 import { secretsIn } from './secrets.ts';

@@ -11,7 +11,7 @@ import {
   ownerOf,
   type Recovered,
 } from '#protocol/client';
-import { CONTACTS, type Policy, type Registration, UNLIMITED_GUESSES } from '#protocol/formats';
+import { CONTACTS, type Policy, type Registration, UNLIMITED_GUESSES } from '#protocol/registration';
 import { maxFaulty } from '#protocol/votes';
 import { generateClientScalar } from '../client-key.ts';
 import { type Account, type BackupKey, keeps, requireKey } from './account.ts';

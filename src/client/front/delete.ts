@@ -9,7 +9,7 @@ import {
   type ResetOrder,
   SINGLE_WAYS,
   type WayIn,
-} from '#protocol/formats';
+} from '#protocol/registration';
 import type { RemoveOptions } from '../options.ts';
 import type { ActiveWay } from '../passkeys.ts';
 import { forgetPasskey } from '../webauthn.ts';

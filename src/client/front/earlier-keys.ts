@@ -1,7 +1,7 @@
 /** Reads and writes the earlier backup keys of an account (docs/spec/rotation.md). */
 import { fail, RECORD_LOST } from '#protocol/base';
 import type { Deposited } from '#protocol/client';
-import { KEY_HISTORY, PASSCODE, type Policy, type Registration } from '#protocol/formats';
+import { KEY_HISTORY, PASSCODE, type Policy, type Registration } from '#protocol/registration';
 import {
   distinctKeys,
   EARLIER_KEYS_MAX,

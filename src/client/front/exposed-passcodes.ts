@@ -2,7 +2,8 @@
 
 import { fail, type Id, toHex, utf8 } from '#protocol/base';
 import { isInputOf } from '#protocol/client';
-import { dropShares, hash, PASSCODE, parseRegistration, type Registration } from '#protocol/formats';
+import { dropShares, PASSCODE, parseRegistration, type Registration } from '#protocol/registration';
+import { hash } from '#protocol/statements';
 import { loadKept, saveKept } from '../kept-registration.ts';
 import { canonicalPasscode } from '../passcode/canonical.ts';
 import { spellingsOf } from '../passcode/spelling.ts';

@@ -9,7 +9,7 @@ import {
   type RecoveredByPasskey,
   readRecoveryCode,
 } from '#protocol/client';
-import { PASSCODE, parseRegistration, RECOVERY_CODE, type Registration } from '#protocol/formats';
+import { PASSCODE, parseRegistration, RECOVERY_CODE, type Registration } from '#protocol/registration';
 import { loadKept } from '../kept-registration.ts';
 import type { RecoverOptions } from '../options.ts';
 import { hasCode, passcodeInputs, refuseCode, refuseTooShort } from '../passcode/encoding.ts';

@@ -1,7 +1,7 @@
 /** Finds out whether the owner could get a key back. `AccountManager` documents this call. */
 import { equalBytes, type Id, unlessLost } from '#protocol/base';
 import type { SeenEvent, SlotStatus } from '#protocol/client';
-import { isFromRotation, PASSCODE, type Registration, SECRETS, type WayIn } from '#protocol/formats';
+import { isFromRotation, PASSCODE, type Registration, SECRETS, type WayIn } from '#protocol/registration';
 import { type PendingChange, pendingChanges } from '../announced.ts';
 import { countGuesses, type GuessCounts } from '../count-guesses.ts';
 import { type Account, inAllFleets } from './account.ts';

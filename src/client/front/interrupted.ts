@@ -5,7 +5,8 @@
  */
 import { fail, HoldfastError, type Id, unlessLost, utf8 } from '#protocol/base';
 import { type Deposited, failWithCause, type Memo, type UnreportedOwner } from '#protocol/client';
-import { hash, type WayIn } from '#protocol/formats';
+import type { WayIn } from '#protocol/registration';
+import { hash } from '#protocol/statements';
 import { generationOf, saveKept } from '../kept-registration.ts';
 import { type Account, requireDeposited } from './account.ts';
 

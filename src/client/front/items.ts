@@ -1,7 +1,8 @@
 /** Describes the slots of an account to an app. */
 import type { Id } from '#protocol/base';
 import { openContactList } from '#protocol/client';
-import { decodeCredential, tryVerify, type WayIn } from '#protocol/formats';
+import { decodeCredential, type WayIn } from '#protocol/registration';
+import { tryVerify } from '#protocol/statements';
 import type { BackupKey } from './account.ts';
 import type { Slot } from './slots.ts';
 

@@ -1,7 +1,7 @@
 /** Tells which keys an account has. `Vault` and `AccountManager` document these calls. */
 
 import { equalBytes, unlessLost } from '#protocol/base';
-import { isFromRotation, KEY_HISTORY, PASSCODE, type Registration } from '#protocol/formats';
+import { isFromRotation, KEY_HISTORY, PASSCODE, type Registration } from '#protocol/registration';
 import { type Account, type BackupKey, inAllFleets } from './account.ts';
 import { type AccountItem, itemsOf } from './items.ts';
 import { readMethods } from './overview.ts';

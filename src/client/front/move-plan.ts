@@ -1,6 +1,6 @@
 /** Finds out what a move would take along, before anybody is asked for the key. */
 import { equalBytes } from '#protocol/base';
-import { PASSCODE, SECRETS } from '#protocol/formats';
+import { PASSCODE, SECRETS } from '#protocol/registration';
 import type { Account } from './account.ts';
 import type { RecoveryMethod } from './overview.ts';
 

@@ -5,7 +5,7 @@
 
 import { equalBytes, fail, type Id, RECORD_LOST } from '#protocol/base';
 import type { Deposited } from '#protocol/client';
-import { isDataSlot, KEY_HISTORY, PASSCODE, type Registration, SECRETS } from '#protocol/formats';
+import { isDataSlot, KEY_HISTORY, PASSCODE, type Registration, SECRETS } from '#protocol/registration';
 import { withEarlierKeys } from '../attachments/key-history.ts';
 import { type Account, type BackupKey, requireDeposited } from './account.ts';
 import { claimOlderFleets, isClaim } from './admission.ts';

@@ -1,7 +1,7 @@
 /** Reads what a settings screen shows of an account. `AccountManager` documents these calls. */
 import { equalBytes, type Id, requireRecord, unlessLost } from '#protocol/base';
 import type { SeenEvent, SlotStatus } from '#protocol/client';
-import { ALL_WAYS, PASSCODE, type WayIn } from '#protocol/formats';
+import { ALL_WAYS, PASSCODE, type WayIn } from '#protocol/registration';
 import { type PendingChange, pendingChanges } from '../announced.ts';
 import { countGuesses, type GuessCounts } from '../count-guesses.ts';
 import { type ActiveWay, activeWayOf } from '../passkeys.ts';

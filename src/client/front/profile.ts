@@ -1,7 +1,7 @@
 /** The profile that an app connects with, and the fleet keys that it leads to. */
 
 import { fail, type Id, jsonLineOf, parseJsonFile } from '#protocol/base';
-import { type FleetEntry, parseEntry } from '#protocol/formats';
+import { type FleetEntry, parseEntry } from '#protocol/fleet';
 import * as v from '#protocol/schema';
 import { type LearnedFleet, type LearnOptions, learnFleet } from '../fleet-keys/learn.ts';
 import type { Stores } from './stores.ts';

@@ -1,7 +1,7 @@
 /** The calls of a `Vault` that try a recovery method. vault.ts adds those for whoever has the key. */
 import { fail, Secret, toHex } from '#protocol/base';
 import { type Recovered, type RecoveredByPasskey, readRecoveryCode } from '#protocol/client';
-import { RECOVERY_CODE } from '#protocol/formats';
+import { RECOVERY_CODE } from '#protocol/registration';
 import type { LearnedFleet } from '../fleet-keys/learn.ts';
 import type { RecoverOptions } from '../options.ts';
 import type { PasskeyOptions } from '../passkeys.ts';

@@ -1,6 +1,6 @@
 /** The options and results of the calls of a `Vault`. */
 import type { Owner } from '#protocol/client';
-import type { Policy, ResetOrder } from '#protocol/formats';
+import type { Policy, ResetOrder } from '#protocol/registration';
 import type { Key } from './account.ts';
 import type { ContactRules } from './contacts.ts';
 import type { Interrupted } from './interrupted.ts';

@@ -1,7 +1,7 @@
 /** Continues the changes that this device began. `AccountManager` documents this call. */
 import { HoldfastError } from '#protocol/base';
 import type { Deposited } from '#protocol/client';
-import { ALL_WAYS, SINGLE_WAYS, type WayIn } from '#protocol/formats';
+import { ALL_WAYS, SINGLE_WAYS, type WayIn } from '#protocol/registration';
 import type { Account } from './account.ts';
 import { loadNote, saveNote } from './interrupted.ts';
 

@@ -1,7 +1,7 @@
 /** Takes all power from the old keys once a new one is in force: steps 4 to 8 of docs/spec/rotation.md. */
 import { fail } from '#protocol/base';
 import { type Deposited, hasOpenVote, isSettled, ownerOf } from '#protocol/client';
-import { isDataSlot, KEY_HISTORY, PASSCODE, SECRETS } from '#protocol/formats';
+import { isDataSlot, KEY_HISTORY, PASSCODE, SECRETS } from '#protocol/registration';
 import { sleep } from '../abort.ts';
 import { cancelChanges, pendingChanges } from '../announced.ts';
 import type { AppSecrets } from '../attachments/app-secrets.ts';

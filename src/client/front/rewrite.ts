@@ -4,7 +4,7 @@
  */
 import { fail } from '#protocol/base';
 import { type Deposited, isAtMost } from '#protocol/client';
-import { PASSCODE, type Registration, type WayIn } from '#protocol/formats';
+import { PASSCODE, type Registration, type WayIn } from '#protocol/registration';
 import { sleep } from '../abort.ts';
 import { mergeAppSecrets, openAppSecrets } from '../attachments/app-secrets.ts';
 import { randomFraction } from '../call-fleet.ts';

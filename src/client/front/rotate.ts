@@ -12,7 +12,7 @@ import {
   withoutInvisible,
 } from '#protocol/base';
 import { failWithCause, guessesLeft, type Input, ownerOf } from '#protocol/client';
-import { KEY_HISTORY, PASSCODE, type Policy, type Registration, SINGLE_WAYS } from '#protocol/formats';
+import { KEY_HISTORY, PASSCODE, type Policy, type Registration, SINGLE_WAYS } from '#protocol/registration';
 import {
   distinctKeys,
   EARLIER_KEYS_MAX,

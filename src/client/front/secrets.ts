@@ -1,7 +1,8 @@
 /** The app's own secrets. `Vault` documents these calls. */
 import { equalBytes, fail } from '#protocol/base';
 import type { Deposited } from '#protocol/client';
-import { PASSCODE, type Policy, SECRETS, tryVerify } from '#protocol/formats';
+import { PASSCODE, type Policy, SECRETS } from '#protocol/registration';
+import { tryVerify } from '#protocol/statements';
 import {
   type AppSecrets,
   mergeAppSecrets,

@@ -6,11 +6,11 @@ import {
   KEY_HISTORY,
   PASSCODE,
   type Policy,
-  publicKeyOf,
   type Registration,
   UNLIMITED_GUESSES,
   type WayIn,
-} from '#protocol/formats';
+} from '#protocol/registration';
+import { publicKeyOf } from '#protocol/statements';
 import { sleep } from '../abort.ts';
 import { fleetForClosing, isRemoval } from '../tombstones.ts';
 import { type Account, type BackupKey, keeps } from './account.ts';

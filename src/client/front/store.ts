@@ -10,7 +10,7 @@ import {
   type SlotStatus,
   type UnreportedOwner,
 } from '#protocol/client';
-import { isFromRotation, PASSCODE, PASSKEYS, RECOVERY_CODE, UNLIMITED_GUESSES } from '#protocol/formats';
+import { isFromRotation, PASSCODE, PASSKEYS, RECOVERY_CODE, UNLIMITED_GUESSES } from '#protocol/registration';
 import { DEFAULT_POLICY } from '../options.ts';
 import { choosePasscode, PIN_DIGITS_MIN } from '../passcode/passcode.ts';
 import type { NewPasskey } from '../passkeys.ts';

@@ -1,7 +1,7 @@
 /** What a device keeps between sessions, and how any store of texts keeps it. */
 
 import { fromBase64url, type Id, Secret, toBase64url, utf8 } from '#protocol/base';
-import { hash } from '#protocol/formats';
+import { hash } from '#protocol/statements';
 import { type ClientKey, clientKeyFrom, generateClientScalar } from '../client-key.ts';
 import { type KnownStore, knownIn } from '../fleet-keys/known-store.ts';
 import { type MemoStore, memosIn } from '../memo-store.ts';

@@ -3,7 +3,8 @@
 import { fail, isBytes, systemRandom, toHex } from '#protocol/base';
 import { generateRecoveryCode } from '#protocol/client';
 import { safetyNumber } from '#protocol/fingerprints';
-import { type EntryFleet, type FleetEntry, fleetsBeside, PASSCODE } from '#protocol/formats';
+import { type EntryFleet, type FleetEntry, fleetsBeside } from '#protocol/fleet';
+import { PASSCODE } from '#protocol/registration';
 import type { PendingChange } from '../announced.ts';
 import { newestFirst } from '../find-fleet.ts';
 import type { LearnedFleet } from '../fleet-keys/learn.ts';

@@ -21,7 +21,7 @@ import {
   utf8,
 } from '#protocol/base';
 import { findCodes, SALT_BYTES } from '#protocol/client';
-import type { Registration } from '#protocol/formats';
+import type { Registration } from '#protocol/registration';
 import { isPlain, isShort, normalisePasscode, refuseShort } from './passcode.ts';
 import { SPELLINGS, spellingsOf } from './spelling.ts';
 

@@ -13,7 +13,6 @@ import {
   coordinateStatus,
   type QuorumRequest,
 } from '#protocol/coordinator';
-import { parseRegistration, slotId } from '#protocol/formats';
 import {
   type Arrival,
   type Caller,
@@ -31,6 +30,7 @@ import {
   reportEvents,
   type StatementRequest,
 } from '#protocol/member';
+import { parseRegistration, slotId } from '#protocol/registration';
 import type { MemoryNode } from './node.ts';
 
 export type PublicRequest = {

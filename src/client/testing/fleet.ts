@@ -10,18 +10,10 @@ import {
 } from '#protocol/api';
 import { fail, HoldfastError, isoSeconds, NO_ID, Secret, toBase64url, toHex, utf8 } from '#protocol/base';
 import { portableArgon2id } from '#protocol/client';
-import {
-  accountId,
-  clientKeyId,
-  DEFAULT_COOLING_OFF,
-  type Fleet,
-  hash,
-  makeEntry,
-  makeFleet,
-  type Verify,
-  verifyP256,
-} from '#protocol/formats';
+import { type Fleet, makeEntry, makeFleet } from '#protocol/fleet';
 import type { Caller } from '#protocol/member';
+import { accountId, clientKeyId, DEFAULT_COOLING_OFF } from '#protocol/registration';
+import { hash, type Verify, verifyP256 } from '#protocol/statements';
 import type { Fetch } from '../fleet-http.ts';
 import { type ConnectOptions, connect } from '../front/connect.ts';
 import type { Vault } from '../front/vault.ts';

@@ -3,8 +3,8 @@
  * one after the other, so it needs no locks.
  */
 import type { Id } from '#protocol/base';
-import type { Signed } from '#protocol/formats';
 import type { Effect, EffectKind, Machine, ResultOf, SlotRecord, SlotState } from '#protocol/member';
+import type { Signed } from '#protocol/statements';
 import { type Counters, NEW_COUNTERS, withVote } from '#protocol/votes';
 
 /** The effects that need keys or time. The others only read and write. */

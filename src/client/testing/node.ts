@@ -4,16 +4,7 @@ import { fail, type Id, systemRandom, toHex } from '#protocol/base';
 import { answerWithShare, isSignedByPasskey, unsealShare } from '#protocol/client';
 import { isProven } from '#protocol/curve';
 import { holdsEquation } from '#protocol/ed25519';
-import {
-  coreOf,
-  type FleetNode,
-  keyId,
-  publicKeyOf,
-  type Registration,
-  shareContext,
-  shareIndex,
-  signWithUnlock,
-} from '#protocol/formats';
+import { type FleetNode, shareIndex } from '#protocol/fleet';
 import {
   appendEvent,
   DeviceRateLimit,
@@ -25,6 +16,8 @@ import {
   type ResultOf,
   type StatementRequest,
 } from '#protocol/member';
+import { coreOf, type Registration, shareContext } from '#protocol/registration';
+import { keyId, publicKeyOf, signWithUnlock } from '#protocol/statements';
 import { checkAssertion } from '#protocol/votes';
 import { generateClientScalar } from '../client-key.ts';
 import { MemoryMember, type TokenEffect } from './member.ts';

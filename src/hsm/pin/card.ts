@@ -4,7 +4,7 @@
  * which row a letter is wrong. src/operator/ceremony/cards writes cards.
  */
 import { fail, idToBytes, utf8 } from '#protocol/base';
-import { hash } from '#protocol/formats';
+import { hash } from '#protocol/statements';
 import { readCode, type Share } from './shares.ts';
 
 /** The letters of bech32 (BIP 173). None of them looks like another. */

@@ -12,7 +12,7 @@ import { bech32m } from '@scure/base';
 import { combine } from 'shamir-secret-sharing';
 import { concatBytes, equalBytes, fail, fromUtf8, idToBytes, Secret, utf8 } from '#protocol/base';
 import { decode, type Field, struct, text, u8 } from '#protocol/fields';
-import { hash } from '#protocol/formats';
+import { hash } from '#protocol/statements';
 
 /** Names a PIN: which PIN of which token, in which ceremony. */
 export interface PinId {

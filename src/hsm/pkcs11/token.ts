@@ -7,7 +7,7 @@
  */
 
 import { assert, type HoldfastError, type Id, type Secret } from '#protocol/base';
-import type { Copy, CopyBinding, SealedShare } from '#protocol/formats';
+import type { Copy, CopyBinding, SealedShare } from '#protocol/registration';
 import type { Counters } from '#protocol/votes';
 import { CounterCache } from '../counters/cache.ts';
 import type { Unlisted } from '../counters/census.ts';

@@ -4,21 +4,18 @@
  */
 import { NO_END_MS, writeCertificate } from '#platform/system';
 import { equalBytes, fail } from '#protocol/base';
+import type { SealingSuite } from '#protocol/fleet';
+import { type Incarnation, type Succession, type SuccessionStep, verifySuccession } from '#protocol/spares';
 import {
   encodeMessage,
   INCARNATION_MAX,
-  type Incarnation,
   keyId,
   linkStatement,
-  type SealingSuite,
   type Signed,
-  type Succession,
-  type SuccessionStep,
   verifyP256,
-  verifySuccession,
   WITHDRAWALS_MAX,
   withChain,
-} from '#protocol/formats';
+} from '#protocol/statements';
 import { verifyWithdrawal, type WithdrawalVotes } from '#protocol/votes';
 
 export interface CertifyingToken {

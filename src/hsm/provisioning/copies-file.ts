@@ -1,7 +1,7 @@
 /** Reads the file of `holdfast node export-copies`. It needs no token. */
 import { decodeText } from '#protocol/api';
 import { fail, type Id } from '#protocol/base';
-import { type DrillShare, drillEnd, drillHeader, drillShare } from '#protocol/formats';
+import { type DrillShare, drillEnd, drillHeader, drillShare } from '#protocol/spares';
 
 /** @returns the site for which the file was exported @throws `malformed` if it is not whole */
 export async function readCopies(

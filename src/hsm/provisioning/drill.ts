@@ -5,7 +5,7 @@
  */
 
 import { equalBytes, type Id } from '#protocol/base';
-import type { DrillShare } from '#protocol/formats';
+import type { DrillShare } from '#protocol/spares';
 import { asRefusal } from '../pkcs11/binding/failure.ts';
 import { findToken, type OpenConfig } from '../pkcs11/binding/find.ts';
 import { type CallHook, Module, type Session } from '../pkcs11/binding/pkcs11.ts';

@@ -4,7 +4,7 @@
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { custodyPolicy } from '#protocol/formats';
+import { custodyPolicy } from '#protocol/fleet';
 import * as v from '#protocol/schema';
 import type { CreationSlot } from './remote-token-thread.ts';
 

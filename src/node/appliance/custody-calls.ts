@@ -2,7 +2,7 @@
 import { NODE_KEYS } from '#hsm/config';
 import { firmwareDigests } from '#protocol/attestation';
 import { fail, toBase64url, toId } from '#protocol/base';
-import { custodyPolicy } from '#protocol/formats';
+import { custodyPolicy } from '#protocol/fleet';
 import * as v from '#protocol/schema';
 import type { Anchor } from './anchor.ts';
 import { approvalSchema, waitProofSchema } from './custody/gate.ts';

@@ -1,7 +1,7 @@
 /** What an appliance's quotes say of who may log in. Pure. */
 import type { LoginSettings } from '#protocol/attestation';
 import { utf8 } from '#protocol/base';
-import { hash } from '#protocol/formats';
+import { hash } from '#protocol/statements';
 import type { TenantConfig } from '../core/config/tenants.ts';
 
 /** A statement has 32 KiB, of which nonces may take 17. */

@@ -5,8 +5,9 @@
 import { join } from 'node:path';
 import { host, type LoginSettings } from '#protocol/attestation';
 import { fail, type Id, parseJsonText, utf8 } from '#protocol/base';
-import { type EntryFleet, type EntryNode, type FleetEntry, hash, parseEntry } from '#protocol/formats';
+import { type EntryFleet, type EntryNode, type FleetEntry, parseEntry } from '#protocol/fleet';
 import * as v from '#protocol/schema';
+import { hash } from '#protocol/statements';
 import { type ConfigFile, configSchema } from '../core/config/config.ts';
 import { type Image, PORTS } from './image.ts';
 import { loginSettingsOf } from './login-settings.ts';

@@ -7,8 +7,9 @@ import { type CeremonyToken, certifySpare, requestWithdrawal } from '#hsm/provis
 import { encodeJson, signedStatement, votes } from '#protocol/api';
 import { tokenKind } from '#protocol/attestation';
 import { fail, fromBase64url, idFromBytes, systemRandom, toBase64url } from '#protocol/base';
-import { encodeSuccession, SEALING_SUITES } from '#protocol/formats';
+import { SEALING_SUITES } from '#protocol/fleet';
 import * as v from '#protocol/schema';
+import { encodeSuccession } from '#protocol/spares';
 import { waitProofSchema } from './custody/gate.ts';
 import type { Event } from './custody/machine.ts';
 import { spareOf } from './custody/state.ts';

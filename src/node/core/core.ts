@@ -6,8 +6,10 @@
  */
 
 import { fail, type Id, NO_ID, type Random, systemRandom, toBase64url } from '#protocol/base';
-import { ALL_WAYS, type Message, nodeOf, onFork, type Signed, slotId } from '#protocol/formats';
+import { nodeOf } from '#protocol/fleet';
 import { answersToRejoin, requireNoTakeover, signStatement, startsId } from '#protocol/member';
+import { ALL_WAYS, slotId } from '#protocol/registration';
+import { type Message, onFork, type Signed } from '#protocol/statements';
 import { readWithdrawal } from '#protocol/votes';
 import type { WayReport } from './accounts/support.ts';
 import { CounterLists } from './counters/counter-lists.ts';

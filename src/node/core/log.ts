@@ -4,7 +4,7 @@
  */
 import { withPriority } from '#platform/output';
 import { escapeInvisibleJson } from '#protocol/base';
-import type { FleetEntry } from '#protocol/formats';
+import type { FleetEntry } from '#protocol/fleet';
 
 /**
  * Pass another node's id as `peer`, and the log shows its name. Each line has this node's name as `node`.

@@ -7,9 +7,10 @@
  */
 
 import type { Id } from '#protocol/base';
-import type { Signed, SlotAddress } from '#protocol/formats';
 import type { EventKind, Proof, Replies, Summary } from '#protocol/member';
+import type { SlotAddress } from '#protocol/registration';
 import type { CountersReply, Obstacle } from '#protocol/resync';
+import type { Signed } from '#protocol/statements';
 import type { MemberPort } from './member/ports.ts';
 import type { Repair } from './tasks/repair-progress.ts';
 

@@ -11,7 +11,7 @@
  */
 import { errors, type JWTPayload } from 'jose';
 import { verifyDpopProof } from '#platform/http';
-import { nonceNamesKey } from '#protocol/formats';
+import { nonceNamesKey } from '#protocol/registration';
 import * as v from '#protocol/schema';
 import { existingAccountAudience } from '../core/login/guests.ts';
 import type { Config } from './config.ts';

@@ -2,7 +2,7 @@
  * Signs a release's manifest with a key in a token. `holdfast release sign` calls it where the release key is
  * kept.
  */
-import { formatNote, makeVkey, NOTE_KEY, parseNote, signNote } from '#protocol/trust';
+import { formatNote, makeVkey, NOTE_KEY, parseNote, signNote } from '#protocol/notes';
 import { measure, parseManifest } from './manifest.ts';
 import { noteText } from './note.ts';
 

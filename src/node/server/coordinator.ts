@@ -14,14 +14,6 @@ import {
   type QuorumRequest,
 } from '#protocol/coordinator';
 import {
-  decodeMessage,
-  hash,
-  parseRegistration,
-  type Signed,
-  type SlotAddress,
-  slotId,
-} from '#protocol/formats';
-import {
   type Caller,
   type Cancelled,
   type Confirmed,
@@ -34,6 +26,8 @@ import {
   type StatementRequest,
   type Timeouts,
 } from '#protocol/member';
+import { parseRegistration, type SlotAddress, slotId } from '#protocol/registration';
+import { decodeMessage, hash, type Signed } from '#protocol/statements';
 import { verifyNodeStatement } from '#protocol/votes';
 import type {
   CancelOutcome,

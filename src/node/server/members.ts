@@ -4,7 +4,8 @@
 
 import { type Clock, HoldfastError, type Id } from '#protocol/base';
 import type { coordinateAttempt, coordinateLock } from '#protocol/coordinator';
-import type { Fleet, Verify } from '#protocol/formats';
+import type { Fleet } from '#protocol/fleet';
+import type { Verify } from '#protocol/statements';
 import { type LogEvent, messageOf } from '../core/log.ts';
 import type { MemberPort, PeersPort } from '../core/member/ports.ts';
 import type { CorePort } from '../core/ports.ts';

@@ -19,7 +19,7 @@ import type { Address, Listener } from '#platform/http';
 import { type Answer, HEALTH_PAGE, metricsPage, servePages } from '#platform/server';
 import type { SignedHttpMessage } from '#platform/system';
 import { HoldfastError, type Id, LruCache } from '#protocol/base';
-import { withStanding } from '#protocol/formats';
+import { withStanding } from '#protocol/registration';
 import { parseBundle, parseRoot, parseSignedEntry } from '#protocol/trust';
 import type { Repair } from '../core/tasks/repair-progress.ts';
 import { serveCopies } from './copies-export.ts';

@@ -5,9 +5,11 @@
 
 import { HoldfastError, type Id, type Random, systemRandom } from '#protocol/base';
 import { coordinateLock } from '#protocol/coordinator';
-import { type Fleet, INCARNATION_SHIFT, type Signed, type SlotAddress } from '#protocol/formats';
+import type { Fleet } from '#protocol/fleet';
 import { answersToRejoin, gather, type Replies, startsId } from '#protocol/member';
+import type { SlotAddress } from '#protocol/registration';
 import type { CountersReply } from '#protocol/resync';
+import { INCARNATION_SHIFT, type Signed } from '#protocol/statements';
 import type { CoordinatorPort, PeersPort, ShareCounts, SpareCount } from '../core/member/ports.ts';
 import type { OwnMember, ServerPort } from '../core/ports.ts';
 import type { Loop } from '../core/tasks/loop.ts';

@@ -9,7 +9,7 @@
  */
 
 import type { Id } from '#protocol/base';
-import type { Fleet } from '#protocol/formats';
+import type { Fleet } from '#protocol/fleet';
 import type { Holding, InventoryPage, ShareCounts, SpareCount } from '../core/member/ports.ts';
 
 const PAGE = 500;

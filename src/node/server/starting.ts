@@ -2,7 +2,8 @@
 
 import { HEALTH_PAGE, servePages } from '#platform/server';
 import type { Readiness } from '#protocol/api';
-import { type FleetEntry, withStanding } from '#protocol/formats';
+import type { FleetEntry } from '#protocol/fleet';
+import { withStanding } from '#protocol/registration';
 import type { Config } from '../core/config/config.ts';
 import { ownMeasurement } from '../core/startup/measurement.ts';
 

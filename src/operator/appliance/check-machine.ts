@@ -18,7 +18,7 @@ import {
 import { readBytes, readText } from '#platform/system';
 import { BOOT_PCR, FIRMWARE_PCRS } from '#protocol/attestation';
 import { fromBase64url } from '#protocol/base';
-import { tryVerify } from '#protocol/formats';
+import { tryVerify } from '#protocol/statements';
 import { describe, Report } from '../report.ts';
 import { checkFirmware } from './check-firmware.ts';
 import { readVendorCertificates } from './vendor-certificates.ts';

@@ -2,8 +2,8 @@
 import { type CustodyCall, operatorChallenge, type WaitProof } from '#node/appliance';
 import { type Firmware, type HeldToken, verifyQuote } from '#protocol/attestation';
 import { fromBase64url, type Id, toBase64url } from '#protocol/base';
-import { verifyP256 } from '#protocol/formats';
 import * as v from '#protocol/schema';
+import { verifyP256 } from '#protocol/statements';
 import type { Signer } from '../signer.ts';
 import { type AgentAccess, callAgent, fetchQuote } from './client.ts';
 import { type Challenge, fetchWaitProof, type LogAccess } from './wait-proof.ts';

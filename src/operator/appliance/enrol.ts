@@ -12,8 +12,8 @@ import {
 } from '#node/appliance';
 import { programsIn, verifyQuote } from '#protocol/attestation';
 import { fail, fromBase64url, toBase64url, toId } from '#protocol/base';
-import { hash, verifyP256 } from '#protocol/formats';
 import * as v from '#protocol/schema';
+import { hash, verifyP256 } from '#protocol/statements';
 import { callAgent, fetchFirmware, fetchQuote } from './client.ts';
 
 export const enrolment = v.object({

@@ -6,14 +6,10 @@ import { readSecret } from '#platform/system';
 import { encodeJson, signedStatement, votes } from '#protocol/api';
 import { type Attested, verifyQuote } from '#protocol/attestation';
 import { fail, fromBase64url, type Id, idFromBytes, type Secret, toBase64url } from '#protocol/base';
-import {
-  encodeSuccession,
-  type SealingSuite,
-  type Signed,
-  type Succession,
-  verifyP256,
-} from '#protocol/formats';
+import type { SealingSuite } from '#protocol/fleet';
 import * as v from '#protocol/schema';
+import { encodeSuccession, type Succession } from '#protocol/spares';
+import { type Signed, verifyP256 } from '#protocol/statements';
 import type { WithdrawalVotes } from '#protocol/votes';
 import type { Signer } from '../signer.ts';
 import { type AgentAccess, callAgent, fetchQuote } from './client.ts';

@@ -3,9 +3,10 @@
 import type { Approval, WaitProof } from '#node/appliance';
 import { changeIdsIn, headPrefix } from '#protocol/attestation';
 import { fail, fromUtf8, type Id, toBase64url } from '#protocol/base';
+import { parseNote } from '#protocol/notes';
 import * as v from '#protocol/schema';
 import { consistencyProof, inclusionProof, leafHash, MemoryTree, parseCheckpoint } from '#protocol/tlog';
-import { parseNote, parseSignedEntry } from '#protocol/trust';
+import { parseSignedEntry } from '#protocol/trust';
 import { leavesOf, tilePath } from '#transparency/tiles';
 import { Web } from '../clients/https.ts';
 

@@ -7,7 +7,7 @@
 
 import type { Fact, Facts } from '#hsm/provisioning';
 import { type Id, utf8 } from '#protocol/base';
-import { hash } from '#protocol/formats';
+import { hash } from '#protocol/statements';
 import type { Participants, Role } from './participants.ts';
 
 export type { Fact, Facts };

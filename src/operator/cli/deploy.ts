@@ -3,7 +3,7 @@
 import { Command } from 'commander';
 import { print, say } from '#platform/output';
 import { fail, systemClock } from '#protocol/base';
-import { successionFileName } from '#protocol/formats';
+import { successionFileName } from '#protocol/spares';
 import { DEPLOYMENT } from '../ceremony/plans/deployment.ts';
 import { ENROL_HOST } from '../ceremony/plans/enrol-host.ts';
 import { HAND_OVER } from '../ceremony/plans/hand-over.ts';

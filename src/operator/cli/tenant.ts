@@ -9,7 +9,9 @@ import { seconds } from '#platform/prompts';
 import { readJsonLine, readSecret, writeAtomically } from '#platform/system';
 import { fail, fromBase64url, Secret, systemClock, systemRandom, toBase64url } from '#protocol/base';
 import { randomSecretScalar } from '#protocol/curve';
-import { parseEntry, publicKeyOf, readClaim, signReset } from '#protocol/formats';
+import { parseEntry } from '#protocol/fleet';
+import { readClaim, signReset } from '#protocol/registration';
+import { publicKeyOf } from '#protocol/statements';
 
 const WEEK_SECONDS = 7 * 86_400;
 

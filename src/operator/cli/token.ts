@@ -129,7 +129,7 @@ function drill(): Command {
     })
     .addHelpText(
       'after',
-      '\nEnds with 1 unless all shares open.\n\nExample:\n  holdfast token drill copies.jsonl --module /usr/lib/softhsm/libsofthsm2.so --label node-1-spare',
+      '\nExits with code 1 unless all shares open.\n\nExample:\n  holdfast token drill copies.jsonl --module /usr/lib/softhsm/libsofthsm2.so --label node-1-spare',
     );
 }
 

@@ -10,7 +10,7 @@ import {
   nodeStatement,
 } from '#protocol/api';
 import { fail, fromUtf8 } from '#protocol/base';
-import type { Signed } from '#protocol/formats';
+import type { Signed } from '#protocol/statements';
 import type { OperatorConfig } from '../config.ts';
 import { Web } from './https.ts';
 

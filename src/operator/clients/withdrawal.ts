@@ -2,7 +2,8 @@
 
 import { decodeText, encodeText, nodeStatement, signedStatement } from '#protocol/api';
 import { fail, fromUtf8, HoldfastError, type Id } from '#protocol/base';
-import { type EntryFleet, type EntryNode, matches, type Signed, verifyP256 } from '#protocol/formats';
+import type { EntryFleet, EntryNode } from '#protocol/fleet';
+import { matches, type Signed, verifyP256 } from '#protocol/statements';
 import { readWithdrawal, verifyNodeStatement, type WithdrawalVotes } from '#protocol/votes';
 import { Web } from './https.ts';
 

@@ -5,7 +5,7 @@
 
 import { readConfiguredFile } from '#platform/system';
 import { fail, fromUtf8 } from '#protocol/base';
-import { formatNote, type Note } from '#protocol/trust';
+import { formatNote, type Note } from '#protocol/notes';
 import { type Tile, tilePath } from '#transparency/tiles';
 import type { OperatorConfig } from '../config.ts';
 import { Web, type WebOptions } from './https.ts';

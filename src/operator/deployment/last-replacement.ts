@@ -6,7 +6,7 @@ import { open } from 'node:fs/promises';
 import { HttpClient } from '#platform/http';
 import { decodeText } from '#protocol/api';
 import { equalBytes } from '#protocol/base';
-import { drillShare, type Succession } from '#protocol/formats';
+import { drillShare, type Succession } from '#protocol/spares';
 import { fetchCounts } from '../clients/shares.ts';
 
 const REACH_TIMEOUT_MS = 10_000;

@@ -13,7 +13,7 @@ import {
 } from '#node/release';
 import { readText } from '#platform/system';
 import { fail } from '#protocol/base';
-import { tryVerify } from '#protocol/formats';
+import { tryVerify } from '#protocol/statements';
 import { readImage } from '../appliance/build.ts';
 import type { Deployment } from './deployment.ts';
 import type { History } from './history.ts';

@@ -1,7 +1,8 @@
 /** `holdfast deploy spare --replace`: what it checks first, and the parameters of its ceremony. */
 import { PAGES_DEFAULT } from '#hsm/provisioning';
 import { fail } from '#protocol/base';
-import { fleetById, WITHDRAWALS_MAX } from '#protocol/formats';
+import { fleetById } from '#protocol/fleet';
+import { WITHDRAWALS_MAX } from '#protocol/statements';
 import { requireVoters } from '../clients/withdrawal.ts';
 import type { History } from './history.ts';
 import { attendedByHolders, type Context, inForce, newSpare, siteNamed } from './later-ceremonies.ts';

@@ -23,7 +23,7 @@ import {
 } from '#node/release';
 import { readText, requireSafeNode } from '#platform/system';
 import type { Id } from '#protocol/base';
-import type { EntryFleet, FleetEntry } from '#protocol/formats';
+import type { EntryFleet, FleetEntry } from '#protocol/fleet';
 import type { Report } from '../report.ts';
 import { checkChain } from './certificates.ts';
 import { checkRunningNode } from './fleet.ts';

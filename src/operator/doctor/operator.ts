@@ -2,9 +2,10 @@
 import { join } from 'node:path';
 import { readAuthorities, readCertificates, readConfiguredFile } from '#platform/system';
 import { fail, fromUtf8 } from '#protocol/base';
-import { tryVerify } from '#protocol/formats';
+import { parseNote } from '#protocol/notes';
+import { tryVerify } from '#protocol/statements';
 import { parseCheckpoint, parseProof } from '#protocol/tlog';
-import { parseBundle, parseNote } from '#protocol/trust';
+import { parseBundle } from '#protocol/trust';
 import { newestOf, readRoots } from '#transparency/witness';
 import { verifyTranscript } from '../ceremony/transcript/verify.ts';
 import { hostOf, Web } from '../clients/https.ts';

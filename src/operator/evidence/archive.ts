@@ -17,7 +17,8 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fail } from '#protocol/base';
-import { type FleetEntry, hash, parseEntry } from '#protocol/formats';
+import { type FleetEntry, parseEntry } from '#protocol/fleet';
+import { hash } from '#protocol/statements';
 import {
   BUNDLE_FILE,
   type Composed,

@@ -7,7 +7,8 @@ import { existsSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { readConfiguredFile } from '#platform/system';
 import { fail, isoSeconds } from '#protocol/base';
-import { type FleetEntry, hash, verifyP256 } from '#protocol/formats';
+import type { FleetEntry } from '#protocol/fleet';
+import { hash, verifyP256 } from '#protocol/statements';
 import { signingFleets } from '#protocol/trust';
 import {
   type About,

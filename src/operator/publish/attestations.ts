@@ -1,7 +1,8 @@
 /** Puts vendors' attestations into a fleet. Each file goes to the token whose sealing key it contains. Pure. */
 
 import { fail, fromBase64url } from '#protocol/base';
-import { type EntryFleet, hash } from '#protocol/formats';
+import type { EntryFleet } from '#protocol/fleet';
+import { hash } from '#protocol/statements';
 import type { RuleResult } from '#protocol/trust';
 import { containsKey } from '#transparency/admission';
 import type { PlannedFleet } from './draft.ts';

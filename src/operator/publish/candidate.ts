@@ -4,9 +4,9 @@
  * node twice.
  */
 
-import { type FleetEntry, parseEntry } from '#protocol/formats';
+import { type FleetEntry, parseEntry } from '#protocol/fleet';
+import { formatSignatureLine, type NoteSignature, parseSignatureLine } from '#protocol/notes';
 import * as v from '#protocol/schema';
-import { formatSignatureLine, type NoteSignature, parseSignatureLine } from '#protocol/trust';
 import type { OperatorState } from './state.ts';
 
 export interface Candidate {

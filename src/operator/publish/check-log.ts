@@ -6,6 +6,7 @@
  */
 
 import { alarm, type Clock } from '#protocol/base';
+import { formatNote, type Vkey } from '#protocol/notes';
 import {
   consistencyProof,
   type HashReader,
@@ -16,7 +17,6 @@ import {
   verifyConsistency,
   verifyInclusion,
 } from '#protocol/tlog';
-import { formatNote, type Vkey } from '#protocol/trust';
 import { leafAt, tileReader } from '#transparency/tiles';
 import type { LogReader } from '../clients/witness.ts';
 import type { OperatorState } from './state.ts';

@@ -3,8 +3,10 @@
  * makes it from the configuration. Tests pass other witnesses and nodes, and stop a command at any step.
  */
 import type { Clock } from '#protocol/base';
-import type { FleetEntry, Verify } from '#protocol/formats';
-import type { NoteSignature, Root, SignBytes, Vkey } from '#protocol/trust';
+import type { FleetEntry } from '#protocol/fleet';
+import type { NoteSignature, SignBytes, Vkey } from '#protocol/notes';
+import type { Verify } from '#protocol/statements';
+import type { Root } from '#protocol/trust';
 import type { NodesPort } from '../clients/nodes.ts';
 import type { WitnessPort } from '../clients/witness.ts';
 import type { PlannedFleet } from './draft.ts';

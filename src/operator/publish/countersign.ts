@@ -4,6 +4,7 @@
  * will make.
  */
 import { fail } from '#protocol/base';
+import type { Vkey } from '#protocol/notes';
 import { cosign, cosignatureTime, formatProof, openCheckpoint } from '#protocol/tlog';
 import {
   type Bundle,
@@ -11,7 +12,6 @@ import {
   makeBundle,
   parseSignedEntry,
   requireTrusted,
-  type Vkey,
   verifyBundle,
 } from '#protocol/trust';
 import type { CheckedLog } from './check-log.ts';

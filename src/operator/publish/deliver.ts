@@ -4,7 +4,7 @@
  * bundle, that is an error.
  */
 import { fail, HoldfastError } from '#protocol/base';
-import { isAbsent } from '#protocol/formats';
+import { isAbsent } from '#protocol/spares';
 import { type Bundle, parseSignedEntry, signingFleets } from '#protocol/trust';
 import type { OperatorContext } from './context.ts';
 

@@ -9,13 +9,13 @@ import { fail, type Id, isoSeconds, NO_ID } from '#protocol/base';
 import {
   type FleetEntry,
   type FleetInput,
-  incarnationInForce,
   makeEntry,
   type PublishedSuccession,
   type Restored,
   requireKnown,
-} from '#protocol/formats';
+} from '#protocol/fleet';
 import { forEarlierReleases, withTakeover } from '#protocol/publishing';
+import { incarnationInForce } from '#protocol/spares';
 import { isSameRestore } from '#transparency/admission';
 import { HOST_MEMBER } from '../ceremony/steps/fleet-entry.ts';
 import { VALID_DAYS_MAX } from '../config.ts';

@@ -9,7 +9,8 @@
 
 import { changeIdsIn } from '#protocol/attestation';
 import { EXPIRIES, fail, HoldfastError, type Id, REMEDIES } from '#protocol/base';
-import type { EntryFleet, FleetEntry } from '#protocol/formats';
+import type { EntryFleet, FleetEntry } from '#protocol/fleet';
+import type { NoteSignature } from '#protocol/notes';
 import { parseProof } from '#protocol/tlog';
 import {
   checkCustody,
@@ -17,7 +18,6 @@ import {
   isoTime,
   lastSignedBy,
   linesOf,
-  type NoteSignature,
   parseSignedEntry,
   type Root,
   type SignedEntry,

@@ -4,7 +4,8 @@
  */
 
 import { alarm, fail, fromUtf8 } from '#protocol/base';
-import { tryVerify } from '#protocol/formats';
+import { parseNote } from '#protocol/notes';
+import { tryVerify } from '#protocol/statements';
 import {
   type Checkpoint,
   consistencyProof,
@@ -17,7 +18,7 @@ import {
   verifyConsistency,
   verifyInclusion,
 } from '#protocol/tlog';
-import { parseBundle, parseNote, parseRoot, parseSignedEntry, type Root } from '#protocol/trust';
+import { parseBundle, parseRoot, parseSignedEntry, type Root } from '#protocol/trust';
 import { leafAt, tileReader } from '#transparency/tiles';
 import type { OperatorContext } from './context.ts';
 

@@ -4,12 +4,13 @@
  * entry reaches the log.
  */
 import { fail, HoldfastError } from '#protocol/base';
-import { type EntryFleet, type EntryNode, isAbsent } from '#protocol/formats';
+import type { EntryFleet, EntryNode } from '#protocol/fleet';
+import type { NoteSignature } from '#protocol/notes';
+import { isAbsent } from '#protocol/spares';
 import {
   isSignedByNode,
   linesOf,
   makeSignedEntry,
-  type NoteSignature,
   nodeSignature,
   releaseSigners,
   type SignedEntry,

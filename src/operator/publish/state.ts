@@ -15,9 +15,9 @@ import { existsSync, globSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeAtomically } from '#platform/system';
 import { toHex, utf8 } from '#protocol/base';
-import { hash } from '#protocol/formats';
+import { parseNote, type Vkey } from '#protocol/notes';
+import { hash } from '#protocol/statements';
 import { leafHash } from '#protocol/tlog';
-import { parseNote, type Vkey } from '#protocol/trust';
 
 export class OperatorState {
   readonly folder: string;

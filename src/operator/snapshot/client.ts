@@ -10,8 +10,8 @@ import { HttpClient } from '#platform/http';
 import { readSecret } from '#platform/system';
 import { decodeText, encodeText } from '#protocol/api';
 import { fail, Secret } from '#protocol/base';
-import { tryVerify } from '#protocol/formats';
 import type * as v from '#protocol/schema';
+import { tryVerify } from '#protocol/statements';
 
 /** One call may compare a whole store with its token. */
 const TIMEOUT_MS = 30 * 60_000;

@@ -2,7 +2,7 @@
 
 import type { Proposal } from '#protocol/attestation';
 import { equalBytes, fail, type Id } from '#protocol/base';
-import { type FleetEntry, type FleetInput, fleetById, makeEntry, nodeOf, restored } from '#protocol/formats';
+import { type FleetEntry, type FleetInput, fleetById, makeEntry, nodeOf, restored } from '#protocol/fleet';
 import * as v from '#protocol/schema';
 import type { SnapshotFile } from '#protocol/snapshot';
 import { fleetsOf } from '../publish/draft.ts';

@@ -5,7 +5,7 @@ import { appendFile, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { sync } from '#platform/system';
 import { fail, HoldfastError } from '#protocol/base';
-import { type EntryFleet, type FleetEntry, incarnationOf } from '#protocol/formats';
+import type { EntryFleet, FleetEntry } from '#protocol/fleet';
 import {
   encodeManifest,
   firstPartDigest,
@@ -13,6 +13,7 @@ import {
   type Snapshot,
   type SnapshotPart,
 } from '#protocol/snapshot';
+import { incarnationOf } from '#protocol/statements';
 import { weakQuorum } from '#protocol/votes';
 import type { SnapshotNode } from './client.ts';
 import { scanSnapshot } from './file.ts';

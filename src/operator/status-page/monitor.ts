@@ -7,8 +7,10 @@
 
 import { readiness } from '#protocol/api';
 import type { Clock } from '#protocol/base';
-import { type EntryFleet, type EntryNode, verifyP256, withStanding } from '#protocol/formats';
+import type { EntryFleet, EntryNode } from '#protocol/fleet';
+import { withStanding } from '#protocol/registration';
 import { parse } from '#protocol/schema';
+import { verifyP256 } from '#protocol/statements';
 import { verifyBundle } from '#protocol/trust';
 import { parseReadyJson } from '../clients/ready-json.ts';
 import { fetchCertificate } from '../clients/tls-certificate.ts';

@@ -8,7 +8,7 @@
  */
 import { hash, verify } from 'node:crypto';
 import { fail, type Id, toBase64url } from '#protocol/base';
-import { keyId } from '#protocol/formats';
+import { keyId } from '#protocol/statements';
 import { keyObject } from '../x509.ts';
 
 const ALGORITHM = 'ecdsa-p256-sha256';

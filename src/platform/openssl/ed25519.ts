@@ -1,7 +1,7 @@
 /** Verifies Ed25519 in OpenSSL. In JavaScript, the signatures of one bundle take a fifth of a core's start. */
 import { verify } from 'node:crypto';
 import { toBase64url } from '#protocol/base';
-import { setEd25519Equation } from '#protocol/trust';
+import { setEd25519Equation } from '#protocol/notes';
 
 /** Holds for the whole process from now on. OpenSSL does not multiply by the cofactor either. */
 export function verifyEd25519WithOpenSsl(): void {

@@ -1,15 +1,6 @@
 /** A node's side of the protocol: its records, and the rules by which it votes. */
 
 export {
-  CHANGES_MAX,
-  PEER_BODY_BYTES_MAX,
-  PEER_REPLY_BYTES_MAX,
-  type PeerOperation,
-  type PeerRequest,
-  peerOperations,
-  summary,
-} from '../codec/peer-api.ts';
-export {
   type Arrival,
   type CoordinatorEffect,
   type CoordinatorMachine,

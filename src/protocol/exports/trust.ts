@@ -1,30 +1,5 @@
-/** Roots, bundles and signed notes: why a client accepts the keys of a fleet. */
+/** Roots, signed entries and bundles: why a client accepts the keys of a fleet. */
 
-export { setEd25519Equation, type VerifyBytes, verifyEd25519 } from '../tlog/ed25519.ts';
-export { isWellFormed } from '../tlog/ed25519-points.ts';
-export {
-  formatNote,
-  formatSignatureLine,
-  isSignedBy,
-  NOTE_BYTES_MAX,
-  type Note,
-  type NoteSignature,
-  parseNote,
-  parseSignatureLine,
-  signaturesOf,
-  signNote,
-} from '../tlog/note.ts';
-export {
-  COSIGNATURE_KEY,
-  ML_DSA_COSIGNATURE_KEY,
-  makeVkey,
-  NOTE_KEY,
-  parseVkey,
-  type SignBytes,
-  VKEY_LENGTH_MAX,
-  type Vkey,
-  type VkeyType,
-} from '../tlog/vkey.ts';
 export { BUNDLE_BYTES_MAX, type Bundle, makeBundle, parseBundle } from '../trust/bundle.ts';
 export { isNewer, type Rank, rankOf } from '../trust/bundle-rank.ts';
 export { type Check, Checklist, type CheckName, type CheckResult, checkNames } from '../trust/check.ts';

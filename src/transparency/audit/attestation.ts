@@ -1,15 +1,9 @@
 /** Asks the TPM of an appliance what it has booted, for a nonce of our own (src/protocol/trust/quote.ts). */
 import { type Attested, isSignedByHost, parseQuote, verifyHost } from '#protocol/attestation';
 import { HoldfastError, type Id, idFromBytes, type Random } from '#protocol/base';
-import {
-  custodyOf,
-  type EntryFleet,
-  type EntryNode,
-  isAbsent,
-  replacementsOf,
-  tokensOf,
-  type Verify,
-} from '#protocol/formats';
+import { custodyOf, type EntryFleet, type EntryNode } from '#protocol/fleet';
+import { isAbsent, replacementsOf, tokensOf } from '#protocol/spares';
+import type { Verify } from '#protocol/statements';
 import { firmwaresWaitingFor } from '../rules/changes.ts';
 import { auditHeld } from './custody.ts';
 import { auditLogin } from './login.ts';

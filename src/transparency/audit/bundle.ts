@@ -4,16 +4,8 @@
  */
 
 import type { Id } from '#protocol/base';
-import {
-  custodyOf,
-  type EntryFleet,
-  type EntryNode,
-  type FleetEntry,
-  replacementsOf,
-  successionOf,
-  tokensOf,
-  withdrawnOf,
-} from '#protocol/formats';
+import { custodyOf, type EntryFleet, type EntryNode, type FleetEntry } from '#protocol/fleet';
+import { replacementsOf, successionOf, tokensOf, withdrawnOf } from '#protocol/spares';
 import {
   type Check,
   Checklist,

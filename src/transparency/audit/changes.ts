@@ -5,18 +5,15 @@
 
 import { changesOf } from '#protocol/attestation';
 import { toHex } from '#protocol/base';
+import { custodyOf, type EntryFleet, type EntryNode, type FleetEntry } from '#protocol/fleet';
 import {
-  custodyOf,
-  type EntryFleet,
-  type EntryNode,
-  type FleetEntry,
   isAbsent,
   namedTokensOf,
   replacementsOf,
   successionOf,
   tokensOf,
   withdrawnOf,
-} from '#protocol/formats';
+} from '#protocol/spares';
 import { lastSignedBy } from '#protocol/trust';
 import { openersOf } from './custody.ts';
 import { describeChange } from './describe-change.ts';

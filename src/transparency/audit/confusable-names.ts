@@ -3,7 +3,7 @@
  * operator under two spellings, which the check `spread` counts as two.) These are heuristics, so they never
  * change the outcome. bundle.ts calls it.
  */
-import type { FleetEntry } from '#protocol/formats';
+import type { FleetEntry } from '#protocol/fleet';
 import { signingFleets } from '#protocol/trust';
 import { type Finding, finding } from './report.ts';
 

@@ -4,7 +4,7 @@
  * one, and then asks the nodes to sign for that.
  */
 import type { Id } from '#protocol/base';
-import { tryVerify } from '#protocol/formats';
+import { tryVerify } from '#protocol/statements';
 import { consistencyProof } from '#protocol/tlog';
 import { compareViews, parseBundle, type Seen, signingFleets, type VerifyOptions } from '#protocol/trust';
 import type { Files } from '../evidence/derived.ts';

@@ -1,7 +1,8 @@
 /** Says who can open the tokens of a fleet in which TPMs keep PINs (docs/understand/threat-model.md). */
 import { changeId, changesOf, type HeldToken, policyDigest } from '#protocol/attestation';
 import { toBase64url } from '#protocol/base';
-import { type EntryCustody, type EntryFleet, type EntryNode, tokensOf } from '#protocol/formats';
+import type { EntryCustody, EntryFleet, EntryNode } from '#protocol/fleet';
+import { tokensOf } from '#protocol/spares';
 import { ALLOWANCES, checkTpmCustody, custodiesOf, type Root, WAIT_SECONDS } from '#protocol/trust';
 import { isPolicyOf } from '../rules/changes.ts';
 import { describeChange } from './describe-change.ts';

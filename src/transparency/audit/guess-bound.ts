@@ -1,10 +1,7 @@
 /** The most guesses that an operator gets from a fleet in TPM custody (docs/spec/custody.md, "The bound on guesses"). */
-import {
-  type EntryFleet,
-  PASSCODE_GUESSES_MAX,
-  possibleWithdrawalsOf,
-  replacementsOf,
-} from '#protocol/formats';
+import type { EntryFleet } from '#protocol/fleet';
+import { PASSCODE_GUESSES_MAX } from '#protocol/registration';
+import { possibleWithdrawalsOf, replacementsOf } from '#protocol/spares';
 import { ALLOWANCES } from '#protocol/trust';
 import { GUESSES_LEFT } from '#protocol/votes';
 

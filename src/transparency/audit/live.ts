@@ -6,20 +6,10 @@
 
 import { nodeStatement } from '#protocol/api';
 import { equalBytes, HoldfastError, type Id, NO_ID, type Random, toHex } from '#protocol/base';
-import {
-  type EntryFleet,
-  type EntryNode,
-  type FleetEntry,
-  type FleetNode,
-  followChain,
-  isAbsent,
-  type Message,
-  nodeOf,
-  replacementsOf,
-  tokensOf,
-  type Verify,
-} from '#protocol/formats';
+import { type EntryFleet, type EntryNode, type FleetEntry, type FleetNode, nodeOf } from '#protocol/fleet';
 import * as v from '#protocol/schema';
+import { isAbsent, replacementsOf, tokensOf } from '#protocol/spares';
+import { followChain, type Message, type Verify } from '#protocol/statements';
 import { signingFleets } from '#protocol/trust';
 import { verifyNodeStatement } from '#protocol/votes';
 import { auditImage } from './attestation.ts';

@@ -4,8 +4,8 @@
  */
 
 import { fromUtf8, HoldfastError, sentence } from '#protocol/base';
+import type { Vkey } from '#protocol/notes';
 import { openCheckpoint, type SignedCheckpoint } from '#protocol/tlog';
-import type { Vkey } from '#protocol/trust';
 import { leavesOf, tilePath } from '../tiles/tile.ts';
 import { type Finding, finding } from './report.ts';
 

@@ -6,7 +6,8 @@
  */
 
 import { equalBytes, fromUtf8, idToBytes } from '#protocol/base';
-import type { Verify } from '#protocol/formats';
+import type { Vkey } from '#protocol/notes';
+import type { Verify } from '#protocol/statements';
 import { cosignatureTime, leafHash, MemoryTree, type SignedCheckpoint, treeRoot } from '#protocol/tlog';
 import {
   FRESHNESS_MS,
@@ -14,7 +15,6 @@ import {
   openRoot,
   type Root,
   type Seen,
-  type Vkey,
   verifyNextRoot,
   viewOf,
 } from '#protocol/trust';

@@ -1,7 +1,7 @@
 /** Shows who may log in at an appliance. The operator sets that alone, so the public must see it. */
 import type { Attested, LoginSettings } from '#protocol/attestation';
 import { escapeInvisible } from '#protocol/base';
-import type { EntryNode } from '#protocol/formats';
+import type { EntryNode } from '#protocol/fleet';
 import { type Finding, finding } from './report.ts';
 
 function describeTenant(tenant: LoginSettings['tenants'][number]): string {

@@ -8,7 +8,8 @@
  */
 
 import { fail, fromUtf8, HoldfastError, sentence } from '#protocol/base';
-import type { FleetEntry, Verify } from '#protocol/formats';
+import type { FleetEntry } from '#protocol/fleet';
+import type { Verify } from '#protocol/statements';
 import {
   checkPresent,
   checkSpread,

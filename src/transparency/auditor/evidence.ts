@@ -1,7 +1,8 @@
 /** Checks what an evidence folder or page holds besides the bundle. */
 
 import { fromUtf8, HoldfastError, type Id, sentence } from '#protocol/base';
-import { type EntryNode, type FleetEntry, hash } from '#protocol/formats';
+import type { EntryNode, FleetEntry } from '#protocol/fleet';
+import { hash } from '#protocol/statements';
 import { type Finding, finding } from '../audit/report.ts';
 import { auditPublication, type VerifiedKeys } from '../evidence/audit.ts';
 import { auditFiles } from '../evidence/named-files.ts';

@@ -1,7 +1,7 @@
 /** Runs all checks of `holdfast verify`, in the order in which they are reported. */
 
 import { systemClock, systemRandom } from '#protocol/base';
-import { verifyP256 } from '#protocol/formats';
+import { verifyP256 } from '#protocol/statements';
 import type { Policy, Seen } from '#protocol/trust';
 import { BUNDLE_PROVES_NOT } from '../audit/bundle.ts';
 import { auditCurrent, auditGiven, logAddressIn } from '../audit/current.ts';

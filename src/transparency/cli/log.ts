@@ -6,7 +6,7 @@ import { Command } from 'commander';
 import { print } from '#platform/output';
 import { readJsonLine } from '#platform/system';
 import { systemClock } from '#protocol/base';
-import { verifyP256 } from '#protocol/formats';
+import { verifyP256 } from '#protocol/statements';
 import { openRoot } from '#protocol/trust';
 import { auditLog, type LogAudit } from '../audit/log.ts';
 import { policyOf } from '../audit/tlog-policy.ts';

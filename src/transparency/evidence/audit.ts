@@ -6,7 +6,7 @@
  */
 
 import { equalBytes, fromUtf8, type Id } from '#protocol/base';
-import { hash, tryVerify } from '#protocol/formats';
+import { hash, tryVerify } from '#protocol/statements';
 import type { Trusted } from '#protocol/trust';
 import { errorFinding } from '../audit/log-source.ts';
 import { type Finding, finding } from '../audit/report.ts';

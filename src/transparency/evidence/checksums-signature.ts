@@ -14,9 +14,10 @@
  */
 
 import { fromUtf8, HoldfastError, type Id, sentence, utf8 } from '#protocol/base';
-import { hash } from '#protocol/formats';
+import { formatNote, parseNote, type SignBytes, type Vkey } from '#protocol/notes';
+import { hash } from '#protocol/statements';
 import { cosign, cosignatureTime } from '#protocol/tlog';
-import { formatNote, isoTime, parseNote, type SignBytes, type Vkey } from '#protocol/trust';
+import { isoTime } from '#protocol/trust';
 import { type Finding, finding } from '../audit/report.ts';
 import type { Files } from './derived.ts';
 import { type About, folderName, LIST_FILE, LIST_NOTE_FILE } from './publication.ts';

@@ -1,6 +1,6 @@
 /** The list of a publication's files in the format of `sha256sum --check`: digest, two spaces, path. */
 import { fail, type Id } from '#protocol/base';
-import { hash } from '#protocol/formats';
+import { hash } from '#protocol/statements';
 import type { Files } from './derived.ts';
 
 const FILES_MAX = 4096;

@@ -4,7 +4,8 @@
  * files, and has verified the bundle like one from a stranger.
  */
 import { type Id, utf8 } from '#protocol/base';
-import { hash, parseEntry } from '#protocol/formats';
+import { parseEntry } from '#protocol/fleet';
+import { hash } from '#protocol/statements';
 import { openRoots, parseBundle, parseRoot, parseSignedEntry } from '#protocol/trust';
 import { changesBetween } from '../audit/changes.ts';
 import { formatList } from './checksums.ts';

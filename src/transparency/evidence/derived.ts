@@ -10,20 +10,17 @@
  *   fleets/<8 digits>/<node>/  identity.pem  sealing.pem  entry.statement  entry.sig
  */
 import { utf8 } from '#protocol/base';
+import { COSIGNATURE_KEY, type Note, signaturesOf, type Vkey } from '#protocol/notes';
 import { cosignatureMessage, cosignatureTime, openCheckpoint, parseProof } from '#protocol/tlog';
 import {
   type Bundle,
-  COSIGNATURE_KEY,
   entryText,
   lastSignedBy,
   linesOf,
-  type Note,
   nodeStatement,
   parseSignedEntry,
   type Root,
   type SignedEntry,
-  signaturesOf,
-  type Vkey,
 } from '#protocol/trust';
 import { derSignature, ed25519Pem, p256Pem } from './pem.ts';
 

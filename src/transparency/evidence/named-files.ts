@@ -3,7 +3,8 @@
  * file.
  */
 import type { Id } from '#protocol/base';
-import { type FleetEntry, namedTokensOf } from '#protocol/formats';
+import type { FleetEntry } from '#protocol/fleet';
+import { namedTokensOf } from '#protocol/spares';
 import { type Finding, finding } from '../audit/report.ts';
 
 export interface NamedFile {

@@ -4,7 +4,8 @@
  */
 
 import { toHex } from '#protocol/base';
-import { type EntryFleet, type EntryNode, isAbsent, replacementsOf, simulatedNodes } from '#protocol/formats';
+import { type EntryFleet, type EntryNode, simulatedNodes } from '#protocol/fleet';
+import { isAbsent, replacementsOf } from '#protocol/spares';
 import { describeSpread, isoTime, lastSignedBy } from '#protocol/trust';
 import { BUNDLE_PROVES_NOT } from '../audit/bundle.ts';
 import { LIVE_PROVES_NOT } from '../audit/live.ts';

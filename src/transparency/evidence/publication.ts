@@ -5,7 +5,7 @@
 
 import { id } from '#protocol/api';
 import { fail, fromUtf8, type Id, jsonText } from '#protocol/base';
-import { type FleetEntry, simulatedNodes } from '#protocol/formats';
+import { type FleetEntry, simulatedNodes } from '#protocol/fleet';
 import * as v from '#protocol/schema';
 import { type Bundle, type Root, signingFleets } from '#protocol/trust';
 import { type Derived, type Files, nodeFolder } from './derived.ts';

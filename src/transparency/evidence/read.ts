@@ -5,7 +5,7 @@
  */
 
 import { fail, fromUtf8, HoldfastError } from '#protocol/base';
-import { hash } from '#protocol/formats';
+import { hash } from '#protocol/statements';
 import { errorFinding, type LogSource, readOptional, readWhole, Unreadable } from '../audit/log-source.ts';
 import { type Finding, finding } from '../audit/report.ts';
 import { parseList } from './checksums.ts';

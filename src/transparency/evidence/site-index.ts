@@ -6,8 +6,8 @@
 
 import { id } from '#protocol/api';
 import { fail, type Id, jsonText, utf8 } from '#protocol/base';
-import { hash } from '#protocol/formats';
 import * as v from '#protocol/schema';
+import { hash } from '#protocol/statements';
 import { BRAND, htmlPage, lines, markup } from './html.ts';
 import { EVIDENCE_STYLE, warning } from './page.ts';
 import { PAGE_FILE } from './publication.ts';

@@ -13,19 +13,16 @@ import {
   withSuccessor,
 } from '#protocol/attestation';
 import { type Id, toBase64url } from '#protocol/base';
+import { custodyOf, type EntryFleet, type FleetEntry } from '#protocol/fleet';
+import { hasWitness, rootKeyId, standbyOf } from '#protocol/publishing';
 import {
-  custodyOf,
-  type EntryFleet,
-  type FleetEntry,
   namedTokensOf,
   possibleWithdrawalsOf,
   replacementsOf,
   successionOf,
   tokensOf,
-  tryVerify,
-  WITHDRAWALS_MAX,
-} from '#protocol/formats';
-import { hasWitness, rootKeyId, standbyOf } from '#protocol/publishing';
+} from '#protocol/spares';
+import { tryVerify, WITHDRAWALS_MAX } from '#protocol/statements';
 import type { Root } from '#protocol/trust';
 import { type RuleResult, violation } from '#protocol/trust';
 

@@ -1,5 +1,5 @@
 /** Lets an operator find, before anybody signs, what the witness would refuse. */
-import type { FleetEntry } from '#protocol/formats';
+import type { FleetEntry } from '#protocol/fleet';
 import { checkPresent, type RuleResult, signingFleets } from '#protocol/trust';
 import { checkChanges, checkFirmwares, checkPolicies } from './changes.ts';
 import { checkPrevious, checkRestored, checkSequence, checkSuccessions } from './history.ts';

@@ -1,10 +1,11 @@
 /** A witness's heartbeat, and how a cosigner measures its silence (docs/spec/standby.md, "Silence"). */
 import type { Id } from '#protocol/base';
 import { fail } from '#protocol/base';
+import { isSignedBy, parseNote } from '#protocol/notes';
 import type { Silence } from '#protocol/publishing';
 import { silenceFor, standbyOf } from '#protocol/publishing';
 import type { Root } from '#protocol/trust';
-import { isSignedBy, openRoot, parseNote } from '#protocol/trust';
+import { openRoot } from '#protocol/trust';
 
 /** The second line is no number, so a heartbeat never passes for a checkpoint. */
 const heartbeatPrefix = (nonce: Id): string => `holdfast/heartbeat/v1\nnonce ${nonce}\n`;

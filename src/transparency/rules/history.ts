@@ -5,18 +5,9 @@
 
 import type { Restored } from '#protocol/attestation';
 import { type Id, NO_ID } from '#protocol/base';
-import {
-  type EntryFleet,
-  type EntryNode,
-  type FleetEntry,
-  hash,
-  isAbsent,
-  nodeText,
-  replacementsOf,
-  successionOf,
-  tokensOf,
-  withdrawnOf,
-} from '#protocol/formats';
+import { type EntryFleet, type EntryNode, type FleetEntry, nodeText } from '#protocol/fleet';
+import { isAbsent, replacementsOf, successionOf, tokensOf, withdrawnOf } from '#protocol/spares';
+import { hash } from '#protocol/statements';
 import { isReplacedUnlogged, type RuleResult, violation } from '#protocol/trust';
 
 /**

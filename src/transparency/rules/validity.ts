@@ -1,5 +1,5 @@
 /** For how long an entry may be valid. */
-import type { FleetEntry } from '#protocol/formats';
+import type { FleetEntry } from '#protocol/fleet';
 import type { RuleResult } from '#protocol/trust';
 import { isoTime, violation } from '#protocol/trust';
 

@@ -2,7 +2,8 @@
  * The page's audit, from an address to findings. The checks are those of the command: src/transparency.
  */
 import { fromUtf8, type Id, systemClock, systemRandom, utf8 } from '#protocol/base';
-import { type FleetEntry, hash, verifyP256 } from '#protocol/formats';
+import type { FleetEntry } from '#protocol/fleet';
+import { hash, verifyP256 } from '#protocol/statements';
 import { parseSignedEntry } from '#protocol/trust';
 import { auditCurrent, auditGiven, logAddressIn } from '../audit/current.ts';
 import { type LogSource, readLeaves } from '../audit/log-source.ts';

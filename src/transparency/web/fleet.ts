@@ -3,7 +3,7 @@
 import { badge, card, element, table } from '#platform/look';
 import { escapeInvisible } from '#protocol/base';
 import { safetyNumber } from '#protocol/fingerprints';
-import type { EntryFleet, FleetEntry } from '#protocol/formats';
+import type { EntryFleet, FleetEntry } from '#protocol/fleet';
 import { changesBetween } from '../audit/changes.ts';
 import type { Finding } from '../audit/report.ts';
 import { isSilent } from './sentences.ts';

@@ -20,8 +20,8 @@ import {
   word,
 } from '#platform/system';
 import { toId } from '#protocol/base';
+import { VKEY_LENGTH_MAX } from '#protocol/notes';
 import * as v from '#protocol/schema';
-import { VKEY_LENGTH_MAX } from '#protocol/trust';
 import { isSafeUrl } from './admission/url-guard.ts';
 
 const digest = v.pipe(

@@ -6,8 +6,8 @@ import { readPin, resolveLocation, SOFTHSM_MODULE } from '#hsm/config';
 import { RemoteToken } from '#hsm/provisioning';
 import { writeAtomically } from '#platform/system';
 import { fail } from '#protocol/base';
+import { parseVkey } from '#protocol/notes';
 import { rootKeyId } from '#protocol/publishing';
-import { parseVkey } from '#protocol/trust';
 import type { ConfigFile } from './config.ts';
 import { readOffer } from './partner-files.ts';
 

@@ -8,18 +8,10 @@ import type { PinOptions } from '#hsm/config';
 import { withLockFile } from '#platform/deployment';
 import { readJson, writeAtomically } from '#platform/system';
 import { equalBytes, fail, jsonText, systemClock } from '#protocol/base';
+import { parseVkey, type Vkey } from '#protocol/notes';
 import { draftTakeover, hasWitness, signAsWitness, standbyOf, witnessIdOf } from '#protocol/publishing';
 import * as v from '#protocol/schema';
-import {
-  openRoot,
-  parseRoot,
-  parseVkey,
-  ROOT_BYTES_MAX,
-  type Root,
-  tufKeyId,
-  type Vkey,
-  verifyNextRoot,
-} from '#protocol/trust';
+import { openRoot, parseRoot, ROOT_BYTES_MAX, type Root, tufKeyId, verifyNextRoot } from '#protocol/trust';
 import { type Config, type ConfigFile, configSchema, type LogConfig, readConfig } from './config.ts';
 import { Files } from './files.ts';
 import { lockDataFolder } from './folder-lock.ts';

@@ -5,11 +5,12 @@
 
 import { readConfiguration, readJson } from '#platform/system';
 import { fail, HoldfastError, utf8 } from '#protocol/base';
-import { hash } from '#protocol/formats';
+import { NOTE_KEY, parseVkey, VKEY_LENGTH_MAX } from '#protocol/notes';
 import { standbyOf } from '#protocol/publishing';
 import * as v from '#protocol/schema';
+import { hash } from '#protocol/statements';
 import type { Root } from '#protocol/trust';
-import { NOTE_KEY, parseVkey, ROOT_BYTES_MAX, VKEY_LENGTH_MAX } from '#protocol/trust';
+import { ROOT_BYTES_MAX } from '#protocol/trust';
 
 function isVkey(text: string, ofLog: boolean): boolean {
   try {

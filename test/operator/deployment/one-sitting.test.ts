@@ -25,7 +25,7 @@ import { machineRecipient } from '../../../src/operator/deployment/logged/operat
 import { rootCeremony } from '../../../src/operator/deployment/logged/root-ceremony.ts';
 import { fetchSignedRoots } from '../../../src/operator/deployment/logged/roots.ts';
 import { withLockFile } from '../../../src/platform/exports/deployment.ts';
-import { DRILL_FORMAT } from '../../../src/protocol/exports/formats.ts';
+import { DRILL_FORMAT } from '../../../src/protocol/exports/spares.ts';
 import { holdfast, MAIN, ran } from '../../cli/holdfast.ts';
 import { FACTS, layOut } from '../../node/release/small.ts';
 import { standbyRoot } from '../../protocol/trust/standby-world.ts';

@@ -10,7 +10,7 @@
 
 import { compress } from '#platform/openssl';
 import { fail } from '#protocol/base';
-import { SEALING_SUITES } from '#protocol/formats';
+import { SEALING_SUITES } from '#protocol/fleet';
 import { probeObjectFormat } from '../../counters/object-format.ts';
 import {
   type Handle,

@@ -2,7 +2,7 @@
 
 import type { ErrorData } from '#platform/system';
 import type { Id } from '#protocol/base';
-import type { CopyBinding } from '#protocol/formats';
+import type { CopyBinding } from '#protocol/registration';
 import type { Counters } from '#protocol/votes';
 import type { Unlisted } from '../../counters/census.ts';
 import type { CounterState } from '../../counters/counter-store.ts';

@@ -8,7 +8,7 @@
  */
 import { compress } from '#platform/openssl';
 import { fail, NO_ID } from '#protocol/base';
-import { COPY_BYTES, type CopyBinding } from '#protocol/formats';
+import { COPY_BYTES, type CopyBinding } from '#protocol/registration';
 import { type Handle, P11, type Session } from '../binding/pkcs11.ts';
 import { refusalOf, refuse } from '../capabilities/candidates.ts';
 import { isSet } from '../capabilities/probe.ts';

@@ -8,7 +8,8 @@
  */
 import { createCipheriv, createECDH, createHash } from 'node:crypto';
 import { publicProduct } from '#platform/openssl';
-import { type CopyBinding, copyScalar, type SealingSuite } from '#protocol/formats';
+import type { SealingSuite } from '#protocol/fleet';
+import { type CopyBinding, copyScalar } from '#protocol/registration';
 import { type Handle, type Mechanism, P11, type Session, type Template } from '../binding/pkcs11.ts';
 
 /** How an HSM wants the other party's point: plain SEC 1 bytes, or the same in a DER OCTET STRING. */

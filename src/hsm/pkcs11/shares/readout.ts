@@ -14,7 +14,7 @@ import {
 } from 'node:crypto';
 import { uncompress } from '#platform/openssl';
 import { fail } from '#protocol/base';
-import type { SealingSuite } from '#protocol/formats';
+import type { SealingSuite } from '#protocol/fleet';
 import { type Handle, HsmError, type Mechanism, P11, type Session } from '../binding/pkcs11.ts';
 import {
   type Agreement,

@@ -19,7 +19,7 @@
 import { GENERATOR, uncompress } from '#platform/openssl';
 import { concatBytes, equalBytes, fail, HoldfastError } from '#protocol/base';
 import { checkIn, elementIn } from '#protocol/curve';
-import { type Copy, type SealedShare, WRAPPED_BYTES } from '#protocol/formats';
+import { type Copy, type SealedShare, WRAPPED_BYTES } from '#protocol/registration';
 import { answerOf } from '../binding/failure.ts';
 import { type Handle, HsmError, P11, type Session, type Template } from '../binding/pkcs11.ts';
 import {

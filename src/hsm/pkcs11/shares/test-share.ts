@@ -4,7 +4,8 @@
  */
 import { createCipheriv, createECDH, createPrivateKey } from 'node:crypto';
 import { concatBytes, equalBytes, fail } from '#protocol/base';
-import type { SealedShare, SealingSuite } from '#protocol/formats';
+import type { SealingSuite } from '#protocol/fleet';
+import type { SealedShare } from '#protocol/registration';
 import type { Handle, Session } from '../binding/pkcs11.ts';
 import { agreeOnHost, CONTEXT_BYTES, withKeyPair } from './key-agreement.ts';
 import { KWP_IV } from './readout.ts';

@@ -1,6 +1,6 @@
 /** Tests what an HSM can do with keys: derive, open shares, and accept the attributes that restrict a key. */
 
-import { SEALING_SUITES, type SealingSuite } from '#protocol/formats';
+import { SEALING_SUITES, type SealingSuite } from '#protocol/fleet';
 import { probeObjectFormat } from '../../counters/object-format.ts';
 import { constantName } from '../../pkcs11/binding/constants.ts';
 import type { Session } from '../../pkcs11/binding/pkcs11.ts';

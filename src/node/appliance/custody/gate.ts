@@ -11,6 +11,7 @@ import {
   withSuccessor,
 } from '#protocol/attestation';
 import { fromBase64url, type Id, toBase64url } from '#protocol/base';
+import { isSignedBy, type Note, parseNote, parseVkey, type Vkey } from '#protocol/notes';
 import { hasReplaced } from '#protocol/publishing';
 import * as v from '#protocol/schema';
 import {
@@ -22,16 +23,7 @@ import {
   verifyConsistency,
   verifyInclusion,
 } from '#protocol/tlog';
-import {
-  isSignedBy,
-  type Note,
-  parseNote,
-  parseSignedEntry,
-  parseVkey,
-  type Root,
-  signingFleets,
-  type Vkey,
-} from '#protocol/trust';
+import { parseSignedEntry, type Root, signingFleets } from '#protocol/trust';
 import { refuseUnless } from './refusals.ts';
 import { fleetOf, openWitnessedRoot, type Terms, witnessInForce } from './terms.ts';
 

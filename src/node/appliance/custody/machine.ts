@@ -14,7 +14,8 @@ import {
   verifyQuote,
 } from '#protocol/attestation';
 import { concatBytes, fail, fromBase64url, type Id, toBase64url } from '#protocol/base';
-import { hash, successionFileName, verifyP256 } from '#protocol/formats';
+import { successionFileName } from '#protocol/spares';
+import { hash, verifyP256 } from '#protocol/statements';
 import type { WithdrawalVotes } from '#protocol/votes';
 import type { AnchorState } from '../anchor.ts';
 import { attestationKeyOf, type Endorsement, isEndorsed, parseCertificate } from '../endorsement.ts';

@@ -1,17 +1,15 @@
 /** A token's place among the tokens of its node, and what it signs about a takeover. Pure. */
 import { fail, fromBase64url } from '#protocol/base';
+import * as v from '#protocol/schema';
 import {
   destroyedStatement,
-  encodeMessage,
   type Incarnation,
   incarnationWith,
-  keyId,
   parseSuccession,
   type Succession,
-  verifyP256,
   verifySuccession,
-} from '#protocol/formats';
-import * as v from '#protocol/schema';
+} from '#protocol/spares';
+import { encodeMessage, keyId, verifyP256 } from '#protocol/statements';
 import { refuseUnless } from './refusals.ts';
 import { boundOf, type CustodyState } from './state.ts';
 import { fleetOf } from './terms.ts';

@@ -1,10 +1,12 @@
 /** What a token in TPM custody is bound to, and which settings stay within that. Pure. */
 import type { CustodyPolicy } from '#protocol/attestation';
 import { fail, type Id, toHex, toId, utf8 } from '#protocol/base';
-import { custodyPolicy, type Fleet, hash, parseEntry } from '#protocol/formats';
+import { custodyPolicy, type Fleet, parseEntry } from '#protocol/fleet';
+import { NOTE_KEY, parseVkey } from '#protocol/notes';
 import { hasWitness } from '#protocol/publishing';
 import * as v from '#protocol/schema';
-import { NOTE_KEY, openRoot, parseVkey, type Root, tufKeyId } from '#protocol/trust';
+import { hash } from '#protocol/statements';
+import { openRoot, type Root, tufKeyId } from '#protocol/trust';
 import { parseReleaseKey } from '../../release/note.ts';
 import { type Settings, withoutHosts } from '../settings.ts';
 import { refuseUnless } from './refusals.ts';

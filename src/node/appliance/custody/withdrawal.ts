@@ -1,6 +1,6 @@
 /** How a token in TPM custody withdraws its spare, for a replacement that has passed the gate (docs/spec/spares.md). Pure. */
 import { concatBytes, equalBytes, toBase64url } from '#protocol/base';
-import { verifyP256, WITHDRAWALS_MAX } from '#protocol/formats';
+import { verifyP256, WITHDRAWALS_MAX } from '#protocol/statements';
 import { verifyWithdrawal, type WithdrawalVotes } from '#protocol/votes';
 import { refuseUnless } from './refusals.ts';
 import { type CustodyState, spareOf } from './state.ts';

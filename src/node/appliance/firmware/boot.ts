@@ -13,8 +13,8 @@ import {
   type Statement,
 } from '#protocol/attestation';
 import { fail, type Id, idFromBytes, idToBytes } from '#protocol/base';
-import { tryVerify } from '#protocol/formats';
 import * as v from '#protocol/schema';
+import { tryVerify } from '#protocol/statements';
 import { describeEvent } from './event-data.ts';
 import { eventsIn, parseEventLog, replay } from './event-log.ts';
 

@@ -1,5 +1,5 @@
 /** What the events of a log say that they are. Device paths are those of the UEFI specification, chapter 10. Pure. */
-import { tryVerify } from '#protocol/formats';
+import { tryVerify } from '#protocol/statements';
 import { EVENT_TYPES, type LoggedEvent } from './event-log.ts';
 import { UefiReader } from './uefi-reader.ts';
 

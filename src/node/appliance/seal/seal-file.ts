@@ -6,8 +6,8 @@
 import { createCipheriv, createDecipheriv } from 'node:crypto';
 import { firmwareDigests } from '#protocol/attestation';
 import { fail, type Id, parseJsonText, Secret } from '#protocol/base';
-import { tryVerify } from '#protocol/formats';
 import * as v from '#protocol/schema';
+import { tryVerify } from '#protocol/statements';
 import { firmwareEvents } from '../firmware/boot.ts';
 import type { Sealed } from '../tpm.ts';
 

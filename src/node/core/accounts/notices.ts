@@ -8,8 +8,8 @@
  */
 import { type Signer, signedHeaders } from '#platform/system';
 import { fail, type Id, utf8 } from '#protocol/base';
-import { decodeMessage, hash } from '#protocol/formats';
 import type { NewEvent, SlotRecord } from '#protocol/member';
+import { decodeMessage, hash } from '#protocol/statements';
 import type { NoticesPort } from '../ports.ts';
 import type { Outbox } from '../store/outbox.ts';
 

@@ -9,9 +9,10 @@
 
 import { type SignedHttpMessage, signerOf } from '#platform/system';
 import { type Clock, codes, fail, fromBase64url, HoldfastError, type Id, utf8 } from '#protocol/base';
-import { accountId, hash, type Registration, type WayKind } from '#protocol/formats';
 import { type Moment, passedMs, type SlotRecord, skippedIn, type WaitProgress } from '#protocol/member';
+import { accountId, type Registration, type WayKind } from '#protocol/registration';
 import * as v from '#protocol/schema';
+import { hash } from '#protocol/statements';
 import type { Counters } from '#protocol/votes';
 import type { TenantConfig } from '../config/tenants.ts';
 import type { LogEvent } from '../log.ts';

@@ -3,8 +3,8 @@
 import { count, documented, word } from '#platform/system';
 import { fromBase64url } from '#protocol/base';
 import { decodePoint } from '#protocol/curve';
-import { DEFAULT_COOLING_OFF } from '#protocol/formats';
 import type { TenantRules } from '#protocol/member';
+import { DEFAULT_COOLING_OFF } from '#protocol/registration';
 import * as v from '#protocol/schema';
 
 /** An https URL, or an http URL of this machine. */

@@ -6,7 +6,6 @@
  */
 
 import { assert, equalBytes, fail, type Id } from '#protocol/base';
-import type { Message, Signed } from '#protocol/formats';
 import { epochOf, perform, signStatement, skippedIn } from '#protocol/member';
 import {
   acceptRequest,
@@ -16,6 +15,7 @@ import {
   type Obstacle,
   type UnsignedPage,
 } from '#protocol/resync';
+import type { Message, Signed } from '#protocol/statements';
 import { messageOf } from '../log.ts';
 import type { Driver } from '../member/driver.ts';
 import type { MemberParts } from '../member/member-parts.ts';

@@ -5,7 +5,8 @@
 
 import type { TokenCounters } from '#hsm/token';
 import type { Id } from '#protocol/base';
-import { type FleetEntry, isAbsent } from '#protocol/formats';
+import type { FleetEntry } from '#protocol/fleet';
+import { isAbsent } from '#protocol/spares';
 import { ownPartIn } from '../fleet/entry-check.ts';
 import type { LogEvent } from '../log.ts';
 

@@ -5,8 +5,9 @@
 
 import type { TokenCounters } from '#hsm/token';
 import { concatBytes, type Id, idToBytes, NO_ID, utf8 } from '#protocol/base';
-import { type Fleet, hash } from '#protocol/formats';
+import type { Fleet } from '#protocol/fleet';
 import type { Limits } from '#protocol/member';
+import { hash } from '#protocol/statements';
 import { NEW_COUNTERS } from '#protocol/votes';
 import { SlotLocks } from '../member/slot-locks.ts';
 

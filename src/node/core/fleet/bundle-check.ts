@@ -6,7 +6,9 @@
 import { fastVerify, verifyMlDsa44 } from '#platform/openssl';
 import { readJsonLine } from '#platform/system';
 import { fail, type Id } from '#protocol/base';
-import { type FleetEntry, requireKnown, type Verify } from '#protocol/formats';
+import { type FleetEntry, requireKnown } from '#protocol/fleet';
+import { verifyEd25519 } from '#protocol/notes';
+import type { Verify } from '#protocol/statements';
 import type { Algorithms } from '#protocol/tlog';
 import {
   type Check,
@@ -17,7 +19,6 @@ import {
   requireTrusted,
   type VerifyOptions,
   verifyBundleWith,
-  verifyEd25519,
 } from '#protocol/trust';
 import type { Config } from '../config/config.ts';
 

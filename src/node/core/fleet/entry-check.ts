@@ -12,19 +12,20 @@ import {
   type EntryNode,
   type Fleet,
   type FleetEntry,
-  type Incarnation,
-  isAbsent,
-  isWithdrawn,
-  matches,
   nodeText,
   parseEntry,
-  replacementsOf,
   requireKnown,
+} from '#protocol/fleet';
+import {
+  type Incarnation,
+  isAbsent,
+  replacementsOf,
   type Spare,
   successionFileName,
   tokensOf,
   withdrawnOf,
-} from '#protocol/formats';
+} from '#protocol/spares';
+import { isWithdrawn, matches } from '#protocol/statements';
 import type { Config } from '../config/config.ts';
 
 export interface OwnDescription {

@@ -10,21 +10,18 @@ import type { TokenCounters } from '#hsm/token';
 import { fastVerify } from '#platform/openssl';
 import { readText } from '#platform/system';
 import { fail, HoldfastError, type Id } from '#protocol/base';
+import type { EntryFleet, FleetEntry } from '#protocol/fleet';
 import {
-  type EntryFleet,
-  type FleetEntry,
-  INCARNATION_SHIFT,
   type Incarnation,
   incarnationWith,
-  keyId,
   parseSuccession,
   pinSuccession,
   pinTokens,
   type Spare,
   type Succession,
   successionFileName,
-  tryVerify,
-} from '#protocol/formats';
+} from '#protocol/spares';
+import { INCARNATION_SHIFT, keyId, tryVerify } from '#protocol/statements';
 import type { WithdrawalVotes } from '#protocol/votes';
 import type { Config } from '../config/config.ts';
 

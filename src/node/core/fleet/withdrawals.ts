@@ -3,9 +3,10 @@
  * (docs/spec/spares.md). They are in a file of the core, where the server cannot hide them.
  */
 import { decodeText, encodeText, signedStatement, withdrawals } from '#protocol/api';
-import type { Fleet, Signed, Verify } from '#protocol/formats';
+import type { Fleet } from '#protocol/fleet';
 import { acceptWithdrawal, recallWithdrawal } from '#protocol/member';
 import * as v from '#protocol/schema';
+import type { Signed, Verify } from '#protocol/statements';
 import { mergeWithdrawals, type WithdrawalVotes } from '#protocol/votes';
 import type { WithdrawalsFile } from './withdrawals-file.ts';
 

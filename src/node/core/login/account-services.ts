@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readAuthorities, readConfiguredFile, writeAtomically } from '#platform/system';
 import { type Clock, fail, fromUtf8, HoldfastError, utf8 } from '#protocol/base';
-import { hash } from '#protocol/formats';
+import { hash } from '#protocol/statements';
 import type { TenantConfig } from '../config/tenants.ts';
 import type { LogEvent } from '../log.ts';
 import type { AccountServiceHealth } from '../ports.ts';

@@ -25,8 +25,8 @@ import {
   Secret,
   toBase64url,
 } from '#protocol/base';
-import { accountId, canonicalIssuer, nonceNamesKey, thumbprintOf, type WayIn } from '#protocol/formats';
 import type { Caller } from '#protocol/member';
+import { accountId, canonicalIssuer, nonceNamesKey, thumbprintOf, type WayIn } from '#protocol/registration';
 import { existingAccountAudience } from './guests.ts';
 
 /** An account service, and which of its access tokens a node accepts. */

@@ -1,8 +1,8 @@
 /** Verifies a passkey's assertion (WebAuthn Level 3, section 7.2), with OpenSSL for its signature. */
 
 import { createPublicKey, verify } from 'node:crypto';
-import type { PasskeyCredential } from '#protocol/formats';
 import type { ResultOf } from '#protocol/member';
+import type { PasskeyCredential } from '#protocol/registration';
 import { type Assertion, checkAssertion } from '#protocol/votes';
 
 const ALGORITHMS = {

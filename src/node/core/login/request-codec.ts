@@ -4,8 +4,10 @@
  * node makes its own `Caller` from them, so that a coordinator cannot vouch for one.
  */
 
-import { type Fleet, parseRegistration } from '#protocol/formats';
-import type { PeerRequest, SignedRequest, StatementRequest } from '#protocol/member';
+import type { Fleet } from '#protocol/fleet';
+import type { SignedRequest, StatementRequest } from '#protocol/member';
+import type { PeerRequest } from '#protocol/peers';
+import { parseRegistration } from '#protocol/registration';
 import type { Passes } from './pass.ts';
 
 type CallerJson = Omit<Extract<PeerRequest, { op: 'status' }>, 'op'>;

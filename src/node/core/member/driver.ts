@@ -6,7 +6,6 @@
 
 import { fastIsProven } from '#platform/openssl';
 import { HoldfastError, type Id } from '#protocol/base';
-import type { Registration } from '#protocol/formats';
 import {
   appendEvent,
   countedHistory,
@@ -27,6 +26,7 @@ import {
   startWaiting,
   withProgress,
 } from '#protocol/member';
+import type { Registration } from '#protocol/registration';
 import { type Counters, verifyProvenRegistration, withVote } from '#protocol/votes';
 import { noticeOf } from '../accounts/notices.ts';
 import { reportWay, type WayReport } from '../accounts/support.ts';

@@ -5,7 +5,6 @@
  * on whether a guess was right.
  */
 
-import type { Registration } from '#protocol/formats';
 import {
   type Moment,
   passedMs,
@@ -13,6 +12,7 @@ import {
   type SlotRecord,
   type WaitProgress,
 } from '#protocol/member';
+import type { Registration } from '#protocol/registration';
 import { type Counters, isExhausted } from '#protocol/votes';
 
 export interface DueAction {

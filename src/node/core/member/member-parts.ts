@@ -1,8 +1,10 @@
 /** What a member is made of. assemble.ts gives it the real parts, and the simulation its own. */
 import type { Token, TokenCounters } from '#hsm/token';
 import type { Clock, Id } from '#protocol/base';
-import type { Fleet, Restored, Spare, Verify } from '#protocol/formats';
+import type { Fleet, Restored } from '#protocol/fleet';
 import type { Moment, TenantRules } from '#protocol/member';
+import type { Spare } from '#protocol/spares';
+import type { Verify } from '#protocol/statements';
 import type { LogEvent } from '../log.ts';
 import type { Store } from '../store/store.ts';
 import type { Timer } from '../timers.ts';

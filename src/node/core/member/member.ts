@@ -4,15 +4,7 @@
  */
 
 import { HoldfastError, type Id } from '#protocol/base';
-import {
-  decodeMessage,
-  type Fleet,
-  isWithdrawn,
-  type Message,
-  type SlotAddress,
-  shareIndex,
-  slotId,
-} from '#protocol/formats';
+import { type Fleet, shareIndex } from '#protocol/fleet';
 import {
   accountSlots,
   type Cancelled,
@@ -31,6 +23,8 @@ import {
   type StatementRequest,
   type Summary,
 } from '#protocol/member';
+import { type SlotAddress, slotId } from '#protocol/registration';
+import { decodeMessage, isWithdrawn, type Message } from '#protocol/statements';
 import { type Counters, copiesIn, isExhausted, registrationOf } from '#protocol/votes';
 import type { CounterLists } from '../counters/counter-lists.ts';
 import { refuseLateRecord } from '../snapshot/late-records.ts';

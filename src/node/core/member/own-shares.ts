@@ -5,20 +5,11 @@
 
 import type { OpenCall, Token } from '#hsm/token';
 import { HoldfastError, type Id } from '#protocol/base';
-import {
-  type CopyBinding,
-  coreOf,
-  decodeMessage,
-  type Fleet,
-  type FleetNode,
-  incarnationOf,
-  type Registration,
-  type Signed,
-  type Spare,
-  shareContext,
-  shareIndex,
-} from '#protocol/formats';
+import { type Fleet, type FleetNode, shareIndex } from '#protocol/fleet';
 import type { Proof } from '#protocol/member';
+import { type CopyBinding, coreOf, type Registration, shareContext } from '#protocol/registration';
+import type { Spare } from '#protocol/spares';
+import { decodeMessage, incarnationOf, type Signed } from '#protocol/statements';
 import { copiesIn } from '#protocol/votes';
 
 /** As in `MemberParts`. */

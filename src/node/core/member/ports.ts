@@ -7,7 +7,6 @@
 
 import type { Id } from '#protocol/base';
 import type { AttemptOutcome } from '#protocol/coordinator';
-import type { Signed, SlotAddress } from '#protocol/formats';
 import type {
   Cancelled,
   ChangePage,
@@ -22,7 +21,9 @@ import type {
   SignedRequest,
   StatementRequest,
 } from '#protocol/member';
+import type { SlotAddress } from '#protocol/registration';
 import type { CountersReply } from '#protocol/resync';
+import type { Signed } from '#protocol/statements';
 
 /** What a member holds of a slot with a registration in force. */
 export interface Holding {

@@ -5,7 +5,6 @@
  */
 import { hash } from 'node:crypto';
 import { equalBytes, type Id } from '#protocol/base';
-import { decodeMessage, type Signed } from '#protocol/formats';
 import type {
   Cancelled,
   Certified,
@@ -15,6 +14,7 @@ import type {
   SlotRecord,
   Summary,
 } from '#protocol/member';
+import { decodeMessage, type Signed } from '#protocol/statements';
 import { selectCopies } from '#protocol/votes';
 import { proofText } from '../store/row.ts';
 

@@ -5,9 +5,10 @@
 import { SnapshotCipher } from '#hsm/token';
 import { oneAtATime } from '#platform/system';
 import { type Code, fail, HoldfastError, type Id, utf8 } from '#protocol/base';
-import { hash, type Restored } from '#protocol/formats';
+import type { Restored } from '#protocol/fleet';
 import { importProof, type Proof, type ProvenRegistration } from '#protocol/member';
 import { nextPartDigest, type SnapshotPart, type VerifiedPart, verifySnapshot } from '#protocol/snapshot';
+import { hash } from '#protocol/statements';
 import { registrationOf } from '#protocol/votes';
 import type { Driver } from '../member/driver.ts';
 import type { MemberParts } from '../member/member-parts.ts';

@@ -1,6 +1,10 @@
 /** Judges registrations that the old tokens certified, and that arrive after a restore (docs/spec/restore.md). */
-import { drillShareOf, type Fleet, type Restored, type Signed, slotId } from '#protocol/formats';
+
+import type { Fleet, Restored } from '#protocol/fleet';
 import { accountSlots, type ProvenRegistration, type Refusal, refuse, sideOfRestore } from '#protocol/member';
+import { slotId } from '#protocol/registration';
+import { drillShareOf } from '#protocol/spares';
+import type { Signed } from '#protocol/statements';
 import { registrationOf, verifyProvenRegistration } from '#protocol/votes';
 import type { Driver } from '../member/driver.ts';
 import type { MemberParts } from '../member/member-parts.ts';

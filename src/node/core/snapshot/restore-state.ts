@@ -3,8 +3,9 @@
  * that where no server can change it. The generation of `RESTORE_SLOTS` is the number of the entry that began the restore.
  */
 import { NO_ID } from '#protocol/base';
-import { incarnationOf, type Restored } from '#protocol/formats';
+import type { Restored } from '#protocol/fleet';
 import { type Member, type Moment, passedMs, SAVE_PROGRESS_MS, type WaitProgress } from '#protocol/member';
+import { incarnationOf } from '#protocol/statements';
 import { afterActivation, NEW_COUNTERS } from '#protocol/votes';
 import { RESTORE_SLOTS, restoredTokenSlot } from '../counters/token-limits.ts';
 import type { MemberParts } from '../member/member-parts.ts';

@@ -2,9 +2,10 @@
 import { SnapshotCipher } from '#hsm/token';
 import { oneAtATime } from '#platform/system';
 import { equalBytes, fail, type Id, utf8 } from '#protocol/base';
-import { drillShareOf, hash, type Signed } from '#protocol/formats';
 import { type Proof, signStatement } from '#protocol/member';
 import { firstPartDigest, nextPartDigest, type SealedSnapshotKey } from '#protocol/snapshot';
+import { drillShareOf } from '#protocol/spares';
+import { hash, type Signed } from '#protocol/statements';
 import { mergeSpares, registrationOf } from '#protocol/votes';
 import type { Driver } from '../member/driver.ts';
 import type { MemberParts } from '../member/member-parts.ts';

@@ -17,7 +17,8 @@ import {
   votes,
   withdrawals,
 } from '#protocol/api';
-import { CHANGES_MAX, type EventKind, peerOperations, summary } from '#protocol/member';
+import type { EventKind } from '#protocol/member';
+import { CHANGES_MAX, peerOperations, summary } from '#protocol/peers';
 import { OBSTACLES } from '#protocol/resync';
 import * as v from '#protocol/schema';
 import { BUNDLE_BYTES_MAX } from '#protocol/trust';

@@ -7,7 +7,7 @@ import type { Duplex } from 'node:stream';
 import { stackOf } from '#platform/output';
 import { oneAtATime } from '#platform/system';
 import { fail } from '#protocol/base';
-import type { Fleet } from '#protocol/formats';
+import type { Fleet } from '#protocol/fleet';
 import type { Core } from '../core.ts';
 import type { Publication } from '../fleet/publication.ts';
 import type { KnownWithdrawals } from '../fleet/withdrawals.ts';

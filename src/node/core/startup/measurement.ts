@@ -8,7 +8,7 @@
  * the entry does not permit, and only warns about others.
  */
 import { fail, type Id, isId, NO_ID } from '#protocol/base';
-import type { EntryFleet, FleetEntry } from '#protocol/formats';
+import type { EntryFleet, FleetEntry } from '#protocol/fleet';
 
 export interface RunningCode {
   /** Zeros in development. */

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { lookAtToken } from '#hsm/token';
 import { keyObject, readCertificates } from '#platform/system';
 import { fail, HoldfastError, type Id } from '#protocol/base';
-import type { EntryFleet, FleetEntry } from '#protocol/formats';
+import type { EntryFleet, FleetEntry } from '#protocol/fleet';
 import type { Config } from '../config/config.ts';
 import { checkBundle, publicationPolicy } from '../fleet/bundle-check.ts';
 import { requireListed, requirePeers } from '../fleet/entry-check.ts';

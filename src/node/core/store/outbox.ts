@@ -6,7 +6,7 @@
  * notice that was accepted is overwritten at once.
  */
 import { fromUtf8, HoldfastError, utf8 } from '#protocol/base';
-import { hash } from '#protocol/formats';
+import { hash } from '#protocol/statements';
 import type { Sealer } from './sealer.ts';
 import type { NoticeRow, Rows, Write } from './tables.ts';
 

@@ -6,7 +6,7 @@
  *   64 signature | 0 | u8 links | links x 97 | statement     from a successor
  */
 import { concatBytes } from '#protocol/base';
-import { incarnationOf, LINK_BYTES, type Signed } from '#protocol/formats';
+import { incarnationOf, LINK_BYTES, type Signed } from '#protocol/statements';
 
 const SIGNATURE_BYTES = 64;
 

@@ -21,8 +21,8 @@ import {
   utf8,
 } from '#protocol/base';
 import { u64 } from '#protocol/fields';
-import type { Signed } from '#protocol/formats';
 import { type Change, type ChangePage, decodeEvidence, type SlotRecord } from '#protocol/member';
+import type { Signed } from '#protocol/statements';
 import { MemoryIndex } from './memory-index.ts';
 import { type Notice, Outbox } from './outbox.ts';
 import { packStatement, unpackStatement } from './packed-statement.ts';

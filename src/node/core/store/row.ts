@@ -18,8 +18,8 @@ import {
   votes,
 } from '#protocol/api';
 import { fail } from '#protocol/base';
-import type { SlotAddress } from '#protocol/formats';
 import type { Announcement, Proof, SlotRecord } from '#protocol/member';
+import type { SlotAddress } from '#protocol/registration';
 import * as v from '#protocol/schema';
 
 export interface Row {

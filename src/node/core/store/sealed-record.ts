@@ -8,8 +8,8 @@
  */
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { fromUtf8, type Id, toHex } from '#protocol/base';
-import { tryVerify } from '#protocol/formats';
 import type { Proof, SlotRecord } from '#protocol/member';
+import { tryVerify } from '#protocol/statements';
 import {
   decodeGuesses,
   decodeProof,

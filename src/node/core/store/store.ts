@@ -11,8 +11,8 @@
  * lost, and catch-up restores them.
  */
 import type { Id } from '#protocol/base';
-import type { Signed } from '#protocol/formats';
 import type { ChangePage, Evidence, SlotRecord } from '#protocol/member';
+import type { Signed } from '#protocol/statements';
 import type { Notice } from './outbox.ts';
 
 /** The parts of a member's statement that are kept. */

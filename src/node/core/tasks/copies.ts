@@ -5,8 +5,9 @@
  */
 
 import { equalBytes, type Id } from '#protocol/base';
-import { isWithdrawn, type Spare } from '#protocol/formats';
 import { keepOwnCopy, type Proof } from '#protocol/member';
+import type { Spare } from '#protocol/spares';
+import { isWithdrawn } from '#protocol/statements';
 import { copiesIn, registrationOf } from '#protocol/votes';
 import type { Driver } from '../member/driver.ts';
 import type { MemberParts } from '../member/member-parts.ts';

@@ -4,7 +4,8 @@
  */
 
 import type { Id } from '#protocol/base';
-import { decodeMessage, type SlotAddress, slotId } from '#protocol/formats';
+import { type SlotAddress, slotId } from '#protocol/registration';
+import { decodeMessage } from '#protocol/statements';
 import type { Driver } from '../member/driver.ts';
 import { MACHINES } from '../member/machines.ts';
 import type { MemberParts } from '../member/member-parts.ts';

@@ -8,7 +8,6 @@
  */
 
 import type { Id, Random } from '#protocol/base';
-import { INCARNATION_SHIFT } from '#protocol/formats';
 import {
   type CoordinatorMachine,
   helloNonce,
@@ -17,6 +16,7 @@ import {
   type Replies,
   signStatement,
 } from '#protocol/member';
+import { INCARNATION_SHIFT } from '#protocol/statements';
 import type { Readmission } from '../counters/readmission.ts';
 import type { Driver } from '../member/driver.ts';
 import { MACHINES } from '../member/machines.ts';

@@ -5,7 +5,6 @@
  */
 
 import type { Id, Random } from '#protocol/base';
-import type { Message, Signed } from '#protocol/formats';
 import { epochOf, signStatement } from '#protocol/member';
 import {
   ListMerge,
@@ -16,6 +15,7 @@ import {
   resyncNonce,
   verifyPage,
 } from '#protocol/resync';
+import type { Message, Signed } from '#protocol/statements';
 import { weakQuorum } from '#protocol/votes';
 import type { Driver } from '../member/driver.ts';
 import { MACHINES } from '../member/machines.ts';

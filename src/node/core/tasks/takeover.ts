@@ -3,7 +3,7 @@
  * none does the replaced host destroy its keys (docs/spec/custody.md).
  */
 import type { Id } from '#protocol/base';
-import { LACKING_UNKNOWN } from '#protocol/formats';
+import { LACKING_UNKNOWN } from '#protocol/spares';
 import { registrationOf } from '#protocol/votes';
 import type { Driver } from '../member/driver.ts';
 import type { MemberParts } from '../member/member-parts.ts';

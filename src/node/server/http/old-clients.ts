@@ -3,7 +3,7 @@
  * node must look like a dead one.
  */
 import type { Envelope } from '#protocol/api';
-import type { Signed } from '#protocol/formats';
+import type { Signed } from '#protocol/statements';
 
 const isOriginal = (signed: Signed | undefined): boolean => signed?.chain === undefined;
 

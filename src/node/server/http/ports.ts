@@ -11,7 +11,8 @@
 
 import type { Candidate } from '#protocol/api';
 import type { Id } from '#protocol/base';
-import type { Fleet, Signed } from '#protocol/formats';
+import type { Fleet } from '#protocol/fleet';
+import type { Signed } from '#protocol/statements';
 import type { WithdrawalVotes } from '#protocol/votes';
 import type { ServedBundle } from '../../core/fleet/bundle-check.ts';
 import type { CoordinatorPort, MemberPort, ShareCounts } from '../../core/member/ports.ts';

@@ -24,8 +24,9 @@ import {
 } from '#protocol/api';
 import { fail } from '#protocol/base';
 import { openApi } from '#protocol/coordinator';
-import { parseRegistration, type Signed, slotId, withStanding } from '#protocol/formats';
 import type { Caller } from '#protocol/member';
+import { parseRegistration, slotId, withStanding } from '#protocol/registration';
+import type { Signed } from '#protocol/statements';
 import type { Passes } from '../../core/login/pass.ts';
 import type { CoordinatorPort } from '../../core/member/ports.ts';
 import type { Admission, Stage } from '../admission.ts';

@@ -13,14 +13,11 @@ import { requestId } from '#platform/server';
 import { connectorOver, type TlsCredentials } from '#platform/tls';
 import { decodeJson, encodeText, errorBody, REQUEST_ID_HEADER, traceparentOf } from '#protocol/api';
 import { fail, HoldfastError, type Id } from '#protocol/base';
-import type { Fleet, Signed } from '#protocol/formats';
-import {
-  PEER_REPLY_BYTES_MAX,
-  type PeerOperation,
-  peerOperations,
-  type StatementRequest,
-} from '#protocol/member';
+import type { Fleet } from '#protocol/fleet';
+import type { StatementRequest } from '#protocol/member';
+import { PEER_REPLY_BYTES_MAX, type PeerOperation, peerOperations } from '#protocol/peers';
 import type { Output } from '#protocol/schema';
+import type { Signed } from '#protocol/statements';
 import type { WithdrawalVotes } from '#protocol/votes';
 import { encodeCaller, toPeerRequest } from '../../core/login/request-codec.ts';
 import type { MemberPort, PeersPort } from '../../core/member/ports.ts';

@@ -14,7 +14,7 @@ import type { Address, Listener } from '#platform/http';
 import { type Diagnostics, isJson, withRequestId, withTraceparent } from '#platform/server';
 import { type PlaintextSocket, serveTls, type TlsCredentials } from '#platform/tls';
 import { fail, fromUtf8, HoldfastError, type Id } from '#protocol/base';
-import { PEER_BODY_BYTES_MAX, type PeerOperation, peerOperations } from '#protocol/member';
+import { PEER_BODY_BYTES_MAX, type PeerOperation, peerOperations } from '#protocol/peers';
 import type { ServicePort } from '../http/ports.ts';
 import { type PeerParts, type PeerRoutes, peerRoutes, refusalOf } from './routes.ts';
 import type { Answer } from './stream/client.ts';

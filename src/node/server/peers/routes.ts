@@ -3,9 +3,9 @@
 import { type Diagnostics, errorResponse } from '#platform/server';
 import { decodeText, encodeText } from '#protocol/api';
 import { fail, type Id } from '#protocol/base';
-import { decodeMessage } from '#protocol/formats';
-import { type PeerOperation, peerOperations } from '#protocol/member';
+import { type PeerOperation, peerOperations } from '#protocol/peers';
 import { type Output, unknown } from '#protocol/schema';
+import { decodeMessage } from '#protocol/statements';
 import type { Passes } from '../../core/login/pass.ts';
 import { authenticateCaller } from '../../core/login/request-codec.ts';
 import type { PublicationPort, ServicePort } from '../http/ports.ts';

@@ -16,7 +16,7 @@ import type { X509Certificate } from 'node:crypto';
 import { keyObject, NO_END_MS, writeCertificate } from '#platform/system';
 
 import { fail, type Id } from '#protocol/base';
-import type { Fleet, FleetNode } from '#protocol/formats';
+import type { Fleet, FleetNode } from '#protocol/fleet';
 
 /** @returns the trust anchor of a node in PEM */
 export function anchorOf({ id, identityKey: publicKey }: FleetNode): Promise<string> {

@@ -4,7 +4,8 @@
  */
 
 import { HoldfastError, type Id } from '#protocol/base';
-import { CHANGES_MAX, type Change, type ChangePage } from '#protocol/member';
+import type { Change, ChangePage } from '#protocol/member';
+import { CHANGES_MAX } from '#protocol/peers';
 import type { MemberPort } from '../../core/member/ports.ts';
 import type { OwnMember } from '../../core/ports.ts';
 

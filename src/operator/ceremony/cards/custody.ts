@@ -8,7 +8,7 @@
 import { identityToRecipient } from 'age-encryption';
 import { combineShares, generatePin, type PinFormat, type PinId, type Share } from '#hsm/config';
 import { fail, jsonText, type Random, Secret, systemRandom, toBase64url, utf8 } from '#protocol/base';
-import { hash } from '#protocol/formats';
+import { hash } from '#protocol/statements';
 import { type AttendedParameters, type Custodian, type CustodyRole, custodiansOf } from '../participants.ts';
 import type { Facts } from '../plan.ts';
 import type { Folder } from '../run/folder.ts';

@@ -6,7 +6,7 @@
 import { bech32, bech32m } from '@scure/base';
 import { codeOn, PREFIX } from '#hsm/config';
 import { concatBytes, idToBytes, type Random, Secret, utf8 } from '#protocol/base';
-import { hash } from '#protocol/formats';
+import { hash } from '#protocol/statements';
 import { codeLines } from './print.ts';
 
 const FORMAT = 2;

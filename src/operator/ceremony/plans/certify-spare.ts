@@ -1,7 +1,7 @@
 /** A site in TPM custody certifies the token that propose-spare.ts made, once that has waited in the log. */
 import { changeId, spareChange } from '#protocol/attestation';
 import { fromBase64url } from '#protocol/base';
-import { parseEntry } from '#protocol/formats';
+import { parseEntry } from '#protocol/fleet';
 import * as v from '#protocol/schema';
 import { logAccess } from '../../appliance/wait-proof.ts';
 import { attendedParameters, DISTINCT_PARTICIPANTS, hasDistinctParticipants } from '../participants.ts';

@@ -1,5 +1,5 @@
 /** The frame of the ceremonies in which a running node's token certifies a spare (certify-spare.ts, replace-spare.ts). */
-import type { FleetEntry } from '#protocol/formats';
+import type { FleetEntry } from '#protocol/fleet';
 import type { AttendedParameters } from '../participants.ts';
 import type { Step } from '../plan.ts';
 import type { CeremonyWorkspace } from '../run/workspace.ts';

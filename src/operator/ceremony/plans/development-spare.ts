@@ -3,7 +3,7 @@
  * files. Each ceremony has the folder of the spare that it makes.
  */
 
-import { parseEntry } from '#protocol/formats';
+import { parseEntry } from '#protocol/fleet';
 import * as v from '#protocol/schema';
 import type { Plan, Step } from '../plan.ts';
 import { identifyTokenStep } from '../steps/common.ts';

@@ -2,7 +2,7 @@
  * Enrols another host for a node of a fleet of appliances, or the same host after an update of its firmware. It
  * opens no token. The node's custodians attend, because they will give their shares to that host.
  */
-import { type FleetEntry, parseEntry } from '#protocol/formats';
+import { type FleetEntry, parseEntry } from '#protocol/fleet';
 import * as v from '#protocol/schema';
 import { attendedParameters, DISTINCT_PARTICIPANTS, hasDistinctParticipants } from '../participants.ts';
 import type { Facts, RecordedFacts } from '../plan.ts';

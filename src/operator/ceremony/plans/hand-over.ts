@@ -5,8 +5,9 @@
  */
 import { applianceLocation, type PinId } from '#hsm/config';
 import { HoldfastError } from '#protocol/base';
-import { type Incarnation, parseEntry } from '#protocol/formats';
+import { parseEntry } from '#protocol/fleet';
 import * as v from '#protocol/schema';
+import type { Incarnation } from '#protocol/spares';
 import { attendedParameters, DISTINCT_PARTICIPANTS, hasDistinctParticipants } from '../participants.ts';
 import type { Step } from '../plan.ts';
 import type { CeremonyWorkspace } from '../run/workspace.ts';

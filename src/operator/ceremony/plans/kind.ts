@@ -3,7 +3,7 @@
  */
 
 import type { TokenLocation } from '#hsm/config';
-import type { FleetEntry, PublishedSuccession } from '#protocol/formats';
+import type { FleetEntry, PublishedSuccession } from '#protocol/fleet';
 import { type AttendedParameters, custodiansOf } from '../participants.ts';
 import type { Facts, Plan, RecordedFacts } from '../plan.ts';
 import type { RehearsalPrompter } from '../run/rehearsal.ts';

@@ -5,8 +5,9 @@
 import { canonicalize } from '@tufjs/canonical-json';
 import { fail, fromUtf8, type Id, toHex } from '#protocol/base';
 import type { Spread } from '#protocol/fingerprints';
+import { parseVkey } from '#protocol/notes';
 import { draftTakeover, type Standby } from '#protocol/publishing';
-import { openRoot, parseRoot, parseVkey, type Root, tufKey, tufKeyId, verifyNextRoot } from '#protocol/trust';
+import { openRoot, parseRoot, type Root, tufKey, tufKeyId, verifyNextRoot } from '#protocol/trust';
 
 export interface RootPlan {
   readonly version: number;

@@ -7,8 +7,9 @@
 import { join } from 'node:path';
 import { location } from '#hsm/config';
 import { fromBase64url, HoldfastError, toBase64url } from '#protocol/base';
+import type { Vkey } from '#protocol/notes';
 import * as v from '#protocol/schema';
-import { parseRoot, type Root, SPREADS, tufKeyId, type Vkey, verifyNextRoot } from '#protocol/trust';
+import { parseRoot, type Root, SPREADS, tufKeyId, verifyNextRoot } from '#protocol/trust';
 import {
   attendedParameters,
   DISTINCT_PARTICIPANTS,

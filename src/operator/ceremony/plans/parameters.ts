@@ -1,8 +1,8 @@
 /** Parses the parameters of a ceremony, and names what is not filled in yet. */
 
 import { fail } from '#protocol/base';
+import { VKEY_LENGTH_MAX } from '#protocol/notes';
 import * as v from '#protocol/schema';
-import { VKEY_LENGTH_MAX } from '#protocol/trust';
 import type { Facts } from '../plan.ts';
 
 /** The text that marks the values to fill in in the templates of `holdfast ceremony plan`. */

@@ -3,8 +3,9 @@
  * copies its shares for the spare. Later spares are made by replace-node.ts.
  */
 
-import { parseEntry, successionFileName } from '#protocol/formats';
+import { parseEntry } from '#protocol/fleet';
 import * as v from '#protocol/schema';
+import { successionFileName } from '#protocol/spares';
 import {
   type AttendedParameters,
   attendedParameters,

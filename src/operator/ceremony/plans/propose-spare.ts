@@ -4,7 +4,7 @@
  */
 import { spareChangeOf } from '#node/appliance';
 import { fail, toId } from '#protocol/base';
-import { parseEntry } from '#protocol/formats';
+import { parseEntry } from '#protocol/fleet';
 import * as v from '#protocol/schema';
 import { DISTINCT_PARTICIPANTS, hasDistinctParticipants } from '../participants.ts';
 import { closingStep, openingStep } from '../steps/common.ts';

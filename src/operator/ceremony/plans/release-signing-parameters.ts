@@ -5,8 +5,8 @@
 
 import { CODE_KEY, type KeySpec, location } from '#hsm/config';
 import { isId } from '#protocol/base';
+import { COSIGNATURE_KEY, makeVkey, NOTE_KEY, type Vkey, type VkeyType } from '#protocol/notes';
 import * as v from '#protocol/schema';
-import { COSIGNATURE_KEY, makeVkey, NOTE_KEY, type Vkey, type VkeyType } from '#protocol/trust';
 import {
   ageRecipient,
   attendedParameters,

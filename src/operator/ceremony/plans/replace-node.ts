@@ -5,8 +5,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fail } from '#protocol/base';
-import { DRILL_FORMAT, INCARNATION_MAX, parseEntry, successionFileName } from '#protocol/formats';
+import { parseEntry } from '#protocol/fleet';
 import * as v from '#protocol/schema';
+import { DRILL_FORMAT, successionFileName } from '#protocol/spares';
+import { INCARNATION_MAX } from '#protocol/statements';
 import {
   DISTINCT_PARTICIPANTS,
   ENOUGH_CUSTODIANS,

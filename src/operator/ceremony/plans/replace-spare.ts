@@ -2,7 +2,7 @@
  * A site whose custodians have its PINs withdraws its spare, and makes another. The node keeps running. In TPM
  * custody, propose-spare.ts and certify-spare.ts do this.
  */
-import { parseEntry } from '#protocol/formats';
+import { parseEntry } from '#protocol/fleet';
 import * as v from '#protocol/schema';
 import { DISTINCT_PARTICIPANTS, hasDistinctParticipants } from '../participants.ts';
 import { existingToken, successionIn } from '../steps/existing-fleet.ts';

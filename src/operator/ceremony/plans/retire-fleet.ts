@@ -6,7 +6,7 @@
  */
 
 import { fail, type Id, isId } from '#protocol/base';
-import { type FleetEntry, parseEntry } from '#protocol/formats';
+import { type FleetEntry, parseEntry } from '#protocol/fleet';
 import * as v from '#protocol/schema';
 import {
   attendedParameters,

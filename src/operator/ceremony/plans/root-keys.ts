@@ -6,8 +6,9 @@
  */
 
 import { location } from '#hsm/config';
+import { parseVkey } from '#protocol/notes';
 import * as v from '#protocol/schema';
-import { parseVkey, SPREADS } from '#protocol/trust';
+import { SPREADS } from '#protocol/trust';
 import {
   attendedParameters,
   DISTINCT_PARTICIPANTS,

@@ -2,7 +2,7 @@
  * A spare in TPM custody becomes its node's token. That needs no next spare, which would first have to wait in the
  * log (propose-spare.ts).
  */
-import { parseEntry } from '#protocol/formats';
+import { parseEntry } from '#protocol/fleet';
 import * as v from '#protocol/schema';
 import { attendedParameters, DISTINCT_PARTICIPANTS, hasDistinctParticipants } from '../participants.ts';
 import { closingStep, identifyTokenStep, openingStep, unlockStep } from '../steps/common.ts';

@@ -6,19 +6,9 @@
 import { PAGES_DEFAULT } from '#hsm/provisioning';
 import { capitalised, idToBytes, isoSeconds, NO_ID, Secret, toBase64url, utf8 } from '#protocol/base';
 import { encodeScalar } from '#protocol/curve';
-import {
-  type EntryFleet,
-  type EntryNode,
-  encodeSuccession,
-  type FleetEntry,
-  hash,
-  linkStatement,
-  makeEntry,
-  makeFleet,
-  publicKeyOf,
-  signMessage,
-  signWithUnlock,
-} from '#protocol/formats';
+import { type EntryFleet, type EntryNode, type FleetEntry, makeEntry, makeFleet } from '#protocol/fleet';
+import { encodeSuccession } from '#protocol/spares';
+import { hash, linkStatement, publicKeyOf, signMessage, signWithUnlock } from '#protocol/statements';
 import { makeRoot, serialiseRoot } from './make-root.ts';
 import { FILL_IN } from './parameters.ts';
 

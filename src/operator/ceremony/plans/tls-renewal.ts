@@ -6,7 +6,7 @@
  */
 
 import { NODE_KEYS } from '#hsm/config';
-import { parseEntry } from '#protocol/formats';
+import { parseEntry } from '#protocol/fleet';
 import * as v from '#protocol/schema';
 import {
   type AttendedParameters,

@@ -5,7 +5,7 @@ import { chooseProfile, claimsOf, RemoteToken } from '#hsm/provisioning';
 import { hasVendorRoot } from '#node/appliance';
 import { readSecret } from '#platform/system';
 import { fail, HoldfastError } from '#protocol/base';
-import { parseEntry } from '#protocol/formats';
+import { parseEntry } from '#protocol/fleet';
 import { fetchStatus } from '../../appliance/client.ts';
 import { type Enrolment, requireApprovedPrograms } from '../../appliance/enrol.ts';
 import { refusesOperator } from '../../appliance/status.ts';

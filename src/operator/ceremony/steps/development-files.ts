@@ -4,7 +4,7 @@
  */
 
 import { jsonText, utf8 } from '#protocol/base';
-import { hash } from '#protocol/formats';
+import { hash } from '#protocol/statements';
 import type { Step } from '../plan.ts';
 import type { DevelopmentNode, DevelopmentParameters } from '../plans/development-parameters.ts';
 import type { Folder } from '../run/folder.ts';

@@ -6,19 +6,10 @@
 import { join } from 'node:path';
 import { location, NODE_KEYS } from '#hsm/config';
 import { fail, isoSeconds, toBase64url } from '#protocol/base';
-import {
-  type EntryFleet,
-  type EntryNode,
-  type FleetEntry,
-  type Incarnation,
-  parseEntry,
-  parseSuccession,
-  requireKnown,
-  type Succession,
-  verifyP256,
-  verifySuccession,
-} from '#protocol/formats';
+import { type EntryFleet, type EntryNode, type FleetEntry, parseEntry, requireKnown } from '#protocol/fleet';
 import * as v from '#protocol/schema';
+import { type Incarnation, parseSuccession, type Succession, verifySuccession } from '#protocol/spares';
+import { verifyP256 } from '#protocol/statements';
 import type { AttendedParameters } from '../participants.ts';
 import type { Facts, Step } from '../plan.ts';
 import { FIRST_FLEET } from '../plans/first-fleet.ts';

@@ -4,7 +4,7 @@
  */
 
 import { type Id, NO_ID, toBase64url } from '#protocol/base';
-import { type EntryNode, type FleetEntry, makeEntry, makeFleet, parseEntry } from '#protocol/formats';
+import { type EntryNode, type FleetEntry, makeEntry, makeFleet, parseEntry } from '#protocol/fleet';
 import type { Facts, RecordedFacts, Step } from '../plan.ts';
 import type { Folder } from '../run/folder.ts';
 import { tokenStepId } from './create-key.ts';

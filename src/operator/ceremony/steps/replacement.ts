@@ -5,14 +5,9 @@
 import { existsSync } from 'node:fs';
 import { NODE_KEYS } from '#hsm/config';
 import { fromBase64url, toBase64url } from '#protocol/base';
-import {
-  destroyedStatement,
-  type Incarnation,
-  type PublishedSuccession,
-  type Succession,
-  successionFileName,
-  verifyP256,
-} from '#protocol/formats';
+import type { PublishedSuccession } from '#protocol/fleet';
+import { destroyedStatement, type Incarnation, type Succession, successionFileName } from '#protocol/spares';
+import { verifyP256 } from '#protocol/statements';
 import type { RecordedFacts, Step } from '../plan.ts';
 import type { Outcome } from '../plans/kind.ts';
 import { keyConditions, requireToken, type TokenFolder } from './create-key.ts';

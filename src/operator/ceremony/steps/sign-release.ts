@@ -5,7 +5,7 @@
 
 import { noteText } from '#node/release';
 import { fromBase64url, toBase64url, toId, utf8 } from '#protocol/base';
-import { formatNote, verifyEd25519 } from '#protocol/trust';
+import { formatNote, verifyEd25519 } from '#protocol/notes';
 import type { RecordedFacts, Step } from '../plan.ts';
 import { type KeyedToken, purposeOf, type Release, vkeyOf } from '../plans/release-signing-parameters.ts';
 import type { CeremonyWorkspace } from '../run/workspace.ts';

@@ -1,8 +1,8 @@
 /** The steps by which people compare a root, sign it with root keys in tokens, and write it to a file. */
 import type { KeySpec } from '#hsm/config';
 import { fromBase64url, fromUtf8, toBase64url, toId, utf8 } from '#protocol/base';
-import { hash } from '#protocol/formats';
-import { verifyEd25519 } from '#protocol/trust';
+import { verifyEd25519 } from '#protocol/notes';
+import { hash } from '#protocol/statements';
 import type { RecordedFacts, Step } from '../plan.ts';
 import type { CeremonyWorkspace } from '../run/workspace.ts';
 import { requireToken } from './create-key.ts';

@@ -6,16 +6,15 @@ import { isDeepStrictEqual } from 'node:util';
 import { NODE_KEYS } from '#hsm/config';
 import { certifySpare, type SpareToken } from '#hsm/provisioning';
 import { concatBytes, equalBytes, toBase64url } from '#protocol/base';
+import type { EntryNode, SealingSuite } from '#protocol/fleet';
 import {
-  type EntryNode,
   encodeSuccession,
   type Incarnation,
   parseSuccession,
-  type SealingSuite,
   type Succession,
   successionFileName,
-  verifyP256,
-} from '#protocol/formats';
+} from '#protocol/spares';
+import { verifyP256 } from '#protocol/statements';
 import type { WithdrawalVotes } from '#protocol/votes';
 import { ApplianceToken, type Wait } from '../../appliance/token.ts';
 import type { Confirmation, RecordedFacts, Step } from '../plan.ts';

@@ -4,7 +4,7 @@ import type { ApplianceLocation, TokenLocation } from '#hsm/config';
 import { digestOf, type Binding as Terms, withoutHosts } from '#node/appliance';
 import { heldToken, policyDigest, type SpareChange } from '#protocol/attestation';
 import { fail, fromBase64url, toBase64url } from '#protocol/base';
-import type { EntryNode, FleetEntry, PublishedCustody } from '#protocol/formats';
+import type { EntryNode, FleetEntry, PublishedCustody } from '#protocol/fleet';
 import * as v from '#protocol/schema';
 import { tufKeyId } from '#protocol/trust';
 import { enrolment, entryHost, unapprovedPrograms } from '../../appliance/enrol.ts';

@@ -8,7 +8,7 @@
  * first line instead.
  */
 import { concatBytes, toId } from '#protocol/base';
-import { hash } from '#protocol/formats';
+import { hash } from '#protocol/statements';
 import type { Plan, Step } from '../plan.ts';
 import { FIRST_FLEET } from '../plans/first-fleet.ts';
 import { OPENING } from '../steps/common.ts';

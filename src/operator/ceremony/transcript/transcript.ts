@@ -14,8 +14,9 @@
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, truncateSync, writeSync } from 'node:fs';
 import { type Clock, fail, type Id, isId, NO_ID, toBase64url, utf8 } from '#protocol/base';
 import { fingerprintWords } from '#protocol/fingerprints';
-import { hash, isShallow } from '#protocol/formats';
+import { isShallow } from '#protocol/fleet';
 import * as v from '#protocol/schema';
+import { hash } from '#protocol/statements';
 import type { Signer } from '../../signer.ts';
 import type { Person, Role } from '../participants.ts';
 import type { Fact, Facts } from '../plan.ts';

@@ -7,7 +7,7 @@
  */
 
 import { fail, fromBase64url, type Id } from '#protocol/base';
-import type { FleetEntry } from '#protocol/formats';
+import type { FleetEntry } from '#protocol/fleet';
 import { isSignedBy } from '../../signer.ts';
 import { lintPlan } from '../lint.ts';
 import { allParticipants, type Person, type Role, signersOf, withRole } from '../participants.ts';

@@ -13,7 +13,7 @@ import { say, stderrLogger } from '#platform/output';
 import { spkiDigest } from '#platform/server';
 import { readConfiguredFile, readJsonLine } from '#platform/system';
 import { fail } from '#protocol/base';
-import { parseEntry } from '#protocol/formats';
+import { parseEntry } from '#protocol/fleet';
 import { FLEET_FILES } from '../../ceremony/steps/development-files.ts';
 import { PROJECT, requireLayout, TRANSPARENCY_FILES } from '../../local/layout.ts';
 import { startStatusPage } from '../../status-page/serve.ts';

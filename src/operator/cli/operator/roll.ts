@@ -8,7 +8,7 @@ import { Command, InvalidArgumentError } from 'commander';
 import { print, say } from '#platform/output';
 import { readConfiguredFile, readJsonLine } from '#platform/system';
 import { fail } from '#protocol/base';
-import { parseEntry } from '#protocol/formats';
+import { parseEntry } from '#protocol/fleet';
 import { probeClient } from '../../clients/readiness.ts';
 import { rollingRestart } from '../../rolling-restart.ts';
 import { selectFleet } from './select-fleet.ts';

@@ -1,6 +1,6 @@
 /** Selects the fleet that an operator command applies to. */
 import { fail } from '#protocol/base';
-import type { EntryFleet, FleetEntry } from '#protocol/formats';
+import type { EntryFleet, FleetEntry } from '#protocol/fleet';
 
 /**
  * Finds the fleet in the entry that is in use and whose id begins with `wanted`.

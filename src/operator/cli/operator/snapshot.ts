@@ -4,7 +4,7 @@ import { EXIT, print, say } from '#platform/output';
 import { readJsonLine, writeAtomically } from '#platform/system';
 import { decodeText, signedStatement } from '#protocol/api';
 import { fail, jsonText } from '#protocol/base';
-import { parseEntry } from '#protocol/formats';
+import { parseEntry } from '#protocol/fleet';
 import type { Snapshot } from '#protocol/snapshot';
 import { type NodeAccess, type SnapshotNode, snapshotNodes } from '../../snapshot/client.ts';
 import { scanSnapshot } from '../../snapshot/file.ts';

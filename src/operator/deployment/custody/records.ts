@@ -13,7 +13,7 @@ import { existsSync, globSync, renameSync, rmSync } from 'node:fs';
 import { readConfiguration, writeAtomically } from '#platform/system';
 import { type CustodyPolicy, type FirmwareChange, firmwareChange } from '#protocol/attestation';
 import { jsonText } from '#protocol/base';
-import { custodyPolicy } from '#protocol/formats';
+import { custodyPolicy } from '#protocol/fleet';
 import * as v from '#protocol/schema';
 import { type DestroyedToken, destroyedToken } from '../../config.ts';
 

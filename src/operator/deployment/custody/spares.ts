@@ -2,7 +2,7 @@
 import { PAGES_DEFAULT } from '#hsm/provisioning';
 import { passGate } from '#node/appliance';
 import { fail, idFromBytes, systemRandom, toBase64url } from '#protocol/base';
-import { INCARNATION_MAX } from '#protocol/formats';
+import { INCARNATION_MAX } from '#protocol/statements';
 import { type AgentStatus, fetchStatus } from '../../appliance/client.ts';
 import { fetchWaitProof } from '../../appliance/wait-proof.ts';
 import { CERTIFY_SPARE } from '../../ceremony/plans/certify-spare.ts';

@@ -1,7 +1,7 @@
 /** The witness, its standby and the cosigners of a logged deployment, from the offers that they sent. */
 
 import { fail } from '#protocol/base';
-import { parseVkey } from '#protocol/trust';
+import { parseVkey } from '#protocol/notes';
 import { type Offer, readOffer } from '#transparency/witness';
 import type { Deployment } from '../deployment.ts';
 

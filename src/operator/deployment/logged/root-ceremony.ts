@@ -1,7 +1,7 @@
 /** The parameters of `holdfast deploy root`: the operator's keys with the first root, or a later root. */
 
 import { equalBytes, fail, fromBase64url, isoSeconds } from '#protocol/base';
-import type { EntryFleet } from '#protocol/formats';
+import type { EntryFleet } from '#protocol/fleet';
 import { isTakeoverOf, takeoverOf } from '#protocol/publishing';
 import { checkTpmCustody, type Root, type Spread, spreadViolation } from '#protocol/trust';
 import type { NamedToken } from '../../ceremony/plans/kind.ts';

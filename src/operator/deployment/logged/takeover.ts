@@ -7,6 +7,7 @@
 import { existsSync } from 'node:fs';
 import { writeAtomically } from '#platform/system';
 import { fail, jsonText } from '#protocol/base';
+import { formatNote } from '#protocol/notes';
 import {
   hasAttested,
   hasReplaced,
@@ -15,7 +16,7 @@ import {
   silenceFor,
   standbyOf,
 } from '#protocol/publishing';
-import { formatNote, type Root } from '#protocol/trust';
+import type { Root } from '#protocol/trust';
 import type { Takeover } from '#transparency/witness';
 import {
   askCosigners,

@@ -8,17 +8,10 @@
 import { readFileSync } from 'node:fs';
 import { CHAIN_HEADER, type SignedHttpMessage, signerOf } from '#platform/system';
 import { fromBase64url } from '#protocol/base';
-import {
-  accountId,
-  type EntryFleet,
-  type FleetNode,
-  followChain,
-  keyId,
-  nodeOf,
-  parseEntry,
-  verifyP256,
-} from '#protocol/formats';
+import { type EntryFleet, type FleetNode, nodeOf, parseEntry } from '#protocol/fleet';
+import { accountId } from '#protocol/registration';
 import * as v from '#protocol/schema';
+import { followChain, keyId, verifyP256 } from '#protocol/statements';
 
 const EVENTS_MAX = 1_000;
 

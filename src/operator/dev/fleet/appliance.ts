@@ -23,7 +23,7 @@ import { NOTE_FILE, noteText } from '#node/release';
 import { HttpClient } from '#platform/http';
 import { readJson, readText, writeAtomically } from '#platform/system';
 import { fail, jsonText, systemRandom } from '#protocol/base';
-import { formatNote, makeVkey, NOTE_KEY, signNote } from '#protocol/trust';
+import { formatNote, makeVkey, NOTE_KEY, signNote } from '#protocol/notes';
 import { buildImage, IMAGE, type ImageFacts, readImage } from '../../appliance/build.ts';
 import { type AgentStatus, agentStatus, callAgent } from '../../appliance/client.ts';
 import { DISK_GIB_MIN, writeDisk } from '../../appliance/disk.ts';

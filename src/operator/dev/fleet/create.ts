@@ -14,8 +14,8 @@
 
 import type { RemoteToken } from '#hsm/provisioning';
 import { fail, fromBase64url, jsonText } from '#protocol/base';
+import { parseVkey, type Vkey } from '#protocol/notes';
 import * as v from '#protocol/schema';
-import { parseVkey, type Vkey } from '#protocol/trust';
 import { makeKeyFile } from '#transparency/witness';
 import type { DevelopmentParameters } from '../../ceremony/plans/development-parameters.ts';
 import type { Progress } from '../../ceremony/run/execute.ts';

@@ -3,7 +3,7 @@
 import type { KeySpec } from '#hsm/config';
 import type { RemoteToken } from '#hsm/provisioning';
 import { fromBase64url } from '#protocol/base';
-import { COSIGNATURE_KEY, makeVkey, NOTE_KEY, type Vkey } from '#protocol/trust';
+import { COSIGNATURE_KEY, makeVkey, NOTE_KEY, type Vkey } from '#protocol/notes';
 import type { DevelopmentParameters } from '../../ceremony/plans/development-parameters.ts';
 import { assembleRoot, makeRoot } from '../../ceremony/plans/make-root.ts';
 import { OPERATOR_KEY, RELEASE_KEY } from '../../keys.ts';

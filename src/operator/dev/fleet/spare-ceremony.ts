@@ -11,7 +11,8 @@
 import { existsSync, renameSync, rmSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { jsonText, systemClock } from '#protocol/base';
-import { parseEntry, successionFileName } from '#protocol/formats';
+import { parseEntry } from '#protocol/fleet';
+import { successionFileName } from '#protocol/spares';
 import type { RecordedFacts } from '../../ceremony/plan.ts';
 import type { DevelopmentNode, DevelopmentParameters } from '../../ceremony/plans/development-parameters.ts';
 import {

@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import type { HttpClient } from '#platform/http';
-import { withStanding } from '#protocol/formats';
+import { withStanding } from '#protocol/registration';
 import { fetchStatus } from '../../appliance/client.ts';
 import { FLEET_FILES } from '../../ceremony/steps/development-files.ts';
 import { fetchReadiness, probeClient } from '../../clients/readiness.ts';

@@ -3,8 +3,8 @@
 import { SOFTHSM_MODULE } from '#hsm/config';
 import { spkiOf } from '#platform/system';
 import { NO_ID } from '#protocol/base';
-import { hash } from '#protocol/formats';
-import type { Vkey } from '#protocol/trust';
+import type { Vkey } from '#protocol/notes';
+import { hash } from '#protocol/statements';
 import type { ConfigFile } from '#transparency/witness';
 import type { DevelopmentParameters } from '../../ceremony/plans/development-parameters.ts';
 import { FLEET_FILES } from '../../ceremony/steps/development-files.ts';

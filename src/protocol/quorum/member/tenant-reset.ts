@@ -9,7 +9,7 @@
  *
  * From then on, members accept a registration of this account only with the order, until it was used, or the
  * same time passed again without use. (Attack: the thief also has a login, and registers again and again with
- * another owner key.) An act must be announced within one waiting time and is used after it, so it never
+ * another owner key.) A reset must be announced within one waiting time and is used after it, so it never
  * counts twice.
  */
 

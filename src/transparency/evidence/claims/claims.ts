@@ -5,7 +5,7 @@
  * The commands (commands.ts) run in the publication's folder. `$ROOT` is the root.json that the reader
  * trusts, from another source.
  */
-import { isAbsent } from '#protocol/formats';
+import { isAbsent } from '#protocol/spares';
 import { FRESHNESS_MS, isoTime, signingFleets } from '#protocol/trust';
 import { OUTCOMES } from '../../audit/report.ts';
 import { BUNDLE_FILE, type Publication } from '../publication.ts';

@@ -3,7 +3,7 @@
  * grep, so that readers have to trust few of our own programs. What their output means, the claims say.
  */
 import { toBase64 } from '#protocol/base';
-import { COSIGNATURE_KEY } from '#protocol/trust';
+import { COSIGNATURE_KEY } from '#protocol/notes';
 import type { Signer } from '../derived.ts';
 import { LIST_NOTE_FILE } from '../publication.ts';
 

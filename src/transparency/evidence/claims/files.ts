@@ -1,5 +1,5 @@
 /** Claims about the files of a publication: that they are as they were listed, signed and announced. */
-import { hash } from '#protocol/formats';
+import { hash } from '#protocol/statements';
 import { LIST_FILE, LIST_NOTE_FILE, PAGE_FILE, PREVIOUS_FILE, type Publication } from '../publication.ts';
 import { UNSIGNED } from '../texts.ts';
 import type { Claim } from './claim.ts';

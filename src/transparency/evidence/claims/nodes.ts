@@ -1,5 +1,7 @@
 /** Claims about the nodes that the entry names: their keys, what they signed, their tokens. */
-import { type EntryFleet, type EntryNode, hash, replacementsOf } from '#protocol/formats';
+import type { EntryFleet, EntryNode } from '#protocol/fleet';
+import { replacementsOf } from '#protocol/spares';
+import { hash } from '#protocol/statements';
 import { lastSignedBy, signingFleets } from '#protocol/trust';
 import { nodeFolder } from '../derived.ts';
 import { certificateFile, type Publication } from '../publication.ts';

@@ -1,6 +1,6 @@
 /** Claims about where keys and code come from: the transcripts of ceremonies, and the sources. */
 import { fromUtf8, toBase64url } from '#protocol/base';
-import { hash } from '#protocol/formats';
+import { hash } from '#protocol/statements';
 import { signingFleets } from '#protocol/trust';
 import { nodeFolder } from '../derived.ts';
 import type { Publication } from '../publication.ts';

@@ -6,7 +6,7 @@
  */
 
 import type { Id } from '#protocol/base';
-import type { FleetEntry } from '#protocol/formats';
+import type { FleetEntry } from '#protocol/fleet';
 import { parseDecimal } from '#protocol/tlog';
 import { approvalIdsIn } from '../../rules/changes.ts';
 import type { Files } from '../files.ts';

@@ -1,6 +1,7 @@
 /** Lists the evidence files that an entry names. Pure; fetch.ts fetches them. */
 import type { Id } from '#protocol/base';
-import { type FleetEntry, namedTokensOf } from '#protocol/formats';
+import type { FleetEntry } from '#protocol/fleet';
+import { namedTokensOf } from '#protocol/spares';
 
 export interface EvidenceFile {
   readonly url: string;

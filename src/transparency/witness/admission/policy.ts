@@ -9,15 +9,10 @@
  */
 
 import { type Evidence, HoldfastError, type Id, toHex } from '#protocol/base';
-import {
-  type EntryFleet,
-  type EntryNode,
-  type FleetEntry,
-  namedTokensOf,
-  requireKnown,
-  type Verify,
-} from '#protocol/formats';
+import { type EntryFleet, type EntryNode, type FleetEntry, requireKnown } from '#protocol/fleet';
 import { hasWitness } from '#protocol/publishing';
+import { namedTokensOf } from '#protocol/spares';
+import type { Verify } from '#protocol/statements';
 import {
   checkCustody,
   checkPresent,

@@ -9,9 +9,9 @@
  *   <checkpoint>
  */
 import { equalBytes, fail, idToBytes } from '#protocol/base';
-import { hash } from '#protocol/formats';
+import { isSignedBy, type Vkey } from '#protocol/notes';
+import { hash } from '#protocol/statements';
 import { parseDecimal, type TreeHead, verifyConsistency } from '#protocol/tlog';
-import { isSignedBy, type Vkey } from '#protocol/trust';
 import { formatRequest, parseRequest, signatureProblem, type WitnessRequest } from './request.ts';
 
 export interface AddCheckpoint extends WitnessRequest {

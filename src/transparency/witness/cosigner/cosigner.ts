@@ -13,10 +13,10 @@
 
 import { type Mutex, oneAtATime } from '#platform/system';
 import { alarm, type Clock, fail, fromBase64, type Id, toBase64, utf8 } from '#protocol/base';
-import { hash } from '#protocol/formats';
+import { formatNote, type NoteSignature, type SignBytes, signaturesOf, type Vkey } from '#protocol/notes';
 import * as v from '#protocol/schema';
+import { hash } from '#protocol/statements';
 import { cosign, type TreeHead, wholeTree } from '#protocol/tlog';
-import { formatNote, type NoteSignature, type SignBytes, signaturesOf, type Vkey } from '#protocol/trust';
 import type { Files } from '../files.ts';
 import type { MlDsaKey } from '../keys/ml-dsa.ts';
 import {

@@ -8,8 +8,8 @@
  *   <checkpoint>
  */
 import { fail, HoldfastError, toBase64 } from '#protocol/base';
+import { type Note, parseNote } from '#protocol/notes';
 import { type Checkpoint, parseCheckpoint, parseHash } from '#protocol/tlog';
-import { type Note, parseNote } from '#protocol/trust';
 
 const PROOF_LINES_MAX = 63;
 

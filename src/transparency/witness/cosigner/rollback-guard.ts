@@ -9,7 +9,7 @@
 
 import type { Signers } from '#hsm/token';
 import { alarm, concatBytes, equalBytes, utf8 } from '#protocol/base';
-import { hash } from '#protocol/formats';
+import { hash } from '#protocol/statements';
 import type { TreeHead } from '#protocol/tlog';
 
 export interface RollbackGuard {

@@ -8,6 +8,7 @@
  *   <proof and checkpoint>          as request.ts says; the checkpoint has a cosignature of this witness
  */
 import { fail } from '#protocol/base';
+import { type Note, signaturesOf, type Vkey } from '#protocol/notes';
 import {
   cosignatureTime,
   isSubtree,
@@ -16,7 +17,6 @@ import {
   type Subtree,
   verifySubtree,
 } from '#protocol/tlog';
-import { type Note, signaturesOf, type Vkey } from '#protocol/trust';
 import type { Refusal } from './add-checkpoint.ts';
 import { parseRequest, signatureProblem, type WitnessRequest } from './request.ts';
 

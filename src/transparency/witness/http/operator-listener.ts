@@ -20,9 +20,9 @@ import {
   textBody,
 } from '#platform/server';
 import { codes } from '#protocol/base';
+import { NOTE_BYTES_MAX } from '#protocol/notes';
 import type { Input } from '#protocol/schema';
 import { LEAF_BYTES_MAX } from '#protocol/tlog';
-import { NOTE_BYTES_MAX } from '#protocol/trust';
 import type { admitted, notAdmitted } from '../admission/responses.ts';
 import type { SubmitPort } from './ports.ts';
 

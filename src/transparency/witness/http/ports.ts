@@ -1,7 +1,7 @@
 /** The interfaces of the witness behind its listeners. src/transparency/witness implements them. */
 
 import type { Id } from '#protocol/base';
-import type { NoteSignature } from '#protocol/trust';
+import type { NoteSignature } from '#protocol/notes';
 import type { Tile } from '../../tiles/tile.ts';
 import type { AdmissionItem } from '../admission/responses.ts';
 import type { Refusal } from '../cosigner/add-checkpoint.ts';

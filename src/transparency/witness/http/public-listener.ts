@@ -27,7 +27,7 @@ import {
   textBody,
 } from '#platform/server';
 import { fail, toId } from '#protocol/base';
-import { formatSignatureLine } from '#protocol/trust';
+import { formatSignatureLine } from '#protocol/notes';
 import { parseTilePath, TILE_WIDTH } from '../../tiles/tile.ts';
 import type { CosignResponse, LogPort, WitnessPort } from './ports.ts';
 

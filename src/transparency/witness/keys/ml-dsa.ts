@@ -12,8 +12,8 @@
 
 import { createPrivateKey, createPublicKey, sign } from 'node:crypto';
 import { fromBase64url, utf8 } from '#protocol/base';
+import { ML_DSA_COSIGNATURE_KEY, makeVkey, type NoteSignature, type Vkey } from '#protocol/notes';
 import { cosignSubtree, type LogSubtree } from '#protocol/tlog';
-import { ML_DSA_COSIGNATURE_KEY, makeVkey, type NoteSignature, type Vkey } from '#protocol/trust';
 
 export const SEED_LABEL = utf8('holdfast/v1/token/ml-dsa-44');
 

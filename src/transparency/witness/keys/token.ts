@@ -9,7 +9,7 @@ import type { KeySpec, PinOptions } from '#hsm/config';
 import type { RemoteToken } from '#hsm/provisioning';
 import { openSigners, type Signers, withPin } from '#hsm/token';
 import { fail } from '#protocol/base';
-import { COSIGNATURE_KEY, makeVkey, NOTE_KEY, type SignBytes, type Vkey } from '#protocol/trust';
+import { COSIGNATURE_KEY, makeVkey, NOTE_KEY, type SignBytes, type Vkey } from '#protocol/notes';
 import type { Config } from '../config.ts';
 import { type MlDsaKey, mlDsaKey, SEED_LABEL } from './ml-dsa.ts';
 import { obtainKey } from './provision.ts';

@@ -3,8 +3,8 @@
  * cosigner. A cosignature counts only if it covers exactly the text that the log signed.
  */
 import { fail } from '#protocol/base';
+import { type Note, type NoteSignature, parseNote, signaturesOf, type Vkey } from '#protocol/notes';
 import { cosignatureTime } from '#protocol/tlog';
-import { type Note, type NoteSignature, parseNote, signaturesOf, type Vkey } from '#protocol/trust';
 
 /** Adds signature lines. A line replaces an earlier one of the same key; new ones come last. */
 export function withSignatures({ text, signatures }: Note, lines: readonly NoteSignature[]): Note {

@@ -12,7 +12,17 @@
 import { oneAtATime } from '#platform/system';
 import { headPrefix } from '#protocol/attestation';
 import { alarm, type Clock, equalBytes, fail, HoldfastError, type Id, utf8 } from '#protocol/base';
-import { type FleetEntry, tryVerify, type Verify } from '#protocol/formats';
+import type { FleetEntry } from '#protocol/fleet';
+import {
+  formatNote,
+  type Note,
+  type NoteSignature,
+  type SignBytes,
+  signaturesOf,
+  signNote,
+  type Vkey,
+} from '#protocol/notes';
+import { tryVerify, type Verify } from '#protocol/statements';
 import {
   checkpointText,
   consistencyProof,
@@ -22,17 +32,7 @@ import {
   parseCheckpoint,
   treeRoot,
 } from '#protocol/tlog';
-import {
-  formatNote,
-  type Note,
-  type NoteSignature,
-  parseSignedEntry,
-  type SignBytes,
-  type SignedEntry,
-  signaturesOf,
-  signNote,
-  type Vkey,
-} from '#protocol/trust';
+import { parseSignedEntry, type SignedEntry } from '#protocol/trust';
 import { approvalIdsIn } from '../../rules/changes.ts';
 import { heartbeatText } from '../../rules/heartbeat.ts';
 import type { Tile } from '../../tiles/tile.ts';

@@ -2,8 +2,8 @@
 import type { Logger } from 'pino';
 import { type Closers, readConfiguredFile } from '#platform/system';
 import { type Clock, fail, HoldfastError, utf8 } from '#protocol/base';
-import { verifyP256 } from '#protocol/formats';
-import { NOTE_KEY, parseVkey } from '#protocol/trust';
+import { NOTE_KEY, parseVkey } from '#protocol/notes';
+import { verifyP256 } from '#protocol/statements';
 import { readCertificates } from '../admission/attestation.ts';
 import type { LogConfig } from '../config.ts';
 import type { Cosigner } from '../cosigner/cosigner.ts';

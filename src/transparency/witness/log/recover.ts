@@ -6,7 +6,8 @@
  */
 
 import { alarm, type Evidence, equalBytes, fromUtf8, HoldfastError, toHex } from '#protocol/base';
-import type { FleetEntry } from '#protocol/formats';
+import type { FleetEntry } from '#protocol/fleet';
+import { parseNote, signaturesOf, type Vkey } from '#protocol/notes';
 import {
   leafHash,
   MemoryTree,
@@ -15,7 +16,7 @@ import {
   type TreeHead,
   treeRoot,
 } from '#protocol/tlog';
-import { parseNote, parseSignedEntry, signaturesOf, type Vkey } from '#protocol/trust';
+import { parseSignedEntry } from '#protocol/trust';
 import { newTiles, parseEntries, type Tile, tileBytes, tilePath } from '../../tiles/tile.ts';
 import type { Files } from '../files.ts';
 import { readHead } from './head.ts';

@@ -6,8 +6,9 @@
 
 import { globSync } from 'node:fs';
 import { fail, HoldfastError } from '#protocol/base';
+import type { Vkey } from '#protocol/notes';
 import { hasWitness } from '#protocol/publishing';
-import type { Root, Vkey } from '#protocol/trust';
+import type { Root } from '#protocol/trust';
 import type { LogConfig } from '../config.ts';
 import type { WitnessKeys } from '../keys/token.ts';
 import { followRoots, newestOf, type RootChain, readRoots } from '../root-files.ts';

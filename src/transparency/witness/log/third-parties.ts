@@ -10,20 +10,20 @@ import { HttpClient } from '#platform/http';
 import type { Diagnostics } from '#platform/server';
 import { fromUtf8, HoldfastError } from '#protocol/base';
 import {
-  consistencyProof,
-  cosignatureTime,
-  type HashReader,
-  parseCheckpoint,
-  parseDecimal,
-} from '#protocol/tlog';
-import {
   formatNote,
   type NoteSignature,
   parseNote,
   parseSignatureLine,
   signaturesOf,
   type Vkey,
-} from '#protocol/trust';
+} from '#protocol/notes';
+import {
+  consistencyProof,
+  cosignatureTime,
+  type HashReader,
+  parseCheckpoint,
+  parseDecimal,
+} from '#protocol/tlog';
 import { formatAddEntries, type MirrorInfo, nextPackage, parseMirrorInfo } from '../../tiles/mirror.ts';
 import { formatAddCheckpoint } from '../cosigner/add-checkpoint.ts';
 

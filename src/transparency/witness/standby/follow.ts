@@ -1,6 +1,7 @@
 /** What `holdfast witness join` changes in a cosigner's configuration: whose log it cosigns, and whom it watches. Pure. */
 
 import { fail } from '#protocol/base';
+import { parseVkey } from '#protocol/notes';
 import {
   hasAttested,
   hasWitness,
@@ -9,7 +10,7 @@ import {
   silenceFor,
   standbyOf,
 } from '#protocol/publishing';
-import { parseVkey, type Root } from '#protocol/trust';
+import type { Root } from '#protocol/trust';
 import { type Observation, witnessUrlOf } from '../../rules/heartbeat.ts';
 import type { Config, Watched } from '../config.ts';
 import type { Takeover } from '../partner-files.ts';

@@ -1,8 +1,9 @@
 /** The standby takes the log of a witness that the cosigners have replaced (docs/spec/standby.md, "Takeover"). */
 
 import { equalBytes, fail, utf8 } from '#protocol/base';
-import { tryVerify } from '#protocol/formats';
+import { formatNote, signaturesOf } from '#protocol/notes';
 import { hasReplaced, requireStandby, silenceFor } from '#protocol/publishing';
+import { tryVerify } from '#protocol/statements';
 import {
   leafHash,
   MemoryTree,
@@ -11,7 +12,7 @@ import {
   type TreeHead,
   treeRoot,
 } from '#protocol/tlog';
-import { formatNote, type Root, signaturesOf } from '#protocol/trust';
+import type { Root } from '#protocol/trust';
 import type { Files } from '../files.ts';
 import { writeHead } from '../log/head.ts';
 import { CHECKPOINT, publishTiles } from '../log/tiles.ts';

@@ -2,10 +2,11 @@
 
 import { HttpClient } from '#platform/http';
 import { fail, utf8 } from '#protocol/base';
-import { hash } from '#protocol/formats';
+import { NOTE_BYTES_MAX, parseVkey } from '#protocol/notes';
 import { silenceFor } from '#protocol/publishing';
 import * as v from '#protocol/schema';
-import { NOTE_BYTES_MAX, parseVkey, type Root } from '#protocol/trust';
+import { hash } from '#protocol/statements';
+import type { Root } from '#protocol/trust';
 import type { Request } from '../partner-files.ts';
 
 /** The answer of `GET /<origin hash>/silence/<witness>`. Only `statement` is signed. */

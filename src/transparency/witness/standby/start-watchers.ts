@@ -1,7 +1,7 @@
 /** Runs a watcher for each witness in `watched`. main.ts calls it. */
 import { HttpClient } from '#platform/http';
 import type { Closers } from '#platform/system';
-import { NOTE_BYTES_MAX } from '#protocol/trust';
+import { NOTE_BYTES_MAX } from '#protocol/notes';
 import type { Watched } from '../config.ts';
 import { HEARTBEAT_TIMEOUT_MS, readObservation, Watcher, type WatcherPorts } from './watcher.ts';
 

@@ -1,8 +1,9 @@
 /** Reads an operator's request that the standby take over. Pure. */
 
 import { fail } from '#protocol/base';
+import { verifyEd25519 } from '#protocol/notes';
 import { isTakeoverOf } from '#protocol/publishing';
-import { openRoot, parseRoot, type Root, verifyEd25519, verifyNextRoot } from '#protocol/trust';
+import { openRoot, parseRoot, type Root, verifyNextRoot } from '#protocol/trust';
 import type { Takeover } from '../partner-files.ts';
 
 /**

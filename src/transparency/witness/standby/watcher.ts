@@ -6,11 +6,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Diagnostics } from '#platform/server';
 import { alarm, type Clock, type Id, idFromBytes, jsonText, systemRandom, utf8 } from '#protocol/base';
-import { hash, tryVerify } from '#protocol/formats';
+import { formatNote, type SignBytes, type Vkey } from '#protocol/notes';
 import { hasWitness, type Silence, type SilenceState, silenceText } from '#protocol/publishing';
 import * as v from '#protocol/schema';
+import { hash, tryVerify } from '#protocol/statements';
 import { cosign } from '#protocol/tlog';
-import { formatNote, openRoot, type Root, type SignBytes, type Vkey } from '#protocol/trust';
+import { openRoot, type Root } from '#protocol/trust';
 import {
   type Observation,
   observe,

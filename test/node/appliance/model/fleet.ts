@@ -18,7 +18,7 @@ import { fromBase64url, type Id, toBase64url } from '../../../../src/protocol/ba
 import { parseSuccession } from '../../../../src/protocol/codec/succession.ts';
 import { signedStatement, votes } from '../../../../src/protocol/codec/values.ts';
 import { decodeJson, encodeJson } from '../../../../src/protocol/exports/api.ts';
-import { encodeMessage } from '../../../../src/protocol/exports/formats.ts';
+import { encodeMessage } from '../../../../src/protocol/exports/statements.ts';
 import { readWithdrawal } from '../../../../src/protocol/exports/votes.ts';
 import type { FleetEntry, PublishedSuccession } from '../../../../src/protocol/fleet/entry.ts';
 import { type Fleet, makeFleet } from '../../../../src/protocol/fleet/fleet.ts';

@@ -10,7 +10,7 @@
 import type { Writable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { fail, fromUtf8 } from '#protocol/base';
-import { PEER_BODY_BYTES_MAX } from '#protocol/member';
+import { PEER_BODY_BYTES_MAX } from '#protocol/peers';
 
 export const STREAM_PATH = '/peer/v1/asks';
 export const STREAM_PROTOCOL = 'holdfast-asks/1';

@@ -1,0 +1,31 @@
+/** A fleet's members and keys, and the fleet entry that lists them. */
+
+export {
+  activeFleet,
+  custodyOf,
+  type EntryCustody,
+  type EntryFleet,
+  type EntryNode,
+  type FleetEntry,
+  type FleetInput,
+  fleetById,
+  fleetsBeside,
+  makeEntry,
+  nodeText,
+  type PublishedCustody,
+  type PublishedSuccession,
+  parseEntry,
+  requireKnown,
+  simulatedNodes,
+} from '../fleet/entry.ts';
+export { custodyPolicy, type Restored, restored } from '../fleet/entry-fields.ts';
+export {
+  type Fleet,
+  type FleetNode,
+  makeFleet,
+  nodeOf,
+  SEALING_SUITES,
+  type SealingSuite,
+  shareIndex,
+} from '../fleet/fleet.ts';
+export { isShallow } from '../fleet/unknown-members.ts';

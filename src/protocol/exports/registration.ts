@@ -1,0 +1,53 @@
+/** What a user deposits, and the slots of an account. */
+
+export { withStanding } from '../codec/old-names.ts';
+export { claimOf, parseResetOrder, type ResetOrder, readClaim, signReset } from '../codec/reset-order.ts';
+export {
+  clientKeyId,
+  clientKeyJwk,
+  nonceNamesKey,
+  type PublicJwk,
+  thumbprintOf,
+} from '../registration/client-key.ts';
+export { COPY_BYTES, type Copy, type CopyBinding, copyScalar } from '../registration/copy.ts';
+export { DEFAULT_KDF, KDF_MIN, type KdfParameters } from '../registration/kdf.ts';
+export {
+  decodeCredential,
+  encodeCredential,
+  NAME_BYTES_MAX,
+  type PasskeyCredential,
+} from '../registration/passkey-credential.ts';
+export {
+  checkPolicy,
+  DEFAULT_COOLING_OFF,
+  PASSCODE_GUESSES_MAX,
+  type Policy,
+  UNLIMITED_GUESSES,
+} from '../registration/policy.ts';
+export {
+  coreOf,
+  dropShares,
+  isFromRotation,
+  parseRegistration,
+  type Registration,
+  shareContext,
+} from '../registration/registration.ts';
+export { type SealedShare, WRAPPED_BYTES } from '../registration/sealed-share.ts';
+export {
+  ALL_WAYS,
+  accountId,
+  CONTACTS,
+  canonicalIssuer,
+  isDataSlot,
+  KEY_HISTORY,
+  PASSCODE,
+  PASSKEYS,
+  PASSKEYS_MAX,
+  RECOVERY_CODE,
+  SECRETS,
+  SINGLE_WAYS,
+  type SlotAddress,
+  slotId,
+  type WayIn,
+  type WayKind,
+} from '../registration/slot.ts';
