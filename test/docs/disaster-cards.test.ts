@@ -9,9 +9,9 @@ import { expect, test } from 'vitest';
 import { commandsAfterLosing } from './disaster-rows.ts';
 import { readPage } from './pages.ts';
 import { tpmFleet } from './tpm-fleet.ts';
-import { processes } from './tpm-hosts.ts';
+import { PROCESSES } from './tpm-hosts.ts';
 
-const fleet = await tpmFleet(processes(), 120_000);
+const fleet = await tpmFleet(PROCESSES, 120_000);
 const { LONG, PATIENT, file, hosts, operator, room, serving, sites, vault, typeAt, allVote } = fleet;
 const SITES = [0, 1, 2];
 const hostOf = (site: number) => hosts[serving[site]!]!;

@@ -3,6 +3,6 @@
  * @suite nightly
  */
 import { typeTpmCustody } from './tpm-custody.ts';
-import { processes } from './tpm-hosts.ts';
+import { PROCESSES } from './tpm-hosts.ts';
 
-await typeTpmCustody(processes(), 300_000);
+await typeTpmCustody(PROCESSES, 300_000);

@@ -6,9 +6,9 @@ import { expect, test } from 'vitest';
 import { deadSpareSteps } from './dead-spare.ts';
 import { commandsAfterLosing } from './disaster-rows.ts';
 import { tpmFleet } from './tpm-fleet.ts';
-import { processes } from './tpm-hosts.ts';
+import { PROCESSES } from './tpm-hosts.ts';
 
-const fleet = await tpmFleet(processes(), 120_000, 6);
+const fleet = await tpmFleet(PROCESSES, 120_000, 6);
 const { LONG, file, hosts, operator, room, serving, sites } = fleet;
 const metrics = sites.map((site) => `http://127.0.0.1:${site.metrics}`);
 const { typed, snapshot, restore, onOldDevice } = deadSpareSteps(operator, metrics);

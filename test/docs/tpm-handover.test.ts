@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { resolveLocation } from '../../src/hsm/provisioning/locations.ts';
 import { tpmFleet } from './tpm-fleet.ts';
-import { processes } from './tpm-hosts.ts';
+import { PROCESSES } from './tpm-hosts.ts';
 
-const fleet = await tpmFleet(processes(), 300_000);
+const fleet = await tpmFleet(PROCESSES, 300_000);
 const { LONG, PATIENT, folder, operator, room, hosts, file, typed, save, powerOn, until, allVote } = fleet;
 const handOver = typed('Hand over', 'holdfast deploy handover');
 const [site] = file.sites;

@@ -136,6 +136,8 @@ export const processes = (first = TODAY): Hosts => ({
   },
 });
 
+export const PROCESSES = processes();
+
 class ProcessHost implements Host {
   /** For the first image, and for all later ones. */
   readonly #versions: { software: SoftwareHost; main: string }[];

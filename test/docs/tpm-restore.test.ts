@@ -8,9 +8,9 @@ import { expect, test } from 'vitest';
 import { commandsAfterLosing } from './disaster-rows.ts';
 import { readPage } from './pages.ts';
 import { tpmFleet } from './tpm-fleet.ts';
-import { processes } from './tpm-hosts.ts';
+import { PROCESSES } from './tpm-hosts.ts';
 
-const fleet = await tpmFleet(processes(), 300_000);
+const fleet = await tpmFleet(PROCESSES, 300_000);
 const { LONG, PATIENT, file, hosts, operator, room, serving, sites, vault } = fleet;
 const metrics = sites.map((site) => `http://127.0.0.1:${site.metrics}`);
 const lines = readPage('docs/operate/restore.md')

@@ -27,7 +27,7 @@ import { startProvider, WITH_DPOP } from '../e2e/web/provider.ts';
 import { makersIn } from '../node/appliance/software-host.ts';
 import { Machine, type Person, pathWithCommand, Room, user } from './machines.ts';
 import { codeBlocks, commandsUnder, readPage } from './pages.ts';
-import { builtRelease, type Host, processes, useImage } from './tpm-hosts.ts';
+import { builtRelease, type Host, PROCESSES, useImage } from './tpm-hosts.ts';
 
 const PAGE = 'docs/operate/tpm-fleet.md';
 const LONG = { timeout: 1_800_000 };
@@ -152,7 +152,7 @@ test('operator and observer build the same image', LONG, async () => {
 test('one ceremony makes the fleet, its spares and its root', LONG, async () => {
   useImage(at(operator, 'images/image-1'));
   for (const [i, port] of agentPorts.entries()) {
-    hosts.push(await processes().make(join(folder, `host-${i}`), port, operator.home, join(folder, 'maker')));
+    hosts.push(await PROCESSES.make(join(folder, `host-${i}`), port, operator.home, join(folder, 'maker')));
     await hosts[i]!.powerOn(sites[i], []);
   }
   writeFileSync(at(operator, 'tpm-makers.pem'), makersIn(join(folder, 'maker')));

@@ -13,13 +13,13 @@ import { commandsUnder } from './pages.ts';
 import { Partner } from './partner.ts';
 import { onRelease } from './released-device.ts';
 import { tpmFleet } from './tpm-fleet.ts';
-import { processes } from './tpm-hosts.ts';
+import { PROCESSES } from './tpm-hosts.ts';
 
 const PAGE = 'docs/operate/standby.md';
 const [, nameInRoot = '', ...deliverRoot] = commandsUnder(PAGE, 'Name a standby');
 const [signTakeover = '', generate = '', policy = ''] = commandsAfterLosing('The witness');
 
-const fleet = await tpmFleet(processes(), 300_000);
+const fleet = await tpmFleet(PROCESSES, 300_000);
 const { LONG, file, operator, room, witness, third, vault } = fleet;
 const standby = new Partner(join(fleet.folder, 'standby'), vault());
 const next = new Partner(join(fleet.folder, 'next'), vault());
