@@ -99,7 +99,7 @@ it('a pasted code may begin with a blank line, be wrapped and have invisible mar
 });
 
 const CHOOSE = `
-  import { choosePasscode } from '${join(SOURCES, 'protocol/registration/passcode.ts')}';
+  import { choosePasscode } from '${join(SOURCES, 'client/passcode/passcode.ts')}';
   const ask = prompt.askForNew('New passcode', undefined, '--passcode-fd');
   const chosen = await ask((typed) => choosePasscode(typed, ['alice'])).catch((error) => 'gave up: ' + error.message);
   report.print('chosen: ' + chosen);`;
