@@ -8,8 +8,14 @@ import { fail } from '#protocol/base';
 
 const BOOT_ID = '/proc/sys/kernel/random/boot_id';
 
-/** After a power cut, another program may have the pid in a lock. */
-const thisBoot = (): string => (existsSync(BOOT_ID) ? readFileSync(BOOT_ID, 'utf8').trim() : '');
+/**
+ * After a power cut, another program may have the pid in a lock. So the boot follows the pid, as a fraction:
+ * release 0.4 reads the whole file as a number, which so small a fraction does not change.
+ */
+function thisBoot(): string {
+  const digits = existsSync(BOOT_ID) ? readFileSync(BOOT_ID, 'utf8').trim().replaceAll('-', '') : '0';
+  return `${'0'.repeat(20)}${BigInt(`0x${digits}`)}`;
+}
 
 /** @throws `overloaded` while another command holds the lock */
 export const withFolderLock = <T>(folder: string, run: () => Promise<T>): Promise<T> =>
@@ -27,13 +33,13 @@ export async function withLockFile<T>(file: string, run: () => Promise<T>): Prom
 
 function acquire(file: string): void {
   const own = `${file}.${process.pid}`;
-  writeFileSync(own, `${process.pid} ${thisBoot()}`, { mode: 0o600 });
+  writeFileSync(own, `${process.pid}.${thisBoot()}`, { mode: 0o600 });
   try {
     // A link appears with its whole content. A new file would be visible before its pid is written.
     linkSync(own, file);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
-    const [holder, boot = thisBoot()] = readFileSync(file, 'utf8').split(' ');
+    const [holder, boot = thisBoot()] = readFileSync(file, 'utf8').split('.');
     const pid = Number(holder);
     if (boot === thisBoot() && isAlive(pid))
       fail('overloaded', 'another command is changing this folder', { pid, lock: file });

@@ -23,8 +23,12 @@ test('the lock of an earlier release, which names no boot, holds', async () => {
   rmSync(file);
 });
 
+test('release 0.4, which reads the file as a number, finds the pid', async () => {
+  expect(Number(await enter())).toBe(process.pid);
+});
+
 test('a lock from before a power cut does not hold, although a program has its pid now', async () => {
   const own = await enter();
-  writeFileSync(file, own.replace(readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim(), 'another'));
+  writeFileSync(file, `${own}7`);
   expect(await enter()).toBe(own);
 });
