@@ -1,7 +1,20 @@
-/** A bounded cache. When it is full, it drops the value that was not used for the longest time. */
+interface Entry<K, V> {
+  readonly key: K;
+  readonly value: V;
+  older: Entry<K, V> | undefined;
+  newer: Entry<K, V> | undefined;
+}
+
+/**
+ * A bounded cache. When it is full, it drops the value that was not used for the longest time.
+ *
+ * A list keeps the order of use. A Map has an order too, but passes over all deleted keys to find its first.
+ */
 export class LruCache<K, V> {
-  readonly #values = new Map<K, V>();
+  readonly #entries = new Map<K, Entry<K, V>>();
   readonly #max: number;
+  #oldest: Entry<K, V> | undefined;
+  #newest: Entry<K, V> | undefined;
 
   constructor(max: number) {
     this.#max = max;
@@ -11,31 +24,51 @@ export class LruCache<K, V> {
    * Returns the cached value, or makes and keeps one. Keeps nothing if `make` throws or returns undefined.
    */
   get(key: K, make: () => V): V {
-    const value = this.#values.get(key) ?? make();
-    if (value !== undefined) this.keep(key, value);
-    return value;
+    const found = this.find(key);
+    if (found !== undefined) return found;
+    const made = make();
+    if (made !== undefined) this.keep(key, made);
+    return made;
   }
 
   /** @returns undefined if it is not cached */
   find(key: K): V | undefined {
-    const value = this.#values.get(key);
-    if (value !== undefined) this.keep(key, value);
-    return value;
+    const entry = this.#entries.get(key);
+    if (entry === undefined) return undefined;
+    this.#unlink(entry);
+    this.#append(entry);
+    return entry.value;
   }
 
   drop(key: K): void {
-    this.#values.delete(key);
+    const entry = this.#entries.get(key);
+    if (entry === undefined) return;
+    this.#entries.delete(key);
+    this.#unlink(entry);
   }
 
   /** Keeps a value, in place of the one that was kept under this key. */
   keep(key: K, value: V): void {
-    // A Map iterates in order of insertion, so this makes the key the youngest.
-    this.#values.delete(key);
-    this.#values.set(key, value);
-    if (this.#values.size <= this.#max) return;
-    for (const oldest of this.#values.keys()) {
-      this.#values.delete(oldest);
-      break;
-    }
+    this.drop(key);
+    const entry = { key, value, older: undefined, newer: undefined };
+    this.#entries.set(key, entry);
+    this.#append(entry);
+    if (this.#entries.size > this.#max && this.#oldest !== undefined) this.drop(this.#oldest.key);
+  }
+
+  #append(entry: Entry<K, V>): void {
+    entry.older = this.#newest;
+    if (this.#newest === undefined) this.#oldest = entry;
+    else this.#newest.newer = entry;
+    this.#newest = entry;
+  }
+
+  #unlink(entry: Entry<K, V>): void {
+    const { older, newer } = entry;
+    if (older === undefined) this.#oldest = newer;
+    else older.newer = newer;
+    if (newer === undefined) this.#newest = older;
+    else newer.older = older;
+    entry.older = entry.newer = undefined;
   }
 }
