@@ -13,4 +13,4 @@ export {
   verifyPage,
 } from '../quorum/resync/list.ts';
 export { ListMerge, type MergedSlot, resyncSlot } from '../quorum/resync/list-merge.ts';
-export { lacksProof } from '../quorum/resync/merge.ts';
+export { isAtTarget, lacksProof } from '../quorum/resync/merge.ts';

@@ -1,4 +1,5 @@
 /** What a member does if its store shows another past than its token: it believes the token. */
+import fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 import {
   type Counters,
@@ -12,7 +13,8 @@ import { countedHistory } from '../../../src/protocol/quorum/member/history.ts';
 import { isBehindToken } from '../../../src/protocol/quorum/member/lost-record.ts';
 import type { SlotRecord } from '../../../src/protocol/quorum/record.ts';
 import { isRefusal } from '../../../src/protocol/quorum/requests.ts';
-import { lacksProof } from '../../../src/protocol/quorum/resync/merge.ts';
+import { resyncSlot } from '../../../src/protocol/quorum/resync/list-merge.ts';
+import { isAtTarget, lacksProof } from '../../../src/protocol/quorum/resync/merge.ts';
 import { dropShares } from '../../../src/protocol/registration/registration.ts';
 import { RECOVERY_CODE } from '../../../src/protocol/registration/slot.ts';
 import { decodeMessage } from '../../../src/protocol/statements/message.ts';
@@ -221,4 +223,35 @@ it('a member that resynchronises first asks for proofs that it may lack', () => 
   expect(lacks({})).toBe(false);
   a.records.clear();
   expect([lacks({}), lacks({ active: 0 })]).toEqual([true, false]);
+});
+
+it('a resynchronisation passes over a slot only if it would neither fetch, commit nor save anything', () => {
+  const { slot } = deal.registration;
+  const whole = recordOf(a);
+  const [generation, number] = [fc.constantFrom(1, 1, 1, 0, 2), fc.constantFrom(0, 0, 1, 3)];
+  const position = { voted: generation, active: generation, tried: number };
+  const cases = fc.record({
+    counters: fc.record({ ...position, cleared: number }).map(counted),
+    record: fc.constantFrom(whole, whole, undefined, { place: whole.place }),
+    target: fc.record({ ...position, supported: fc.record(position) }),
+    readmitted: fc.constantFrom(0, 0, 1),
+  });
+  let passed = 0;
+  for (const { counters, record, readmitted, ...one } of fc.sample(cases, { seed: 1, numRuns: 20_000 })) {
+    const target = { ...one.target, slot, skipped: 0 };
+    if (!isAtTarget({ counters, record }, target, readmitted)) continue;
+    passed += 1;
+    a.counters.set(slot, counters);
+    a.records.set(slot, record ?? expect.fail('the record is lacking'));
+    expect(a.run(lacksProof(a.member, target))).toBe(false);
+    expect(a.run(resyncSlot(a.member, { target, reports: [], readmitted }))).toEqual([]);
+    expect(a.counters.get(slot)).toBe(counters);
+    expect(recordOf(a)).toBe(record);
+  }
+  expect(passed).toBeGreaterThan(100);
+  const state = { counters: counted({ tried: 2, cleared: 2 }), record: whole };
+  const entry = { slot, voted: 1, active: 1, tried: 2, skipped: 0 };
+  // Only statuses could support this one, and the record would keep them.
+  const supports = [entry, { ...entry, tried: 0 }];
+  expect(supports.map((supported) => isAtTarget(state, { ...entry, supported }, 0))).toEqual([true, false]);
 });

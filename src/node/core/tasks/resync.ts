@@ -7,6 +7,7 @@
 import type { Id, Random } from '#protocol/base';
 import { epochOf, signStatement } from '#protocol/member';
 import {
+  isAtTarget,
   ListMerge,
   lacksProof,
   type MergedSlot,
@@ -151,8 +152,10 @@ export class Resync {
 
   /** @returns as `resyncSlot` */
   async #raise(merged: MergedSlot): Promise<Id[]> {
-    const { server, machines = MACHINES } = this.#parts;
+    const { server, store, token, machines = MACHINES } = this.#parts;
     const { slot } = merged.target;
+    const [counters, record] = await Promise.all([token.counters.read(slot), store.load(slot)]);
+    if (isAtTarget({ counters, record }, merged.target, merged.readmitted)) return [];
     if (await this.#driver.run([slot], (member) => lacksProof(member, merged.target)))
       await server.pull(slot);
     return await this.#driver.run([slot], (member) => machines.resyncSlot(member, merged));

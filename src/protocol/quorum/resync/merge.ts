@@ -9,6 +9,7 @@
 import type { Id } from '../../base/bytes.ts';
 import { assert } from '../../base/errors.ts';
 import type { Fleet } from '../../fleet/fleet.ts';
+import { decodeMessage } from '../../statements/message.ts';
 import type { Signed } from '../../statements/signed.ts';
 import { maxFaulty } from '../certificate.ts';
 import {
@@ -148,6 +149,28 @@ export function afterResync(counters: Counters, target: Target): Counters {
   const current = target.active > counters.active ? afterActivation(voted, target.active) : voted;
   const isSupported = byPosition(target, target.supported) <= 0 || target.tried === 0;
   return { ...current, tried: target.tried, guess: isSupported ? 0n : UNPROVEN };
+}
+
+/**
+ * Tells whether a slot needs neither a proof nor a commit, as most do once the feeds are read. No number then
+ * depends on its record, so the record need not be verified.
+ * @param readmitted as in `raiseSlot`
+ */
+export function isAtTarget(
+  { counters, record }: Pick<SlotState, 'counters' | 'record'>,
+  target: Target,
+  readmitted: number,
+): boolean {
+  const stored = record?.standing && decodeMessage('unlock/activate', record.standing.activation.bytes);
+  return (
+    readmitted === 0 &&
+    stored?.generation === counters.active &&
+    // Otherwise the guesses may be used up, and a lock may be lacking.
+    counters.tried === counters.cleared &&
+    // Otherwise the record must keep the statuses that support the target.
+    byPosition(target, target.supported) <= 0 &&
+    afterResync(counters, target) === counters
+  );
 }
 
 /** Tells whether the others may have a proof of the slot that this member should learn first. */
