@@ -132,6 +132,8 @@ class Cursor {
   #at = 0;
   #next: Id | undefined;
   #ended = false;
+  /** The next page, which the member makes while the count waits for other members. */
+  #ahead: Promise<InventoryPage> | undefined;
 
   constructor(inventory: InventoryOf, limit: number) {
     this.#inventory = inventory;
@@ -141,7 +143,7 @@ class Cursor {
   /** @throws if the member does not answer */
   async head(): Promise<HoldingOf | undefined> {
     while (this.#at >= this.#page.length && !this.#ended) {
-      const { holdings, next } = await this.#inventory.page(this.#next, this.#limit);
+      const { holdings, next } = await (this.#ahead ?? this.#read());
       // A member that repeats slots would keep the count going for ever.
       const from = this.#next;
       if (
@@ -151,9 +153,16 @@ class Cursor {
         throw new Error('an inventory that goes backwards');
       }
       [this.#page, this.#at, this.#next, this.#ended] = [holdings, 0, next, next === undefined];
+      this.#ahead = this.#ended ? undefined : this.#read();
+      // If the count ends before it needs that page, nobody hears of its failure.
+      this.#ahead?.catch(() => undefined);
     }
     const holding = this.#page[this.#at];
     return holding && { ...holding, node: this.#inventory.node };
+  }
+
+  #read(): Promise<InventoryPage> {
+    return this.#inventory.page(this.#next, this.#limit);
   }
 
   pass(slot: Id): void {
