@@ -4,7 +4,8 @@
  */
 import fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { coversSummary, newParts, slotsOf, summaryOf } from '../../src/node/core/member/proof-diff.ts';
+import { newParts, slotsOf } from '../../src/node/core/member/proof-diff.ts';
+import { proofCovers, summaryOf } from '../../src/node/core/store/summary.ts';
 import { registrationOf } from '../../src/protocol/quorum/proofs.ts';
 import type { Confirmed, Proof } from '../../src/protocol/quorum/record.ts';
 import { dropShares } from '../../src/protocol/registration/registration.ts';
@@ -50,11 +51,11 @@ it('a summary hides no news, and an earlier guess needs no proof', () => {
     { standing: bench.activateEverywhere(next, bench.replacing(next, deal)) },
   ];
   for (const own of proofs) {
-    expect(coversSummary(own, summaryOf(own))).toBe(true);
+    expect(proofCovers(own, summaryOf(own))).toBe(true);
     for (const other of proofs)
-      if (coversSummary(own, summaryOf(other))) expect(newParts(own, other)).toBeUndefined();
+      if (proofCovers(own, summaryOf(other))) expect(newParts(own, other)).toBeUndefined();
   }
-  expect(coversSummary({ ...second, confirmation: confirmed(2) }, summaryOf(known))).toBe(true);
+  expect(proofCovers({ ...second, confirmation: confirmed(2) }, summaryOf(known))).toBe(true);
 });
 
 describe('a node treats as news', () => {
@@ -113,7 +114,7 @@ it('a summary depends on which copies a proof has, and not on their order', () =
   const copies = [anySigned(), anySigned(), anySigned()];
   const property = fc.property(fc.shuffledSubarray(copies), fc.shuffledSubarray(copies), (own, theirs) => {
     const areSame = own.length === theirs.length && own.every((one) => theirs.includes(one));
-    expect(coversSummary({ copies: own }, summaryOf({ copies: theirs }))).toBe(areSame);
+    expect(proofCovers({ copies: own }, summaryOf({ copies: theirs }))).toBe(areSame);
   });
   fc.assert(property);
 });

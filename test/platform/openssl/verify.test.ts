@@ -35,8 +35,11 @@ describe('OpenSSL and JavaScript agree about', () => {
     ['one byte less', publicKey, bytes, signature.subarray(1)],
     ['one byte more', publicKey, bytes, Uint8Array.of(...signature, 0)],
     ['nothing', publicKey, bytes, new Uint8Array()],
-  ])('%s', (_, key, said, signed) => {
+  ])('%s', async (_, key, said, signed) => {
     expect(verify(key, said, signed)).toBe(verifyP256(key, said, signed));
+    const prepared = fastVerify();
+    await prepared.ahead(key, said, signed);
+    expect(prepared(key, said, signed)).toBe(verifyP256(key, said, signed));
   });
 
   test('a signature that was refused before: it is refused again', () => {
@@ -64,6 +67,12 @@ describe('OpenSSL and JavaScript agree about', () => {
     expect(knowing(changed(publicKey, 0), bytes, made)).toBe(false);
   });
 
+  test('bytes that are divided differently from those that were verified ahead', async () => {
+    const prepared = fastVerify();
+    await prepared.ahead(publicKey, bytes, signature);
+    expect(prepared(publicKey, bytes.subarray(1), Uint8Array.of(...signature, bytes[0] ?? 0))).toBe(false);
+  });
+
   test('a signature with a high s, which tokens make', () => {
     const { r, s } = p256.Signature.fromBytes(signature, 'compact');
     const high = new p256.Signature(r, p256.Point.Fn.ORDER - s).toBytes('compact');
@@ -76,7 +85,8 @@ describe('OpenSSL and JavaScript agree about', () => {
     ['another prefix', changed(publicKey, 0).map((byte, i) => (i === 0 ? 5 : byte))],
     ['32 bytes', publicKey.subarray(1)],
     ['the identity', Uint8Array.of(0)],
-  ])('a key %s, which they refuse with a specific error', (_, key) => {
+  ])('a key %s, which they refuse with a specific error', async (_, key) => {
+    await verify.ahead(key, bytes, signature);
     expect(() => verify(key, bytes, signature)).toThrow(refused('malformed'));
     expect(() => verifyP256(key, bytes, signature)).toThrow(refused('malformed'));
   });

@@ -1,5 +1,6 @@
 /** What a member is made of. assemble.ts gives it the real parts, and the simulation its own. */
 import type { Token, TokenCounters } from '#hsm/token';
+import type { fastVerify } from '#platform/openssl';
 import type { Clock, Id } from '#protocol/base';
 import type { Fleet, Restored } from '#protocol/fleet';
 import type { Moment, TenantRules } from '#protocol/member';
@@ -29,7 +30,7 @@ export interface MemberParts {
   readonly clock: Clock;
   /** Reads both clocks of the machine. By default the wall clock `clock` and the kernel's steady clock. */
   readonly moment?: () => Moment;
-  readonly verify: Verify;
+  readonly verify: Verify & Partial<Pick<ReturnType<typeof fastVerify>, 'ahead'>>;
   readonly logEvent: LogEvent;
   /**
    * How long after the last guess to seek a lock. That guess may have been right, and its confirmation needs

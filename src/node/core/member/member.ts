@@ -29,11 +29,13 @@ import { type Counters, copiesIn, isExhausted, registrationOf } from '#protocol/
 import type { CounterLists } from '../counters/counter-lists.ts';
 import { refuseLateRecord } from '../snapshot/late-records.ts';
 import { proofOf } from '../store/row.ts';
+import { proofCovers, summaryCovers, summaryOf } from '../store/summary.ts';
 import type { Driver } from './driver.ts';
 import { MACHINES, type Machines } from './machines.ts';
 import type { MemberParts } from './member-parts.ts';
 import type { Holding, InventoryPage, MemberPort } from './ports.ts';
-import { completedProof, coversSummary, newParts, slotsOf, summaryOf } from './proof-diff.ts';
+import { completedProof, newParts, slotsOf } from './proof-diff.ts';
+import { verifyAhead } from './verify-ahead.ts';
 
 /** Requests that begin something. A member that refuses one has counted nothing. */
 const BEGINNING: ReadonlySet<StatementRequest['op']> = new Set([
@@ -170,6 +172,7 @@ export class MemberService implements MemberPort {
     if (!restore.isLoaded) await restore.load();
     const standing = restore.latest && unknown.standing;
     if (standing && (await refuseLateRecord(this.#parts, this.#driver, { standing }, 'peer'))) return false;
+    if (this.#driver.isHealing) await verifyAhead(this.#parts, unknown);
     await this.#driver.run(slotsOf(unknown, this.#slotOf), (member) => this.#machines.learn(member, unknown));
     return newParts(await known(), unknown) === undefined;
   }
@@ -181,11 +184,15 @@ export class MemberService implements MemberPort {
 
   async changes(after: number, limit: number, brief = false): Promise<ChangePage> {
     const size = brief && this.#driver.isHealing ? Math.min(limit, HEALING_PAGE) : limit;
-    const page = await this.#parts.store.changesAfter(after, size);
+    const page = await this.#parts.store.changesAfter(after, size, brief);
     if (!brief) return page;
     return {
       ...page,
-      changes: page.changes.map((one) => ({ ...one, proof: {}, summary: summaryOf(one.proof) })),
+      changes: page.changes.map((one) => ({
+        ...one,
+        proof: {},
+        summary: one.summary ?? summaryOf(one.proof),
+      })),
     };
   }
 
@@ -194,8 +201,12 @@ export class MemberService implements MemberPort {
    * lacking, and `learn` finds the fault.
    */
   async lacking(summaries: ReadonlyMap<Id, Summary>): Promise<readonly Id[]> {
-    const lacks = async ([slot, summary]: [Id, Summary]) =>
-      coversSummary(completedProof(await this.#parts.store.load(slot)), summary) ? [] : [slot];
+    const { store } = this.#parts;
+    const lacks = async ([slot, summary]: [Id, Summary]) => {
+      const saved = store.savedSummary?.(slot);
+      if (saved && summaryCovers(saved, summary)) return [];
+      return proofCovers(completedProof(await store.load(slot)), summary) ? [] : [slot];
+    };
     return (await Promise.all([...summaries].map(lacks))).flat();
   }
 

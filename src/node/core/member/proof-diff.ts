@@ -3,20 +3,11 @@
  * and verifying it again would cost as much as the conversation that brought it. Only parts that would change
  * nothing are skipped.
  */
-import { hash } from 'node:crypto';
 import { equalBytes, type Id } from '#protocol/base';
-import type {
-  Cancelled,
-  Certified,
-  Confirmed,
-  Proof,
-  ProvenRegistration,
-  SlotRecord,
-  Summary,
-} from '#protocol/member';
+import type { Cancelled, Confirmed, Proof, ProvenRegistration, SlotRecord } from '#protocol/member';
 import { decodeMessage, type Signed } from '#protocol/statements';
 import { selectCopies } from '#protocol/votes';
-import { proofText } from '../store/row.ts';
+import { attemptOf, confirmedOf, type Numbered } from '../store/summary.ts';
 
 /** @returns the new parts; undefined if there are none @throws `malformed` */
 export function newParts(known: Proof, received: Proof): Proof | undefined {
@@ -44,46 +35,6 @@ export function completedProof(record: SlotRecord | undefined): Proof {
   return record.activationAck === undefined ? rest : record;
 }
 
-/** @throws `malformed` */
-export function summaryOf({ attempt, confirmation, ...others }: Proof): Summary {
-  const active = others.standing && decodeMessage('unlock/activate', others.standing.activation.bytes);
-  const numberOf = (one: Numbered | undefined) =>
-    one && one.generation === active?.generation ? one.attempt : 0;
-  return {
-    attempt: numberOf(attemptOf(attempt)),
-    confirmed: numberOf(confirmedOf(confirmation)),
-    acks: confirmation?.acks !== undefined,
-    rest: digestOfRest({ ...others, ...(others.copies && { copies: sorted(others.copies) }) }),
-  };
-}
-
-/** Each member keeps the copies in the order in which it got them. */
-function sorted(copies: readonly Signed[]): readonly Signed[] {
-  const inOrder = copies.toSorted((a, b) => Buffer.compare(a.bytes, b.bytes));
-  // The same array need not be encoded again.
-  return inOrder.every((copy, i) => copy === copies[i]) ? copies : inOrder;
-}
-
-const digestOfRest = ({ attempt: _, confirmation: __, ...rest }: Proof): Uint8Array =>
-  hash('sha256', proofText(rest), 'buffer').subarray(0, 16);
-
-/** Whether the proof of this summary certainly has no new parts. */
-export function coversSummary(known: Proof, received: Summary): boolean {
-  const own = summaryOf(known);
-  const hasSuccess =
-    own.confirmed === received.confirmed ? own.acks || !received.acks : own.confirmed > received.confirmed;
-  // Release 0.4 does not sort the copies.
-  const isUnsorted = known.copies !== undefined && sorted(known.copies) !== known.copies;
-  const hasRest =
-    equalBytes(own.rest, received.rest) || (isUnsorted && equalBytes(digestOfRest(known), received.rest));
-  return hasSuccess && own.attempt >= received.attempt && hasRest;
-}
-
-interface Numbered {
-  readonly generation: number;
-  readonly attempt: number;
-}
-
 /** Copies are learned with their registration. */
 function newStanding(known: Proof, { standing, copies }: Proof): Pick<Proof, 'standing' | 'copies'> {
   if (standing === undefined) return {};
@@ -105,15 +56,6 @@ function sameStanding(known: ProvenRegistration | undefined, received: ProvenReg
     equalBytes(known.activation.bytes, received.activation.bytes) &&
     known.registration.length >= received.registration.length
   );
-}
-
-function attemptOf(certified: Certified | undefined): Numbered | undefined {
-  const vote = certified?.votes[0];
-  return vote && decodeMessage('node/attempt-vote', vote.bytes);
-}
-
-function confirmedOf(confirmed: Confirmed | undefined): Numbered | undefined {
-  return confirmed && decodeMessage('unlock/confirm', confirmed.confirm.bytes);
 }
 
 /** Whether `known` is at least as new as `received`. */

@@ -17,21 +17,21 @@ import {
   type Id,
   idFromBytes,
   idToBytes,
-  LruCache,
   utf8,
 } from '#protocol/base';
 import { u64 } from '#protocol/fields';
-import { type Change, type ChangePage, decodeEvidence, type SlotRecord } from '#protocol/member';
+import { type ChangePage, decodeEvidence, type SlotRecord, type Summary } from '#protocol/member';
 import type { Signed } from '#protocol/statements';
+import { ChangeFeed } from './change-feed.ts';
 import { MemoryIndex } from './memory-index.ts';
 import { type Notice, Outbox } from './outbox.ts';
 import { packStatement, unpackStatement } from './packed-statement.ts';
-import { CACHED_MAX, type Found, RecordCache } from './record-cache.ts';
-import { addressIn, proofOf } from './row.ts';
+import { type Found, RecordCache } from './record-cache.ts';
+import { addressIn } from './row.ts';
 import { RecordSealer } from './sealed-record.ts';
 import { Sealer, type Tag } from './sealer.ts';
 import type { OnUnreadable, RecordPage, Seen, Store } from './store.ts';
-import type { ChangeRow, MemberRow, Rows, SealedRecord, SlotRow, Write } from './tables.ts';
+import type { MemberRow, Rows, SlotRow, Write } from './tables.ts';
 
 /** Number of names to open before other work gets a turn. It takes a few milliseconds. */
 const NAMES_AT_ONCE = 512;
@@ -92,8 +92,7 @@ class Records implements StoreWithOutbox {
   /** The highest cursor that was given to a slot. */
   #latest = 0;
   #cache = new RecordCache((slots) => this.#read(slots));
-  /** The latest changes by their cursors. Each peer reads them within seconds. */
-  #recent = new LruCache<number, Change>(CACHED_MAX);
+  #feed: ChangeFeed;
   #members = new Map<Id, Known>();
 
   constructor(tables: Rows, sealer: Sealer, onUnreadable: OnUnreadable) {
@@ -102,6 +101,7 @@ class Records implements StoreWithOutbox {
     this.#records = new RecordSealer(sealer);
     this.outbox = new Outbox(tables, sealer);
     this.#onUnreadable = onUnreadable;
+    this.#feed = this.#newFeed();
   }
 
   async read(): Promise<void> {
@@ -115,7 +115,7 @@ class Records implements StoreWithOutbox {
     this.#index.close();
     this.#index = new MemoryIndex();
     this.#cache = new RecordCache((slots) => this.#read(slots));
-    this.#recent = new LruCache(CACHED_MAX);
+    this.#feed = this.#newFeed();
     this.#indexed = this.#counted = this.#accounts = undefined;
     this.#latest = await this.#tables.latest();
     for await (const row of await this.#tables.due()) {
@@ -173,11 +173,12 @@ class Records implements StoreWithOutbox {
       due: dueMs === undefined ? null : this.#sealer.seal(`due ${slot}`, utf8(`${dueMs}`)),
     };
     const queued = notice && this.outbox.add(notice);
-    await this.#cache.write(slot, record, () =>
-      this.#tables.write([{ kind: 'slot', ...row }, ...(queued ? [queued.write] : [])]),
-    );
+    const write = (): Promise<void> =>
+      this.#cache.write(slot, record, () =>
+        this.#tables.write([{ kind: 'slot', ...row }, ...(queued ? [queued.write] : [])]),
+      );
+    await (keepsProof ? write() : this.#feed.write(row.changed, slot, record, write));
     queued?.written();
-    if (!keepsProof) this.#recent.keep(row.changed, { cursor: row.changed, slot, proof: proofOf(record) });
     if (isNew) counted.set(tenant, (counted.get(tenant) ?? 0) + 1);
     this.#index.setDue(slot, dueMs);
     if (this.#indexed !== undefined) this.#index.add([slot]);
@@ -195,24 +196,13 @@ class Records implements StoreWithOutbox {
     this.#latest ||= cursor;
   }
 
-  async changesAfter(cursor: number, limit: number): Promise<ChangePage> {
-    // Read the head first, so that the second query sees everything up to it.
-    const head = await this.#tables.latest();
-    const rows = await this.#tables.changes(cursor, limit);
-    const next = rows.at(-1)?.changed ?? cursor;
-    const changes = rows.map((row) => this.#recentChange(row));
-    // Not from the cache of records, which may be older than the cursor while a write is under way.
-    const missing = rows.filter((_, i) => changes[i] === undefined);
-    const records = await this.#tables.slots(missing.map(({ name }) => name));
-    changes.push(...missing.map((row, i) => this.#storedChange(row, records[i])));
-    return {
-      // A row with only this member's own votes has nothing to tell others.
-      changes: changes
-        .flatMap((one) => (one && Object.keys(one.proof).length > 0 ? one : []))
-        .sort((a, b) => a.cursor - b.cursor),
-      next,
-      head: Math.max(head, next === cursor ? head : next),
-    };
+  changesAfter(cursor: number, limit: number, brief = false): Promise<ChangePage> {
+    return this.#feed.page(cursor, limit, brief);
+  }
+
+  savedSummary(slot: Id): Summary | undefined {
+    this.#requireCurrent();
+    return this.#feed.summary(slot);
   }
 
   async recordsAfter(after: Id | undefined, limit: number): Promise<RecordPage> {
@@ -358,15 +348,12 @@ class Records implements StoreWithOutbox {
     return seen ? { sequence: seen.sequence, by: seen.by, cursor } : { sequence: 0n, cursor };
   }
 
-  #recentChange({ name, changed }: ChangeRow): Change | undefined {
-    const recent = this.#recent.find(changed);
-    return recent && equalBytes(this.#sealer.nameOf(recent.slot), name) ? recent : undefined;
-  }
-
-  #storedChange({ name, changed }: ChangeRow, row: SealedRecord | undefined): Change | undefined {
-    const slot = this.#slotOf(name);
-    const proof = slot && row && this.#readable(slot, () => this.#records.openProof(slot, row));
-    return slot && proof && { cursor: changed, slot, proof };
+  #newFeed(): ChangeFeed {
+    return new ChangeFeed(this.#tables, {
+      nameOf: (slot) => this.#sealer.nameOf(slot),
+      slotOf: (name) => this.#slotOf(name),
+      proofIn: (slot, row) => this.#readable(slot, () => this.#records.openProof(slot, row)),
+    });
   }
 
   #slotOf(name: Uint8Array): Id | undefined {

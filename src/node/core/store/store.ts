@@ -11,7 +11,7 @@
  * lost, and catch-up restores them.
  */
 import type { Id } from '#protocol/base';
-import type { ChangePage, Evidence, SlotRecord } from '#protocol/member';
+import type { ChangePage, Evidence, SlotRecord, Summary } from '#protocol/member';
 import type { Signed } from '#protocol/statements';
 import type { Notice } from './outbox.ts';
 
@@ -44,8 +44,13 @@ export interface Store {
   save(slot: Id, record: SlotRecord, dueMs?: number, notice?: Notice): Promise<void>;
   /** Lets the cursors of an empty store begin above this one. */
   beginFeedAt(cursor: number): void;
-  /** Returns slots whose proof changed after this cursor; 0 for all. */
-  changesAfter(cursor: number, limit: number): Promise<ChangePage>;
+  /**
+   * Returns slots whose proof changed after this cursor; 0 for all.
+   * @param brief lets a change have its summary in place of its proof
+   */
+  changesAfter(cursor: number, limit: number, brief?: boolean): Promise<ChangePage>;
+  /** Returns the summary of a slot's proof, if this process saved it lately, and its activation is complete. */
+  savedSummary?(slot: Id): Summary | undefined;
   /**
    * Returns records in the order of their slots, without unreadable ones. @param after undefined for the
    * start

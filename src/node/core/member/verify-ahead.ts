@@ -1,0 +1,31 @@
+/**
+ * Has other threads verify the signatures of a registration before the member learns it. They are a third of
+ * the work of a core that heals. This decides nothing: the machine verifies them as ever, and finds them cached.
+ */
+import type { Id } from '#protocol/base';
+import { nodeOf } from '#protocol/fleet';
+import type { Proof } from '#protocol/member';
+import { decodeMessage, type Signed } from '#protocol/statements';
+import { copiesIn, registrationOf } from '#protocol/votes';
+import type { MemberParts } from './member-parts.ts';
+
+/** @throws `malformed`, and the errors of `registrationOf` */
+export async function verifyAhead(
+  { fleet, verify: { ahead } }: Pick<MemberParts, 'fleet' | 'verify'>,
+  { standing, copies = [] }: Proof,
+): Promise<void> {
+  if (ahead === undefined || standing === undefined) return;
+  const { unlockKey } = registrationOf(standing, fleet).core;
+  // A successor's key is known only after its chain was followed.
+  const keyOf = (node: Id, { chain }: Signed) => (chain ? undefined : nodeOf(fleet, node)?.identityKey);
+  const votes = standing.votes.map((signed) => {
+    const { signer } = decodeMessage('node/register-vote', signed.bytes);
+    return { signed, key: keyOf(signer, signed) };
+  });
+  const copied = copies.map((signed) => {
+    const [copy] = copiesIn([signed]);
+    return { signed, key: copy?.byMember ? keyOf(copy.node, signed) : unlockKey };
+  });
+  const checks = [{ signed: standing.activation, key: unlockKey }, ...votes, ...copied];
+  await Promise.all(checks.map(({ signed, key }) => key && ahead(key, signed.bytes, signed.signature)));
+}

@@ -1,0 +1,59 @@
+/** Summaries of proofs, by which members find what they lack without reading each other's records. */
+import { hash } from 'node:crypto';
+import { equalBytes } from '#protocol/base';
+import type { Certified, Confirmed, Proof, Summary } from '#protocol/member';
+import { decodeMessage, type Signed } from '#protocol/statements';
+import { proofText } from './row.ts';
+
+export interface Numbered {
+  readonly generation: number;
+  readonly attempt: number;
+}
+
+export function attemptOf(certified: Certified | undefined): Numbered | undefined {
+  const vote = certified?.votes[0];
+  return vote && decodeMessage('node/attempt-vote', vote.bytes);
+}
+
+export function confirmedOf(confirmed: Confirmed | undefined): Numbered | undefined {
+  return confirmed && decodeMessage('unlock/confirm', confirmed.confirm.bytes);
+}
+
+/** @throws `malformed` */
+export function summaryOf({ attempt, confirmation, ...others }: Proof): Summary {
+  const active = others.standing && decodeMessage('unlock/activate', others.standing.activation.bytes);
+  const numberOf = (one: Numbered | undefined) =>
+    one && one.generation === active?.generation ? one.attempt : 0;
+  return {
+    attempt: numberOf(attemptOf(attempt)),
+    confirmed: numberOf(confirmedOf(confirmation)),
+    acks: confirmation?.acks !== undefined,
+    rest: digestOfRest({ ...others, ...(others.copies && { copies: sorted(others.copies) }) }),
+  };
+}
+
+/** Each member keeps the copies in the order in which it got them. */
+function sorted(copies: readonly Signed[]): readonly Signed[] {
+  const inOrder = copies.toSorted((a, b) => Buffer.compare(a.bytes, b.bytes));
+  // The same array need not be encoded again.
+  return inOrder.every((copy, i) => copy === copies[i]) ? copies : inOrder;
+}
+
+/** A copy, because a view would keep an allocation outside of the heap. */
+const digestOfRest = ({ attempt: _, confirmation: __, ...rest }: Proof): Uint8Array =>
+  new Uint8Array(hash('sha256', proofText(rest), 'buffer').subarray(0, 16));
+
+/** Whether the proof of `received` certainly has nothing that the proof of `own` lacks. */
+export function summaryCovers(own: Summary, received: Summary): boolean {
+  const hasSuccess =
+    own.confirmed === received.confirmed ? own.acks || !received.acks : own.confirmed > received.confirmed;
+  return hasSuccess && own.attempt >= received.attempt && equalBytes(own.rest, received.rest);
+}
+
+/** As `summaryCovers`, and also for release 0.4, which does not sort the copies. */
+export function proofCovers(known: Proof, received: Summary): boolean {
+  const own = summaryOf(known);
+  if (summaryCovers(own, received)) return true;
+  const isUnsorted = known.copies !== undefined && sorted(known.copies) !== known.copies;
+  return isUnsorted && summaryCovers({ ...own, rest: digestOfRest(known) }, received);
+}
