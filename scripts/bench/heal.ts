@@ -21,16 +21,20 @@ import { logProgress, report, round } from './report.ts';
 const PROJECT = join(import.meta.dirname, '../..');
 const RELEASE = '0.4';
 const SLICE_MS = 5_000;
+/** The release needs a minute to replace a token with 1,000 slots. */
+const COMPARED_SLOTS_MAX = 10_000;
 
 interface RepairLoad extends FleetLoad {
   readonly kinds: readonly RepairKind[];
 }
 
-function figuresOf({ seconds, cpuSeconds, peakMiB }: Repaired, slots: number, floorMs: number): object {
+function figuresOf(repaired: Repaired, slots: number, floorMs: number): object {
+  const { seconds, votesSeconds, cpuSeconds, peakMiB } = repaired;
   const msEach = (1000 * seconds) / slots;
   return {
     slots,
     seconds: round(seconds),
+    votesSeconds: round(votesSeconds),
     msEach: round(msEach),
     cpuMsEach: round((1000 * cpuSeconds) / slots),
     floorMsEach: round(floorMs),
@@ -58,12 +62,12 @@ export async function heal(
 
 /**
  * Repairs one fleet with the release and with today's program.
- * @param withMixed also with today's among peers of the release
+ * @param isLong also with today's among peers of the release, and with the release however long it takes
  */
 export async function healBesideRelease(
   { deviceMs, kinds }: RepairLoad,
   slots: number,
-  withMixed: boolean,
+  isLong: boolean,
 ): Promise<void> {
   const [now, release] = [await programOf(PROJECT), await programOf(checkOut(commitOf(RELEASE)))];
   const at = await fleetWithSpare(release, deviceMs);
@@ -71,17 +75,22 @@ export async function healBesideRelease(
   for (const kind of kinds) {
     logProgress(`${kind}, with each program`);
     const run = (own: Program, peers: Program) => whileRunning(at, peers, () => repair(at, kind, own));
-    const [before, today] = [await run(release, release), await run(now, now)];
-    const mixed = withMixed && (await run(now, release));
+    const isCompared = isLong || kind === 'heal' || slots <= COMPARED_SLOTS_MAX;
+    const before = isCompared && (await run(release, release));
+    const today = await run(now, now);
+    const mixed = isLong && (await run(now, release));
     report('heal-release', {
       kind,
       deviceMs,
       ...figuresOf(today, slots, floor[kind]),
-      version: RELEASE,
-      secondsBefore: round(before.seconds),
-      speedUp: round(before.seconds / today.seconds),
-      cpuOfBefore: round(today.cpuSeconds / before.cpuSeconds),
-      ...(mixed && { mixedSpeedUp: round(before.seconds / mixed.seconds) }),
+      ...(before && {
+        version: RELEASE,
+        secondsBefore: round(before.seconds),
+        speedUp: round(before.seconds / today.seconds),
+        votesSpeedUp: round(before.votesSeconds / today.votesSeconds),
+        cpuOfBefore: round(today.cpuSeconds / before.cpuSeconds),
+        ...(mixed && { mixedSpeedUp: round(before.seconds / mixed.seconds) }),
+      }),
     });
   }
   await at.remove();

@@ -26,8 +26,7 @@ const SMALL = [
   '--only heal-load --slots 1000 --warm-up 15 --seconds 5',
 ];
 const OTHERS = [
-  '--only heal-release --repair heal --slots 40000',
-  '--only heal --repair replace --slots 40000',
+  '--only heal-release --slots 40000',
   '--only node --warm-up 8 --seconds 60',
   '--only hsm-calls,backup',
   '--only history,history-tenfold',

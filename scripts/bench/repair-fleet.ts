@@ -28,6 +28,8 @@ export type Program = { readonly main: string } & typeof import('../../src/opera
 
 export interface Repaired {
   readonly seconds: number;
+  /** Until the node votes, and the fleet can spare one again. */
+  readonly votesSeconds: number;
   /** Of all nodes. */
   readonly cpuSeconds: number;
   /** The most that one node had. */
@@ -93,22 +95,35 @@ export async function repair(
     peakMiB = Math.max(peakMiB, ...pids.map(residentMiB));
   }, POLL_MS);
   const beganMs = performance.now();
+  const elapsed = (): number => (performance.now() - beganMs) / 1000;
+  let votesSeconds: number | undefined;
+  const onVotes = (): void => {
+    votesSeconds ??= elapsed();
+  };
   try {
     if (kind === 'heal') program.start(profileInto ? profiled(member, profileInto) : member, '--heal');
-    else await replace(at, program);
+    else await replace(at, program, onVotes);
     await untilReady(member);
   } finally {
     clearInterval(sampling);
   }
-  return { seconds: (performance.now() - beganMs) / 1000, cpuSeconds: at.spent().nodes - cpuBefore, peakMiB };
+  const seconds = elapsed();
+  return {
+    seconds,
+    votesSeconds: votesSeconds ?? seconds,
+    cpuSeconds: at.spent().nodes - cpuBefore,
+    peakMiB,
+  };
 }
 
 /** Release 0.4 gives up after three minutes, and goes on when it is asked again. */
-function replace(at: DevelopmentFleet, program: Program): Promise<void> {
+function replace(at: DevelopmentFleet, program: Program, onVotes: () => void): Promise<void> {
+  // Once the successor votes, the command says that it waits for the spare.
+  const say = (line: string): void => void (line.includes('lacks no share') && onVotes());
   return program
-    .replaceNode(at.folder, NODE, { dead: true }, QUIET)
+    .replaceNode(at.folder, NODE, { dead: true }, { ...QUIET, say })
     .catch((error: { code?: string }) =>
-      error.code === 'timeout' ? replace(at, program) : Promise.reject(error),
+      error.code === 'timeout' ? replace(at, program, onVotes) : Promise.reject(error),
     );
 }
 
