@@ -2,7 +2,7 @@
 import { numberToBytesBE } from '@noble/curves/utils.js';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { fastIsProven, publicProduct } from '../../../src/platform/openssl/proven.ts';
+import { fastIsProven, loadProofAddon, publicProduct } from '../../../src/platform/openssl/proven.ts';
 import { concatBytes } from '../../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
@@ -54,6 +54,14 @@ test('the native product of a point and a public scalar is that of JavaScript', 
     }),
     { numRuns: 20 },
   );
+});
+
+test('the addon writes nothing to an output of another length', () => {
+  const factors = concatBytes(encodePoint(GENERATOR), numberToBytesBE(1n, 32));
+  const memory = new Uint8Array(66);
+  for (const length of [0, 64, 66])
+    expect(loadProofAddon().productOf(factors, memory.subarray(0, length))).toBe(false);
+  expect(memory).toEqual(new Uint8Array(66));
 });
 
 test('there is no product of what is no compressed point, or no scalar', () => {

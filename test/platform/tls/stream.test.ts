@@ -6,11 +6,12 @@ import { connect as connectPlain, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
+import { type ConnectionOptions, connect, createSecureContext, type TLSSocket } from 'node:tls';
 import fc from 'fast-check';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { compress } from '../../../src/platform/openssl/curve.ts';
 import type { ListenOptions } from '../../../src/platform/tls/messages.ts';
+import { native } from '../../../src/platform/tls/native.ts';
 import { SIGNING_MAX, SigningQueue } from '../../../src/platform/tls/signing-queue.ts';
 import { tlsThread } from '../../../src/platform/tls/thread.ts';
 import { tokenKey } from '../../../src/platform/tls/token-key.ts';
@@ -102,6 +103,20 @@ test('a crowd asks the token for few signatures at a time, and those who wait to
   token.isSlow = false;
   for (const { resolve } of token.held) resolve();
   expect(await outcomeOf(call())).toBe('served');
+});
+
+test('a client that leaves before its turn costs no signature', async () => {
+  const { token, port, call } = await listen();
+  token.isSlow = true;
+  const outcomes = Array.from({ length: SIGNING_MAX }, () => outcomeOf(call()));
+  await expect.poll(() => token.held.length, soon).toBe(SIGNING_MAX);
+  const client = new (native().Ssl)(createSecureContext(), 'client', 'none');
+  onTestFinished(() => client.close());
+  client.handshake();
+  await once(connectPlain(port, host).end(client.takeOutput()!).resume(), 'close');
+  for (const { resolve } of token.held) resolve();
+  expect(new Set(await Promise.all(outcomes))).toEqual(new Set(['served']));
+  expect(token.held).toHaveLength(SIGNING_MAX);
 });
 
 test('a newcomer waits for at most one signature of each other address', () =>
