@@ -193,6 +193,18 @@ describe('a node that meets a busy slot in a feed', () => {
     await turn();
     expect(behind()).toBe(0);
   });
+
+  test('keeps its cursor before the first change of that slot that it has not learnt', async () => {
+    const feed = (after: number) => ({
+      changes: [{ cursor: after + 5, slot: slotOf(7), proof }],
+      next: after + 5,
+      head: 100,
+    });
+    const { turn } = reading(feed, () => 'overloaded');
+    await turn();
+    await turn();
+    expect(await store.cursor(peer)).toBe(4);
+  });
 });
 
 test('a node reads a quiet feed less often, and at the usual pace again after a change or a failure', async () => {

@@ -1,5 +1,6 @@
 /** Counting shares, with inventories of invented members and with three real ones. */
 import { randomBytes } from 'node:crypto';
+import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import type { Holding } from '../../src/node/core/member/ports.ts';
@@ -100,6 +101,17 @@ describe('counted inventories', () => {
       2,
     );
     expect(counted).toMatchObject({ slots: [0, 0, 4, 0], silent: [idOf(1)] });
+  });
+
+  test('leave no rejection unhandled if a page that was read ahead is never needed', async () => {
+    const holdings = [1, 2, 3, 4].map((n) => ({ slot: idOf(n), generation: 1, share: 'held' as const }));
+    const unhandled = vi.fn();
+    process.on('unhandledRejection', unhandled);
+    const counted = await countShares(FLEET, [member(0, holdings, 0), member(1, holdings, 1)], 2);
+    await setImmediate();
+    process.off('unhandledRejection', unhandled);
+    expect(counted.silent).toEqual([idOf(0), idOf(1)]);
+    expect(unhandled).not.toHaveBeenCalled();
   });
 
   test('end even if a member repeats itself for ever', async () => {

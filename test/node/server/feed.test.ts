@@ -140,3 +140,26 @@ it('reads long pages ahead, and short ones over a link that is too slow for thos
     expect(await read({ changes } as MemberPort, after)).toMatchObject({ next });
   expect(asked).toEqual(['100 after 0', '200 after 100', '200 after 300', '100 after 300', '200 after 400']);
 });
+
+it('uses a page that it read ahead only for the cursor at which that page begins', async () => {
+  const changes: MemberPort['changes'] = async (after, limit, brief) => {
+    const change = { slot: SLOTS[0]!, cursor: after + 1, proof: {}, ...(brief && { summary }) };
+    return { changes: [change], next: after + limit, head: 10_000 };
+  };
+  const read = feedReader({ lacking: async () => Array<Id>(100).fill(SLOTS[0]!) }, 100);
+  // The caller asks again if it has failed to learn a page.
+  for (const _ of [1, 2])
+    expect(await read({ changes } as MemberPort, 0)).toMatchObject({ changes: [{ cursor: 1 }], next: 100 });
+});
+
+it('uses a postponed page only for the cursor at which that page begins', async () => {
+  const changes: MemberPort['changes'] = async (after) => ({
+    changes: SLOTS.map((slot, i) => ({ cursor: after + i + 1, slot, proof: {}, summary })),
+    next: after + 30,
+    head: 60,
+  });
+  const answers = [SLOTS.slice(0, 1), []];
+  const read = feedReader({ lacking: async () => answers.shift()! }, 100);
+  expect(await read({ changes } as MemberPort, 30)).toBe('later');
+  expect(await read({ changes } as MemberPort, 0)).toMatchObject({ next: 30 });
+});

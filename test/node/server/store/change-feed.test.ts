@@ -105,3 +105,15 @@ test('a brief page of new changes reads no row, until another server brings the 
   expect([await briefPage(store), read]).toEqual([page, 1]);
   await store.close();
 });
+
+test('a success is a change of its own, also if its guess was saved before', async () => {
+  const store = await open(await openSite(await kind.site()));
+  const place = anyPlace();
+  const guessed = CHANGES.guess(CHANGES.acknowledge(CHANGES.register({ place })), 0);
+  await store.save(slotId(place), guessed);
+  const { head: before } = await store.changesAfter(0, 10);
+  const confirmation = { confirm: anySigned(), votes: [voteFor(1)] };
+  await store.save(slotId(place), { ...guessed, confirmation });
+  expect((await store.changesAfter(before, 10)).changes).toMatchObject([{ proof: { confirmation } }]);
+  await store.close();
+});
