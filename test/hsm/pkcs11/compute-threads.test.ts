@@ -105,6 +105,20 @@ test('no call waits for a thread that is still starting', async () => {
   expect(started).toBeGreaterThan(1);
 });
 
+test('a session that was never used is not handed out after a reconnection', async () => {
+  const [sessions, used] = [['old', 'new'], [] as unknown[]];
+  const call = async (op: string, _: unknown, session?: unknown) => {
+    if (session !== undefined) used.push(session);
+    return op === 'connect' ? { sessions: [sessions.shift()] } : undefined;
+  };
+  const compute = new ComputeThreads(() => ({ call }) as unknown as Thread, 2);
+  await compute.connect({} as ConnectRequest);
+  await compute.disconnect();
+  await compute.connect({} as ConnectRequest);
+  await Promise.all([1, 2, 3, 4].map(() => compute.run([])));
+  expect(used).toEqual(['new']);
+});
+
 test('if a new thread cannot initialise the module, the token reconnects', async () => {
   const token = await openToken(config);
   shim.set({ function: 'C_Initialize', action: 'answer', times: 1, value: P11.CKR_DEVICE_ERROR });

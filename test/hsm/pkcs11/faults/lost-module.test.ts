@@ -15,6 +15,7 @@ import { makeSoftHsm, PIN } from '../softhsm.ts';
 import { Shim, SILENCE } from './shim.ts';
 
 const CKR_PIN_INCORRECT = 0xa0;
+const CKR_OF_A_VENDOR = 0x8000_0384;
 const hsm = makeSoftHsm(['node']);
 const shim = new Shim(hsm.folder);
 const config = { ...hsm.config('node'), module: shim.module, workers: 1, deadlineMs: 3_000 };
@@ -78,6 +79,12 @@ it('a new process that gets its PIN refused does not try it again', async () => 
   signalModule('SIGKILL');
   await token.died;
   await expect(token.counters.read(slot(0))).rejects.toThrow(/refused its PIN/);
+});
+
+it("a start does not repeat a login that a vendor's own code refused", async () => {
+  // A second login would succeed.
+  shim.set({ function: 'C_Login', action: 'answer', value: CKR_OF_A_VENDOR, times: 1 });
+  await expect(open()).rejects.toMatchObject({ evidence: { call: 'C_Login' } });
 });
 
 it('a crash right after a refused PIN does not hide the refusal', async () => {
