@@ -7,6 +7,7 @@ import type { Accepted, ListenOptions, SignatureRequest, TlsContext } from './me
 import { native } from './native.ts';
 import { pipePlaintext } from './plaintext-pipe.ts';
 import { SigningQueue } from './signing-queue.ts';
+import { Strangers } from './strangers.ts';
 import { connectionError, type StreamOptions, TlsStream } from './stream.ts';
 
 export interface AcceptorOptions extends ListenOptions, Pick<StreamOptions, 'sign'> {
@@ -22,8 +23,7 @@ export class Acceptor {
   readonly #server: Server;
   readonly #perAddress: ConnectionsPerAddress | undefined;
   readonly #signing = new SigningQueue();
-  /** The connections whose handshake is not done, the oldest first. */
-  readonly #strangers = new Set<Socket>();
+  readonly #strangers = new Strangers<Socket>();
   readonly #secure = new Set<Socket>();
   #context: SecureContext;
 
@@ -56,14 +56,14 @@ export class Acceptor {
     const { clientCertificate, handshakeLimitMs, idleLimitMs, report } = this.#options;
     const { remoteAddress: address = '' } = socket;
     const onRefusal = ({ code = 'unknown' }: NodeJS.ErrnoException): void => report({ address, cause: code });
-    this.#strangers.add(socket);
+    this.#strangers.add(socket, networkOf(socket));
     socket.once('close', () => this.#strangers.delete(socket) || this.#secure.delete(socket));
     const stream = new TlsStream(socket, new (native().Ssl)(this.#context, 'server', clientCertificate), {
       handshakeLimitMs,
       idleLimitMs,
       sign: (request) => this.#signInTurn(socket, request),
       onSecure: (peer) => {
-        this.#strangers.delete(socket);
+        this.#strangers.identified(socket);
         this.#secure.add(socket);
         this.#perAddress?.identified(socket);
         stream.off('error', onRefusal);
@@ -78,15 +78,14 @@ export class Acceptor {
   }
 
   /**
-   * Where only known clients are served, the oldest stranger gives way. (Attack: a few machines hold all
+   * Where only known clients are served, a stranger gives way. (Attack: a few machines hold all
    * connections without a handshake, and no peer can connect.)
    */
   #makeRoom(): boolean {
     const { connectionsMax, clientCertificate } = this.#options;
     if (this.#strangers.size + this.#secure.size < connectionsMax) return true;
-    const [oldest] = this.#strangers;
-    if (oldest === undefined || clientCertificate !== 'known') return false;
-    return this.#strangers.delete(oldest.destroy());
+    const stranger = clientCertificate === 'known' ? this.#strangers.nextToClose() : undefined;
+    return stranger !== undefined && this.#strangers.delete(stranger.destroy());
   }
 
   /** Waits for half of a handshake's time. Otherwise, in a crowd, every signature would come just too late. */

@@ -175,3 +175,21 @@ test('more bytes than all buffers hold arrive whole', async () => {
   }
   expect(Buffer.concat(chunks).equals(sent)).toBe(true);
 });
+
+test('strangers who fill a listener for known clients close their own handshakes, and not that of a peer', async () => {
+  const { token, port, call } = await listen({ clientCertificate: 'known', connectionsMax: 4 });
+  token.isSlow = true;
+  const outcome = outcomeOf(call(known));
+  await expect.poll(() => token.held.length, soon).toBe(1);
+  const crowd = Array.from({ length: 8 }, () =>
+    connectPlain({ host, port, localAddress: '127.0.0.2' })
+      .on('error', () => undefined)
+      .resume(),
+  );
+  onTestFinished(() => {
+    for (const socket of crowd) socket.destroy();
+  });
+  await expect.poll(() => crowd.filter(({ closed }) => closed).length, soon).toBe(5);
+  token.held[0]?.resolve();
+  expect(await outcome).toBe('served');
+});
