@@ -96,7 +96,7 @@ function connect(request: ConnectRequest): Connected {
   const openSession = (): Session => {
     const session = module.openForLogin({ slot, info });
     opened.push(session);
-    module.logIn(session, new Secret(pin));
+    module.logIn({ slot, info }, session, new Secret(pin));
     return session;
   };
   const session = openSession();

@@ -10,13 +10,14 @@ import { watched } from '../isolation/call-watch.ts';
 import { Library } from '../library.ts';
 import { requireTokenFiles } from '../softhsm/softhsm-access.ts';
 import { type Handle, P11, type TokenInfo } from './constants.ts';
-import { HsmError } from './failure.ts';
+import { answerOf, HsmError, isUnknown } from './failure.ts';
 import { Session } from './session.ts';
 
 export { type Handle, type Mechanism, P11, type Template, type TokenInfo } from './constants.ts';
 export { HsmError, Session };
 
 export const SESSION_FLAGS = P11.CKF_SERIAL_SESSION | P11.CKF_RW_SESSION;
+const WRONG_PIN_FLAGS = P11.CKF_USER_PIN_COUNT_LOW | P11.CKF_USER_PIN_FINAL_TRY | P11.CKF_USER_PIN_LOCKED;
 
 /** A token that was found, and its CK_TOKEN_INFO. */
 export interface FoundToken {
@@ -148,17 +149,34 @@ export class Module {
     return new Session(this, handle);
   }
 
-  logIn({ handle }: Session, pin: Secret<string>): void {
-    this.tolerate([P11.CKR_USER_ALREADY_LOGGED_IN], 'C_Login', (library) =>
-      library.C_Login(handle, P11.CKU_USER, pin.reveal()),
-    );
+  /** @throws `pin-refused` for a vendor's own code, if the token has counted a wrong PIN with it */
+  logIn(token: FoundToken, { handle }: Session, pin: Secret<string>): void {
+    try {
+      this.tolerate([P11.CKR_USER_ALREADY_LOGGED_IN], 'C_Login', (library) =>
+        library.C_Login(handle, P11.CKU_USER, pin.reveal()),
+      );
+    } catch (error) {
+      if (error instanceof HsmError && isUnknown(error) && this.#hasCountedWrongPin(token))
+        fail('pin-refused', 'the token refused its PIN', answerOf(error), error);
+      throw error;
+    }
+  }
+
+  #hasCountedWrongPin({ slot, info: before }: FoundToken): boolean {
+    try {
+      const { flags } = this.call('C_GetTokenInfo', (library) => library.C_GetTokenInfo(slot));
+      return (flags & ~before.flags & WRONG_PIN_FLAGS) !== 0;
+    } catch {
+      // The HSM is out of reach, which also explains the failed login.
+      return false;
+    }
   }
 
   /** Opens a session and logs in. @throws as `openForLogin` */
   openSession(token: FoundToken, pin: Secret<string>): Session {
     const session = this.openForLogin(token);
     try {
-      this.logIn(session, pin);
+      this.logIn(token, session, pin);
     } catch (error) {
       // A session that stays open would keep the next login alive after its own session ended.
       try {

@@ -87,6 +87,22 @@ it("a start does not repeat a login that a vendor's own code refused", async () 
   await expect(open()).rejects.toMatchObject({ evidence: { call: 'C_Login' } });
 });
 
+it("a vendor's own code is a refused PIN only if the token has counted a wrong one", async () => {
+  // A login with the right PIN clears the token's count.
+  const { token, away } = await open();
+  const refusal = { function: 'C_Login', action: 'answer-after', value: 0x8000_0384, times: 1 } as const;
+  shim.set(refusal);
+  signalModule('SIGKILL');
+  await away;
+  await expect.poll(() => token.state, soon).toBe('up');
+  await token.close();
+  shim.set(refusal);
+  await expect(open({ pin: new Secret('000000') })).rejects.toMatchObject({
+    code: 'pin-refused',
+    evidence: { call: 'C_Login' },
+  });
+});
+
 it('a crash right after a refused PIN does not hide the refusal', async () => {
   shim.set({ function: 'C_CloseSession', action: 'abort' });
   await expect(open({ pin: new Secret('000000') })).rejects.toMatchObject({ code: 'pin-refused' });
