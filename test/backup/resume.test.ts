@@ -17,7 +17,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { archive } from '../../src/backup/create/archive.ts';
 import { ARCHIVE_FILE } from '../../src/backup/format/header.ts';
 import { recipientOf } from '../../src/backup/format/key.ts';
@@ -151,4 +151,29 @@ describe('an interrupted restore', () => {
     expect(reads.at(-1), 'it goes on').toBeGreaterThan(500_000);
     expect(readdirSync(root).sort()).toEqual(['back', 'folder', 'other', 'store']);
   });
+});
+
+describe.each([
+  ['Input/output error', true],
+  ['No space left on device', true],
+  ['invalid option -- f', false],
+])('if a sync fails with "%s"', (why, isLoss) => {
+  // With the larger distance, the only checkpoint comes after the last file.
+  it.each([500_000, (FILES - 0.5) * FILE_BYTES])(
+    `a restore ${isLoss ? 'fails, and keeps nothing' : 'succeeds'} (checkpoints after %i bytes)`,
+    async (checkpointBytes) => {
+      const record = await backUp();
+      const fails = `[ -e "$0.ran" ] && exit 0\n: > "$0.ran"\nsleep 0.2\necho "sync: ${why}" >&2\nexit 1`;
+      writeFileSync(path('sync'), `#!/bin/sh\n${fails}\n`, { mode: 0o755 });
+      vi.stubEnv('PATH', `${root}:${process.env['PATH']}`);
+      onTestFinished(() => void vi.unstubAllEnvs());
+      const restored = restore({ from: storeWith([]), key, record }, path('back'), ignore, {
+        checkpointBytes,
+      });
+      if (isLoss) await expect(restored).rejects.toThrow(why.slice(0, 12));
+      else expect(await restored).toEqual([]);
+      const others = ['folder', 'store', 'sync', 'sync.ran'];
+      expect(readdirSync(root).sort()).toEqual(isLoss ? others : ['back', ...others]);
+    },
+  );
 });

@@ -11,11 +11,14 @@
  */
 import { execFile } from 'node:child_process';
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
-import { fromBase64url, toBase64url } from '#protocol/base';
+import { fail, fromBase64url, toBase64url } from '#protocol/base';
 import type { Entry } from '../format/tar/entry.ts';
 
 /** The minimum number of archive bytes between two checkpoints. */
 const CHECKPOINT_BYTES = 32 << 20;
+
+/** How `sync` says that data did not reach the disk. It also fails where it is missing, or lacks `-f`. */
+const WRITE_FAILURE = /Input\/output error|I\/O error|No space left|quota exceeded/i;
 
 interface Checkpoint {
   readonly from: number;
@@ -35,6 +38,8 @@ export class RestoreJournal {
   #entries: number;
   #lines: string[];
   #flushing: Promise<void> | undefined;
+  /** The kernel reports a failed write only once, so no later sync vouches for the files. */
+  #writeFailure: string | undefined;
 
   /**
    * @param path the journal's file, which is created with the first checkpoint
@@ -65,13 +70,16 @@ export class RestoreJournal {
   /**
    * Adds a checkpoint if the last one is far enough behind. It writes the checkpoint only after the file
    * system has synced.
+   * @throws as `requireWritten`
    */
   checkpointAt(from: number, refused: number): void {
+    this.requireWritten();
     if (this.#flushing !== undefined || from - this.#checkpoint.from < this.#checkpointBytes) return;
     this.#write();
     const checkpoint = { from, entries: this.#entries, refused };
     this.#flushing = new Promise((resolve) => {
-      execFile('sync', ['-f', this.#path], (error) => {
+      execFile('sync', ['-f', this.#path], { env: { ...process.env, LC_ALL: 'C' } }, (error, _, stderr) => {
+        this.#writeFailure = WRITE_FAILURE.exec(stderr)?.[0];
         if (error === null) {
           this.#checkpoint = checkpoint;
           this.#lines.push(JSON.stringify(checkpoint));
@@ -86,6 +94,12 @@ export class RestoreJournal {
   /** Waits for a checkpoint that is being made. */
   async close(): Promise<void> {
     await this.#flushing;
+  }
+
+  /** @throws `path` if a checkpoint has found that the disk did not take all that was written */
+  requireWritten(): void {
+    if (this.#writeFailure !== undefined)
+      fail('path', `the disk did not take all restored files: ${this.#writeFailure}`);
   }
 
   #write(): void {

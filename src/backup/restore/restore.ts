@@ -102,6 +102,7 @@ export async function restore(
       : new RestoreJournal(journalOf(staging), restoreId, checkpointBytes);
   const removeJournal = async (): Promise<void> => {
     await journal?.close();
+    journal?.requireWritten();
     await rm(journalOf(staging), { force: true });
   };
   const moveContents = async (): Promise<string> => {
