@@ -255,3 +255,21 @@ it('a resynchronisation passes over a slot only if it would neither fetch, commi
   const supports = [entry, { ...entry, tried: 0 }];
   expect(supports.map((supported) => isAtTarget(state, { ...entry, supported }, 0))).toEqual([true, false]);
 });
+
+it.each([false, true])(
+  'a record without the shares of others takes them later, unless it is erased: %s',
+  (erased) => {
+    const { slot, bytes } = deal.registration;
+    const { standing = expect.fail('nothing is active') } = recordOf(a);
+    const cut = dropShares(deal.registration, bench.fleet, erased ? undefined : 0).bytes;
+    a.records.set(slot, {
+      ...recordOf(a),
+      standing: { ...standing, registration: cut },
+      ...(erased && { erased }),
+    });
+    for (const registration of [bytes, cut]) {
+      accepted(a.handle({ op: 'activate', standing: { ...standing, registration } }));
+      expect(recordOf(a).standing?.registration).toEqual(erased ? cut : bytes);
+    }
+  },
+);

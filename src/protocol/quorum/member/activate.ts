@@ -63,11 +63,12 @@ export function* activate(
   const copies = known?.erased ? undefined : mergeCopies(member, registration, known?.copies, received);
   const active = { standing: proven, ...(copies && { copies }) };
   if (storedAck !== undefined && known?.standing !== undefined && stored !== undefined) {
-    if (copies === known.copies) return storedAck;
-    // A copy is of use only with its sealed share, which a coordinator may have left out.
-    const whole = addShares(stored, registration);
-    // The same object need not be parsed and encoded again.
+    // Members that heal need all sealed shares, and a copy needs its own. (Attack: a coordinator or a feed
+    // leaves out those of the others, and the sender's is the only whole record in the end.)
+    const whole = known.erased ? stored.bytes : addShares(stored, registration);
     const isUnchanged = whole.length === stored.bytes.length;
+    if (isUnchanged && copies === known.copies) return storedAck;
+    // The same object need not be parsed and encoded again.
     active.standing = isUnchanged ? known.standing : { ...known.standing, registration: whole };
     // A successor may have waited for just this copy.
     if (decodeMessage('node/activation-ack', storedAck.bytes).opened) {
