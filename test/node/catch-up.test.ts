@@ -293,3 +293,17 @@ test('a page that another feed has brought is not fetched again, however long th
   token.resolve(undefined);
   await Promise.all([leading, following]);
 });
+
+test.each([
+  'overloaded',
+  'timeout',
+  'token-unavailable',
+  'store-unavailable',
+  'rate-limited',
+  'alarm',
+] as const)("a change does not count as read after the node's own failure: %s", async (code) => {
+  const feed = (after: number) => ({ changes: changesFrom(after, 3 - after), next: 3, head: 3 });
+  const { turn, behind } = reading(feed, () => code);
+  await turn();
+  expect([await store.cursor(peer), behind()]).toEqual([0, 3]);
+});

@@ -58,6 +58,7 @@ const TRANSIENT: ReadonlySet<Code> = new Set([
   'timeout',
   'token-unavailable',
   'store-unavailable',
+  'rate-limited',
 ]);
 
 type Outcome = 'learnt' | 'known' | 'refused' | 'busy';
@@ -117,7 +118,8 @@ export function catchUpTask(
       if (!(error instanceof HoldfastError)) throw error;
       if (TRANSIENT.has(error.code)) return 'busy';
       logRefusal(slot, error);
-      return 'refused';
+      // An error of this program or of its token says nothing about the proof either.
+      return error.code === 'alarm' ? 'busy' : 'refused';
     }
   };
 
