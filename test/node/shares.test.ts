@@ -120,6 +120,30 @@ describe('counted inventories', () => {
   });
 });
 
+test('a spare lacks nothing only if another node has a copy of the generation in force, whoever lags or is silent', async () => {
+  const sites = [0, 1, 2].map((node) => ({ node: idOf(node), incarnation: 0, hasSpare: true }));
+  const slot = idOf(9);
+  const states: Record<string, Holding[]> = {
+    current: [{ slot, generation: 2, share: 'held' }],
+    copied: [{ slot, generation: 2, share: 'held', copies: [1, 0, 0] }],
+    older: [{ slot, generation: 1, share: 'held', copies: [1, 0, 0] }],
+    deleted: [{ slot, generation: 1, share: 'deleted' }],
+    empty: [],
+  };
+  const names = Object.keys(states);
+  const fleets = names.flatMap((a) => names.flatMap((b) => names.map((c) => [a, b, c])));
+  // A quorum has generation 2.
+  for (const fleet of fleets.filter((all) => all.filter((one) => /^c/.test(one)).length >= 2))
+    for (let silent = 0; silent < 8; silent += 1) {
+      const answers = (node: number) => (silent & (1 << node)) === 0;
+      const members = fleet.map((name, node) => member(node, states[name] ?? [], answers(node) ? 9 : 0));
+      const { spares } = await countShares(FLEET, members, undefined, sites);
+      const isCurrent = spares?.find(({ node }) => node === idOf(0))?.lacking === 0;
+      const isCopied = [1, 2].some((node) => answers(node) && fleet[node] === 'copied');
+      if (isCurrent || silent === 0) expect(isCurrent, `${fleet} ${silent}`).toBe(isCopied);
+    }
+});
+
 describe('the inventories of three nodes', () => {
   let fleet: TestFleet;
   beforeAll(async () => {

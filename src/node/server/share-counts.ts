@@ -37,37 +37,42 @@ export async function countShares(
   for (;;) {
     const answering = inventories.filter(({ node }) => !silent.includes(node));
     const spares = sites.map((site) => ({ ...site, lacking: 0 }));
-    const onLive = (holdings: readonly HoldingOf[]) => countLacking(spares, holdings);
+    const onLive = (generations: Generations) => countLacking(spares, generations);
     const { counts, failed } = await countOnce(answering, inventories.length, liarsMax, page, onLive);
+    // With fewer answers, there may be slots that none of these members knows.
+    const known = spares.filter(
+      ({ hasSpare, lacking }) => answering.length > liarsMax || !hasSpare || lacking > 0,
+    );
     if (failed === undefined)
       return {
         nodes: inventories.length,
         threshold,
         ...counts,
         silent,
-        ...(spares.length > 0 && { spares }),
+        ...(known.length > 0 && { spares: known }),
       };
     silent.push(failed);
   }
 }
 
 type HoldingOf = Holding & { readonly node: Id };
+type Generations = readonly (readonly HoldingOf[])[];
 
 /**
  * A spare lacks a share unless another node has its copy, because a site may lose its disk with its token. A
  * site that does not answer may have held any share, and so may a successor that has not read the slot yet.
+ * @param generations of one slot: the holdings of each generation that may be in force
  */
 function countLacking(
   spares: (Omit<SpareCount, 'lacking'> & { lacking: number })[],
-  holdings: readonly HoldingOf[],
+  generations: Generations,
 ): void {
-  if (holdings.length === 0) return;
   for (const [position, spare] of spares.entries()) {
-    const isGone = holdings.some(({ node, share }) => node === spare.node && share !== 'held');
-    const isCopied = holdings.some(
-      ({ node, copies }) => node !== spare.node && copies?.[position] === spare.incarnation + 1,
-    );
-    if (!isCopied && !isGone) spare.lacking += 1;
+    const isGone = ({ node, share }: HoldingOf) => node === spare.node && share !== 'held';
+    const isCopied = ({ node, copies }: HoldingOf) =>
+      node !== spare.node && copies?.[position] === spare.incarnation + 1;
+    if (generations.some((holdings) => !holdings.some(isCopied) && !holdings.some(isGone)))
+      spare.lacking += 1;
   }
 }
 
@@ -78,7 +83,7 @@ async function countOnce(
   nodes: number,
   liarsMax: number,
   page: number,
-  onLive: (holdings: readonly HoldingOf[]) => void,
+  onLive: (generations: Generations) => void,
 ): Promise<{ counts: Counts; failed?: undefined } | { counts?: undefined; failed: Id }> {
   const slots = Array<number>(nodes + 1).fill(0);
   const counts = { slots, erased: 0, deleted: 0, moved: 0 };
@@ -101,18 +106,23 @@ async function countOnce(
  * Counts one slot. Only the latest generation matters, because older shares open nothing. A state counts only
  * if more nodes report it than may lie. (Attack: one node reports that everybody has moved, and the operator
  * destroys the fleet.)
- * @returns the holdings of the latest generation, if it has shares
+ * @returns the holdings of the latest generation if it has shares, and of any later one that too few report. That
+ *   may be in force all the same, if a member of its quorum does not answer.
  */
 function count(
   counts: Counts & { erased: number; deleted: number; moved: number; slots: number[] },
   holdings: readonly HoldingOf[],
   liarsMax: number,
-): readonly HoldingOf[] {
+): Generations {
   const believed = Math.min(liarsMax, holdings.length - 1);
   const generation = holdings.map((holding) => holding.generation).sort((a, b) => b - a)[believed] ?? 0;
   const latest = holdings.filter((holding) => holding.generation >= generation);
   const says = (share: Holding['share']) =>
     latest.filter((holding) => holding.share === share).length > believed;
+  const later = latest.filter(
+    (one) => one.generation > generation && ['held', 'missing'].includes(one.share),
+  );
+  const unconfirmed = [...Map.groupBy(later, (one) => one.generation).values()];
   if (says('moved')) counts.moved += 1;
   else if (says('deleted')) counts.deleted += 1;
   else if (says('erased')) counts.erased += 1;
@@ -120,9 +130,9 @@ function count(
     const live = latest.filter((holding) => holding.generation === generation);
     const held = live.filter((holding) => holding.share === 'held').length;
     counts.slots[held] = (counts.slots[held] ?? 0) + 1;
-    return live;
+    return [live, ...unconfirmed];
   }
-  return [];
+  return unconfirmed;
 }
 
 class Cursor {

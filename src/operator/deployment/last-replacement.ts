@@ -26,6 +26,7 @@ export async function whyMaybeUnfinished(
   if (copies !== undefined && (await hasAllForSpare(copies, succession))) return undefined;
   const counts = await fetchCounts(await reachable(metrics)).catch(() => undefined);
   const site = counts?.spares?.find(({ node }) => node === succession.node);
+  if (site === undefined && counts?.silent.length) return 'too few nodes answer';
   if (site === undefined) return 'no metrics listener of this fleet answers (--metrics names one)';
   const successor = succession.steps.length - 1;
   if (site.incarnation !== successor || !site.hasSpare) return 'its successor has not taken over yet';
