@@ -1,6 +1,6 @@
 /**
  * Options and environment of Node for programs that run for months, to keep them small. The launcher and
- * `holdfast dev` start nodes with them. docs/understand/performance.md has the figures.
+ * `holdfast dev` start nodes with them.
  *
  * Most other flags of V8 void Node's own code cache, and each thread then compiles Node's modules at its start.
  */
