@@ -188,7 +188,10 @@ async function checkSpares(report: Report, metrics: readonly string[]): Promise<
     fetchCounts(metrics.map((url) => new URL('/shares', url).href)),
   );
   if (counts === undefined) return;
-  if (counts.spares === undefined) spareDuty(report, 'SITE', 'none');
+  // Such a count leaves out the spares that it cannot vouch for.
+  if (2 * counts.silent.length >= counts.nodes)
+    report.add('warning', 'spares', 'too few nodes answer to count their shares', 'Start the other nodes.');
+  else if (counts.spares === undefined) spareDuty(report, 'SITE', 'none');
   for (const { name, hasSpare, lacking } of counts.spares ?? [])
     spareDuty(report, name, hasSpare ? lacking || 'current' : 'none');
   report.duties.push(...(await snapshotDuties(metrics)));
