@@ -251,6 +251,10 @@ it('a resynchronisation passes over a slot only if it would neither fetch, commi
   expect(passed).toBeGreaterThan(100);
   const state = { counters: counted({ tried: 2, cleared: 2 }), record: whole };
   const entry = { slot, voted: 1, active: 1, tried: 2, skipped: 0 };
+  const { standing = expect.fail('nothing is active') } = whole;
+  const damaged = { ...standing, activation: { ...standing.activation, bytes: element(0) } };
+  const record = { ...whole, standing: damaged };
+  expect(isAtTarget({ ...state, record }, { ...entry, supported: entry }, 0)).toBe(false);
   // Only statuses could support this one, and the record would keep them.
   const supports = [entry, { ...entry, tried: 0 }];
   expect(supports.map((supported) => isAtTarget(state, { ...entry, supported }, 0))).toEqual([true, false]);

@@ -10,7 +10,7 @@ import type { Id } from '../../base/bytes.ts';
 import { assert } from '../../base/errors.ts';
 import type { Fleet } from '../../fleet/fleet.ts';
 import { decodeMessage } from '../../statements/message.ts';
-import type { Signed } from '../../statements/signed.ts';
+import { type Signed, tryVerify } from '../../statements/signed.ts';
 import { maxFaulty } from '../certificate.ts';
 import {
   afterActivation,
@@ -161,7 +161,8 @@ export function isAtTarget(
   target: Target,
   readmitted: number,
 ): boolean {
-  const stored = record?.standing && decodeMessage('unlock/activate', record.standing.activation.bytes);
+  const activation = record?.standing?.activation;
+  const stored = activation && tryVerify(() => decodeMessage('unlock/activate', activation.bytes));
   return (
     readmitted === 0 &&
     stored?.generation === counters.active &&
