@@ -22,6 +22,17 @@ const FROM_PACKAGES = {
 const CHUNK = /^chunk-.*\.js$/;
 
 /**
+ * age-encryption, with X25519 from @noble/curves, which the page has anyway. WebKitGTK's WebCrypto refuses a
+ * secret key whose first byte is zero (WebKit bug 307095), and the package falls back only if X25519 is missing.
+ * It does not export its switch, so this names its files.
+ */
+const AGE_WITHOUT_WEBCRYPTO = `
+  import { forceWebCryptoOff } from './node_modules/age-encryption/dist/x25519.js';
+  export * from './node_modules/age-encryption/dist/index.js';
+  forceWebCryptoOff(true);
+`;
+
+/**
  * @param project the folder with `src` and its packages
  * @param out may be served meanwhile: each file is replaced whole, and old ones go last
  */
@@ -29,9 +40,11 @@ export function buildVaultPage(project: string, out: string): void {
   withLinked(project, (linked) => build(linked, resolvePath(out)));
 }
 
+/** @param project a temporary copy */
 function build(project: string, out: string): void {
   const room = join(project, 'src/backup/web');
   mkdirSync(out, { recursive: true });
+  writeFileSync(join(project, 'age.js'), AGE_WITHOUT_WEBCRYPTO);
   const { outputFiles } = buildSync({
     write: false,
     absWorkingDir: project,
@@ -42,6 +55,7 @@ function build(project: string, out: string): void {
     },
     outdir: out,
     bundle: true,
+    alias: { 'age-encryption': './age.js' },
     // The word lists for checking passcodes are large, so they load on demand.
     splitting: true,
     chunkNames: 'chunk-[hash]',

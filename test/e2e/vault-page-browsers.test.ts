@@ -55,6 +55,12 @@ interface Memory {
 /** Runs in the page. Makes the first move that is possible. @returns the title, and all that is shown */
 function look(moves: readonly Move[]): readonly [string, string] {
   const page = window as { memory?: Memory };
+  // WebKitGTK's WebCrypto refuses an X25519 key whose first byte is zero. So every key of this page has one.
+  crypto.getRandomValues = (array) => {
+    Crypto.prototype.getRandomValues.call(crypto, array);
+    if (array instanceof Uint8Array && array.length === 32) array[0] = 0;
+    return array;
+  };
   page.memory ??= { pressedMs: {}, groups: [] };
   const { memory } = page;
   // A download would open a dialog, which no driver can answer.
@@ -145,6 +151,9 @@ it.each([
       },
     );
     expect(readFileSync(join(to, 'photo.jpg')).equals(photo)).toBe(true);
+    expect(await terminal.json(['key', '--digits'], { passcode: PIN })).toMatchObject({
+      key64: expect.stringMatching(/^00/),
+    });
 
     await browser.evaluate('[localStorage.clear(), sessionStorage.clear()]');
     await browser.goto(`${url}/?again`);
