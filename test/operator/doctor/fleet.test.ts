@@ -105,3 +105,11 @@ test('the probes of our Kubernetes manifest need no HSM, and one that does is na
   writeFileSync(file, readFileSync(ours, 'utf8').replace('/health, port: metrics', '/health, scheme: HTTPS'));
   expect(errorsIn(await examine(file, options))).toEqual([expect.stringMatching(/HSM restarts node/)]);
 });
+
+test('while most nodes are down, it says that spares cannot be counted, and not that there are none', async () => {
+  for (const node of [2, 3]) await fleet.stop(node);
+  const profile = join(fleet.folder, 'profile.json');
+  const { out } = await holdfast('doctor', profile, '--metrics', `node-1=${nodes[0].metrics}`);
+  expect(out).toMatch(/^warning +spares +too few nodes answer/m);
+  expect(out).not.toContain('spare of');
+});
