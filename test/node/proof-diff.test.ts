@@ -10,6 +10,7 @@ import { registrationOf } from '../../src/protocol/quorum/proofs.ts';
 import type { Confirmed, Proof } from '../../src/protocol/quorum/record.ts';
 import { dropShares } from '../../src/protocol/registration/registration.ts';
 import { RECOVERY_CODE } from '../../src/protocol/registration/slot.ts';
+import { decodeMessage, encodeMessage } from '../../src/protocol/statements/message.ts';
 import { accepted, Bench } from '../protocol/quorum/bench.ts';
 import type { Deal } from '../simulation/cryptography.ts';
 import { anySigned } from './server/store/records.ts';
@@ -73,6 +74,40 @@ describe('a node treats as news', () => {
     expect(newParts({}, { standing })).toEqual({ standing });
     expect(newParts({ standing: bare }, { standing })).toEqual({ standing });
     expect(newParts({ standing }, { standing: bare })).toBeUndefined();
+  });
+
+  it('a share that it lacks, also from a sender that has no more shares than it', () => {
+    const { standing = expect.fail('nothing stands') } = known;
+    const only = (position: number) => ({
+      standing: { ...standing, registration: dropShares(deal.registration, bench.fleet, position).bytes },
+    });
+    expect(newParts(only(1), only(0))).toEqual(only(0));
+  });
+
+  it('the lock of a later registration, if it knows the lock of an earlier one', () => {
+    const [a, b] = bench.members;
+    const lockOf = (of: Deal, attempts: readonly number[]) => {
+      for (const attempt of attempts) bench.guess(of, attempt, element(attempt), [a, b]);
+      return [a, b].map((one) => accepted(one.handle({ op: 'lock', place: of.registration.core.place }, 2)));
+    };
+    const earlier = { ...known, lock: lockOf(deal, [2, 3]) };
+    const next = bench.deal(2);
+    const standing = bench.activateEverywhere(next, bench.replacing(next, deal));
+    expect(newParts(earlier, { standing, lock: lockOf(next, [1, 2, 3]) })).toHaveProperty('lock');
+  });
+
+  it('a lock after a later success, if it knows a lock of the same registration', () => {
+    const [a, b] = bench.members;
+    for (const attempt of [2, 3]) bench.guess(deal, attempt, element(attempt), [a, b]);
+    const lock = [a, b].map((one) =>
+      accepted(one.handle({ op: 'lock', place: deal.registration.core.place }, 2)),
+    );
+    const later = lock.map((vote) => {
+      const stated = decodeMessage('node/lock-statement', vote.bytes);
+      return { ...vote, bytes: encodeMessage('node/lock-statement', { ...stated, cleared: 3, tried: 6 }) };
+    });
+    expect(newParts({ lock }, { lock: later })).toEqual({ lock: later });
+    for (const had of [lock, later]) expect(newParts({ lock: had }, { lock })).toBeUndefined();
   });
 
   it('a later guess, and the first guess at a later registration', () => {

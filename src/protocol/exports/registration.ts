@@ -27,6 +27,7 @@ export {
 export {
   coreOf,
   dropShares,
+  hasNewShares,
   isFromRotation,
   parseRegistration,
   type Registration,

@@ -27,7 +27,7 @@
  * or src/client/attachments encrypt. In a tombstone it is empty, or the 32-byte id of the fleet to which
  * the key moved. This tells the operator of the old fleet how many people are left.
  */
-import { concatBytes, type Id, idToBytes } from '../base/bytes.ts';
+import { concatBytes, equalBytes, type Id, idToBytes } from '../base/bytes.ts';
 import { fail } from '../base/errors.ts';
 import { type Fleet, type FleetNode, SEALING_SUITES } from '../fleet/fleet.ts';
 import {
@@ -264,10 +264,27 @@ export function coreOf(registration: Registration): Uint8Array {
   return from.take(u16.read(from));
 }
 
-/** Adds the sealed shares that only `other`, a registration with the same digest, has. */
-export function addShares(registration: Registration, other: Registration): Uint8Array {
+/**
+ * Adds the sealed shares that only `other`, a registration with the same digest, has.
+ * @returns `registration` itself if there are none
+ */
+export function addShares(registration: Registration, other: Registration, fleet: Fleet): Registration {
   const shares = registration.shares.map((s, i) => ('hash' in s ? (other.shares[i] ?? s) : s));
-  return encodeRegistration(coreOf(registration), shares);
+  const encoded = encodeRegistration(coreOf(registration), shares);
+  return encoded.length === registration.bytes.length ? registration : parseRegistration(encoded, fleet);
+}
+
+/** Tells whether one encoded registration has a sealed share that another lacks. @throws `malformed` */
+export function hasNewShares(received: Uint8Array, known: Uint8Array): boolean {
+  if (equalBytes(received, known)) return false;
+  const isKnown = sealedPositions(known);
+  return sealedPositions(received).some((isSealed, i) => isSealed && !isKnown[i]);
+}
+
+function sealedPositions(encoded: Uint8Array): readonly boolean[] {
+  const from = new Reader(encoded);
+  const { publicShares } = decodeCore(from.take(u16.read(from)));
+  return publicShares.map(() => !('hash' in share.read(from)));
 }
 
 /** Reduces all shares but one to their hashes, or all shares without `keep`. The digest stays the same. */

@@ -190,3 +190,13 @@ it.for(['another site', 'a later token'])('a copy by %s keeps out none that a su
   const known = by === 'another site' ? copyBy(c) : copyBy(b, 1);
   expect(merged([known], copyBy(b))).toEqual([known, copyBy(b)]);
 });
+
+it('an erased record takes no copy, and saves nothing', () => {
+  const standing = bench.activateEverywhere(deal);
+  const { slot } = deal.registration;
+  const registration = dropShares(deal.registration, bench.fleet).bytes;
+  const record = a.records.get(slot) ?? expect.fail('no record');
+  a.records.set(slot, { ...record, standing: { ...standing, registration }, erased: true });
+  accepted(a.handle({ op: 'activate', standing, copies: [copyBy(b)] }));
+  expect([a.records.get(slot)?.copies, a.changed]).toEqual([undefined, false]);
+});

@@ -1,6 +1,7 @@
 /** What a member does if its store shows another past than its token: it believes the token. */
 import fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
+import { completedProof, newParts } from '../../../src/node/core/member/proof-diff.ts';
 import {
   type Counters,
   mayAnswer,
@@ -11,11 +12,12 @@ import {
 import { activeRegistrationFor } from '../../../src/protocol/quorum/member/active-registration.ts';
 import { countedHistory } from '../../../src/protocol/quorum/member/history.ts';
 import { isBehindToken } from '../../../src/protocol/quorum/member/lost-record.ts';
+import { registrationOf } from '../../../src/protocol/quorum/proofs.ts';
 import type { SlotRecord } from '../../../src/protocol/quorum/record.ts';
 import { isRefusal } from '../../../src/protocol/quorum/requests.ts';
 import { resyncSlot } from '../../../src/protocol/quorum/resync/list-merge.ts';
 import { isAtTarget, lacksProof } from '../../../src/protocol/quorum/resync/merge.ts';
-import { dropShares } from '../../../src/protocol/registration/registration.ts';
+import { coreOf, dropShares, encodeRegistration } from '../../../src/protocol/registration/registration.ts';
 import { RECOVERY_CODE } from '../../../src/protocol/registration/slot.ts';
 import { decodeMessage } from '../../../src/protocol/statements/message.ts';
 import { codeOf } from '../../refusal.ts';
@@ -35,6 +37,11 @@ beforeEach(() => {
 });
 
 const recordOf = (member: BenchMember, of = deal) => member.records.get(of.registration.slot) as SlotRecord;
+/** Which sealed shares the member's record has. */
+const sharesAt = (member: BenchMember) =>
+  registrationOf(recordOf(member).standing ?? expect.fail('nothing is active'), bench.fleet).shares.map(
+    (share) => !('hash' in share),
+  );
 const counted = (changed: Partial<Counters>): Counters => ({
   ...NEW_COUNTERS,
   voted: 1,
@@ -277,3 +284,64 @@ it.each([false, true])(
     }
   },
 );
+
+it('a record that gets its own share back keeps the shares of others', () => {
+  const { standing = expect.fail('nothing is active') } = recordOf(a);
+  const only = (position: number) => ({
+    ...standing,
+    registration: dropShares(deal.registration, bench.fleet, position).bytes,
+  });
+  a.records.delete(deal.registration.slot);
+  for (const position of [1, 2, 0]) a.learn({ standing: only(position) });
+  expect(sharesAt(a)).toEqual([true, true, true]);
+});
+
+it('an activation that was cut short before its acknowledgement loses no share to a sender without any', () => {
+  const { activationAck: _, ...record } = recordOf(a);
+  const { standing = expect.fail('nothing is active') } = record;
+  a.records.set(deal.registration.slot, record);
+  const registration = dropShares(deal.registration, bench.fleet).bytes;
+  a.handle({ op: 'activate', standing: { ...standing, registration } });
+  expect(sharesAt(a)).toEqual([true, true, true]);
+});
+
+it('an erased record without an acknowledgement takes no share', () => {
+  const { activationAck: _, ...record } = recordOf(a);
+  const { standing = expect.fail('nothing is active') } = record;
+  const registration = dropShares(deal.registration, bench.fleet).bytes;
+  a.records.set(deal.registration.slot, { ...record, standing: { ...standing, registration }, erased: true });
+  a.learn({ standing });
+  expect(sharesAt(a)).toEqual([false, false, false]);
+});
+
+it('a record ends with exactly the shares that any sender had, in any order and with any interruptions', () => {
+  const { standing = expect.fail('nothing is active') } = recordOf(a);
+  const { slot, shares } = deal.registration;
+  const hashes = dropShares(deal.registration, bench.fleet).shares;
+  const sender = fc.record({
+    has: fc.array(fc.boolean(), { minLength: 3, maxLength: 3 }),
+    isFeed: fc.boolean(),
+    isCutShort: fc.boolean(),
+  });
+  fc.assert(
+    fc.property(fc.array(sender, { minLength: 1, maxLength: 6 }), (senders) => {
+      const counters = a.counters.get(slot);
+      a.records.delete(slot);
+      let expected = [false, false, false];
+      for (const { has, isFeed, isCutShort } of senders) {
+        const some = shares.map((share, i) => (has[i] ? share : hashes[i]!));
+        const sent = {
+          standing: { ...standing, registration: encodeRegistration(coreOf(deal.registration), some) },
+        };
+        if (isFeed) a.learn(newParts(completedProof(a.records.get(slot)), sent) ?? {});
+        else accepted(a.handle({ op: 'activate', ...sent }));
+        expected = expected.map((had, i) => had || has[i]!);
+        expect(sharesAt(a)).toEqual(expected);
+        const { activationAck, ...record } = recordOf(a);
+        expect(decodeMessage('node/activation-ack', activationAck!.bytes).opened).toBe(expected[0]);
+        if (isCutShort) a.records.set(slot, record);
+      }
+      expect(a.counters.get(slot)).toEqual(counters);
+    }),
+  );
+});

@@ -5,7 +5,8 @@
  */
 import { equalBytes, type Id } from '#protocol/base';
 import type { Cancelled, Confirmed, Proof, ProvenRegistration, SlotRecord } from '#protocol/member';
-import { decodeMessage, type Signed } from '#protocol/statements';
+import { hasNewShares } from '#protocol/registration';
+import { decodeMessage, type Signed, tryVerify } from '#protocol/statements';
 import { selectCopies } from '#protocol/votes';
 import { attemptOf, confirmedOf, type Numbered } from '../store/summary.ts';
 
@@ -19,7 +20,7 @@ export function newParts(known: Proof, received: Proof): Proof | undefined {
       !coversConfirmation(known.confirmation, received.confirmation) && {
         confirmation: received.confirmation,
       }),
-    ...(received.lock && known.lock === undefined && { lock: received.lock }),
+    ...(received.lock && !covers(lockOf(known.lock), lockOf(received.lock)) && { lock: received.lock }),
     ...newCancels(known.cancels ?? [], received.cancels ?? []),
   };
   return Object.keys(parts).length === 0 ? undefined : parts;
@@ -46,16 +47,22 @@ function newStanding(known: Proof, { standing, copies }: Proof): Pick<Proof, 'st
     : {};
 }
 
-/**
- * The activation names slot, generation and digest, and there is one for each. A longer registration has
- * shares that the known one lacks.
- */
+/** The activation names slot, generation and digest, and there is one for each. */
 function sameStanding(known: ProvenRegistration | undefined, received: ProvenRegistration): boolean {
   return (
     known !== undefined &&
     equalBytes(known.activation.bytes, received.activation.bytes) &&
-    known.registration.length >= received.registration.length
+    !hasNewShares(received.registration, known.registration)
   );
+}
+
+/**
+ * Locks of one generation are in the order of the last success before them. A damaged one counts as none, so
+ * that it keeps nothing else from being learnt.
+ */
+function lockOf([vote]: readonly Signed[] = []): Numbered | undefined {
+  const stated = vote && tryVerify(() => decodeMessage('node/lock-statement', vote.bytes));
+  return stated && { generation: stated.generation, attempt: stated.cleared };
 }
 
 /** Whether `known` is at least as new as `received`. */

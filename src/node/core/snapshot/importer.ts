@@ -112,7 +112,7 @@ export class SnapshotImporter {
     const slotOf = (standing: ProvenRegistration): Id => registrationOf(standing, fleet).slot;
     try {
       const known = proof.standing && (await this.#driver.load(slotOf(proof.standing)));
-      // A known lock may be that of an earlier generation.
+      // The token must count the guesses of a lock, also if the record has that lock already.
       const unknown = proof.lock ? proof : newParts(completedProof(known), proof);
       if (unknown) await this.#driver.run(slotsOf(unknown, slotOf), (member) => importProof(member, unknown));
     } catch (error) {

@@ -4,6 +4,7 @@
  * carries its proof in both cases.
  */
 
+import { equalBytes } from '../../base/bytes.ts';
 import { addShares, type Registration } from '../../registration/registration.ts';
 import { decodeMessage } from '../../statements/message.ts';
 import type { Signed } from '../../statements/signed.ts';
@@ -61,23 +62,27 @@ export function* activate(
   const known = stored?.digest === digest ? record : undefined;
   // No copy outlives the erasure of the shares.
   const copies = known?.erased ? undefined : mergeCopies(member, registration, known?.copies, received);
-  const active = { standing: proven, ...(copies && { copies }) };
-  if (storedAck !== undefined && known?.standing !== undefined && stored !== undefined) {
-    // Members that heal need all sealed shares, and a copy needs its own. (Attack: a coordinator or a feed
-    // leaves out those of the others, and the sender's is the only whole record in the end.)
-    const whole = known.erased ? stored.bytes : addShares(stored, registration);
-    const isUnchanged = whole.length === stored.bytes.length;
-    if (isUnchanged && copies === known.copies) return storedAck;
-    // The same object need not be parsed and encoded again.
-    active.standing = isUnchanged ? known.standing : { ...known.standing, registration: whole };
+  // A sender can only add sealed shares: members that heal need all, and a copy needs its own. (Attack: a
+  // coordinator or a feed leaves out some, and the sender's is the only whole record in the end.)
+  let merged = registration;
+  if (known && stored) merged = known.erased ? stored : addShares(stored, registration, member.fleet);
+  const standing = withRegistration((storedAck && known?.standing) ?? proven, merged);
+  const active = { standing, ...(copies && { copies }) };
+  if (storedAck !== undefined && known !== undefined) {
+    if (merged === stored && copies === known.copies) return storedAck;
     // A successor may have waited for just this copy.
     if (decodeMessage('node/activation-ack', storedAck.bytes).opened) {
       yield* perform('save', { slot, record: { ...known, ...active } });
       return storedAck;
     }
   }
-  if (generation === counters.active) return yield* completeRecord(member, state, active, registration);
-  return yield* supersede(member, state, active, registration);
+  if (generation === counters.active) return yield* completeRecord(member, state, active, merged);
+  return yield* supersede(member, state, active, merged);
+}
+
+/** Returns the same object if it can, which need not be parsed and encoded again. */
+function withRegistration(standing: ProvenRegistration, { bytes }: Registration): ProvenRegistration {
+  return equalBytes(standing.registration, bytes) ? standing : { ...standing, registration: bytes };
 }
 
 /** The parts of a record that come and go with its registration. */
