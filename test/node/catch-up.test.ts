@@ -307,3 +307,29 @@ test.each([
   await turn();
   expect([await store.cursor(peer), behind()]).toEqual([0, 3]);
 });
+
+// A token without room for a slot has never voted on it, and waiting would keep the node out for good.
+test.each([
+  ['token-unsuitable', true, 1],
+  ['token-unsuitable', false, 0],
+  ['token-full', true, 0],
+] as const)(
+  'after %s for one change, while healing: %s, %i changes are left',
+  async (code, isHealing, left) => {
+    const feed = (after: number) => ({ changes: changesFrom(after, 3 - after), next: 3, head: 3 });
+    const { turn, behind } = reading(feed, (slot) => (slot === slotOf(2) ? code : undefined), {
+      isUrgent: () => isHealing,
+    });
+    await turn();
+    expect(behind()).toBe(left);
+  },
+);
+
+test('a node sets aside only so many slots, and then repeats the page', async () => {
+  const endless = (after: number) => ({ changes: changesFrom(after, 100), next: after + 100, head: 1e9 });
+  const { turn } = reading(endless, () => 'alarm');
+  await turn();
+  await turn();
+  await expect(turn()).rejects.toMatchObject({ code: 'overloaded' });
+  expect(await store.cursor(peer)).toBe(0);
+});
