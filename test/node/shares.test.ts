@@ -2,12 +2,14 @@
 import { randomBytes } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { Registry } from 'prom-client';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { Holding } from '../../src/node/core/member/ports.ts';
+import { meterDurability } from '../../src/node/server/durability.ts';
 import { countShares, type InventoryOf } from '../../src/node/server/share-counts.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import { TestFleet } from './fleet.ts';
-import { Person } from './person.ts';
+import { Person, POLICY } from './person.ts';
 
 const idOf = (n: number) => n.toString(16).padStart(64, '0') as Id;
 
@@ -144,6 +146,45 @@ test('a spare lacks nothing only if another node has a copy of the generation in
     }
 });
 
+test('the metrics call no spare current that the last count could not vouch for', async () => {
+  const sites = [0, 1, 2].map((node) => ({ node: idOf(node), incarnation: 0, hasSpare: true }));
+  const copied: Holding[] = [{ slot: idOf(9), generation: 1, share: 'held', copies: [1, 1, 1] }];
+  let answering = [0, 1, 2];
+  const inventories = () => [0, 1, 2].map((node) => member(node, copied, answering.includes(node) ? 9 : 0));
+  const shares = () => countShares(FLEET, inventories(), undefined, sites);
+  const registry = new Registry();
+  const { count } = meterDurability(registry, { shares, spares: undefined }, (node) => node.slice(-1));
+  const current = 'holdfast_spare_lacking_shares{node="0"} 0';
+  await count();
+  expect(await registry.metrics()).toContain(current);
+  answering = [2];
+  expect((await count()).spares?.map(({ name }) => name)).toEqual(['2']);
+  expect(await registry.metrics()).not.toContain(current);
+});
+
+test('a spare needs no copy of a share that its site cannot get back', async () => {
+  const sites = [{ node: idOf(0), incarnation: 0, hasSpare: true }];
+  const held: Holding = { slot: idOf(9), generation: 1, share: 'held' };
+  const unopened: Holding = { ...held, share: 'missing' };
+  const behind: Holding = { ...unopened, copies: [] };
+  const lackingWith = async (...holdings: Holding[]) => {
+    const members = holdings.map((holding, node) => member(node, [holding]));
+    return (await countShares(FLEET, members, undefined, sites)).spares?.[0]?.lacking;
+  };
+  expect(await lackingWith(unopened, held, held)).toBe(0);
+  expect(await lackingWith(behind, behind, behind)).toBe(0);
+  expect(await lackingWith(behind, behind, held)).toBe(1);
+});
+
+test('a spare needs no copy of a deletion that only one node has learnt', async () => {
+  const sites = [0, 1, 2].map((node) => ({ node: idOf(node), incarnation: 0, hasSpare: true }));
+  const copied: Holding = { slot: idOf(9), generation: 1, share: 'held', copies: [1, 1, 1] };
+  const deleted: Holding = { slot: idOf(9), generation: 2, share: 'deleted' };
+  const members = [copied, copied, deleted].map((holding, node) => member(node, [holding]));
+  const { spares } = await countShares(FLEET, members, undefined, sites);
+  expect(spares?.map(({ lacking }) => lacking)).toEqual([0, 0, 0]);
+});
+
 describe('the inventories of three nodes', () => {
   let fleet: TestFleet;
   beforeAll(async () => {
@@ -171,6 +212,40 @@ describe('the inventories of three nodes', () => {
     if (got.kind !== 'opened') return expect.fail(got.kind);
     await bob.remove(got);
     expect(await fleet.service(1).shares()).toMatchObject({ slots: [0, 0, 0, 1], deleted: 1 });
+  });
+
+  test('show that a spare lacks a share without a copy, also if the record of its site is behind', async () => {
+    const secret = new Uint8Array(32).fill(2);
+    const ida = await Person.of(fleet, 'ida');
+    const nodes = [0, 1, 2];
+    const sites = nodes.map((node) => ({ node: fleet.idOf(node), incarnation: 0, hasSpare: true }));
+    const inventoryOf = async (node: number) =>
+      (await fleet.service(node).member.inventory(undefined, 100)).holdings.filter(
+        ({ slot }) => slot === ida.slot,
+      );
+    const allHold = (generation: number) =>
+      vi.waitFor(async () => {
+        for (const node of nodes)
+          expect(await inventoryOf(node)).toMatchObject([{ generation, share: 'held' }]);
+      }, 20_000);
+    const lacking = async () => {
+      const inventories = sites.map(({ node }, i) => ({
+        node,
+        page: async () => ({ holdings: await inventoryOf(i) }),
+      }));
+      return (await countShares(fleet.fleet, inventories, undefined, sites)).spares?.[0]?.lacking;
+    };
+    await ida.deposit('135790', secret);
+    await allHold(1);
+    const older = (await fleet.store(0).load(ida.slot)) ?? expect.fail('no record');
+    const got = await ida.recover('135790');
+    await ida.deposit('246801', secret, POLICY, got.kind === 'opened' ? got : expect.fail(got.kind));
+    await allHold(2);
+    expect(await lacking()).toBe(1);
+    fleet.cut(0);
+    onTestFinished(() => fleet.join(0));
+    await fleet.store(0).save(ida.slot, older);
+    expect(await lacking(), 'with the older record').toBe(1);
   });
 
   test('count a locked and erased slot separately', async () => {

@@ -49,6 +49,9 @@ export function meterDurability(
     const counts = await vault.shares();
     dueMs = performance.now() + Math.max(PAUSE_MIN_MS, PAUSE_FACTOR * (performance.now() - startMs));
     const spares = counts.spares?.map((spare) => ({ ...spare, name: nameOf(spare.node) }));
+    // A count leaves out the spares that it cannot vouch for.
+    hasSpare.reset();
+    lacking.reset();
     // In a fleet without spares nothing would renew the values.
     if (spares === undefined) return counts;
     for (const [shares, slots] of counts.slots.entries()) keys.set({ shares }, slots);

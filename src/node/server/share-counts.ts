@@ -68,12 +68,19 @@ function countLacking(
   generations: Generations,
 ): void {
   for (const [position, spare] of spares.entries()) {
-    const isGone = ({ node, share }: HoldingOf) => node === spare.node && share !== 'held';
     const isCopied = ({ node, copies }: HoldingOf) =>
       node !== spare.node && copies?.[position] === spare.incarnation + 1;
-    if (generations.some((holdings) => !holdings.some(isCopied) && !holdings.some(isGone)))
+    if (generations.some((holdings) => !holdings.some(isCopied) && !isGone(spare.node, holdings)))
       spare.lacking += 1;
   }
+}
+
+/** A site whose record is behind its token gets its share back from any node that has the record. */
+function isGone(site: Id, holdings: readonly HoldingOf[]): boolean {
+  const own = holdings.find(({ node }) => node === site);
+  if (own === undefined || own.share === 'held') return false;
+  const isBehind = own.copies?.length === 0;
+  return !isBehind || !holdings.some(({ share }) => share === 'held');
 }
 
 type Counts = Pick<ShareCounts, 'slots' | 'erased' | 'deleted' | 'moved'>;

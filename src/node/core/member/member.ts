@@ -265,7 +265,7 @@ function holdingOf(
 ): Holding | undefined {
   try {
     if (isBehindToken(counters, record, record.standing && registrationOf(record.standing, fleet)))
-      return { slot, generation: counters.active, share: 'missing' };
+      return { slot, generation: counters.active, share: 'missing', copies: [] };
     return record.standing && readHolding(slot, record, record.standing, fleet, self);
   } catch (error) {
     if (error instanceof HoldfastError) return undefined;

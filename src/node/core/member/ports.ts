@@ -36,7 +36,10 @@ export interface Holding {
    * another fleet: there is no share any more.
    */
   readonly share: 'held' | 'missing' | 'erased' | 'deleted' | 'moved';
-  /** For each node, the latest incarnation for which this member has its share with a copy; 0 for none. */
+  /**
+   * For each node, the latest incarnation for which this member has its share with a copy; 0 for none. Empty
+   * if the record is behind the token, and so says nothing.
+   */
   readonly copies?: readonly number[];
 }
 
