@@ -7,7 +7,14 @@ import { existsSync, readFileSync } from 'node:fs';
 import { writeAtomically } from '#platform/system';
 import { fail, HoldfastError, type Secret } from '#protocol/base';
 
-const CKR_PIN_INCORRECT = '0xa0';
+/** CKR_PIN_EXPIRED, CKR_PIN_LOCKED and CKR_USER_PIN_NOT_INITIALIZED: the same PIN may work after a repair. */
+const NOT_WRONG: readonly unknown[] = ['0xa3', '0xa4', '0x102'];
+
+const isWrongPin = (error: unknown): boolean =>
+  error instanceof HoldfastError &&
+  error.code === 'pin-refused' &&
+  error.evidence['call'] === 'C_Login' &&
+  !NOT_WRONG.includes(error.evidence['returned']);
 
 /** Runs `logIn`, unless this token has refused this PIN before. @throws `pin-refused` */
 export async function unlessRefused<T extends { readonly died: Promise<unknown> }>(
@@ -24,7 +31,7 @@ export async function unlessRefused<T extends { readonly died: Promise<unknown> 
       `the token refused this PIN before, and nothing was tried: if it is right now, remove ${file}`,
     );
   const remember = (error: unknown): void => {
-    if (!(error instanceof HoldfastError && error.evidence['returned'] === CKR_PIN_INCORRECT)) return;
+    if (!isWrongPin(error)) return;
     try {
       writeAtomically(file, `${[...lines, lineFor(randomBytes(16).toString('hex'))].join('\n')}\n`);
     } catch {

@@ -72,6 +72,8 @@ export function isUnknown(error: unknown): boolean {
   return error instanceof HsmError && !STANDARD.has(error.returned);
 }
 
+export const namesPin = ({ returned }: HsmError): boolean => PIN_REFUSED.has(returned);
+
 /** Whether the session that returned this error may be unusable now. */
 export function isGone(error: unknown): boolean {
   return isUnknown(error) || (error instanceof HsmError && GONE.has(error.returned));
@@ -88,7 +90,7 @@ export function answerOf({ call, returned }: HsmError): Evidence {
  */
 export function asRefusal(error: unknown): unknown {
   if (!(error instanceof HsmError)) return error;
-  if (PIN_REFUSED.has(error.returned)) {
+  if (namesPin(error)) {
     const why = error.returned === P11.CKR_PIN_EXPIRED ? " as expired: change it with the vendor's tool" : '';
     return new HoldfastError('pin-refused', `the token refused its PIN${why}`, answerOf(error), error);
   }

@@ -2,6 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { unlessRefused } from '../../../../src/hsm/pin/refused-pins.ts';
 import { lookAtToken } from '../../../../src/hsm/pkcs11/thread.ts';
 import { openToken, type Token, type TokenConfig } from '../../../../src/hsm/pkcs11/token.ts';
 import { createNodeKeys } from '../../../../src/hsm/provisioning/creation.ts';
@@ -14,6 +15,7 @@ import { slot, voted } from '../../counters/small.ts';
 import { makeSoftHsm, PIN } from '../softhsm.ts';
 import { Shim, SILENCE } from './shim.ts';
 
+const CKR_FUNCTION_FAILED = 0x6;
 const CKR_PIN_INCORRECT = 0xa0;
 const CKR_OF_A_VENDOR = 0x8000_0384;
 const hsm = makeSoftHsm(['node']);
@@ -101,6 +103,48 @@ it("a vendor's own code is a refused PIN only if the token has counted a wrong o
     code: 'pin-refused',
     evidence: { call: 'C_Login' },
   });
+});
+
+it("no later start tries a PIN that a vendor's own code refused", async () => {
+  await (await open()).token.close();
+  const wrong = { label: 'node', pin: new Secret('000000') };
+  const start = () =>
+    unlessRefused(join(hsm.folder, 'refused-pins'), wrong, async () => (await open(wrong)).token);
+  shim.set({ function: 'C_Login', action: 'answer-after', value: CKR_OF_A_VENDOR });
+  await expect(start()).rejects.toMatchObject({ code: 'pin-refused' });
+  await expect(start()).rejects.toEqual(refused('pin-refused', /refused this PIN before/));
+});
+
+it('a login that the token counted as wrong is not repeated after a general error code', async () => {
+  await (await open()).token.close();
+  // A second login would get CKR_PIN_INCORRECT.
+  shim.set({ function: 'C_Login', action: 'answer-after', value: CKR_FUNCTION_FAILED, times: 1 });
+  await expect(open({ pin: new Secret('000000') })).rejects.toMatchObject({
+    code: 'pin-refused',
+    evidence: { returned: '0x6' },
+  });
+});
+
+it("a vendor's own code is no refused PIN because of an earlier wrong one", async () => {
+  await expect(open({ pin: new Secret('000000') })).rejects.toMatchObject({ code: 'pin-refused' });
+  shim.set({ function: 'C_Login', action: 'answer', value: CKR_OF_A_VENDOR });
+  await expect(open()).rejects.toMatchObject({ code: 'token-unavailable' });
+});
+
+it.each([
+  ['expired', 0xa3],
+  ['locked', 0xa4],
+  ['not set', 0x102],
+])('a PIN that was %s is tried again after the repair', async (_, value) => {
+  const start = () =>
+    unlessRefused(
+      join(hsm.folder, `refused-${value}`),
+      { label: 'node', pin: new Secret(PIN) },
+      async () => (await open()).token,
+    );
+  shim.set({ function: 'C_Login', action: 'answer', value, times: 1 });
+  await expect(start()).rejects.toMatchObject({ code: 'pin-refused' });
+  await expect(start()).resolves.toHaveProperty('counters');
 });
 
 it('a crash right after a refused PIN does not hide the refusal', async () => {
