@@ -90,9 +90,12 @@ export class Acceptor {
 
   /** Waits for half of a handshake's time. Otherwise, in a crowd, every signature would come just too late. */
   #signInTurn(socket: Socket, request: SignatureRequest): Promise<Uint8Array> {
-    const { sign, handshakeLimitMs } = this.#options;
+    const { sign, handshakeLimitMs, clientCertificate } = this.#options;
     const { promise, resolve, reject } = Promise.withResolvers<Uint8Array>();
-    const withdraw = this.#signing.add(networkOf(socket), () => sign(request).then(resolve, reject));
+    const network = networkOf(socket);
+    // Where everybody is served, a finished handshake proves nothing.
+    const isKnown = clientCertificate === 'known' && this.#strangers.isKnown(network);
+    const withdraw = this.#signing.add(network, () => sign(request).then(resolve, reject), isKnown);
     const giveUp = (): void => {
       if (withdraw()) reject(connectionError('overloaded', 'too many handshakes wait for the token'));
     };

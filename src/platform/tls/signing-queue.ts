@@ -10,31 +10,47 @@ export const SIGNING_MAX = 16;
 /** Must not reject. */
 type Task = () => Promise<void>;
 
+/** In the order in which the addresses have their turns. No set is empty. */
+type Waiting = Map<string, Set<Task>>;
+
 export class SigningQueue {
-  /** In the order in which the addresses have their turns. No set is empty. */
-  readonly #waiting = new Map<string, Set<Task>>();
+  readonly #known: Waiting = new Map();
+  readonly #others: Waiting = new Map();
+  #servedLast: Waiting | undefined;
   #running = 0;
 
-  /** @returns a function that withdraws the task, and says whether it was still waiting */
-  add(address: string, task: Task): () => boolean {
-    const tasks = this.#waiting.get(address) ?? new Set();
-    this.#waiting.set(address, tasks.add(task));
+  /**
+   * @param isKnown known addresses have every second turn, however many others wait. They do not have all,
+   *   because a stranger may share such an address.
+   * @returns a function that withdraws the task, and says whether it was still waiting
+   */
+  add(address: string, task: Task, isKnown = false): () => boolean {
+    const waiting = isKnown ? this.#known : this.#others;
+    const tasks = waiting.get(address) ?? new Set();
+    waiting.set(address, tasks.add(task));
     this.#runNext();
     return () => {
       const wasWaiting = tasks.delete(task);
-      if (wasWaiting && tasks.size === 0) this.#waiting.delete(address);
+      if (wasWaiting && tasks.size === 0) waiting.delete(address);
       return wasWaiting;
     };
   }
 
+  #whoseTurn(): Waiting {
+    if (this.#known.size === 0) return this.#others;
+    return this.#servedLast === this.#known && this.#others.size > 0 ? this.#others : this.#known;
+  }
+
   #runNext(): void {
-    const [next] = this.#waiting;
+    const waiting = this.#whoseTurn();
+    const [next] = waiting;
     if (next === undefined || this.#running === SIGNING_MAX) return;
     const [address, tasks] = next;
     const task = tasks.values().next().value as Task;
     tasks.delete(task);
-    this.#waiting.delete(address);
-    if (tasks.size > 0) this.#waiting.set(address, tasks);
+    waiting.delete(address);
+    if (tasks.size > 0) waiting.set(address, tasks);
+    this.#servedLast = waiting;
     this.#running += 1;
     void task().then(() => {
       this.#running -= 1;

@@ -33,10 +33,14 @@ export class Strangers<Connection> {
     this.delete(connection);
   }
 
+  isKnown(network: string): boolean {
+    return this.#known.find(network) === true;
+  }
+
   /** Returns the oldest of the network that has most. Known networks come last. */
   nextToClose(): Connection | undefined {
     const all = [...Map.groupBy(this.#networks, ([, network]) => network)];
-    const unknown = all.filter(([network]) => !this.#known.find(network));
+    const unknown = all.filter(([network]) => !this.isKnown(network));
     const groups = (unknown.length > 0 ? unknown : all).map(([, group]) => group);
     const largest = groups.reduce((most, group) => (group.length > most.length ? group : most), []);
     return largest[0]?.[0];

@@ -52,6 +52,12 @@ async function listen(options: Partial<ListenOptions> = {}) {
   return { token, port, call };
 }
 
+function strangerAt(port: number, localAddress: string): Socket {
+  const socket = connectPlain({ host, port, localAddress }).on('error', () => undefined);
+  onTestFinished(() => void socket.destroy());
+  return socket.resume();
+}
+
 /** @returns `served`, or the code of the error */
 function outcomeOf(socket: Socket): Promise<string | undefined> {
   socket.write('?');
@@ -133,6 +139,20 @@ test('a newcomer waits for at most one signature of each other address', () =>
     ),
   ));
 
+test('known addresses and others take turns, so neither shuts the other out', () =>
+  fc.assert(
+    fc.asyncProperty(fc.nat(100), fc.boolean(), async (crowd, isKnown) => {
+      const [queue, order] = [new SigningQueue(), [] as string[]];
+      const add = (address: string, known: boolean) =>
+        queue.add(address, async () => void order.push(address), known);
+      for (let i = 0; i < crowd; i += 1) add(`crowd ${i}`, !isKnown);
+      add('new', isKnown);
+      await setImmediate();
+      expect(order).toHaveLength(crowd + 1);
+      expect(order.indexOf('new')).toBeLessThanOrEqual(SIGNING_MAX);
+    }),
+  ));
+
 test.each(['TLSv1.2', 'TLSv1.3'] as const)(
   'a listener for known clients serves no others, and resumes sessions without the token: %s',
   async (maxVersion) => {
@@ -191,5 +211,47 @@ test('strangers who fill a listener for known clients close their own handshakes
   });
   await expect.poll(() => crowd.filter(({ closed }) => closed).length, soon).toBe(5);
   token.held[0]?.resolve();
+  expect(await outcome).toBe('served');
+});
+
+test('strangers from many addresses close no handshake from where a peer has connected before', async () => {
+  const { token, port, call } = await listen({ clientCertificate: 'known', connectionsMax: 4 });
+  await outcomeOf(call(known));
+  token.isSlow = true;
+  const outcome = outcomeOf(call(known));
+  await expect.poll(() => token.held.length, soon).toBe(1);
+  const crowd = Array.from({ length: 8 }, (_, i) => strangerAt(port, `127.0.0.${2 + i}`));
+  await expect.poll(() => crowd.filter(({ closed }) => closed).length, soon).toBeGreaterThanOrEqual(5);
+  token.held[0]?.resolve();
+  expect(await outcome).toBe('served');
+});
+
+test('a handshake from where a peer has connected before gets the next signature, whoever waits', async () => {
+  const { token, port, call } = await listen({ clientCertificate: 'known' });
+  const open = call(known);
+  await outcomeOf(open);
+  // The listener's one thread reads what was sent before, while it echoes.
+  const untilRead = async (): Promise<void> => {
+    for (let i = 0; i < 3; i += 1) await outcomeOf(open);
+  };
+  token.isSlow = true;
+  const waiting = 4;
+  for (let i = 0; i < SIGNING_MAX + waiting; i += 1) {
+    const client = new (native().Ssl)(createSecureContext(), 'client', 'none');
+    onTestFinished(() => client.close());
+    client.handshake();
+    await new Promise((sent) => strangerAt(port, `127.0.0.${2 + i}`).write(client.takeOutput()!, sent));
+  }
+  const peer = call(known);
+  const outcome = outcomeOf(peer);
+  await once(peer, 'connect');
+  await untilRead();
+  await expect.poll(() => token.held.length, soon).toBe(SIGNING_MAX);
+  token.held[0]?.resolve();
+  for (let turn = 0; turn <= waiting; turn += 1) {
+    await expect.poll(() => token.held.length, soon).toBe(SIGNING_MAX + turn + 1);
+    if (turn === 0) token.held.at(-1)?.resolve();
+    else token.held.at(-1)?.reject(new Error('too late'));
+  }
   expect(await outcome).toBe('served');
 });
