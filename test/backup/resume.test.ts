@@ -177,3 +177,32 @@ describe.each([
     },
   );
 });
+
+/** Restores with this shell script in the place of `sync`. */
+async function restoreWithSync(script: string, target = path('back')) {
+  const record = await backUp();
+  writeFileSync(path('sync'), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+  vi.stubEnv('PATH', `${root}:${process.env['PATH']}`);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  return restore({ from: storeWith([]), key, record }, target, ignore, { checkpointBytes: 500_000 });
+}
+
+it('a restore notices lost writes whatever the language of the user', async () => {
+  vi.stubEnv('LC_ALL', 'de_DE.UTF-8');
+  const why = 'if [ "$LC_ALL" = C ]; then echo Input/output error; else echo Eingabe-/Ausgabefehler; fi';
+  await expect(restoreWithSync(`${why} >&2; exit 1`)).rejects.toMatchObject({ code: 'path' });
+});
+
+it.each(['Stale file handle', 'Connection timed out', 'Structure needs cleaning'])(
+  'a restore fails if one sync reports "%s"',
+  async (why) => {
+    const once = `[ -e "$0.ran" ] && exit 0; : > "$0.ran"; echo "sync: error syncing '$2': ${why}" >&2; exit 1`;
+    await expect(restoreWithSync(once)).rejects.toMatchObject({ code: 'path' });
+  },
+);
+
+it('a restore that cannot sync succeeds, whatever its folder is called', async () => {
+  mkdirSync(path('no space left on laptop'));
+  const unsupported = `echo "sync: error syncing '$2': Function not implemented" >&2; exit 1`;
+  expect(await restoreWithSync(unsupported, path('no space left on laptop', 'back'))).toEqual([]);
+});

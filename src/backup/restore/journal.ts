@@ -18,7 +18,14 @@ import type { Entry } from '../format/tar/entry.ts';
 const CHECKPOINT_BYTES = 32 << 20;
 
 /** How `sync` says that data did not reach the disk. It also fails where it is missing, or lacks `-f`. */
-const WRITE_FAILURE = /Input\/output error|I\/O error|No space left|quota exceeded/i;
+const WRITE_FAILURE =
+  /Input\/output error|I\/O error|No space left|quota exceeded|Stale .*handle|timed out|needs cleaning|Read-only/i;
+
+function writeFailureIn(stderr: string): string | undefined {
+  // What comes before the cause has the path, which may say anything.
+  const cause = stderr.trim().split(': ').at(-1) ?? '';
+  return WRITE_FAILURE.test(cause) ? cause : undefined;
+}
 
 interface Checkpoint {
   readonly from: number;
@@ -79,7 +86,7 @@ export class RestoreJournal {
     const checkpoint = { from, entries: this.#entries, refused };
     this.#flushing = new Promise((resolve) => {
       execFile('sync', ['-f', this.#path], { env: { ...process.env, LC_ALL: 'C' } }, (error, _, stderr) => {
-        this.#writeFailure = WRITE_FAILURE.exec(stderr)?.[0];
+        this.#writeFailure = writeFailureIn(stderr);
         if (error === null) {
           this.#checkpoint = checkpoint;
           this.#lines.push(JSON.stringify(checkpoint));
