@@ -200,3 +200,10 @@ it('an erased record takes no copy, and saves nothing', () => {
   accepted(a.handle({ op: 'activate', standing, copies: [copyBy(b)] }));
   expect([a.records.get(slot)?.copies, a.changed]).toEqual([undefined, false]);
 });
+
+it("a member that has its share takes a copy from a sender that lacks the member's", () => {
+  const standing = bench.activateEverywhere(deal);
+  const registration = dropShares(deal.registration, bench.fleet, b.position).bytes;
+  a.learn({ standing: { ...standing, registration }, copies: [copyBy(b)] });
+  expect(a.records.get(deal.registration.slot)?.copies).toEqual([copyBy(b)]);
+});

@@ -345,3 +345,11 @@ it('a record ends with exactly the shares that any sender had, in any order and 
     }),
   );
 });
+
+it('a record that takes shares keeps the certificate that it has', () => {
+  const { standing = expect.fail('nothing is active') } = recordOf(a);
+  const registration = dropShares(deal.registration, bench.fleet, 0).bytes;
+  a.records.set(deal.registration.slot, { ...recordOf(a), standing: { ...standing, registration } });
+  a.learn({ standing: { ...standing, votes: standing.votes.toReversed() } });
+  expect(recordOf(a).standing).toEqual(standing);
+});

@@ -60,12 +60,12 @@ export function* activate(
     ? storedStatement(member, 'node/activation-ack', record?.activationAck, { slot, generation, digest })
     : undefined;
   const known = stored?.digest === digest ? record : undefined;
-  // No copy outlives the erasure of the shares.
-  const copies = known?.erased ? undefined : mergeCopies(member, registration, known?.copies, received);
   // A sender can only add sealed shares: members that heal need all, and a copy needs its own. (Attack: a
   // coordinator or a feed leaves out some, and the sender's is the only whole record in the end.)
   let merged = registration;
   if (known && stored) merged = known.erased ? stored : addShares(stored, registration, member.fleet);
+  // No copy outlives the erasure of the shares.
+  const copies = known?.erased ? undefined : mergeCopies(member, merged, known?.copies, received);
   const standing = withRegistration((storedAck && known?.standing) ?? proven, merged);
   const active = { standing, ...(copies && { copies }) };
   if (storedAck !== undefined && known !== undefined) {
