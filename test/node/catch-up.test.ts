@@ -13,6 +13,7 @@ import { openRecords } from '../../src/node/core/store/records.ts';
 import type { Store } from '../../src/node/core/store/store.ts';
 import { systemTimer } from '../../src/node/core/timers.ts';
 import type { MemberAccess } from '../../src/node/server/conversation.ts';
+import { healing } from '../../src/node/server/healing.ts';
 import type { ServerParts } from '../../src/node/server/members.ts';
 import { sqliteTables } from '../../src/node/server/store/sqlite.ts';
 import { type CatchUpOptions, catchUpTask } from '../../src/node/server/tasks/catch-up.ts';
@@ -311,7 +312,7 @@ test.each([
 // A token without room for a slot has never voted on it, and waiting would keep the node out for good.
 test.each([
   ['token-unsuitable', true, 1],
-  ['token-unsuitable', false, 0],
+  ['token-unsuitable', false, 1],
   ['token-full', true, 0],
 ] as const)(
   'after %s for one change, while healing: %s, %i changes are left',
@@ -332,4 +333,17 @@ test('a node sets aside only so many slots, and then repeats the page', async ()
   await turn();
   await expect(turn()).rejects.toMatchObject({ code: 'overloaded' });
   expect(await store.cursor(peer)).toBe(0);
+});
+
+test('healing does not end without a record that damaged counters refused before it began', async () => {
+  const feed = (after: number) => ({ changes: changesFrom(after, 3 - after), next: 3, head: 3 });
+  const teach = (slot: Id) => (slot === slotOf(2) ? 'token-unsuitable' : undefined);
+  await reading(feed, teach).turn();
+  await store.close();
+  const tables = await sqliteTables(folder, true);
+  await healing({ slots: 3, quarantined: false }, tables, true);
+  store = await openRecords(tables, tagOf('token'), () => undefined);
+  const { turn, behind } = reading(feed, teach, { isUrgent: () => true });
+  await turn();
+  expect(behind()).toBe(1);
 });

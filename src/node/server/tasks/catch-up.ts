@@ -118,10 +118,8 @@ export function catchUpTask(
       if (!(error instanceof HoldfastError)) throw error;
       if (TRANSIENT.has(error.code)) return 'busy';
       logRefusal(slot, error);
-      // An error of this program or of its token says nothing about the proof either. Damaged counters stay
-      // damaged, so they hold up only healing, which must not end without that record.
-      const isOwnFault = error.code === 'alarm' || (error.code === 'token-unsuitable' && isUrgent());
-      return isOwnFault ? 'busy' : 'refused';
+      // An error of this program, or damage to its counters, says nothing about the proof either.
+      return error.code === 'alarm' || error.code === 'token-unsuitable' ? 'busy' : 'refused';
     }
   };
 
