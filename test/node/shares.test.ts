@@ -160,6 +160,7 @@ test('the metrics call no spare current that the last count could not vouch for'
   answering = [2];
   expect((await count()).spares?.map(({ name }) => name)).toEqual(['2']);
   expect(await registry.metrics()).not.toContain(current);
+  expect(await registry.metrics()).not.toContain('holdfast_spare{node="0"}');
 });
 
 test('a spare needs no copy of a share that its site cannot get back', async () => {
@@ -257,4 +258,16 @@ describe('the inventories of three nodes', () => {
       20_000,
     );
   });
+});
+
+test.each([
+  ['holds the record without a share of its own', 9],
+  ['does not answer', 0],
+])('a spare of a site that is behind is not current if the third node %s', async (_, pages) => {
+  const sites = [{ node: idOf(0), incarnation: 0, hasSpare: true }];
+  const unopened: Holding = { slot: idOf(9), generation: 1, share: 'missing' };
+  const behind: Holding = { ...unopened, copies: [] };
+  const third: Holding = pages > 0 ? unopened : { ...unopened, share: 'held' };
+  const members = [member(0, [behind]), member(1, [behind]), member(2, [third], pages)];
+  expect((await countShares(FLEET, members, undefined, sites)).spares?.[0]?.lacking).not.toBe(0);
 });

@@ -37,7 +37,7 @@ export async function countShares(
   for (;;) {
     const answering = inventories.filter(({ node }) => !silent.includes(node));
     const spares = sites.map((site) => ({ ...site, lacking: 0 }));
-    const onLive = (generations: Generations) => countLacking(spares, generations);
+    const onLive = (generations: Generations) => countLacking(spares, generations, silent.length === 0);
     const { counts, failed } = await countOnce(answering, inventories.length, liarsMax, page, onLive);
     // With fewer answers, there may be slots that none of these members knows.
     const known = spares.filter(
@@ -66,21 +66,22 @@ type Generations = readonly (readonly HoldingOf[])[];
 function countLacking(
   spares: (Omit<SpareCount, 'lacking'> & { lacking: number })[],
   generations: Generations,
+  allAnswer: boolean,
 ): void {
   for (const [position, spare] of spares.entries()) {
     const isCopied = ({ node, copies }: HoldingOf) =>
       node !== spare.node && copies?.[position] === spare.incarnation + 1;
-    if (generations.some((holdings) => !holdings.some(isCopied) && !isGone(spare.node, holdings)))
+    if (generations.some((holdings) => !holdings.some(isCopied) && !isGone(spare.node, holdings, allAnswer)))
       spare.lacking += 1;
   }
 }
 
 /** A site whose record is behind its token gets its share back from any node that has the record. */
-function isGone(site: Id, holdings: readonly HoldingOf[]): boolean {
+function isGone(site: Id, holdings: readonly HoldingOf[], allAnswer: boolean): boolean {
   const own = holdings.find(({ node }) => node === site);
   if (own === undefined || own.share === 'held') return false;
-  const isBehind = own.copies?.length === 0;
-  return !isBehind || !holdings.some(({ share }) => share === 'held');
+  const isBehind = ({ copies }: HoldingOf): boolean => copies?.length === 0;
+  return !isBehind(own) || (allAnswer && holdings.every(isBehind));
 }
 
 type Counts = Pick<ShareCounts, 'slots' | 'erased' | 'deleted' | 'moved'>;
