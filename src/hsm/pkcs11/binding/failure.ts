@@ -72,7 +72,10 @@ export function isUnknown(error: unknown): boolean {
   return error instanceof HsmError && !STANDARD.has(error.returned);
 }
 
-export const namesPin = ({ returned }: HsmError): boolean => PIN_REFUSED.has(returned);
+/** Whether this error names no cause, and so may stand for a wrong PIN. */
+export function isVague(error: HsmError): boolean {
+  return isUnknown(error) || [P11.CKR_GENERAL_ERROR, P11.CKR_FUNCTION_FAILED].includes(error.returned);
+}
 
 /** Whether the session that returned this error may be unusable now. */
 export function isGone(error: unknown): boolean {
@@ -90,7 +93,7 @@ export function answerOf({ call, returned }: HsmError): Evidence {
  */
 export function asRefusal(error: unknown): unknown {
   if (!(error instanceof HsmError)) return error;
-  if (namesPin(error)) {
+  if (PIN_REFUSED.has(error.returned)) {
     const why = error.returned === P11.CKR_PIN_EXPIRED ? " as expired: change it with the vendor's tool" : '';
     return new HoldfastError('pin-refused', `the token refused its PIN${why}`, answerOf(error), error);
   }

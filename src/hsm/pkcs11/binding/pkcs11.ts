@@ -10,7 +10,7 @@ import { watched } from '../isolation/call-watch.ts';
 import { Library } from '../library.ts';
 import { requireTokenFiles } from '../softhsm/softhsm-access.ts';
 import { type Handle, P11, type TokenInfo } from './constants.ts';
-import { answerOf, HsmError, namesPin } from './failure.ts';
+import { answerOf, HsmError, isVague } from './failure.ts';
 import { Session } from './session.ts';
 
 export { type Handle, type Mechanism, P11, type Template, type TokenInfo } from './constants.ts';
@@ -149,14 +149,14 @@ export class Module {
     return new Session(this, handle);
   }
 
-  /** @throws `pin-refused` for any error with which the token has counted a wrong PIN */
+  /** @throws `pin-refused` for a vendor's or a general code, if the token has counted a wrong PIN with it */
   logIn(token: FoundToken, { handle }: Session, pin: Secret<string>): void {
     try {
       this.tolerate([P11.CKR_USER_ALREADY_LOGGED_IN], 'C_Login', (library) =>
         library.C_Login(handle, P11.CKU_USER, pin.reveal()),
       );
     } catch (error) {
-      if (error instanceof HsmError && !namesPin(error) && this.#hasCountedWrongPin(token))
+      if (error instanceof HsmError && isVague(error) && this.#hasCountedWrongPin(token))
         fail('pin-refused', 'the token refused its PIN', answerOf(error), error);
       throw error;
     }

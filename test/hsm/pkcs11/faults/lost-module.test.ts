@@ -3,6 +3,8 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { unlessRefused } from '../../../../src/hsm/pin/refused-pins.ts';
+import { findToken } from '../../../../src/hsm/pkcs11/binding/find.ts';
+import { Module, P11, requireTries } from '../../../../src/hsm/pkcs11/binding/pkcs11.ts';
 import { lookAtToken } from '../../../../src/hsm/pkcs11/thread.ts';
 import { openToken, type Token, type TokenConfig } from '../../../../src/hsm/pkcs11/token.ts';
 import { createNodeKeys } from '../../../../src/hsm/provisioning/creation.ts';
@@ -164,6 +166,34 @@ describe.each([
     const calls = [lookAtToken(location), openToken(config), ceremony.describe(), checkHsm(config)];
     await Promise.all(calls.map((call) => expect(call).rejects.toEqual(refused('token-unavailable', why))));
   });
+});
+
+it('a PIN that was never tried, because only one try was left, is not remembered', async () => {
+  const file = join(hsm.folder, 'refused-untried');
+  const { info } = findToken(new Module(shim.module), { label: 'node' });
+  const start = unlessRefused(file, { label: 'node', pin: new Secret(PIN) }, async () => {
+    requireTries({ ...info, flags: P11.CKF_USER_PIN_FINAL_TRY });
+    return (await open()).token;
+  });
+  await expect(start).rejects.toEqual(refused('pin-refused', /nothing was tried/));
+  expect(existsSync(file)).toBe(false);
+});
+
+it("a right PIN is not remembered if an outage ends its login after somebody else's wrong one", async () => {
+  const [file, pin] = [join(hsm.folder, 'refused-in-outage'), new Secret(PIN)];
+  const module = new Module(shim.module);
+  // A login with the right PIN clears the token's count.
+  module.openSession(findToken(module, { label: 'node' }), pin).close();
+  const found = findToken(module, { label: 'node' });
+  expect(() => module.openSession(found, new Secret('000000'))).toThrow(/CKR_PIN_INCORRECT/);
+  shim.set({ function: 'C_Login', action: 'answer', value: P11.CKR_DEVICE_REMOVED, times: 1 });
+  const start = () =>
+    unlessRefused(file, { label: 'node', pin }, async () => {
+      module.openSession(found, pin).close();
+      return { died: new Promise(() => undefined) };
+    });
+  await expect(start()).rejects.toThrow();
+  await expect(start()).resolves.toHaveProperty('died');
 });
 
 // The last test, because it moves the counters to the disk. Their folder stays locked until the process is gone.
