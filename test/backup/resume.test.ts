@@ -193,16 +193,26 @@ it('a restore notices lost writes whatever the language of the user', async () =
   await expect(restoreWithSync(`${why} >&2; exit 1`)).rejects.toMatchObject({ code: 'path' });
 });
 
-it.each(['Stale file handle', 'Connection timed out', 'Structure needs cleaning'])(
-  'a restore fails if one sync reports "%s"',
-  async (why) => {
-    const once = `[ -e "$0.ran" ] && exit 0; : > "$0.ran"; echo "sync: error syncing '$2': ${why}" >&2; exit 1`;
-    await expect(restoreWithSync(once)).rejects.toMatchObject({ code: 'path' });
-  },
-);
+it.each([
+  'Stale file handle',
+  'Connection timed out',
+  'Structure needs cleaning',
+  'Read-only file system',
+  'Transport endpoint is not connected',
+  'Host is down',
+])('a restore fails if one sync reports "%s"', async (why) => {
+  const once = `[ -e "$0.ran" ] && exit 0; : > "$0.ran"; echo "sync: error syncing '$2': ${why}" >&2; exit 1`;
+  await expect(restoreWithSync(once)).rejects.toMatchObject({ code: 'path' });
+});
 
 it('a restore that cannot sync succeeds, whatever its folder is called', async () => {
   mkdirSync(path('no space left on laptop'));
   const unsupported = `echo "sync: error syncing '$2': Function not implemented" >&2; exit 1`;
   expect(await restoreWithSync(unsupported, path('no space left on laptop', 'back'))).toEqual([]);
+});
+
+it('a restore fails if sync reports lost writes, and then another error', async () => {
+  const lost = `echo "sync: error syncing '$2': Input/output error" >&2`;
+  const other = `echo "sync: failed to close '$2': Bad file descriptor" >&2`;
+  await expect(restoreWithSync(`${lost}; ${other}; exit 1`)).rejects.toMatchObject({ code: 'path' });
 });

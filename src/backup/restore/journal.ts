@@ -18,13 +18,16 @@ import type { Entry } from '../format/tar/entry.ts';
 const CHECKPOINT_BYTES = 32 << 20;
 
 /** How `sync` says that data did not reach the disk. It also fails where it is missing, or lacks `-f`. */
-const WRITE_FAILURE =
-  /Input\/output error|I\/O error|No space left|quota exceeded|Stale .*handle|timed out|needs cleaning|Read-only/i;
+const WRITE_FAILURES = [
+  /Input\/output error|I\/O error|needs cleaning|Read-only/i,
+  /No space left|quota exceeded/i,
+  /Stale .*handle|timed out|not connected|Host is down/i,
+];
 
 function writeFailureIn(stderr: string): string | undefined {
   // What comes before the cause has the path, which may say anything.
-  const cause = stderr.trim().split(': ').at(-1) ?? '';
-  return WRITE_FAILURE.test(cause) ? cause : undefined;
+  const causes = stderr.split('\n').map((line) => line.split(': ').at(-1) ?? '');
+  return causes.find((cause) => WRITE_FAILURES.some((failure) => failure.test(cause)));
 }
 
 interface Checkpoint {
