@@ -255,3 +255,29 @@ test('a handshake from where a peer has connected before gets the next signature
   }
   expect(await outcome).toBe('served');
 });
+
+test('a listener for everybody gives no earlier turn to an address that has connected before', async () => {
+  const { token, port, call } = await listen();
+  const open = call();
+  await outcomeOf(open);
+  token.isSlow = true;
+  for (let i = 0; i <= SIGNING_MAX; i += 1) {
+    const client = new (native().Ssl)(createSecureContext(), 'client', 'none');
+    onTestFinished(() => client.close());
+    client.handshake();
+    await new Promise((sent) => strangerAt(port, `127.0.0.${2 + i}`).write(client.takeOutput()!, sent));
+  }
+  // The listener's one thread reads what was sent before, while it echoes.
+  for (let i = 0; i < 3; i += 1) await outcomeOf(open);
+  const again = call();
+  const outcome = outcomeOf(again);
+  await once(again, 'connect');
+  for (let i = 0; i < 3; i += 1) await outcomeOf(open);
+  await expect.poll(() => token.held.length, soon).toBe(SIGNING_MAX);
+  token.held[0]?.resolve();
+  await expect.poll(() => token.held.length, soon).toBe(SIGNING_MAX + 1);
+  token.held.at(-1)?.reject(new Error('the turn of the address that came first'));
+  await expect.poll(() => token.held.length, soon).toBe(SIGNING_MAX + 2);
+  token.held.at(-1)?.resolve();
+  expect(await outcome).toBe('served');
+});
