@@ -2,10 +2,10 @@
  * A certificate authority for the nodes' TLS keys. Any other will do as well, because trust in a node does not
  * depend on TLS: its identity key signs what it says (docs/spec/token.md).
  */
-import 'reflect-metadata';
 import { createPublicKey, generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { isIP } from 'node:net';
-import * as x509 from '@peculiar/x509';
+import type { JsonGeneralName, X509Certificate } from '@peculiar/x509';
+import { loadX509 } from '#platform/system';
 
 export interface Authority {
   /** PEM. */
@@ -20,7 +20,7 @@ interface Validity {
 }
 
 const P256 = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
-const pem = (certificate: x509.X509Certificate): string => `${certificate.toString('pem')}\n`;
+const pem = (certificate: X509Certificate): string => `${certificate.toString('pem')}\n`;
 const signing = (key: KeyObject) => key.toCryptoKey(P256, false, ['sign']) as CryptoKey;
 
 export const makeAuthorityKey = (): KeyObject => generateKeyPairSync('ec', P256).privateKey;
@@ -30,6 +30,7 @@ export async function makeAuthority(
   validity: Validity,
   key = makeAuthorityKey(),
 ): Promise<Authority> {
+  const x509 = loadX509();
   const publicKey = createPublicKey(key).toCryptoKey(P256, true, ['verify']) as CryptoKey;
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
     ...validity,
@@ -51,6 +52,7 @@ export async function certify(
   { name, publicKey, hosts }: { name: string; publicKey: BufferSource; hosts: readonly string[] },
   validity: Validity,
 ): Promise<string> {
+  const x509 = loadX509();
   const issuer = new x509.X509Certificate(certificate);
   const keyId = issuer.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId;
   const made = await x509.X509CertificateGenerator.create({
@@ -65,7 +67,7 @@ export async function certify(
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
       new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]),
       new x509.SubjectAlternativeNameExtension(
-        hosts.map((value): x509.JsonGeneralName => ({ type: isIP(value) ? 'ip' : 'dns', value })),
+        hosts.map((value): JsonGeneralName => ({ type: isIP(value) ? 'ip' : 'dns', value })),
       ),
       ...(keyId === undefined ? [] : [new x509.AuthorityKeyIdentifierExtension(keyId)]),
     ],
@@ -74,5 +76,7 @@ export async function certify(
 }
 
 /** @param request PKCS #10 in PEM @returns its SubjectPublicKeyInfo */
-export const keyOfRequest = (request: string): BufferSource =>
-  new x509.Pkcs10CertificateRequest(request).publicKey.rawData;
+export function keyOfRequest(request: string): BufferSource {
+  const x509 = loadX509();
+  return new x509.Pkcs10CertificateRequest(request).publicKey.rawData;
+}

@@ -2,7 +2,7 @@
  * Writes the two kinds of X.509 certificates (RFC 5280, section 4.1) that nodes use among themselves, in DER
  * (ITU-T X.690). All keys are P-256, and all signatures ECDSA with SHA-256. It parses nothing.
  */
-import { createPublicKey, type KeyObject, randomBytes } from 'node:crypto';
+import { createHash, createPublicKey, type KeyObject, randomBytes, type X509Certificate } from 'node:crypto';
 import { uncompress } from './openssl/curve.ts';
 
 const hex = (text: string) => Buffer.from(text, 'hex');
@@ -93,4 +93,11 @@ export async function writeCertificate(
   const pair = sequence(integer(signature.subarray(0, 32)), integer(signature.subarray(32)));
   const base64 = sequence(body, ECDSA_WITH_SHA256, bitString(pair)).toString('base64');
   return `-----BEGIN CERTIFICATE-----\n${base64.replace(/.{1,64}/g, '$&\n')}-----END CERTIFICATE-----`;
+}
+
+/** Names a TLS key: the SHA-256 of its SubjectPublicKeyInfo, in hex. */
+export function spkiDigest({ publicKey }: X509Certificate): string {
+  return createHash('sha256')
+    .update(publicKey.export({ format: 'der', type: 'spki' }))
+    .digest('hex');
 }

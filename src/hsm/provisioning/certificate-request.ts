@@ -1,7 +1,6 @@
 /** Requests for TLS certificates (PKCS #10, RFC 2986) that a key in a token signs. */
-import 'reflect-metadata';
-import * as x509 from '@peculiar/x509';
-import { spkiOf } from '#platform/system';
+import type { JsonGeneralName } from '@peculiar/x509';
+import { loadX509, spkiOf } from '#platform/system';
 import { toBase64url } from '#protocol/base';
 import { decodeUncompressed, encodePoint } from '#protocol/curve';
 
@@ -21,9 +20,10 @@ export async function requestCertificate(
   const { hostname } = new URL(url);
   const spki = spkiOf(tlsKey);
   const publicKey = await crypto.subtle.importKey('spki', spki, ECDSA_SHA256, true, ['verify']);
-  const name: x509.JsonGeneralName = /^[\d.]+$|:/.test(hostname)
+  const name: JsonGeneralName = /^[\d.]+$|:/.test(hostname)
     ? { type: 'ip', value: hostname.replace(/^\[|\]$/g, '') }
     : { type: 'dns', value: hostname };
+  const x509 = loadX509();
   const request = await x509.Pkcs10CertificateRequestGenerator.create(
     {
       name: [{ CN: [hostname] }],
@@ -56,6 +56,7 @@ function signingWith(
 export async function parseCertificateRequest(
   pem: string,
 ): Promise<{ publicKey: string; verifies: boolean }> {
+  const x509 = loadX509();
   const request = new x509.Pkcs10CertificateRequest(pem);
   const spki = new Uint8Array(request.publicKey.rawData);
   return {

@@ -1,11 +1,10 @@
 /** Checks that a TPM is genuine, and holds an attestation key. Ceremonies do that, and an agent for its spare. */
-import 'reflect-metadata';
 import { type KeyObject, X509Certificate } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import * as x509 from '@peculiar/x509';
 import { compress } from '#platform/openssl';
+import { loadX509 } from '#platform/system';
 import { concatBytes, fail, fromBase64url } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { hash, tryVerify } from '#protocol/statements';
@@ -62,6 +61,7 @@ function isForEndorsementKey({ ca, keyUsage: extendedKeyUsage, raw }: X509Certif
   if (ca) return false;
   if (extendedKeyUsage !== undefined) return extendedKeyUsage.includes(TCG_KP_EK_CERTIFICATE);
   // The profile makes the extended key usage optional.
+  const x509 = loadX509();
   const parsed = new x509.X509Certificate(raw);
   const usages = parsed.getExtension(x509.KeyUsagesExtension)?.usages;
   const onlyDecrypts =

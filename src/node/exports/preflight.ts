@@ -8,5 +8,3 @@ export { issuerKeys } from '../core/login/issuer-keys.ts';
 export { checkCode, checkCoreFiles, checkToken, namedFleet } from '../core/startup/preflight.ts';
 export { SKEW_MAX_MS } from '../server/peers/clock-skew.ts';
 export { checkAddresses, checkCertificate, checkServerFiles } from '../server/preflight.ts';
-export { Database, type DatabaseAddress } from '../server/store/postgres/database.ts';
-export { inspect, NO_REPLICA } from '../server/store/postgres/inspect.ts';

@@ -1,5 +1,5 @@
 /** Inspects a node's database, as the node does at its start. */
-import { Database, type DatabaseAddress, inspect, NO_REPLICA } from '#node/preflight';
+import { Database, type DatabaseAddress, inspect, NO_REPLICA } from '#node/postgres';
 import type { Report } from '../report.ts';
 import { checkAuthorities, databaseDuty } from './certificates.ts';
 

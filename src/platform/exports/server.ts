@@ -5,7 +5,6 @@ export {
   type KnownClientsOptions,
   requireClientKey,
   serveKnownClients,
-  spkiDigest,
 } from '../http/client-certificates.ts';
 export { createApp, type HttpsServerOptions, limitRate, serveHttps } from '../http/https-server.ts';
 export {

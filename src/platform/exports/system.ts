@@ -24,6 +24,7 @@ export {
   signedHeaders,
   signerOf,
 } from '../http/message-signatures.ts';
+export { loadX509 } from '../load-x509.ts';
 export { useNativeBase64url } from '../native-base64url.ts';
 export { type Mutex, oneAtATime } from '../one-at-a-time.ts';
 export {
@@ -38,4 +39,4 @@ export {
 } from '../rpc.ts';
 export { StreamPort } from '../stream-port.ts';
 export { listenAtPath } from '../unix-socket.ts';
-export { keyObject, NO_END_MS, spkiOf, writeCertificate } from '../x509.ts';
+export { keyObject, NO_END_MS, spkiDigest, spkiOf, writeCertificate } from '../x509.ts';

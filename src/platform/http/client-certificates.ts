@@ -4,13 +4,13 @@
  * certificate do not matter. A stranger gets one answer, which names the key that was found, and then the
  * connection closes.
  */
-import { createHash, type X509Certificate } from 'node:crypto';
 import { createServer } from 'node:http';
 import type { Express, RequestHandler } from 'express';
 import { fail } from '#protocol/base';
 import type { TlsCredentials } from '../tls/credentials.ts';
 import { serveTls } from '../tls/serve.ts';
 import type { PlaintextSocket } from '../tls/thread.ts';
+import { spkiDigest } from '../x509.ts';
 import type { Address, Listener } from './listen.ts';
 
 export interface KnownClientsOptions {
@@ -24,13 +24,6 @@ export interface KnownClientsOptions {
 
 /** More than the longest conversation takes. The log fetches evidence while the operator waits. */
 const IDLE_MS = 600_000;
-
-/** Names a TLS key: the SHA-256 of its SubjectPublicKeyInfo, in hex. */
-export function spkiDigest({ publicKey }: X509Certificate): string {
-  return createHash('sha256')
-    .update(publicKey.export({ format: 'der', type: 'spki' }))
-    .digest('hex');
-}
 
 /**
  * Put it before all routes.

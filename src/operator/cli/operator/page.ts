@@ -10,13 +10,11 @@ import { join, resolve } from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
 import type { Address } from '#platform/http';
 import { say, stderrLogger } from '#platform/output';
-import { spkiDigest } from '#platform/server';
-import { readConfiguredFile, readJsonLine } from '#platform/system';
+import { readConfiguredFile, readJsonLine, spkiDigest } from '#platform/system';
 import { fail } from '#protocol/base';
 import { parseEntry } from '#protocol/fleet';
 import { FLEET_FILES } from '../../ceremony/steps/development-files.ts';
 import { PROJECT, requireLayout, TRANSPARENCY_FILES } from '../../local/layout.ts';
-import { startStatusPage } from '../../status-page/serve.ts';
 import { folderOption } from '../dev/options.ts';
 import { selectFleet } from './select-fleet.ts';
 
@@ -95,6 +93,8 @@ async function run(options: Options): Promise<void> {
       'configuration',
       `there is no page at ${file}: build it with "npm run fleet-page", or run a release`,
     );
+  // On demand, because no other command of the operator needs a web server.
+  const { startStatusPage } = await import('../../status-page/serve.ts');
   const server = await startStatusPage({
     fleet: selectFleet(parseEntry(readJsonLine(entry, '--entry')), fleet),
     metrics,
