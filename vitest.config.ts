@@ -2,14 +2,13 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
-import { commitSeed } from './scripts/commit-seed.ts';
+import { readRunSettings } from './scripts/test-runner/run-settings.ts';
+import { ALL_TESTS, ROOT, readTable } from './scripts/test-runner/suites.ts';
 import { bundledProgram } from './test/build-program.ts';
 import { QUICK_START } from './test/quick-start.ts';
-import { ALL_TESTS, byPriority, filesOf, lengthOf } from './test/suites.ts';
 
 const long = process.env['HOLDFAST_LONG'] === '1';
-const suite = process.env['HOLDFAST_SUITE'];
-const hasDeadline = process.env['HOLDFAST_DEADLINE'] !== undefined;
+const run = readRunSettings();
 
 // Tests start hundreds of programs, which would spend half of their start compiling.
 process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, 'node_modules/.cache/node');
@@ -17,25 +16,23 @@ process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, 'node_modules/.c
 /** A long file that starts last would leave the other cores idle. */
 class SlowFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const sorted = await super.sort(files);
-    return sorted.sort((a, b) => lengthOf(b.moduleId) - lengthOf(a.moduleId));
-  }
-}
-
-class PriorityFirst extends BaseSequencer {
-  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const paths = files.map(({ moduleId }) => moduleId);
-    const order = byPriority(paths, commitSeed());
-    return files.toSorted((a, b) => order.indexOf(a.moduleId) - order.indexOf(b.moduleId));
+    const seconds = new Map(readTable().map(({ file, cpuSeconds }) => [join(ROOT, file), cpuSeconds]));
+    // A file that has not been measured may be long.
+    const costOf = ({ moduleId }: TestSpecification): number =>
+      seconds.get(moduleId) ?? Number.MAX_SAFE_INTEGER;
+    return files.toSorted((a, b) => costOf(b) - costOf(a));
   }
 }
 
 export default defineConfig({
   plugins: await bundledProgram(),
   test: {
-    include: suite === undefined ? [ALL_TESTS] : filesOf(suite),
+    include: [...(run?.files ?? [ALL_TESTS])],
+    tags: [
+      { name: 'long', description: 'runs only with --all or --long', skip: !(run?.runsLongTests ?? long) },
+    ],
     globalSetup: 'test/global-setup.ts',
-    setupFiles: ['test/ports.ts', 'test/seed.ts'],
+    setupFiles: ['scripts/test-runner/enter-cgroup.ts', 'test/ports.ts', 'test/seed.ts'],
     // Worker threads of one process share one loaded PKCS#11 module, and with it SoftHSM's one configuration:
     // every test file needs a process of its own.
     pool: 'forks',
@@ -50,7 +47,6 @@ export default defineConfig({
     hookTimeout: 300_000,
     // Most polls ask a fleet. At the default of 50 ms they would keep a core busy while they wait.
     expect: { poll: { timeout: 60_000, interval: 250 } },
-    sequence: { sequencer: hasDeadline ? PriorityFirst : SlowFirst },
-    ...(hasDeadline && { runner: 'test/deadline-runner.ts' }),
+    sequence: { sequencer: SlowFirst },
   },
 });

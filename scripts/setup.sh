@@ -16,6 +16,7 @@
 #   scripts/setup.sh --appliance  also what builds the image of an appliance, and QEMU with a software TPM to run it
 #   scripts/setup.sh --prometheus also Prometheus's programs, for tests of the alarms; no server is started or left
 #   scripts/setup.sh --containers also docker-compose and Kubernetes where micromamba is installed; no server is started or left
+#   scripts/setup.sh --kubectl    also kubectl alone, where micromamba is installed
 #   scripts/setup.sh --hosts      also systemd-nspawn, podman and, as root, a Debian for them to run; no server is started or left
 #   scripts/setup.sh --scanner    also osv-scanner where micromamba can install it, for scripts/vulnerabilities
 #   scripts/setup.sh --restic     also conda-forge's restic where micromamba can install it, for the benchmark of histories
@@ -23,11 +24,15 @@
 #   scripts/setup.sh --engines    also JavaScriptCore, and QuickJS where micromamba can install it, for the SDK in native apps
 #   scripts/setup.sh --mutants    also StrykerJS, for `npm run mutants`
 #   scripts/setup.sh --releases   also a checkout of each release with its own packages, for tests of compatibility
+#   scripts/setup.sh --image      also buildah, a registry, and syft and cosign where micromamba can install them
+#   scripts/setup.sh --strict     fails if a tool cannot be had. Without this flag it says so, and that tool's tests are skipped.
 #
-# A bare Debian 12 is enough: whatever npm is there (9 or newer) installs the packages of package-lock.json, among them the
-# Node runtime that everything else runs on. Packages come in without their install scripts (package.json denies them in
-# "allowScripts"); pkcs11js, which has to be compiled, is built below by name.
+# Without flags, a bare Debian 12 or 13 is enough. The tools behind the flags are those of Debian 12.
+# Any npm from version 9 on installs the packages of package-lock.json, among them the Node runtime that everything else runs on.
+# Packages come in without their install scripts (package.json denies them in "allowScripts"); pkcs11js, which has to be
+# compiled, is built by name.
 set -euo pipefail
+. "$(dirname "${BASH_SOURCE[0]}")/help.sh"
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$root"
@@ -45,6 +50,8 @@ hosts=no
 debian_14=no
 opencryptoki=no
 ml_dsa=no
+image=no
+strict=no
 conda=()
 for flag in "$@"; do
   case $flag in
@@ -52,7 +59,7 @@ for flag in "$@"; do
     --browsers) tools+=(firefox-esr webkit2gtk-driver xvfb) ;;
     --go) tools+=(golang-go golang-golang-x-mod-dev openssh-client); debian_14=yes ;;
     --python) tools+=(python3-cryptography python3-argon2); ml_dsa=yes ;;
-    --postgres) tools+=(postgresql-15) ;;
+    --postgres) tools+=(postgresql) ;;
     --modules) tools+=(libnss3 libnss3-tools mount p11-kit p11-kit-modules swtpm libtpm2-pkcs11-1); opencryptoki=yes ;;
     --store) conda+=(minio-server garage) ;;
     --model) tools+=(spin tcc) ;;
@@ -61,6 +68,7 @@ for flag in "$@"; do
     --clock) tools+=(libfaketime) ;;
     --appliance) tools+=(qemu-system-x86 ovmf swtpm swtpm-tools tpm2-tools libtss2-tcti-swtpm0 socat erofs-utils cryptsetup-bin mtools fdisk cpio kmod) ;;
     --containers) conda+=(docker-compose etcd kubernetes-client kubernetes-server) ;;
+    --kubectl) conda+=(kubernetes-client) ;;
     --hosts) tools+=(systemd-container mmdebstrap podman buildah crun netavark slirp4netns iptables iproute2); hosts=yes ;;
     --prometheus) prometheus=yes ;;
     --scanner) scanner=yes ;;
@@ -69,16 +77,24 @@ for flag in "$@"; do
     --engines) tools+=(libjavascriptcoregtk-4.0-bin); quickjs=yes ;;
     --mutants) mutants=yes ;;
     --releases) releases=yes ;;
-    *) echo "setup: unknown flag $flag (known: --chromium, --browsers, --go, --python, --postgres, --modules, --store, --model, --tools, --shells, --clock, --appliance, --prometheus, --containers, --hosts, --scanner, --restic, --packages, --engines, --releases)" >&2; exit 2 ;;
+    --image) tools+=(buildah debootstrap docker-registry); image=yes ;;
+    --strict) strict=yes ;;
+    *) echo "setup: unknown flag $flag (--help lists them)" >&2; exit 2 ;;
   esac
 done
 
 say() { echo "setup: $*" >&2; }
 die() { say "FAILED: $1"; say "next step: $2"; exit 1; }
 
+# without TOOL REASON: for a tool that only some tests need.
+without() {
+  [ $strict = no ] || die "cannot install $1, because $2" 'mend that, then run this again'
+  say "without $1, because $2: some tests will be skipped"
+}
+
 # First of all, because other systems may lack the commands below, such as flock.
 in_containers='run `docker compose up`, which needs only Docker or Podman (docs/use/containers.md)'
-command -v dpkg-query >/dev/null || die 'this is not Debian, and the scripts need Debian 12' "$in_containers"
+command -v dpkg-query >/dev/null || die 'the scripts need Debian or Ubuntu' "$in_containers"
 
 # Two scripts started at once must not install into the same folder.
 exec 9<"${BASH_SOURCE[0]}"
@@ -121,7 +137,7 @@ install_debian_packages() {
   quietly 'reading the package lists of Debian' 'check the network and /etc/apt/sources.list, then run this again' \
     as_root apt-get -q update
   # Debian's package makes a database and starts it as a service, unless this file is there first. Tests start their own.
-  if [[ " ${missing[*]} " = *' postgresql-15 '* ]]; then
+  if [[ " ${missing[*]} " = *' postgresql '* ]]; then
     as_root mkdir -p /etc/postgresql-common/createcluster.d
     echo 'create_main_cluster = false' | as_root tee /etc/postgresql-common/createcluster.d/holdfast.conf >/dev/null
   fi
@@ -157,17 +173,31 @@ addon=node_modules/pkcs11js/build/Release/pkcs11.node
 stamp=node_modules/.holdfast-setup
 registry='check the network and `npm config get registry`, then run this again'
 
+has_usable_npm() {
+  local version
+  version=$(npm --version 2>/dev/null) && [ "${version%%.*}" -ge 9 ] && node -e '' 2>/dev/null
+}
+
+# A version manager's npm may be too old, or only a shim that leads to none.
+ensure_npm() {
+  has_usable_npm && return
+  install_debian_packages nodejs npm
+  hash -r
+  has_usable_npm || die "$(command -v npm) does not run, or is older than version 9" 'install a newer Node.js, then run this again'
+}
+
 install_npm_packages() {
   local wanted
   wanted="$arch $(sha256sum <package-lock.json)"
   [ "$(cat $stamp 2>/dev/null)" = "$wanted" ] && [ -x node_modules/.bin/node ] && [ -d $runtime/include ] && [ -f $addon ] && return
+  ensure_npm
   if ! installed_as_locked; then
     # Not `npm ci`: npm 11 refuses a lock that lacks optional packages of other platforms, and a registry may not have those.
     # installed_as_locked then compares each package's integrity hash with the lock.
-    quietly 'installing the npm packages of package-lock.json' "$registry" npm install --no-save --ignore-scripts --no-audit --no-fund
+    quietly 'installing the npm packages of package-lock.json' "$registry" npm install --no-save --include=dev --include=optional --ignore-scripts --no-audit --no-fund
     # With an old Node.js, npm silently skips optional packages that need a newer one. The new runtime is installed by now.
     installed_as_locked || quietly 'installing the npm packages again, under their own Node' "$registry" \
-      env PATH="$root/$runtime/bin:$PATH" npm install --no-save --ignore-scripts --no-audit --no-fund
+      env PATH="$root/$runtime/bin:$PATH" npm install --no-save --include=dev --include=optional --ignore-scripts --no-audit --no-fund
     installed_as_locked || die 'npm did not install what package-lock.json says' 'remove node_modules and run this again'
   fi
   # npm 9 does not link the command of an optional package.
@@ -208,8 +238,7 @@ install_prometheus() {
 unpack_from_debian_14() (
   state=$work/debian-14
   cd "$1" && shift && mkdir -p "$state/lists/partial" || exit
-  # shellcheck disable=SC2016
-  mirror=$(apt-get indextargets --no-release-info --format '$(RELEASE) $(REPO_URI)' | awk '$1 == "bookworm" && !n++ { print $2 }')
+  mirror=$("$root/scripts/debian-mirror")
   # In Debian's images, a hook of `update` would remove what the system's apt is installing meanwhile.
   echo '#clear APT::Update;' >"$state/apt.conf"
   apt=(apt-get -q -c "$state/apt.conf" -o "Dir::Etc::SourceList=$state/sources.list" -o Dir::Etc::SourceParts=/dev/null
@@ -233,7 +262,7 @@ install_litewitness() {
   if unpack_from_debian_14 "$folder" 'torchwood=0.9.*' </dev/null >"$log" 2>&1; then
     install -m 0755 "$folder"/usr/bin/{litewitness,witnessctl} $bin
   else
-    say 'without litewitness, because apt cannot get torchwood 0.9 of Debian 14: its tests will be skipped'
+    without 'litewitness' 'apt cannot get torchwood 0.9 of Debian 14'
   fi
   rm -r "$folder"
 }
@@ -252,7 +281,7 @@ install_opencryptoki() {
     mv "$folder"/{usr/sbin,etc/opencryptoki/strength.conf} "$folder/kept"
     mv "$folder/kept" $installed
   else
-    say 'without openCryptoki, because apt cannot get it from Debian 14: its tests will be skipped'
+    without 'openCryptoki' 'apt cannot get it from Debian 14'
   fi
   rm -r "$folder"
 }
@@ -274,7 +303,7 @@ build_with_debian_14() {
     cp -r $sources $built/sources
   else
     tail -n 5 "$log" >&2
-    say "without torchwood and Sigsum, because apt cannot get them or Go $go, or they do not build: their tests will be skipped"
+    without "torchwood and Sigsum" "apt cannot get them or Go $go, or they do not build"
   fi
   rm -r "$folder"
 }
@@ -287,7 +316,7 @@ install_from_conda_forge() {
   # shellcheck disable=SC2046,SC2086
   set -- $(printf '%s\n' "$@" $there | sort -u)
   [ "$there" = "$*" ] && return
-  command -v micromamba >/dev/null || { say "without $*, because micromamba is missing: some tests will be skipped"; return; }
+  command -v micromamba >/dev/null || { without "$*" "micromamba is missing"; return; }
   rm -rf $folder
   quietly "installing $* from conda-forge" 'check the network, then run this again' \
     micromamba create -y -p "$root/$folder" --override-channels -c conda-forge "$@"
@@ -303,14 +332,14 @@ try_conda_forge() {
   rm -rf "$folder"
   micromamba create -y -p "$folder" --override-channels -c conda-forge "$@" </dev/null >"$log" 2>&1 && return
   rm -rf "$folder"
-  say "without $*, because micromamba is missing or cannot install it: its tests will be skipped"
+  without "$*" "micromamba is missing or cannot install it"
 }
 
 check_out_releases() {
   local commit
   for commit in $(node_modules/.bin/node -p 'require("./test/compat/releases.ts").RELEASES.map((one) => one.commit).join(" ")'); do
     if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
-      say "without release $commit, because this clone lacks its history: tests that run its code will be skipped"
+      without "release $commit" "this clone lacks its history"
     elif [ ! -f "${HOLDFAST_RELEASES:-.cache/releases}/$commit/.ready" ]; then
       quietly "checking out release $commit" "$registry" scripts/checkout-release "$commit"
     fi
@@ -321,14 +350,13 @@ check_out_releases() {
 make_debian() {
   local archive=.cache/debian.tar mirror
   [ -f $archive ] && return
-  [ "$(id -u)" = 0 ] || { say 'without a Debian for hosts and containers, because that needs root: their tests will be skipped'; return; }
-  # shellcheck disable=SC2016
-  mirror=$(apt-get indextargets --no-release-info --format '$(RELEASE) $(REPO_URI)' | awk '$1 == "bookworm" && !n++ { print $2 }')
+  [ "$(id -u)" = 0 ] || { without 'a Debian for hosts and containers' 'that needs root'; return; }
+  mirror=$("$root/scripts/debian-mirror")
   mkdir -p .cache
   apt-config dump | grep -iE '^Acquire::(.*::Proxy|Check-)' >"$work/apt.conf" || true
   quietly 'making a Debian for hosts and containers' 'check the network, then run this again' \
     mmdebstrap --variant=apt --format=tar --aptopt="$work/apt.conf" \
-    --include=systemd-sysv,dbus,softhsm2,opensc,curl,ca-certificates,procps,lego,pebble bookworm $archive.new "$mirror"
+    --include=systemd-sysv,dbus,softhsm2,opensc,curl,ca-certificates,procps,lego,pebble bookworm $archive.new ${mirror:+"$mirror"}
   mv $archive.new $archive
 }
 
@@ -359,14 +387,15 @@ from_registries() {
   [ $package_tools = no ] || install_apart 'TypeDoc, Node 22, Deno and Hermes' scripts/packages/tools .package-tools
   [ $mutants = no ] || install_apart StrykerJS scripts/mutants .mutants
   [ $scanner = no ] || try_conda_forge .scanner osv-scanner osv-scanner=2.2.2
+  [ $image = no ] || try_conda_forge .image-tools cosign cosign syft
   [ $restic = no ] || try_conda_forge .restic restic restic=0.18.1
   [ $quickjs = no ] || try_conda_forge .quickjs qjs quickjs=2025.09.13
   [ $ml_dsa = no ] || try_conda_forge .cryptography python3 cryptography=50
   [ ${#conda[@]} = 0 ] || install_from_conda_forge "${conda[@]}"
 }
 
-command -v npm >/dev/null || packages+=(nodejs npm)
 install_debian_packages "${packages[@]}"
+. scripts/system-tools.sh
 install_npm_packages
 scripts/build-provider >"$log" 2>&1 || { cat "$log" >&2; die 'building our addons' 'see the compiler messages above'; }
 verify

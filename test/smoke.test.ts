@@ -1,7 +1,4 @@
-/**
- * One real fleet on SoftHSM, through the commands that a person types.
- * @suite quick
- */
+/** One real fleet on SoftHSM, through the commands that a person types. */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';

@@ -3,7 +3,7 @@
  * line.
  */
 
-export const COLUMNS_MAX = 100;
+const COLUMNS_MAX = 100;
 
 /**
  * A block of code, or else a paragraph or list item with the lines that continue it. Headings match neither.

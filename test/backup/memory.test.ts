@@ -48,7 +48,7 @@ function peaks(folder: string): { archived: number; restored: number } {
   return { archived, restored };
 }
 
-describe.runIf(process.env['HOLDFAST_LONG'] === '1')("a backup's memory", () => {
+describe("a backup's memory", { tags: 'long' }, () => {
   const idle = () => peak('');
 
   it('holds a few chunks of a large file', () => {

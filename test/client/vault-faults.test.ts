@@ -2,8 +2,6 @@
  * Every method of `Vault` and `Vault.account`, cut at each request, with a storage that throws from each write on, and with a second
  * call beside it. No secret takes effect that the person has not seen, none that they hold stops working unless
  * a call said so, and one intent costs one guess.
- *
- * @suite full
  */
 import './fast-signatures.ts';
 import { describe, expect, it } from 'vitest';

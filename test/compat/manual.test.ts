@@ -3,7 +3,6 @@
  * call its samples come unchanged from its commit. Frozen names would not show that something is refused now.
  *
  * @needs packages
- * @suite costly
  */
 import { execFile } from 'node:child_process';
 import { cpSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';

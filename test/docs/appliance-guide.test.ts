@@ -1,7 +1,7 @@
 /**
  * Types the production guide with the changes of docs/operate/appliance.md, at three machines in QEMU.
- * @suite alone
  * @needs appliance
+ * @needs build
  */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -3,7 +3,7 @@
  * tests build on each other. Building the release takes most of the time, so without --long the image gets
  * the one in HOLDFAST_BUILT_RELEASE, if that is set.
  * @needs chromium
- * @suite costly
+ * @needs build
  */
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
@@ -134,7 +134,7 @@ describe('docker compose up', { timeout: LIMIT_MS }, () => {
   });
 });
 
-describe.runIf(process.env['HOLDFAST_LONG'])('less usual steps', { timeout: LIMIT_MS }, () => {
+describe('less usual steps', { tags: 'long', timeout: LIMIT_MS }, () => {
   test('plain docker build gives an image that says that it is a trial', async () => {
     await shell.type(`docker build --format docker --build-arg BASE=${BASE} --tag plain .`);
     expect(await shell.type('docker image inspect plain')).toContain('a trial image');

@@ -1,7 +1,6 @@
 /**
  * Types "Replace a spare" of docs/operate/replace.md for a pinned fleet with custodians. Its nodes are processes that
  * run from the generated folders.
- * @suite nightly
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,7 +1,6 @@
 /**
  * Types docs/operate/disaster-recovery.md for a pinned fleet of appliances with custodians. The SoftHSMs of the
  * ceremonies play HSMs on the network.
- * @suite nightly
  */
 import { globSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

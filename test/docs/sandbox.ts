@@ -7,6 +7,7 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { ownCgroup } from '../../scripts/test-runner/cgroups.ts';
 import { ROOT } from './pages.ts';
 
 const SCRIPT = join(import.meta.dirname, 'sandbox');
@@ -15,9 +16,7 @@ export const DEBIAN = join(ROOT, '.cache/debian.tar');
 
 /** A new one below that of this process, whose limits then apply. */
 function newCgroup(): string {
-  const mount = /^\S+ (\S+) cgroup2 /m.exec(readFileSync('/proc/mounts', 'utf8'))?.[1] ?? '/sys/fs/cgroup';
-  const own = /^0::(.*)$/m.exec(readFileSync('/proc/self/cgroup', 'utf8'))?.[1] ?? '';
-  return join(mount, own, `hf-${randomBytes(6).toString('hex')}`);
+  return join(ownCgroup() ?? '/sys/fs/cgroup', `hf-${randomBytes(6).toString('hex')}`);
 }
 
 export class Sandbox {

@@ -1,7 +1,6 @@
 /**
  * docs/operate/standby.md for an existing deployment with custodians, with its mistakes and without nodes. The partners
  * type their commands. tpm-standby.test.ts goes the whole way.
- * @suite nightly
  */
 import { createWriteStream, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,7 +1,6 @@
 /**
  * Types "From release 0.4" of docs/operate/tpm-custody.md. The command, the agents and the nodes of that release make
  * and run the fleet, until it upgrades through their gate.
- * @suite nightly
  */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';

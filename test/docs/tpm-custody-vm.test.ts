@@ -1,7 +1,4 @@
-/**
- * With five machines in QEMU.
- * @suite alone
- */
+/** With five machines in QEMU. */
 import { typeTpmCustody } from './tpm-custody.ts';
 import { VIRTUAL_MACHINES } from './tpm-hosts.ts';
 

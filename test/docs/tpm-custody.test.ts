@@ -1,7 +1,4 @@
-/**
- * With real agents, TPMs and nodes, but without virtual machines.
- * @suite nightly
- */
+/** With real agents, TPMs and nodes, but without virtual machines. */
 import { typeTpmCustody } from './tpm-custody.ts';
 import { PROCESSES } from './tpm-hosts.ts';
 

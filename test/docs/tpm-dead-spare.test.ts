@@ -1,7 +1,4 @@
-/**
- * Types "Replace a spare" of docs/operate/replace.md for a logged fleet in TPM custody.
- * @suite nightly
- */
+/** Types "Replace a spare" of docs/operate/replace.md for a logged fleet in TPM custody. */
 import { expect, test } from 'vitest';
 import { deadSpareSteps } from './dead-spare.ts';
 import { commandsAfterLosing } from './disaster-rows.ts';

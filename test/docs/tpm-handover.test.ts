@@ -1,7 +1,6 @@
 /**
  * Types "Hand over a token in an HSM" of docs/operate/tpm-custody.md. SoftHSM's module, outside the appliance, plays
  * the HSMs of the first site.
- * @suite nightly
  */
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

@@ -1,7 +1,6 @@
 /**
  * Types docs/operate/disaster-recovery.md and restore.md in TPM custody. The operator loses its keys and its state.
  * Then all three hosts die, and two spares bring the key back.
- * @suite nightly
  */
 import { copyFileSync, rmSync } from 'node:fs';
 import { expect, test } from 'vitest';

@@ -1,7 +1,6 @@
 /**
  * Types docs/operate/tpm-fleet.md, and counts every command and every prompt of every party. The images are real, and
  * the hosts are processes on software TPMs. Only addresses and times differ from the page.
- * @suite nightly
  */
 import { once } from 'node:events';
 import {

@@ -1,7 +1,6 @@
 /**
  * Types docs/operate/standby.md in TPM custody. A new fleet loses its witness while a policy waits. A further
  * policy gives the running fleet its next standby.
- * @suite nightly
  */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,7 +1,4 @@
-/**
- * One disk of the default image, moved through the controllers and network cards that QEMU can imitate.
- * @suite alone
- */
+/** One disk of the default image, moved through the controllers and network cards that QEMU can imitate. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';

@@ -1,7 +1,4 @@
-/**
- * The seals of TPM custody in one real image: on ext4 and dm-crypt, behind the kernel's TPM driver, with OVMF's log.
- * @suite alone
- */
+/** The seals of TPM custody in one real image: on ext4 and dm-crypt, behind the kernel's TPM driver, with OVMF's log. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';

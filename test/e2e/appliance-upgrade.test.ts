@@ -1,7 +1,4 @@
-/**
- * Three appliances: an upgrade that fails, one that works, and boots that must get no PIN.
- * @suite alone
- */
+/** Three appliances: an upgrade that fails, one that works, and boots that must get no PIN. */
 import { execFileSync } from 'node:child_process';
 import { cpSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
@@ -77,7 +74,7 @@ function bootNextWith(commandLine: string): void {
   writeFileSync(vm('variables.fd'), store);
 }
 
-describe.runIf(process.env['HOLDFAST_LONG'] === '1')('three appliances', { timeout: 2 * HOUR_MS }, () => {
+describe('three appliances', { timeout: 2 * HOUR_MS }, () => {
   let [first, second] = ['', ''];
 
   test('are built twice with the same bytes', async () => {

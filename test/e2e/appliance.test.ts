@@ -1,7 +1,4 @@
-/**
- * One real image under OVMF with swtpm, beside two ordinary nodes.
- * @suite alone
- */
+/** One real image under OVMF with swtpm, beside two ordinary nodes. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import {

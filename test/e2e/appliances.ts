@@ -3,6 +3,7 @@
  * a node two more.
  *
  * @needs appliance
+ * @needs build
  */
 import { execFile } from 'node:child_process';
 import { existsSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

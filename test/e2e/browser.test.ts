@@ -13,7 +13,7 @@ import type { BrowserContext, CDPSession, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { launchBrowser } from '../../scripts/pages/browser.ts';
 import { normalisePasscode, PASSCODE } from '../../src/client/index.ts';
-import { install, tarball } from '../packages/installed.ts';
+import { INSTALL_MS, install, tarball } from '../packages/installed.ts';
 import { TestFleet } from './fleet.ts';
 import type { Order } from './page.ts';
 
@@ -53,7 +53,7 @@ beforeAll(async () => {
     userData,
     NODES.map((node) => join(fleet.folder, node, 'tls.pem')),
   );
-});
+}, INSTALL_MS);
 
 afterAll(async () => {
   await browser?.close();

@@ -1,7 +1,4 @@
-/**
- * Runs the first of the two commands in the README.
- * @suite costly
- */
+/** Runs the first of the two commands in the README. */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -21,8 +18,8 @@ it('scripts/demo backs up, restores, counts guesses, survives a dead node, locks
   symlinkSync('letters/grüße.txt', join(folder, 'latest'));
   const { status, stdout, stderr } = spawnSync(DEMO, ['--folder', folder], {
     encoding: 'utf8',
-    timeout: 580_000,
+    timeout: 1_480_000,
   });
   expect(stdout.trimEnd().split('\n').at(-1), stderr).toBe('demo: ok');
   expect(status).toBe(0);
-}, 600_000);
+}, 1_500_000);

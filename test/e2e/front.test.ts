@@ -1,7 +1,4 @@
-/**
- * `connect` and its vault with a real fleet whose keys come over the air: on Node, and on other engines.
- * @suite costly
- */
+/** `connect` and its vault with a real fleet whose keys come over the air: on Node, and on other engines. */
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';

@@ -2,7 +2,6 @@
  * A fleet that counts outside of its tokens, and whose disks fail. A node whose counters were rolled back
  * does not vote until it resynchronises or is readmitted. A node whose store was lost does not go on from an
  * empty store unless it is told to, and does not vote before it has the records.
- * @suite nightly
  */
 import { execFile, spawn } from 'node:child_process';
 import { existsSync, rmSync, writeFileSync } from 'node:fs';

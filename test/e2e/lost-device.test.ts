@@ -1,7 +1,4 @@
-/**
- * A person whose device was stolen gets safe and loses nothing: by the command, and in the web client on a phone.
- * @suite costly
- */
+/** A person whose device was stolen gets safe and loses nothing: by the command, and in the web client on a phone. */
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';

@@ -1,7 +1,6 @@
 /**
  * One fleet on three different PKCS#11 modules, through the commands that people type.
  * @needs modules
- * @suite costly
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,7 +1,6 @@
 /**
  * A node from which things are taken away, one after another. `/ready`, the metrics and the trace say what is
  * missing, in the words of docs/troubleshooting.md, and people get their keys meanwhile.
- * @suite nightly
  */
 
 import { execFile, execFileSync } from 'node:child_process';

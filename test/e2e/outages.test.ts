@@ -1,7 +1,4 @@
-/**
- * Laws 2 and 7 on real processes: nodes that are down, away, or killed while they work.
- * @suite nightly
- */
+/** Laws 2 and 7 on real processes: nodes that are down, away, or killed while they work. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { normalisePasscode, PASSCODE, Secret } from '../../src/client/index.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';

@@ -1,7 +1,4 @@
-/**
- * Passkeys against a real fleet, with an authenticator in software: what opens, and what nodes refuse.
- * @suite costly
- */
+/** Passkeys against a real fleet, with an authenticator in software: what opens, and what nodes refuse. */
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import {

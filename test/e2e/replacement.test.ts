@@ -2,7 +2,6 @@
  * Every token of a fleet is destroyed and replaced, through the commands, while no client is online. Each
  * passcode then opens with exactly the guesses that it had left. Five nodes with HOLDFAST_LONG=1.
  * @needs releases
- * @suite nightly
  */
 
 import { spawn } from 'node:child_process';

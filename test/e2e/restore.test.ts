@@ -1,7 +1,4 @@
-/**
- * docs/operate/restore.md through the commands: all tokens and disks of a fleet are lost, and one spare too.
- * @suite nightly
- */
+/** docs/operate/restore.md through the commands: all tokens and disks of a fleet are lost, and one spare too. */
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';

@@ -1,7 +1,6 @@
 /**
  * An operator moves the nodes of a fleet to another release and back, one at a time, with the commands that
  * people type.
- * @suite nightly
  */
 import { execFile } from 'node:child_process';
 import { cpSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, symlinkSync } from 'node:fs';

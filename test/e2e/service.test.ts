@@ -1,5 +1,5 @@
 /**
- * With --long: three fleets of an operator are one service. Each takes its share of the accounts, and people
+ * Three fleets of an operator are one service. Each takes its share of the accounts, and people
  * find their own.
  */
 import { readFileSync } from 'node:fs';
@@ -22,7 +22,7 @@ import { QUICK, TestFleet } from './fleet.ts';
 const BUSY_MS = 400_000;
 const RIGHT = normalisePasscode('271828');
 
-describe.runIf(process.env['HOLDFAST_LONG'] === '1')('three fleets as one service', () => {
+describe('three fleets as one service', () => {
   let fleets: readonly TestFleet[];
   let web: ReturnType<typeof fetchWith>;
   beforeAll(async () => {

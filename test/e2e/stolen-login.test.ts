@@ -1,7 +1,6 @@
 /**
  * A thief with the login of an account, step by step, and the owner with the backup key: what a login alone
  * can do.
- * @suite nightly
  */
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';

@@ -1,7 +1,6 @@
 /**
  * A thief registers first, and two people of the tenant free the account for its owner, with the commands
  * that people type.
- * @suite nightly
  */
 import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

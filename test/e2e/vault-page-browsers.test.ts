@@ -1,7 +1,6 @@
 /**
  * The web client's main path in a private window of Firefox and in WebKit. Neither gives a page disk space of
  * its own.
- * @suite costly
  */
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';

@@ -1,7 +1,6 @@
 /**
  * The web client on bad days: lost devices, used-up guesses, passkeys that fail, dead nodes, and a move that
  * breaks off.
- * @suite nightly
  */
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';

@@ -1,7 +1,4 @@
-/**
- * The first visit to the web client, with a wrong clock, a reload, lost answers and odd names.
- * @suite nightly
- */
+/** The first visit to the web client, with a wrong clock, a reload, lost answers and odd names. */
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

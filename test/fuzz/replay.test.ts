@@ -108,7 +108,7 @@ describe('the rule for parsers', () => {
   });
 });
 
-describe.runIf(process.env['HOLDFAST_LONG'] === '1')('fuzzing guided by coverage', () => {
+describe('fuzzing guided by coverage', { tags: 'long' }, () => {
   it('finds no input that breaks a parser', () => {
     const seconds = process.env['HOLDFAST_FUZZ_SECONDS'] ?? '20';
     const { status, stderr } = spawnSync(

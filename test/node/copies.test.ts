@@ -23,7 +23,6 @@ import { Person, POLICY } from './person.ts';
 
 const SECRET = new Uint8Array(32).fill(7);
 const WAIT = { timeout: 120_000, interval: 100 };
-const longTest = test.runIf(process.env['HOLDFAST_LONG'] === '1');
 const verify = fastVerify();
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-copies-'));
 
@@ -193,7 +192,9 @@ test("a successor without a spare votes for a deposit by the depositor's copy", 
   await counted({ slots: [0, 0, 0, 3] });
 });
 
-longTest('shares pass on to the next successor, and two successors alone open all keys', async () => {
+test('shares pass on to the next successor, and two successors alone open all keys', {
+  tags: 'long',
+}, async () => {
   for (const node of [0, 1]) await makeSpare(node);
   await deposit('sealed to a successor');
   const current = { hasSpare: true, lacking: 0 };
@@ -208,31 +209,30 @@ longTest('shares pass on to the next successor, and two successors alone open al
   expect(recipients.sort()).toEqual([1, 1, 2]);
 });
 
-longTest(
-  'a successor that learned a registration without its copy opens it when the copy arrives',
-  async () => {
-    const { slot } = people['early']!;
-    const { copies, ...bare } = (await at.service(2).member.proofOf(slot))!;
-    const holding = async () => (await at.service(1).member.inventory(undefined, 9)).holdings;
-    await destroy(1);
-    at.cut(1);
-    await at.start(1);
-    await at.service(1).member.learn(bare);
-    expect(await holding()).toMatchObject([{ slot, share: 'missing' }]);
-    const foreign = (await copiesAt(2, people['late']!))!;
-    await expect(at.service(1).member.learn({ ...bare, copies: foreign })).rejects.toThrow();
-    const forged = copies!.map((copy) => ({ ...copy, signature: new Uint8Array(64).fill(1) }));
-    await expect(at.service(1).member.learn({ ...bare, copies: forged })).rejects.toMatchObject({
-      code: 'not-signed',
-    });
-    await at.service(1).member.learn({ ...bare, copies: copies! });
-    expect(await holding()).toMatchObject([{ slot, share: 'held' }]);
-    at.join(1);
-    await voting(1);
-  },
-);
+test('a successor that learned a registration without its copy opens it when the copy arrives', {
+  tags: 'long',
+}, async () => {
+  const { slot } = people['early']!;
+  const { copies, ...bare } = (await at.service(2).member.proofOf(slot))!;
+  const holding = async () => (await at.service(1).member.inventory(undefined, 9)).holdings;
+  await destroy(1);
+  at.cut(1);
+  await at.start(1);
+  await at.service(1).member.learn(bare);
+  expect(await holding()).toMatchObject([{ slot, share: 'missing' }]);
+  const foreign = (await copiesAt(2, people['late']!))!;
+  await expect(at.service(1).member.learn({ ...bare, copies: foreign })).rejects.toThrow();
+  const forged = copies!.map((copy) => ({ ...copy, signature: new Uint8Array(64).fill(1) }));
+  await expect(at.service(1).member.learn({ ...bare, copies: forged })).rejects.toMatchObject({
+    code: 'not-signed',
+  });
+  await at.service(1).member.learn({ ...bare, copies: copies! });
+  expect(await holding()).toMatchObject([{ slot, share: 'held' }]);
+  at.join(1);
+  await voting(1);
+});
 
-longTest('copies go with their generation, and with the erasure of the shares', async () => {
+test('copies go with their generation, and with the erasure of the shares', { tags: 'long' }, async () => {
   const early = people['early']!;
   const opened = await early.recover('271828');
   expect(opened.kind === 'opened' && (await early.remove(opened))).toMatchObject({ kind: 'deposited' });

@@ -1,7 +1,6 @@
 /**
  * A node as a process, as a service manager runs it: what it refuses to start with, how it stops, and that
  * only nodes of the fleet can talk to its peer listener.
- * @suite costly
  */
 import { execFileSync } from 'node:child_process';
 import {

@@ -1,7 +1,6 @@
 /**
  * Publishing as an operator does it: with commands, a witness and a third party as processes, and nodes with
  * tokens. The test asks the nodes over HTTPS what clients receive, and verifies it under the pinned root.
- * @suite nightly
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';

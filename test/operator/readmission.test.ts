@@ -2,7 +2,6 @@
  * A bad day in three data centres, with the commands that people use. One node is lost for good, a survivor
  * restarts and does not vote, and nobody gets a key back. Then the operator publishes an entry that readmits
  * the remaining nodes.
- * @suite nightly
  */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';

@@ -3,7 +3,6 @@
  * 24 and on Deno with a real fleet, and bundled for a page. (test/e2e/browser.test.ts runs it in Chromium.)
  *
  * @needs packages
- * @suite costly
  */
 import { execFile, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';

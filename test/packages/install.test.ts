@@ -3,7 +3,6 @@
  * with npm's defaults, on a machine without a compiler. npm asks its registry for what its cache lacks.
  *
  * @needs packages
- * @suite nightly
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import {
@@ -123,7 +122,7 @@ describe('from a git URL', () => {
     INSTALL_MS,
   );
 
-  it.runIf(process.env['HOLDFAST_LONG'] === '1')('the command installs globally', () => {
+  it('the command installs globally', { tags: 'long' }, () => {
     run(folder, 'npm', 'install', '--global', '--prefix', 'global-from-git', url);
     expectBackupAndRestore(join(folder, 'global-from-git/bin/holdfast'));
   });

@@ -40,12 +40,19 @@ const BUILT = join(PROJECT, 'node_modules/.cache/packages');
 
 /**
  * Builds all packages, unless they are built from these very sources. The lock lets test files share one
- * build.
+ * build. A release of these sources contains the same packages.
  */
 const BUILD = `
   digest=$(find "$@" -type f ! -name '*.node*' -print0 | LC_ALL=C sort -z | xargs -0 sha256sum | sha256sum)
   [ "$(cat "$0/sources" 2>/dev/null)" = "$digest" ] && exit
-  rm -f "$0"/* && node scripts/packages/main.ts --out "$0" && echo "$digest" >"$0/sources"`;
+  rm -f "$0"/*
+  release=$HOLDFAST_BUILT_RELEASE
+  if [ -n "$release" ] && [ -z "$(git status --porcelain -- "$@")" ] &&
+    tar -xOf "$release" --occurrence manifest.json | grep -qF "$(git rev-parse HEAD)"; then
+    tar -xf "$release" -C "$0" --strip-components=2 share/packages
+  else
+    node scripts/packages/main.ts --out "$0"
+  fi && echo "$digest" >"$0/sources"`;
 
 /**
  * npm's defaults, with install scripts on. It compiles with the headers of our Node, so it need not download

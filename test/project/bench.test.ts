@@ -229,28 +229,24 @@ test('the benchmark prints only the requested figures, as documented', async () 
   expect(await figuresOf('--only', 'counters')).toEqual(['counters', 'counters']);
 });
 
-test.runIf(process.env['HOLDFAST_LONG'] === '1')(
-  'the benchmark prints every figure as documented',
-  async () => {
-    expect(await figuresOf()).toEqual([
-      ...FLEET,
-      'argon2id',
-      'hsm-calls',
-      ...FLEET,
-      ...FLEET,
-      'network-hsm',
-      ...FLEET,
-      'command',
-      'node',
-      'command-with-fleet',
-      'distance',
-      'distance',
-      'slots',
-      'slots',
-      'counters',
-      'counters',
-      'backup',
-    ]);
-  },
-  900_000,
-);
+test('the benchmark prints every figure as documented', { tags: 'long', timeout: 900_000 }, async () => {
+  expect(await figuresOf()).toEqual([
+    ...FLEET,
+    'argon2id',
+    'hsm-calls',
+    ...FLEET,
+    ...FLEET,
+    'network-hsm',
+    ...FLEET,
+    'command',
+    'node',
+    'command-with-fleet',
+    'distance',
+    'distance',
+    'slots',
+    'slots',
+    'counters',
+    'counters',
+    'backup',
+  ]);
+});

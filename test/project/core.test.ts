@@ -1,7 +1,6 @@
 /**
  * All that a node's core can load runs beside the PIN. These lists make each addition a decision.
  * `npm run core` prints the counts.
- * @suite quick
  */
 
 import { execFileSync } from 'node:child_process';

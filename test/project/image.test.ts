@@ -1,7 +1,7 @@
 /**
- * With --long, as root, if buildah is installed: five nodes in containers of the image, each with the code
- * that the launcher verified, and a restore through them. If docker-registry, syft and cosign are there too,
- * the image is published with its bill of materials, and somebody who has only the public key checks both.
+ * Five nodes run in containers of the image, each with the code that the launcher verified, and serve a restore.
+ * The image is published with its bill of materials, and somebody who has only the public key checks both.
+ * @needs image
  */
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,9 +13,10 @@ import { end } from '../end.ts';
 
 const root = join(import.meta.dirname, '../..');
 const image = join(root, 'scripts/image');
+process.env['PATH'] += `:${join(root, 'node_modules/.image-tools/bin')}`;
 const has = (...programs: string[]) =>
   programs.every((name) => spawnSync(name, ['--help']).error === undefined);
-const able = process.env['HOLDFAST_LONG'] !== undefined && process.getuid?.() === 0 && has('buildah');
+const able = process.getuid?.() === 0 && has('buildah');
 const MINUTES_MS = 60_000;
 
 it.runIf(able)(

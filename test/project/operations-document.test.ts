@@ -1,4 +1,7 @@
-/** The systemd units match the programs, and systemd accepts them. */
+/**
+ * The systemd units match the programs, and systemd accepts them.
+ * @needs hosts
+ */
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

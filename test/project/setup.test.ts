@@ -12,16 +12,19 @@ interface Host {
   readonly scripts?: Readonly<Record<string, string>>;
 }
 
-/** @returns the messages of a set-up that must fail */
-function setUpOn({ programs, scripts = {} }: Host): string {
+function runOn({ programs, scripts = {} }: Host, script: string, ...args: string[]) {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-setup-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  const setup = join(folder, 'scripts/setup.sh');
-  cpSync(join(ROOT, 'scripts/setup.sh'), setup);
+  for (const file of [script, 'scripts/help.sh']) cpSync(join(ROOT, file), join(folder, file));
   for (const name of programs) symlinkSync(`/usr/bin/${name}`, join(folder, name));
   for (const [name, text] of Object.entries(scripts))
     writeFileSync(join(folder, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
-  const { status, stderr } = spawnSync(setup, { env: { PATH: folder }, encoding: 'utf8' });
+  return spawnSync(join(folder, script), args, { env: { PATH: folder }, encoding: 'utf8' });
+}
+
+/** @returns the messages of a set-up that must fail */
+function setUpOn(host: Host): string {
+  const { status, stderr } = runOn(host, 'scripts/setup.sh');
   expect(status, stderr).toBe(1);
   return stderr;
 }
@@ -45,4 +48,16 @@ it.each([
   ['sudo refused', { sudo: 'exit 1' }],
 ])('says "%s", and what root must run', (cause, scripts) => {
   expect(setUpOn(bareDebian(scripts))).toMatch(new RegExp(`${cause}.*\n.*as root: apt-get update`));
+});
+
+it.each([
+  '.ci/nightly',
+  '.ci/run',
+  ...['bare', 'ceremony', 'demo', 'fleet', 'image', 'sanitize', 'setup.sh', 'test', 'trial-release'].map(
+    (name) => `scripts/${name}`,
+  ),
+])('%s --help needs nothing that would have to be installed', (script) => {
+  const { status, stdout, stderr } = runOn({ programs: ['dirname', 'sed'] }, script, '--help');
+  expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
+  expect(stdout).toMatch(/^[A-Z].+\n/);
 });

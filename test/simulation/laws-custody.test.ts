@@ -1,7 +1,6 @@
 /**
  * The bound on guesses in TPM custody (docs/spec/custody.md), on the real cores. The operator has the network, the
  * login, all old disks and the spares, and keeps replaced hosts running.
- * @suite full
  */
 import { expect, test } from 'vitest';
 import type { AnchorPort } from '../../src/node/core/counters/anchored-counters.ts';

@@ -1,7 +1,6 @@
 /**
  * A short `npm run torture`. From the sources, its nodes would spend most of that time on starting.
  * @needs postgres, clock, python
- * @suite alone
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

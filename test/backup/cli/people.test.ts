@@ -1,7 +1,6 @@
 /**
  * What people do every day, with the commands that they type, on a fleet of three real processes.
  * @needs tools
- * @suite costly
  */
 import { execFileSync } from 'node:child_process';
 import {

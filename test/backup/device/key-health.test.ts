@@ -1,8 +1,4 @@
-/**
- * With a locked passcode, a backup is made as long as anything may still open it. The warning says what.
- *
- * @suite full
- */
+/** With a locked passcode, a backup is made as long as anything may still open it. The warning says what. */
 import '../../client/fast-signatures.ts';
 import { expect, test } from 'vitest';
 import { assessKey } from '../../../src/backup/device/backups/key-health.ts';

@@ -1,7 +1,6 @@
 /**
  * People move from a fleet that is being retired to a new one. Each of the two fleets has three real
  * processes.
- * @suite nightly
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,8 +1,4 @@
-/**
- * A device keeps the new key of a rotation for as long as it may be the only copy, and no longer.
- *
- * @suite full
- */
+/** A device keeps the new key of a rotation for as long as it may be the only copy, and no longer. */
 import '../../client/fast-signatures.ts';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,8 +1,6 @@
 /**
  * The checks of a rotation that generated sequences rarely reach: each needs a node that lags, or a thief who acts
  * at one certain request.
- *
- * @suite full
  */
 import '../fast-signatures.ts';
 import { expect, test, vi } from 'vitest';

@@ -1,8 +1,4 @@
-/**
- * The laws of docs/spec/rotation.md, after each step of generated sequences.
- *
- * @suite full
- */
+/** The laws of docs/spec/rotation.md, after each step of generated sequences. */
 import '../fast-signatures.ts';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';

@@ -1,8 +1,4 @@
-/**
- * An account in two fleets works as in one, and `move` brings it together.
- *
- * @suite full
- */
+/** An account in two fleets works as in one, and `move` brings it together. */
 import '../fast-signatures.ts';
 import { expect, test } from 'vitest';
 import { generateKey, ownerOf, PASSCODE } from '../../../src/client/index.ts';

@@ -1,8 +1,6 @@
 /**
  * Generated schedules within one rotation: a thief acts between its readings and inside them, and nodes miss its
  * writes and do not catch up. Whatever happens, a call that returns has kept the laws of docs/spec/rotation.md.
- *
- * @suite full
  */
 import '../fast-signatures.ts';
 import fc from 'fast-check';

@@ -1,8 +1,4 @@
-/**
- * What the owner removed in a newer fleet stays removed. No other tombstone ends or hides what an older fleet has.
- *
- * @suite full
- */
+/** What the owner removed in a newer fleet stays removed. No other tombstone ends or hides what an older fleet has. */
 import '../fast-signatures.ts';
 import { expect, test } from 'vitest';
 import { generateKey, ownerOf, type Vault } from '../../../src/client/index.ts';

@@ -1,8 +1,4 @@
-/**
- * The fleet of an unfinished rotation begins to retire too, so two retiring fleets have different keys.
- *
- * @suite full
- */
+/** The fleet of an unfinished rotation begins to retire too, so two retiring fleets have different keys. */
 import '../fast-signatures.ts';
 import { expect, test } from 'vitest';
 import {

@@ -1,8 +1,4 @@
-/**
- * What `rotate` refuses, reports and keeps. laws.test.ts has the generated sequences.
- *
- * @suite full
- */
+/** What `rotate` refuses, reports and keeps. laws.test.ts has the generated sequences. */
 import fc from 'fast-check';
 import { SoftwareAuthenticator } from '../authenticator.ts';
 import '../fast-signatures.ts';

@@ -1,8 +1,4 @@
-/**
- * While a retiring fleet is silent, calls do what they can and name that fleet. A later move undoes no removal.
- *
- * @suite full
- */
+/** While a retiring fleet is silent, calls do what they can and name that fleet. A later move undoes no removal. */
 import '../fast-signatures.ts';
 import { expect, test } from 'vitest';
 import { generateKey, ownerOf, type Vault } from '../../../src/client/index.ts';

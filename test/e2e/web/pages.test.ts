@@ -1,7 +1,6 @@
 /**
  * The page that verifies and the operator's page, where people open them: in a real Chromium, against nodes
  * and a witness that run. What is not so they do not show as good, and everybody can read them.
- * @suite nightly
  */
 import { spawn } from 'node:child_process';
 import { appendFileSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

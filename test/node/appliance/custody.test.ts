@@ -1,7 +1,4 @@
-/**
- * A token's PIN in the custody of a real swtpm: the handover under power cuts, and what the operator may still ask.
- * @suite costly
- */
+/** A token's PIN in the custody of a real swtpm: the handover under power cuts, and what the operator may still ask. */
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,7 +1,4 @@
-/**
- * The laws of docs/spec/custody.md, on generated sequences of all that an operator can ask of the real agent.
- * @suite full
- */
+/** The laws of docs/spec/custody.md, on generated sequences of all that an operator can ask of the real agent. */
 import './model/faults.ts';
 import { afterEach, expect, test } from 'vitest';
 import { Chance } from '../../simulation/random.ts';

@@ -1,7 +1,4 @@
-/**
- * The laws of docs/spec/seals.md, on the real agent. Each command of the TPM and each write fails in turn, in each way.
- * @suite full
- */
+/** The laws of docs/spec/seals.md, on the real agent. Each command of the TPM and each write fails in turn, in each way. */
 import './model/disk-faults.ts';
 import './model/faults.ts';
 import { mkdirSync, mkdtempSync } from 'node:fs';

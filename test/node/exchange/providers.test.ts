@@ -1,7 +1,6 @@
 /**
  * Every block of docs/integrate/providers.md signs a person in, as it is written but for its addresses. The
  * readers of configurations, the exchange and the node's check of access tokens are the real ones.
- * @suite full
  */
 
 import { createHmac } from 'node:crypto';

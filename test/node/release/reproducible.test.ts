@@ -1,6 +1,6 @@
 /**
  * The same files give the same bytes, wherever and whenever they are packed. So anyone can rebuild a release
- * and compare. With --long, from two clones with their own installations, as an outsider would.
+ * and compare. With --all, from two clones with their own installations, as an outsider would.
  * HOLDFAST_BUILT_RELEASE names an archive that this clone has built, to use in place of the first.
  */
 import { execFileSync } from 'node:child_process';
@@ -138,13 +138,10 @@ function builtInClone(prefix: string, umask: string): string {
   return digestOf((JSON.parse(printed) as { file: string }).file);
 }
 
-describe.runIf(process.env['HOLDFAST_LONG'] === '1')(
-  'two clones, each with an installation of its own,',
-  () => {
-    test('give the same archive, byte for byte', () => {
-      const built = process.env['HOLDFAST_BUILT_RELEASE'];
-      const first = built === undefined ? builtInClone('holdfast-clone-a-', '022') : digestOf(built);
-      expect(builtInClone('holdfast-second-clone-', '077')).toBe(first);
-    });
-  },
-);
+describe('two clones, each with an installation of its own,', { tags: 'long' }, () => {
+  test('give the same archive, byte for byte', () => {
+    const built = process.env['HOLDFAST_BUILT_RELEASE'];
+    const first = built === undefined ? builtInClone('holdfast-clone-a-', '022') : digestOf(built);
+    expect(builtInClone('holdfast-second-clone-', '077')).toBe(first);
+  });
+});

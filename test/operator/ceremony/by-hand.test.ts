@@ -1,7 +1,6 @@
 /**
  * Every ceremony as people hold it: with the commands of its script, parameters from the printed template,
  * SoftHSM, and the transcript of the ceremony before. Each result is checked with the program that uses it.
- * @suite nightly
  */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';

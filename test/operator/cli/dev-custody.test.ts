@@ -1,7 +1,6 @@
 /**
  * `holdfast dev up --custody tpm`, from an empty folder to a restore.
  * @needs appliance
- * @suite nightly
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,7 +1,6 @@
 /**
  * A deployment of appliances, from its ceremony to an upgrade, with the commands of docs/operate/appliance.md. The
  * agents and their TPMs are real, and the machines are not (software-host.ts).
- * @suite nightly
  */
 import { execFile, execFileSync } from 'node:child_process';
 import { generateKeyPairSync, randomBytes, X509Certificate } from 'node:crypto';

@@ -1,7 +1,7 @@
 /**
  * A deployment whose sites have their own custodians: its ceremonies, its cards and the files that follow.
  * test/docs/production-guide.test.ts runs such a fleet.
- * @needs containers
+ * @needs kubectl
  */
 
 import { execFileSync } from 'node:child_process';

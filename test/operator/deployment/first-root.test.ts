@@ -1,7 +1,6 @@
 /**
  * The first ceremony with the root in it, and the checks before it. test/docs/tpm-short-path.test.ts goes on from there.
  * @needs appliance
- * @suite nightly
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

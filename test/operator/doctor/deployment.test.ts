@@ -1,7 +1,4 @@
-/**
- * What `holdfast doctor` finds in a deployment file, before a ceremony makes it permanent.
- * @suite full
- */
+/** What `holdfast doctor` finds in a deployment file, before a ceremony makes it permanent. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,7 +1,4 @@
-/**
- * Older evidence raises no alarm after a routine act, and a fleet that left its history does.
- * @suite full
- */
+/** Older evidence raises no alarm after a routine act, and a fleet that left its history does. */
 import { describe, expect, test } from 'vitest';
 import { type Id, idToBytes, toId } from '../../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';

@@ -2,7 +2,6 @@
  * An outsider checks a running fleet. Nodes, witness and cosigner are processes with a token each. The
  * test runs the commands of docs/understand/verify-by-hand.md and of a published VERIFY.txt as they are
  * written, and shows `verify --live` nodes that lie.
- * @suite nightly
  */
 import { execFile, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';

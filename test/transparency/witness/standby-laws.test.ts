@@ -1,7 +1,4 @@
-/**
- * The laws of docs/spec/standby.md for cosigners and the standby, on generated sequences.
- * @suite full
- */
+/** The laws of docs/spec/standby.md for cosigners and the standby, on generated sequences. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -6,14 +6,15 @@
  */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chownSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { chownSync, globSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { Client } from 'pg';
 import type { DatabaseAddress } from '../../../../src/node/server/store/postgres/database.ts';
 import { freePorts } from '../../../../src/operator/local/ports.ts';
 
-const BIN = '/usr/lib/postgresql/15/bin';
+/** The version is that of the system's package. */
+const [BIN = ''] = globSync('/usr/lib/postgresql/*/bin/initdb').sort().map(dirname);
 const USER = 'holdfast';
 /** A port is part of the socket's name. */
 const PORT = 5432;
