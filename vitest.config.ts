@@ -32,7 +32,7 @@ export default defineConfig({
       { name: 'long', description: 'runs only with --all or --long', skip: !(run?.runsLongTests ?? long) },
     ],
     globalSetup: 'test/global-setup.ts',
-    setupFiles: ['scripts/test-runner/enter-cgroup.ts', 'test/ports.ts', 'test/seed.ts'],
+    setupFiles: ['scripts/test-runner/isolate-file.ts', 'test/ports.ts', 'test/seed.ts'],
     // Worker threads of one process share one loaded PKCS#11 module, and with it SoftHSM's one configuration:
     // every test file needs a process of its own.
     pool: 'forks',

@@ -37,7 +37,7 @@ set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$root"
 
-packages=(ca-certificates curl git softhsm2 opensc age zstd attr acl rsync g++ make python3)
+packages=(ca-certificates curl git softhsm2 opensc age zstd attr acl rsync e2fsprogs g++ make python3)
 tools=()
 package_tools=no
 mutants=no

@@ -187,9 +187,9 @@ function emit(
   }
 }
 
-/** Matches imports in the form in which the compiler writes them: on one line, or their last line. */
+/** Matches imports as the compiler writes them (on one line, or their last line), and those of load-x509.ts. */
 const IMPORTED =
-  /^(?:import|export|\}).* from ['"]([^'"]+)['"];?$|^import ['"]([^'"]+)['"]|\bimport\(['"]([^'"]+)['"]\)/gm;
+  /^(?:import|export|\}).* from ['"]([^'"]+)['"];?$|^import ['"]([^'"]+)['"]|\b(?:import|loadPackage)\(['"]([^'"]+)['"]\)/gm;
 
 interface Emitted {
   /** Path below `src`. */

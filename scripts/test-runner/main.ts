@@ -4,26 +4,27 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { checkFrom, runChecks } from './checks.ts';
 import { parseOptions } from './options.ts';
-import { readResult, whyNotPassed } from './results.ts';
+import { RESULTS, readResult, whyNotPassed } from './results.ts';
 import { currentRevision } from './revision.ts';
-import { runVitest, type VitestRun } from './run.ts';
-import { allTestFiles, filesOf, ROOT, saveCpuTimes, tableErrors } from './suites.ts';
+import { runVitest } from './run.ts';
+import { allTestFiles, filesOf, saveCpuTimes, tableErrors } from './suites.ts';
 import { type Outcome, printSummary } from './summary.ts';
 import { installTools } from './tools.ts';
 
-const RESULTS = join(ROOT, '.cache/test-results');
-
 const options = parseOptions(process.argv.slice(2));
 if (options.isLong) process.env['HOLDFAST_LONG'] = '1';
+// Results that are kept must not come from the release of another commit.
+if (options.resumes) delete process.env['HOLDFAST_BUILT_RELEASE'];
 const revision = options.resumes ? currentRevision() : undefined;
+const suiteFiles = options.suites.length === 0 ? allTestFiles() : filesOf(options.suites);
 
 const interruption = new AbortController();
 const { signal } = interruption;
 for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(name, () => interruption.abort());
 
-function selectFiles(): string[] {
-  const { suites, vitestArguments } = options;
-  const files = suites.length === 0 ? allTestFiles() : filesOf(suites);
+/** @returns those that vitest's arguments choose */
+function selectFiles(files: readonly string[]): readonly string[] {
+  const { vitestArguments } = options;
   if (vitestArguments.length === 0) return files;
   const { stdout } = spawnSync('vitest', ['list', '--filesOnly', '--no-color', ...vitestArguments], {
     encoding: 'utf8',
@@ -41,8 +42,12 @@ function makeResultsFolder(): string {
   return folder;
 }
 
-async function runFiles(files: readonly string[], resultsFolder: string): Promise<VitestRun[]> {
-  const { isLong, resumes, vitestArguments } = options;
+async function runFiles(files: readonly string[], resultsFolder: string): Promise<boolean> {
+  const { isLong, resumes } = options;
+  // The files are those of the shard already.
+  const vitestArguments = options.vitestArguments.filter(
+    (word, i, all) => !word.startsWith('--shard') && all[i - 1] !== '--shard',
+  );
   const settings = { resultsFolder, revision, runsLongTests: isLong || resumes };
   const vmFiles = filesOf(['vm']);
   const batches = [
@@ -50,35 +55,35 @@ async function runFiles(files: readonly string[], resultsFolder: string): Promis
     // Without KVM a virtual machine needs a core for itself.
     { files: files.filter((file) => vmFiles.includes(file)), args: ['--no-file-parallelism'] },
   ];
-  const runs: VitestRun[] = [];
+  const runs: boolean[] = [];
   for (const batch of batches)
     if (batch.files.length > 0)
       runs.push(
         await runVitest({ ...settings, files: batch.files }, [...batch.args, ...vitestArguments], signal),
       );
-  return runs;
+  return runs.every(Boolean);
 }
 
 async function run(files: readonly string[], resultsFolder: string): Promise<Omit<Outcome, 'results'>> {
   const pending = files.filter((file) => whyNotPassed(readResult(resultsFolder, file)) !== undefined);
   if (options.resumes)
     console.log(`${pending.length} of ${files.length} files have yet to pass on ${revision}.`);
-  const checking = options.runsChecks ? runChecks(signal) : [];
-  // With --all, the files that do not need a missing tool are still worth their run. The others skip tests.
+  const checking = options.runsChecks && files.length === suiteFiles.length ? runChecks(signal) : [];
+  // With --all, the files that do not need a missing tool are still worth their run.
   const hasTools = await installTools(pending, options.isStrict && !options.resumes, signal);
-  const runs = hasTools ? await runFiles(pending, resultsFolder) : [];
-  const checks = [...(await checking), ...runs.map(({ leftovers }) => leftovers)];
+  const hasSucceeded = (hasTools || options.resumes) && (await runFiles(pending, resultsFolder));
+  const checks = await checking;
   if (!hasTools) checks.push(checkFrom('the tools are installed', ['See the messages of the set-up above.']));
-  if (options.suites.length > 0 || options.runsChecks)
+  if (options.suites.length > 0 || options.resumes)
     checks.push(checkFrom('every test file has a suite', tableErrors()));
   if (signal.aborted) console.log('The run was interrupted.');
   return {
     checks: signal.aborted ? [] : checks,
-    hasSucceeded: !signal.aborted && runs.every(({ hasSucceeded }) => hasSucceeded),
+    hasSucceeded: !signal.aborted && hasSucceeded,
   };
 }
 
-const files = selectFiles();
+const files = selectFiles(suiteFiles);
 if (files.length === 0) console.log('No test file matches these arguments. See scripts/test --help.');
 const resultsFolder = makeResultsFolder();
 const ending = options.onlyReports ? { checks: [], hasSucceeded: true } : await run(files, resultsFolder);

@@ -4,6 +4,7 @@ import type { Suite } from './suites.ts';
 export interface Options {
   /** Empty for all test files. */
   readonly suites: readonly Suite[];
+  /** Unless vitest's arguments leave files out. */
   readonly runsChecks: boolean;
   /** Whether a missing tool, a skipped test and a file that did not run are failures. */
   readonly isStrict: boolean;
@@ -32,10 +33,9 @@ export function parseOptions(args: readonly string[]): Options {
     : args.flatMap((word) => SUITE_FLAGS.get(word) ?? []);
   const onlyReports = args.includes('--status');
   const resumes = onlyReports || args.includes('--all');
-  const hasQuickSuite = suites.includes('quick') || (resumes && suites.length === 0);
   return {
     suites,
-    runsChecks: hasQuickSuite && vitestArguments.every((word) => word.startsWith('-')),
+    runsChecks: suites.includes('quick') || (resumes && suites.length === 0),
     isStrict: resumes || args.includes('--ci'),
     resumes,
     onlyReports,

@@ -1,6 +1,9 @@
 /** Keeps the result of each test file in a file of its own, so that an interruption loses no finished one. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { ROOT } from './suites.ts';
+
+export const RESULTS = join(ROOT, '.cache/test-results');
 
 export interface FileResult {
   readonly passed: number;

@@ -1,5 +1,6 @@
 /** What scripts/test tells vitest's configuration, reporter and workers. */
 import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 
 export interface RunSettings {
   readonly files: readonly string[];
@@ -8,6 +9,7 @@ export interface RunSettings {
   readonly runsLongTests: boolean;
   /** The code for which the results are kept. Undefined if they serve only this run. */
   readonly revision: string | undefined;
+  readonly temporaryFolder: string;
   readonly cgroup: string | undefined;
 }
 
@@ -18,4 +20,9 @@ export const SETTINGS_VARIABLE = 'HOLDFAST_TEST_RUN';
 export function readRunSettings(): RunSettings | undefined {
   const file = process.env[SETTINGS_VARIABLE];
   return file === undefined ? undefined : (JSON.parse(readFileSync(file, 'utf8')) as RunSettings);
+}
+
+/** The TMPDIR of a test file. Its name is short, because the path of a socket can have only 107 bytes. */
+export function temporaryFolderOf({ temporaryFolder, files }: RunSettings, file: string): string {
+  return join(temporaryFolder, String(files.indexOf(file)));
 }

@@ -1,40 +1,57 @@
 /** Runs test files with vitest, and cleans up after them. */
 import { spawnSync } from 'node:child_process';
-import { chmodSync, mkdtempSync, readdirSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createRunCgroup, removeCgroup } from './cgroups.ts';
-import { type CheckResult, checkFrom } from './checks.ts';
 import { succeeds } from './child.ts';
+import { RESULTS } from './results.ts';
 import { type RunSettings, SETTINGS_VARIABLE } from './run-settings.ts';
 
 const REPORTERS = ['--reporter=default', `--reporter=${join(import.meta.dirname, 'reporter.ts')}`];
 
-export interface VitestRun {
-  readonly hasSucceeded: boolean;
-  readonly leftovers: CheckResult;
-}
-
+/** @returns whether vitest succeeded */
 export async function runVitest(
-  settings: Omit<RunSettings, 'cgroup'>,
+  given: Omit<RunSettings, 'cgroup' | 'temporaryFolder'>,
   args: readonly string[],
   signal: AbortSignal,
-): Promise<VitestRun> {
-  // A short name, because the path of a socket below it can have only 107 bytes.
-  const temporary = mkdtempSync(join(tmpdir(), 'hf-test-'));
-  // Some tests run programs as other users.
-  chmodSync(temporary, 0o1777);
-  const cgroup = createRunCgroup();
+): Promise<boolean> {
+  await cleanUpKilledRuns();
+  const temporaryFolder = mkdtempSync(join(tmpdir(), 'hf-'));
+  chmodSync(temporaryFolder, 0o755);
+  const settings: RunSettings = { ...given, temporaryFolder, cgroup: createRunCgroup() };
+  const settingsFile = join(RESULTS, `running-${process.pid}.json`);
+  writeFileSync(`${settingsFile}.new`, JSON.stringify(settings), { flush: true });
+  renameSync(`${settingsFile}.new`, settingsFile);
   try {
-    const settingsFile = join(temporary, 'run.json');
-    writeFileSync(settingsFile, JSON.stringify({ ...settings, cgroup } satisfies RunSettings));
-    const env = { ...process.env, TMPDIR: temporary, [SETTINGS_VARIABLE]: settingsFile };
-    const hasSucceeded = await succeeds('vitest', ['run', ...REPORTERS, ...args], signal, env);
-    const left = readdirSync(temporary).filter((name) => name.startsWith('holdfast-'));
-    return { hasSucceeded, leftovers: checkFrom('no test leaves its temporary folder behind', left) };
+    const env = { ...process.env, TMPDIR: temporaryFolder, [SETTINGS_VARIABLE]: settingsFile };
+    return await succeeds('vitest', ['run', ...REPORTERS, ...args], signal, env);
   } finally {
-    if (cgroup !== undefined) await removeCgroup(cgroup);
-    // rm also removes paths that are too long for Node, and leaves alone what an interrupted test has mounted.
-    spawnSync('rm', ['-rf', '--one-file-system', temporary], { stdio: 'inherit' });
+    await cleanUp(settingsFile);
   }
+}
+
+/** Their fleets would go on running, and keep their ports. */
+async function cleanUpKilledRuns(): Promise<void> {
+  for (const name of readdirSync(RESULTS)) {
+    const pid = /^running-(\d+)\.json$/.exec(name)?.[1];
+    if (pid !== undefined && !existsSync(`/proc/${pid}`)) await cleanUp(join(RESULTS, name));
+  }
+}
+
+async function cleanUp(settingsFile: string): Promise<void> {
+  const { cgroup, temporaryFolder } = JSON.parse(readFileSync(settingsFile, 'utf8')) as RunSettings;
+  if (cgroup !== undefined && existsSync(cgroup)) await removeCgroup(cgroup);
+  // rm also removes paths that are too long for Node, and leaves alone what an interrupted test has mounted.
+  spawnSync('rm', ['-rf', '--one-file-system', temporaryFolder], { stdio: 'inherit' });
+  rmSync(settingsFile, { force: true });
 }

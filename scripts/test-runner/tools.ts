@@ -6,7 +6,7 @@
 import { existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { succeeds } from './child.ts';
-import { currentCommit } from './revision.ts';
+import { currentCommit, currentRevision } from './revision.ts';
 import { ROOT } from './suites.ts';
 
 const RELATIVE_IMPORT = /^(?:import|export)(?! type )(?:[^;'=]* from)? '(\.[^']+\.ts)';/gm;
@@ -27,6 +27,8 @@ function toolsOf(testFiles: readonly string[]): string[] {
 
 /** Keeps the build for the next run on this commit. */
 async function buildRelease(signal: AbortSignal): Promise<boolean> {
+  if (currentRevision() !== currentCommit())
+    console.log('warning: tests of the release see the last commit, without the uncommitted changes');
   // In a long run, the tests of the guides type the command that builds it.
   if (process.env['HOLDFAST_BUILT_RELEASE'] !== undefined || process.env['HOLDFAST_LONG'] === '1')
     return true;

@@ -3,8 +3,8 @@ import { createRequire } from 'node:module';
 import type * as X509 from '@peculiar/x509';
 
 export function loadX509(): typeof X509 {
-  const load = createRequire(import.meta.url);
+  const loadPackage = createRequire(import.meta.url);
   // The package refuses to load without this polyfill.
-  load('reflect-metadata');
-  return load('@peculiar/x509');
+  loadPackage('reflect-metadata');
+  return loadPackage('@peculiar/x509');
 }

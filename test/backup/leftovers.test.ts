@@ -87,12 +87,7 @@ it.runIf(process.platform === 'linux')(
   },
 );
 
-/** If the project is in a folder that only root can enter, other users cannot run it. */
-const othersRun =
-  process.getuid?.() === 0 &&
-  spawnSync(process.execPath, ['--version'], { uid: NOBODY, gid: NOBODY }).error === undefined;
-
-it.runIf(othersRun)('a leftover is also removed if its folder is read-only', () => {
+it.runIf(process.getuid?.() === 0)('a leftover is also removed if its folder is read-only', () => {
   const aside = path('aside');
   mkdirSync(join(aside, 'deep', 'er'), { recursive: true });
   writeFileSync(join(aside, 'deep', 'er', 'file'), 'x');
@@ -101,11 +96,9 @@ it.runIf(othersRun)('a leftover is also removed if its folder is read-only', () 
     chownSync(folder, NOBODY, NOBODY);
     chmodSync(folder, 0o555);
   }
-  const program = `import { removeTree } from '${join(import.meta.dirname, '../../src/backup/files/temporary.ts')}'; await removeTree('${aside}');`;
-  const done = spawnSync(process.execPath, ['--input-type=module-typescript', '-e', program], {
-    uid: NOBODY,
-    gid: NOBODY,
-  });
+  // It loads its modules as root, because other users may be unable to enter the checkout.
+  const program = `import { removeTree } from '${join(import.meta.dirname, '../../src/backup/files/temporary.ts')}'; process.setuid(${NOBODY}); await removeTree('${aside}');`;
+  const done = spawnSync(process.execPath, ['--input-type=module-typescript', '-e', program]);
   expect({ status: done.status, err: String(done.stderr) }).toEqual({ status: 0, err: '' });
   expect(existsSync(aside)).toBe(false);
 });

@@ -16,6 +16,7 @@ import { OUTSIDE } from '../../src/operator/dev/fleet/vm.ts';
 import { NodeProcess } from '../../src/operator/dev/simulation/node-process.ts';
 import { manufactureTpm } from '../../src/operator/dev/simulation/software-tpm.ts';
 import { toId } from '../../src/protocol/exports/base.ts';
+import { builtRelease } from '../built-release.ts';
 import { MAIN } from '../cli/holdfast.ts';
 import { type SmallImage, SoftwareHost, smallImage } from '../node/appliance/software-host.ts';
 import { QUICK_START } from '../quick-start.ts';
@@ -54,15 +55,6 @@ export const copyDisk = (from: string, to: string): void => {
   rmSync(to, { recursive: true, force: true });
   execFileSync('cp', ['-a', '--sparse=always', from, to]);
 };
-
-/** @returns the archive */
-export function builtRelease(folder: string): string {
-  const script = join(import.meta.dirname, '../../scripts/release/main.ts');
-  process.env['HOLDFAST_BUILT_RELEASE'] ??= JSON.parse(
-    String(execFileSync(process.execPath, [script, '--out', join(folder, 'release')])),
-  ).file;
-  return process.env['HOLDFAST_BUILT_RELEASE']!;
-}
 
 export const VIRTUAL_MACHINES: Hosts = {
   network: OUTSIDE,

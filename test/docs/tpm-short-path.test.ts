@@ -22,11 +22,12 @@ import { parse, stringify } from 'yaml';
 import { fetchStatus } from '../../src/operator/appliance/client.ts';
 import { merged } from '../../src/operator/deployment/configs.ts';
 import { freePorts } from '../../src/operator/local/ports.ts';
+import { builtRelease } from '../built-release.ts';
 import { startProvider, WITH_DPOP } from '../e2e/web/provider.ts';
 import { makersIn } from '../node/appliance/software-host.ts';
 import { Machine, type Person, pathWithCommand, Room, user } from './machines.ts';
 import { codeBlocks, commandsUnder, readPage } from './pages.ts';
-import { builtRelease, type Host, PROCESSES, useImage } from './tpm-hosts.ts';
+import { type Host, PROCESSES, useImage } from './tpm-hosts.ts';
 
 const PAGE = 'docs/operate/tpm-fleet.md';
 const LONG = { timeout: 1_800_000 };

@@ -1,15 +1,16 @@
 /**
  * Core and server as two real users, set up as compose.yaml does it. Only file modes and the kernel keep them
- * apart here: the units and containers hide the token's folder as well. It needs root, and a checkout that
- * other users may read.
+ * apart here: the units and containers hide the token's folder as well. They run a copy of the release, because
+ * other users may be unable to enter the checkout.
  */
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
-import { chmodSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { get } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { MAIN, type Member, requireLayout } from '../../src/operator/local/layout.ts';
+import { type Member, requireLayout } from '../../src/operator/local/layout.ts';
+import { builtRelease } from '../built-release.ts';
 import { newFleet } from '../ceremonies.ts';
 import { modulePidOf } from '../children.ts';
 import { end } from '../end.ts';
@@ -19,7 +20,6 @@ const [CORE, SERVER] = [10_001, 10_002];
 const as = (user: number): string[] => [`--reuid=${user}`, `--regid=${user}`, '--clear-groups'];
 const mayRead = (user: number, file: string): boolean =>
   spawnSync('setpriv', [...as(user), 'sh', '-c', ': <"$0"', file]).status === 0;
-const isPossible = process.getuid?.() === 0 && [MAIN, process.execPath].every((file) => mayRead(CORE, file));
 
 /** Makes a node that needs no account service, and gives it to the two users. */
 async function makeNode(folder: string): Promise<{ node: Member; ca: string }> {
@@ -38,9 +38,9 @@ async function makeNode(folder: string): Promise<{ node: Member; ca: string }> {
   return { node, ca: authority };
 }
 
-test.runIf(isPossible)(
+test.runIf(process.getuid?.() === 0)(
   "the server's user can read neither the PIN, the token nor the core's memory, and restarts without the PIN",
-  { timeout: 300_000 },
+  { timeout: 900_000 },
   async () => {
     const folder = mkdtempSync(join(tmpdir(), 'holdfast-users-'));
     const children: ChildProcess[] = [];
@@ -49,10 +49,21 @@ test.runIf(isPossible)(
       rmSync(folder, { recursive: true });
     });
     const { node, ca } = await makeNode(folder);
+    const release = join(folder, 'installed');
+    mkdirSync(release);
+    execFileSync('tar', ['-xf', builtRelease(folder), '-C', release]);
+    execFileSync('chmod', ['-R', 'a+rX', release]);
     let log = '';
     const start = (user: number, part: string, environment = {}) => {
-      const command = [MAIN, 'node', part, '--config', join(node.folder, 'shared/node.json')];
-      const child = spawn('setpriv', [...as(user), process.execPath, ...command], {
+      const command = [
+        join(release, 'bin/holdfast'),
+        'node',
+        part,
+        '--config',
+        join(node.folder, 'shared/node.json'),
+      ];
+      const child = spawn('setpriv', [...as(user), ...command], {
+        cwd: '/',
         env: { PATH: process.env['PATH'], ...environment },
       });
       child.stderr.on('data', (chunk) => {

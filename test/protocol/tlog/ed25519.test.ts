@@ -1,4 +1,7 @@
-/** Ed25519 in JavaScript, OpenSSL and WebCrypto accepts the same signatures, also where RFC 8032 leaves a choice. */
+/**
+ * Ed25519 in JavaScript, OpenSSL and WebCrypto accepts the same signatures, also where RFC 8032 leaves a choice.
+ * @needs packages
+ */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { ED25519_TORSION_SUBGROUP, ed25519 } from '@noble/curves/ed25519.js';
