@@ -240,8 +240,9 @@ describe('secrets and contacts on real nodes, from a device whose clock is ten m
   });
 });
 
+// Without a JIT, the other engines take two to four times as long as QuickJS.
 for (const [name, { isThere }] of Object.entries(ENGINES))
-  it.runIf(isThere)(`the script for native apps runs on ${name}`, { timeout: 600_000 }, async () => {
+  it.runIf(isThere)(`the script for native apps runs on ${name}`, { timeout: 600_000, tags: name === 'QuickJS' ? [] : 'long' }, async () => {
     const shown: string[] = [];
     const call = startEngine(name as keyof typeof ENGINES, fleet.folder, fleet.fetch, {
       login: ({ clientKey }: { clientKey: object }) => passOf(name, clientKey),
@@ -270,7 +271,7 @@ for (const [name, { isThere }] of Object.entries(ENGINES))
 
 it.runIf(HAS_HERMES)(
   "the calls run on Hermes, with React Native's globals",
-  { timeout: 900_000 },
+  { timeout: 900_000, tags: 'long' },
   async () => {
     const root = readFileSync(join(fleet.folder, 'root.json'), 'utf8');
     const result = await runOnHermes(join(import.meta.dirname, '../client/react-native/app-program.ts'), {

@@ -30,8 +30,6 @@ const BUSY_MS = 600_000;
 const KEY = 'b2'.repeat(32);
 const LONG = process.env['HOLDFAST_LONG'] === '1';
 const ROUNDS = LONG ? 24 : 2;
-/** It takes long. Tests of the target break uploads off in any run (backup/target.test.ts). */
-const inStoreToo = storeInstalled && LONG;
 const FILES = 200;
 /** Two parts of an upload. */
 const FILM_BYTES = 66 << 20;
@@ -54,7 +52,7 @@ beforeAll(async () => {
     digests.set(version, digestOf(path(version)));
   }
   await device.json(['key64', 'enter'], secrets);
-  if (inStoreToo) {
+  if (storeInstalled) {
     store = await startStore();
     const { endpoint, accessKeyId, secretAccessKey } = store.settings;
     process.env['AWS_ENDPOINT_URL'] = endpoint.href;
@@ -159,10 +157,7 @@ const backUp = (version: string, to: string) => [
   to,
 ];
 
-describe.each([
-  ['a folder', true, inFolder],
-  ['an S3-compatible store', inStoreToo, inStore],
-] as const)('in %s,', (_, there, make) => {
+function testKillsIn(make: () => Storage, there: boolean): void {
   const place = make();
   const random = seeded(7);
 
@@ -261,4 +256,8 @@ describe.each([
     },
     BUSY_MS,
   );
-});
+}
+
+describe('in a folder,', () => testKillsIn(inFolder, true));
+// backup/target.test.ts breaks uploads off in any run.
+describe('in an S3-compatible store,', { tags: 'long' }, () => testKillsIn(inStore, storeInstalled));
