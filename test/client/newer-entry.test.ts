@@ -7,7 +7,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import type * as current from '../../src/client/index.ts';
-import { checkOut, INTEROPERABLE, isCommit } from '../e2e/earlier-releases.ts';
+import { checkOut, INTEROPERABLE } from '../e2e/earlier-releases.ts';
 import { goodFleet, NOW_MS, World } from '../protocol/trust/world.ts';
 
 /** Logs an entry with this release's code, and lets a client learn the fleet from the bundle. */
@@ -26,38 +26,32 @@ async function learn(client: typeof current, entry: current.FleetEntry): Promise
   });
 }
 
-describe.runIf(INTEROPERABLE.every(({ commit }) => isCommit(commit))).each(INTEROPERABLE)(
-  'the client of $version',
-  ({ commit }) => {
-    let older: typeof current;
+describe.each(INTEROPERABLE)('the client of $version', ({ commit }) => {
+  let older: typeof current;
 
-    beforeAll(() => {
-      older = createRequire(import.meta.url)(join(checkOut(commit), 'src/client/index.ts'));
+  beforeAll(() => {
+    older = createRequire(import.meta.url)(join(checkOut(commit), 'src/client/index.ts'));
+  });
+
+  const fleet = goodFleet();
+  const fleets = [{ ...fleet, later: 2, nodes: fleet.nodes.map((node) => ({ ...node, later: true })) }];
+  const all = ['fleets.later', 'fleets.nodes.later'];
+  const entry = new World().entry({ fleets, ignorable: all });
+
+  test('ignores newer members if the entry allows that, warns, and may register', async () => {
+    const learned = await learn(older, entry);
+    expect(learned.trusted.entry.ignored?.toSorted()).toEqual(all);
+    expect(learned.verdict.checks.find(({ name }) => name === 'entry-form')).toMatchObject({
+      result: 'warning',
     });
+    expect(learned.requireRegistering().fleet.fleet.id).toBe(fleet.id);
+  });
 
-    const fleet = goodFleet();
-    const fleets = [{ ...fleet, later: 2, nodes: fleet.nodes.map((node) => ({ ...node, later: true })) }];
-    const all = ['fleets.later', 'fleets.nodes.later'];
-    const entry = new World().entry({ fleets, ignorable: all });
-
-    test('ignores newer members if the entry allows that, warns, and may register', async () => {
-      const learned = await learn(older, entry);
-      expect(learned.trusted.entry.ignored?.toSorted()).toEqual(all);
-      expect(learned.verdict.checks.find(({ name }) => name === 'entry-form')).toMatchObject({
-        result: 'warning',
-      });
-      expect(learned.requireRegistering().fleet.fleet.id).toBe(fleet.id);
-    });
-
-    test.each(all)('asks for an update if it may not ignore %s', (member) => {
-      // Today's code does not know the member either, so it would not make this entry.
-      const line = entry.line.replace(
-        JSON.stringify(all),
-        JSON.stringify(all.filter((one) => one !== member)),
-      );
-      expect(() => older.parseEntry(line)).toThrow(
-        expect.objectContaining({ code: 'unrecognised', evidence: { member } }),
-      );
-    });
-  },
-);
+  test.each(all)('asks for an update if it may not ignore %s', (member) => {
+    // Today's code does not know the member either, so it would not make this entry.
+    const line = entry.line.replace(JSON.stringify(all), JSON.stringify(all.filter((one) => one !== member)));
+    expect(() => older.parseEntry(line)).toThrow(
+      expect.objectContaining({ code: 'unrecognised', evidence: { member } }),
+    );
+  });
+});

@@ -12,7 +12,7 @@ import { connect, fileStorage } from '../../src/client/node/index.ts';
 import type * as Login from '../../src/node/core/login/pass.ts';
 import { freePorts } from '../../src/operator/local/ports.ts';
 import { MAIN } from '../cli/holdfast.ts';
-import { checkOut, isCommit } from '../e2e/earlier-releases.ts';
+import { checkOut } from '../e2e/earlier-releases.ts';
 import { TestFleet, withTenant } from '../e2e/fleet.ts';
 import { end } from '../end.ts';
 import { PLAYED, startProviders } from '../node/exchange/providers.ts';
@@ -96,24 +96,21 @@ test('a new guest gets an account only after signing up', async () => {
   await (await newDevice('later', false)).store('83120465', key);
 });
 
-test.runIf(isCommit(commitOf('0.4')))(
-  'nodes of 0.4, which would let any guest in, refuse these passes',
-  async () => {
-    const old: typeof Login = createRequire(import.meta.url)(
-      join(checkOut(commitOf('0.4')), 'src/node/core/login/pass.ts'),
-    );
-    const keys = createRemoteJWKSet(new URL(service.jwksUrl));
-    const passes = old.makePasses(
-      'example.org',
-      [{ ...service, keys, clients: [], tenant: 'example', lifeMaxMs: 3_600_000 }],
-      Date.now,
-    );
-    const clientKey = await generateClientKey();
-    const check = async (isGuest: boolean) => {
-      const pass = await passFor(await idToken('anybody', isGuest), { clientKey, fetch, exchange: url });
-      return passes.check(pass, PASSCODE, clientKey.publicKey);
-    };
-    await check(false);
-    await expect(check(true)).rejects.toMatchObject({ code: 'pass-refused' });
-  },
-);
+test('nodes of 0.4, which would let any guest in, refuse these passes', async () => {
+  const old: typeof Login = createRequire(import.meta.url)(
+    join(checkOut(commitOf('0.4')), 'src/node/core/login/pass.ts'),
+  );
+  const keys = createRemoteJWKSet(new URL(service.jwksUrl));
+  const passes = old.makePasses(
+    'example.org',
+    [{ ...service, keys, clients: [], tenant: 'example', lifeMaxMs: 3_600_000 }],
+    Date.now,
+  );
+  const clientKey = await generateClientKey();
+  const check = async (isGuest: boolean) => {
+    const pass = await passFor(await idToken('anybody', isGuest), { clientKey, fetch, exchange: url });
+    return passes.check(pass, PASSCODE, clientKey.publicKey);
+  };
+  await check(false);
+  await expect(check(true)).rejects.toMatchObject({ code: 'pass-refused' });
+});

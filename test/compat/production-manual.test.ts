@@ -92,9 +92,8 @@ describe.runIf(runs).each(releasesSince('0.3'))('the production guide of $versio
   });
 
   // Release 0.4 demanded --again for this.
-  test.runIf(version === '0.3')(
-    'replaces the same node twice, but not before the first time is finished',
-    async () => {
+  if (version === '0.3')
+    test('replaces the same node twice, but not before the first time is finished', async () => {
       const replace = inlineCommand(guide, 'holdfast deploy replace');
       for (const replaced of [0, 1]) {
         await untilSpareIsCurrent(ports, replaced);
@@ -107,6 +106,5 @@ describe.runIf(runs).each(releasesSince('0.3'))('the production guide of $versio
       }
       await hosts[2]!.type('systemctl stop holdfast-server');
       await operator.type('holdfast restore ~/backups --to ~/back && diff -r ~/Documents ~/back', user());
-    },
-  );
+    });
 });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { takeoverOf } from '../../src/protocol/trust/standby.ts';
 import type * as Verifier from '../../src/protocol/trust/verify.ts';
-import { checkOut, isCommit } from '../e2e/earlier-releases.ts';
+import { checkOut } from '../e2e/earlier-releases.ts';
 import {
   COSIGNERS,
   ROOT_KEYS,
@@ -33,8 +33,7 @@ const after = await world.bundle({
 
 test.for(RELEASES)(
   'a client of $version may register under the standby, and leaves the witness',
-  ({ version, commit }, { skip }) => {
-    skip(!isCommit(commit), 'this clone lacks the release');
+  ({ version, commit }) => {
     const { verifyBundle }: typeof Verifier = createRequire(import.meta.url)(
       join(checkOut(commit), 'src', FOLDERS[version] ?? 'protocol/trust', 'verify.ts'),
     );

@@ -27,215 +27,206 @@ import { memberOf, requireLayout } from '../../src/operator/local/layout.ts';
 import { ran } from '../cli/holdfast.ts';
 import { Device, type Secrets } from '../cli/person.ts';
 import { bindConsumer, runConsumer, STEPS } from '../compat/consumers.ts';
-import { commitOf, isSince, newestUnlessLong, RELEASES } from '../compat/releases.ts';
-import { checkOut, INTEROPERABLE, isCommit } from './earlier-releases.ts';
+import { commitOf, isSince, newestUnlessLong } from '../compat/releases.ts';
+import { checkOut, INTEROPERABLE } from './earlier-releases.ts';
 import { type Profile, QUICK } from './fleet.ts';
 
 const passcode = '271828';
 const mainOf = (commit: string): string => join(checkOut(commit), 'src/cli/main.ts');
 
-describe.runIf(RELEASES.every(({ commit }) => isCommit(commit))).each(newestUnlessLong(INTEROPERABLE))(
-  'a fleet of $version',
-  ({ version, commit }) => {
-    let folder: string;
-    let profile: Profile;
-    let web: Web | undefined;
-    const at = (name: string): string => join(folder, name);
-    const member = (node: number) => memberOf(requireLayout(at('fleet')), `node-${node}`);
+describe.each(newestUnlessLong(INTEROPERABLE))('a fleet of $version', ({ version, commit }) => {
+  let folder: string;
+  let profile: Profile;
+  let web: Web | undefined;
+  const at = (name: string): string => join(folder, name);
+  const member = (node: number) => memberOf(requireLayout(at('fleet')), `node-${node}`);
 
-    async function dev(...args: readonly string[]): Promise<void> {
-      const { code, err } = await ran(process.execPath, [
-        mainOf(commit),
-        'dev',
-        ...args,
-        '--dir',
-        at('fleet'),
-      ]);
-      if (code !== 0) throw new Error(err);
-    }
-    const stop = (node: number) => stopMember(member(node));
-    const startOld = (node: number) => dev('start', `node-${node}`);
-    const startNew = (node: number) => startMember(requireLayout(at('fleet')), member(node));
+  async function dev(...args: readonly string[]): Promise<void> {
+    const { code, err } = await ran(process.execPath, [mainOf(commit), 'dev', ...args, '--dir', at('fleet')]);
+    if (code !== 0) throw new Error(err);
+  }
+  const stop = (node: number) => stopMember(member(node));
+  const startOld = (node: number) => dev('start', `node-${node}`);
+  const startNew = (node: number) => startMember(requireLayout(at('fleet')), member(node));
 
-    /** Sets a device up with the command of a release. @returns that command on this device */
-    async function oldDevice(
-      release: string,
-      home: string,
-      user: string,
-      profileFile = at('fleet/profile.json'),
-    ) {
-      const run = (args: readonly string[], secrets: Secrets = {}) =>
-        new Device(at(home)).run(args, secrets, [mainOf(release)]);
-      expect(await run(['setup', '--profile', profileFile, '--user', user])).toMatchObject({ code: 0 });
-      return run;
-    }
+  /** Sets a device up with the command of a release. @returns that command on this device */
+  async function oldDevice(
+    release: string,
+    home: string,
+    user: string,
+    profileFile = at('fleet/profile.json'),
+  ) {
+    const run = (args: readonly string[], secrets: Secrets = {}) =>
+      new Device(at(home)).run(args, secrets, [mainOf(release)]);
+    expect(await run(['setup', '--profile', profileFile, '--user', user])).toMatchObject({ code: 0 });
+    return run;
+  }
 
-    beforeAll(async () => {
-      folder = mkdtempSync(join(tmpdir(), 'holdfast-mixed-'));
-      await dev('up', '--nodes', '3');
-      // From its next start on, a node no longer asks for bundles twice a second.
-      for (const { config } of requireLayout(at('fleet')).nodes)
-        writeFileSync(
-          config,
-          readFileSync(config, 'utf8').replace(/"intervalMs": 500\b/, '"intervalMs": 5000'),
-        );
-      profile = JSON.parse(readFileSync(at('fleet/profile.json'), 'utf8')) as Profile;
-      web = fetchWith(readFileSync(profile.caFile, 'utf8'));
-      mkdirSync(at('files'));
-      writeFileSync(at('files/a'), 'hello');
-    }, 900_000);
-
-    afterAll(async () => {
-      await web?.close();
-      await stopFleet(at('fleet')).finally(() => rmSync(folder, { recursive: true, force: true }));
-    });
-
-    async function passOf(user: string, clientKey: object): Promise<string> {
-      const body = JSON.stringify({ user, clientKey });
-      const ask = () =>
-        web!.fetch(`${profile.accounts}/login`, {
-          method: 'POST',
-          headers: { 'content-type': 'application/json', connection: 'close' },
-          body,
-        });
-      // The service may close an idle connection at the moment at which it is used again.
-      return ((await (await ask().catch(ask)).json()) as { pass: string }).pass;
-    }
-
-    const vaultOf = (user: string) =>
-      connect({
-        profile: { tenant: profile.tenant, entryFile: at('fleet/fleet-entry.json'), allowSimulated: true },
-        login: ({ clientKey }) => passOf(user, clientKey),
-        storage: fileStorage(at(`app-${user}`)),
-        fetch: web!.fetch,
-      });
-
-    /** @param first the node that carries the messages */
-    async function device(user: string, first: number): Promise<VaultClient> {
-      const clientKey = await generateClientKey();
-      const pass = await passOf(user, clientKeyJwk(clientKey.publicKey));
-      const entry = parseEntry(readFileSync(at('fleet/fleet-entry.json'), 'utf8'));
-      const session = {
-        clientKey,
-        pass: new Secret(pass),
-        tenant: profile.tenant,
-        memos: memoryMemos(),
-        fetch: web!.fetch,
-      };
-      return new VaultClient({
-        entry,
-        allowSimulated: true,
-        ...session,
-        first: first - 1,
-        argon2id: nativeArgon2id,
-      });
-    }
-
-    const deposited = new Map<string, Uint8Array>();
-
-    async function deposit(user: string, first: number): Promise<void> {
-      const secret = new Uint8Array(randomBytes(32));
-      const done = await (await device(user, first)).deposit(
-        PASSCODE,
-        new Secret(secret),
-        await choosePasscode(passcode, [user]),
-        QUICK,
+  beforeAll(async () => {
+    folder = mkdtempSync(join(tmpdir(), 'holdfast-mixed-'));
+    await dev('up', '--nodes', '3');
+    // From its next start on, a node no longer asks for bundles twice a second.
+    for (const { config } of requireLayout(at('fleet')).nodes)
+      writeFileSync(
+        config,
+        readFileSync(config, 'utf8').replace(/"intervalMs": 500\b/, '"intervalMs": 5000'),
       );
-      expect(done).toMatchObject({ kind: 'deposited' });
-      deposited.set(user, secret);
-    }
+    profile = JSON.parse(readFileSync(at('fleet/profile.json'), 'utf8')) as Profile;
+    web = fetchWith(readFileSync(profile.caFile, 'utf8'));
+    mkdirSync(at('files'));
+    writeFileSync(at('files/a'), 'hello');
+  }, 900_000);
 
-    async function recover(user: string, first: number): Promise<void> {
-      const found = await (await device(user, first)).recover(PASSCODE, normalisePasscode(passcode));
-      expect(found.kind === 'opened' ? [...found.opened.secret] : found).toEqual([...deposited.get(user)!]);
-    }
+  afterAll(async () => {
+    await web?.close();
+    await stopFleet(at('fleet')).finally(() => rmSync(folder, { recursive: true, force: true }));
+  });
 
-    test("its nodes and today's recover what either accepted, and catch up from each other during a rolling upgrade", async () => {
-      await deposit('before', 1);
-
-      await stop(1);
-      await startNew(1);
-      for (const first of [1, 2, 3]) await recover('before', first);
-      await deposit('by-new', 1);
-      await deposit('by-old', 2);
-      for (const user of ['by-new', 'by-old']) for (const first of [1, 3]) await recover(user, first);
-      const [vault, key] = [await vaultOf('by-new'), deposited.get('by-new')!];
-      expect(await vault.client.activeWays()).toHaveLength(1);
-      // Most nodes are old. Before 0.4 they did not know the slots of secrets and contacts.
-      const early = vault.setSecret(key, 'early', key);
-      await (isSince(version, '0.4') ? early : expect(early).rejects.toThrow('earlier release'));
-
-      // An old node learns what it missed from a new one, and is then needed.
-      await stop(3);
-      await deposit('without-3', 1);
-      await startOld(3);
-      await stop(2);
-      await recover('without-3', 3);
-      await startOld(2);
-
-      // Now the other way round.
-      await stop(1);
-      await deposit('without-1', 2);
-      await startNew(1);
-      await stop(3);
-      await recover('without-1', 1);
-
-      await startNew(3);
-
-      // An old node catches up although the others' feeds have those slots.
-      await stop(2);
-      await vault.setSecret(key, 'seed', key);
-      await vault.addContact(key, 'Bob', { show: () => undefined });
-      await deposit('after-secrets', 1);
-      await startOld(2);
-      const watcher = await device('after-secrets', 1);
-      const generationAtOld = async () =>
-        (await watcher.status(PASSCODE)).reports.find(({ signer }) => signer === vault.fleet.nodes[1]?.id)
-          ?.generation;
-      await expect.poll(generationAtOld, { timeout: 240_000, interval: 1000 }).toBe(1);
-
-      await stop(2);
-      await startNew(2);
-      for (const user of deposited.keys()) await recover(user, 2);
-    }, 600_000);
-
-    test("its SDK works with today's nodes", async () => {
-      expect(
-        await runConsumer(bindConsumer(version, checkOut(commit), at('program')), at('fleet'), 'sdk'),
-      ).toEqual(STEPS);
-    });
-
-    test("its command backs up and restores with today's nodes", async () => {
-      const first = await oldDevice(commit, 'first', 'ada');
-      expect(await first(['backup', at('files'), '--to', at('backup')], { passcode })).toMatchObject({
-        code: 0,
+  async function passOf(user: string, clientKey: object): Promise<string> {
+    const body = JSON.stringify({ user, clientKey });
+    const ask = () =>
+      web!.fetch(`${profile.accounts}/login`, {
+        method: 'POST',
+        headers: { 'content-type': 'application/json', connection: 'close' },
+        body,
       });
-      const second = await oldDevice(commit, 'second', 'ada');
-      const restore = ['restore', at('backup'), '--to', at('back')];
-      expect(await second(restore, { passcode: '314159' })).toMatchObject({ code: 3 });
-      expect(JSON.parse((await second(['status', '--json'])).out)).toMatchObject({
-        guessesLeft: 9,
-        locked: false,
-      });
-      expect(await second(restore, { passcode })).toMatchObject({ code: 0 });
-      expect(readFileSync(at('back/a'), 'utf8')).toBe('hello');
+    // The service may close an idle connection at the moment at which it is used again.
+    return ((await (await ask().catch(ask)).json()) as { pass: string }).pass;
+  }
+
+  const vaultOf = (user: string) =>
+    connect({
+      profile: { tenant: profile.tenant, entryFile: at('fleet/fleet-entry.json'), allowSimulated: true },
+      login: ({ clientKey }) => passOf(user, clientKey),
+      storage: fileStorage(at(`app-${user}`)),
+      fetch: web!.fetch,
     });
 
-    test('its command shows an account that has secrets and contacts', async () => {
-      const { out } = await (await oldDevice(commit, 'third', 'by-new'))(['status', '--json']);
-      expect(JSON.parse(out)).toMatchObject({ guessesLeft: 10 });
+  /** @param first the node that carries the messages */
+  async function device(user: string, first: number): Promise<VaultClient> {
+    const clientKey = await generateClientKey();
+    const pass = await passOf(user, clientKeyJwk(clientKey.publicKey));
+    const entry = parseEntry(readFileSync(at('fleet/fleet-entry.json'), 'utf8'));
+    const session = {
+      clientKey,
+      pass: new Secret(pass),
+      tenant: profile.tenant,
+      memos: memoryMemos(),
+      fetch: web!.fetch,
+    };
+    return new VaultClient({
+      entry,
+      allowSimulated: true,
+      ...session,
+      first: first - 1,
+      argon2id: nativeArgon2id,
     });
+  }
 
-    test.each([
-      ['has no key yet', 'newcomer'],
-      ['has a key', 'before'],
-    ])("the command of 0.1 tells somebody who %s to update, at today's nodes", async (_, user) => {
-      // That release refuses a profile with later keys.
-      writeFileSync(at('old-profile.json'), JSON.stringify({ ...profile, webClient: undefined }));
-      const old = await oldDevice(commitOf('0.1'), `old-${user}`, user, at('old-profile.json'));
-      const { code, err } = await old(['backup', at('files'), '--to', at(`backup-${user}`)], { passcode });
-      expect(err).toContain('this client is too old for this fleet: update Holdfast on this device');
-      expect(code).not.toBe(0);
+  const deposited = new Map<string, Uint8Array>();
+
+  async function deposit(user: string, first: number): Promise<void> {
+    const secret = new Uint8Array(randomBytes(32));
+    const done = await (await device(user, first)).deposit(
+      PASSCODE,
+      new Secret(secret),
+      await choosePasscode(passcode, [user]),
+      QUICK,
+    );
+    expect(done).toMatchObject({ kind: 'deposited' });
+    deposited.set(user, secret);
+  }
+
+  async function recover(user: string, first: number): Promise<void> {
+    const found = await (await device(user, first)).recover(PASSCODE, normalisePasscode(passcode));
+    expect(found.kind === 'opened' ? [...found.opened.secret] : found).toEqual([...deposited.get(user)!]);
+  }
+
+  test("its nodes and today's recover what either accepted, and catch up from each other during a rolling upgrade", async () => {
+    await deposit('before', 1);
+
+    await stop(1);
+    await startNew(1);
+    for (const first of [1, 2, 3]) await recover('before', first);
+    await deposit('by-new', 1);
+    await deposit('by-old', 2);
+    for (const user of ['by-new', 'by-old']) for (const first of [1, 3]) await recover(user, first);
+    const [vault, key] = [await vaultOf('by-new'), deposited.get('by-new')!];
+    expect(await vault.client.activeWays()).toHaveLength(1);
+    // Most nodes are old. Before 0.4 they did not know the slots of secrets and contacts.
+    const early = vault.setSecret(key, 'early', key);
+    await (isSince(version, '0.4') ? early : expect(early).rejects.toThrow('earlier release'));
+
+    // An old node learns what it missed from a new one, and is then needed.
+    await stop(3);
+    await deposit('without-3', 1);
+    await startOld(3);
+    await stop(2);
+    await recover('without-3', 3);
+    await startOld(2);
+
+    // Now the other way round.
+    await stop(1);
+    await deposit('without-1', 2);
+    await startNew(1);
+    await stop(3);
+    await recover('without-1', 1);
+
+    await startNew(3);
+
+    // An old node catches up although the others' feeds have those slots.
+    await stop(2);
+    await vault.setSecret(key, 'seed', key);
+    await vault.addContact(key, 'Bob', { show: () => undefined });
+    await deposit('after-secrets', 1);
+    await startOld(2);
+    const watcher = await device('after-secrets', 1);
+    const generationAtOld = async () =>
+      (await watcher.status(PASSCODE)).reports.find(({ signer }) => signer === vault.fleet.nodes[1]?.id)
+        ?.generation;
+    await expect.poll(generationAtOld, { timeout: 240_000, interval: 1000 }).toBe(1);
+
+    await stop(2);
+    await startNew(2);
+    for (const user of deposited.keys()) await recover(user, 2);
+  }, 600_000);
+
+  test("its SDK works with today's nodes", async () => {
+    expect(
+      await runConsumer(bindConsumer(version, checkOut(commit), at('program')), at('fleet'), 'sdk'),
+    ).toEqual(STEPS);
+  });
+
+  test("its command backs up and restores with today's nodes", async () => {
+    const first = await oldDevice(commit, 'first', 'ada');
+    expect(await first(['backup', at('files'), '--to', at('backup')], { passcode })).toMatchObject({
+      code: 0,
     });
-  },
-);
+    const second = await oldDevice(commit, 'second', 'ada');
+    const restore = ['restore', at('backup'), '--to', at('back')];
+    expect(await second(restore, { passcode: '314159' })).toMatchObject({ code: 3 });
+    expect(JSON.parse((await second(['status', '--json'])).out)).toMatchObject({
+      guessesLeft: 9,
+      locked: false,
+    });
+    expect(await second(restore, { passcode })).toMatchObject({ code: 0 });
+    expect(readFileSync(at('back/a'), 'utf8')).toBe('hello');
+  });
+
+  test('its command shows an account that has secrets and contacts', async () => {
+    const { out } = await (await oldDevice(commit, 'third', 'by-new'))(['status', '--json']);
+    expect(JSON.parse(out)).toMatchObject({ guessesLeft: 10 });
+  });
+
+  test.each([
+    ['has no key yet', 'newcomer'],
+    ['has a key', 'before'],
+  ])("the command of 0.1 tells somebody who %s to update, at today's nodes", async (_, user) => {
+    // That release refuses a profile with later keys.
+    writeFileSync(at('old-profile.json'), JSON.stringify({ ...profile, webClient: undefined }));
+    const old = await oldDevice(commitOf('0.1'), `old-${user}`, user, at('old-profile.json'));
+    const { code, err } = await old(['backup', at('files'), '--to', at(`backup-${user}`)], { passcode });
+    expect(err).toContain('this client is too old for this fleet: update Holdfast on this device');
+    expect(code).not.toBe(0);
+  });
+});
