@@ -18,7 +18,8 @@ export async function inBrowser(
   action: 'write' | 'read',
   given: unknown,
 ): Promise<unknown> {
-  const contents = readFileSync(join(checkout, 'test/compat/stored-page-program.ts'), 'utf8');
+  // The program is today's, and its imports lead into the checkout.
+  const contents = readFileSync(join(import.meta.dirname, 'stored-page-program.ts'), 'utf8');
   const { outputFiles } = await build({
     stdin: { contents, loader: 'ts', resolveDir: join(checkout, 'test/compat') },
     bundle: true,

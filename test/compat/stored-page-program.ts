@@ -3,7 +3,12 @@ import { parseVersionName } from '../../src/backup/storage/version-name.ts';
 import type { Account } from '../../src/backup/web/account.ts';
 import { lastStore, parseStore } from '../../src/backup/web/files/store.ts';
 import { newVersion } from '../../src/backup/web/files/version.ts';
-import { rememberBackup, rememberedBackup } from '../../src/backup/web/remembered.ts';
+import {
+  lastBackup,
+  rememberBackup,
+  rememberedBackup,
+  rememberLastBackup,
+} from '../../src/backup/web/remembered.ts';
 import type { Vault } from '../../src/backup/web/session.ts';
 import { openBrowserStores } from '../../src/client/browser/index.ts';
 import { parseKnown } from '../../src/client/fleet-keys/known-store.ts';
@@ -15,15 +20,17 @@ import { verifyP256 } from '../../src/protocol/registration/unlock.ts';
 
 const [FLEET, ENTRY, SLOT] = ['a', 'b', 'c'].map((digit) => digit.repeat(64)) as [Id, Id, Id];
 const KEY = new Secret(new Uint8Array(32).fill(7));
+const ACCOUNT = { registration: { core: { ownerKey: ownerOf(KEY).publicKey } } } as unknown as Account;
 
 /** @param records the texts of a memo, and of what is known of a fleet */
 export async function write(records: { readonly memo: string; readonly known: string }) {
   await (await openBrowserStores('holdfast')).known.save(parseKnown(records.known));
   await (await openBrowserStores(`holdfast-${FLEET}`)).memos.save(SLOT, parseMemo(records.memo));
   await rememberBackup(
-    { client: { fleet: FLEET, slot: () => SLOT }, entry: { digest: ENTRY } } as unknown as Vault,
+    { fleet: { fleet: { id: FLEET } }, account: { id: SLOT }, entry: { digest: ENTRY } } as unknown as Vault,
     KEY,
   );
+  rememberLastBackup(ACCOUNT, { atMs: 1000, files: 2, bytes: 3 });
   parseStore({
     address: 'store.example.org',
     bucket: 'backups/laptop',
@@ -45,9 +52,8 @@ export async function read() {
     bundle: (await known.load())?.bundle,
     registration: deposit && toHex(deposit.registration),
     attempt: attempt?.attempt,
-    backup: rememberedBackup({
-      registration: { core: { ownerKey: ownerOf(KEY).publicKey } },
-    } as unknown as Account),
+    backup: rememberedBackup(ACCOUNT),
+    lastBackup: lastBackup(ACCOUNT),
     store: { address, bucket, region },
     device: parseVersionName(newVersion())?.device,
   };
