@@ -6,17 +6,24 @@
  */
 import { execFileSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
-import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, assert, beforeAll, describe, expect, test } from 'vitest';
 import { successionIn } from '../../src/operator/ceremony/steps/existing-fleet.ts';
 import { whyMaybeUnfinished } from '../../src/operator/deployment/last-replacement.ts';
+import { toHex } from '../../src/protocol/base/bytes.ts';
 import { parseEntry } from '../../src/protocol/exports/fleet.ts';
 import { PostgresServer } from '../node/server/store/postgres-server.ts';
 import { isSince, RELEASES } from './releases.ts';
+import { storedDevice } from './stored-devices.ts';
 import { NODES, PASSCODE, StoredFleet } from './stored-fleet.ts';
 
-describe.each(RELEASES)('what $version stored', ({ version }) => {
-  let stored: StoredFleet;
+let server: PostgresServer;
+let stored: StoredFleet;
+beforeAll(async () => {
+  server = await PostgresServer.start();
+});
+afterAll(() => server?.end());
+
+describe.each(RELEASES)('what $version stored', ({ version, format }) => {
   beforeAll(async () => {
     stored = await StoredFleet.of(version);
   });
@@ -39,22 +46,18 @@ describe.each(RELEASES)('what $version stored', ({ version }) => {
     await stored.succeeds(
       `log audit --root fleet/root.json --log https://127.0.0.1:${witnessPort} --ca fleet/witness-ca.pem`,
     );
+    // The nodes must do without them.
+    await stored.stop();
   });
+
+  if (format > 1) describe('its nodes', () => testNodes(version));
 });
 
-describe.each(RELEASES.filter(({ format }) => format > 1))('the nodes of $version', ({ version }) => {
-  let stored: StoredFleet;
-  let server: PostgresServer;
-  afterAll(async () => {
-    await stored?.remove();
-    await server?.end();
-  });
+function testNodes(version: string): void {
   // Node 1 has its counters in the token, node 2 on disk. Node 3 gets the records that the release wrote to
   // PostgreSQL.
   beforeAll(async () => {
-    stored = await StoredFleet.of(version);
-    server = await PostgresServer.start();
-    const database = await server.database('stored');
+    const database = await server.database(`stored_${version.replace('.', '_')}`);
     const address = ['-h', database.host, '-U', database.user, '-d', database.name];
     execFileSync('/usr/lib/postgresql/15/bin/psql', [
       ...address,
@@ -89,9 +92,8 @@ describe.each(RELEASES.filter(({ format }) => format > 1))('the nodes of $versio
     await stored.restores('alice.next --home alice --recovery-code-fd 3', stored.read('alice.code'));
   });
 
-  test.runIf(isSince(version, '0.3'))(
-    'the replacement of node-3 counts as finished, by either evidence',
-    async () => {
+  if (isSince(version, '0.3'))
+    test('the replacement of node-3 counts as finished, by either evidence', async () => {
       const entry = parseEntry(stored.read('fleet/fleet-entry.json'));
       const { succession } = successionIn(entry, stored.read('fleet/node-3.succession.json'));
       const metrics = [`http://127.0.0.1:${JSON.parse(stored.read('fleet/node-2/node.json')).metrics.port}`];
@@ -105,34 +107,35 @@ describe.each(RELEASES.filter(({ format }) => format > 1))('the nodes of $versio
       };
       expect(await byCopiesOf('node-3')).toBeUndefined();
       expect(await byCopiesOf('node-1')).toContain('--metrics');
-    },
-  );
-
-  describe.runIf(isSince(version, '0.4'))('with secrets and contacts', () => {
-    test('an app finds all of them', async () => {
-      const { code, out, err } = await stored.holdfast(
-        'read',
-        [],
-        {},
-        join(import.meta.dirname, 'stored-app-program.ts'),
-      );
-      expect(code, err).toBe(0);
-      expect(JSON.parse(out)).toMatchObject(JSON.parse(stored.read('frank.json')));
     });
 
-    test('the codes of two contacts open the backup on a new device', async () => {
-      const codes = stored.read('frank.contacts').split('\n').slice(0, 2).join();
-      await stored.succeeds('setup --profile fleet/profile.json --user frank --home helped');
-      const recover = () =>
-        stored.holdfast('contact recover --home helped --codes-fd 3 --new-passcode-fd 4', [codes, '830947']);
-      await expect.poll(recover, { timeout: 120_000, interval: 1000 }).toMatchObject({ code: 0 });
-      await stored.restores('frank.backup --home helped --passcode-fd 3', '830947');
+  if (isSince(version, '0.4'))
+    describe('with secrets and contacts', () => {
+      test('an app finds all of them', async () => {
+        const vault = await storedDevice(stored, 'frank', 'frank-app');
+        const got = await vault.recover(PASSCODE);
+        assert(got.kind === 'opened', got.kind);
+        const secrets = [...(await vault.secrets(got.key))].map(([name, value]) => [name, toHex(value)]);
+        const found = { secrets: Object.fromEntries(secrets), contacts: await vault.contacts(got.key) };
+        expect(found).toMatchObject(stored.readJson('frank.json'));
+      });
+
+      test('the codes of two contacts open the backup on a new device', async () => {
+        const codes = stored.read('frank.contacts').split('\n').slice(0, 2).join();
+        await stored.succeeds('setup --profile fleet/profile.json --user frank --home helped');
+        const recover = () =>
+          stored.holdfast('contact recover --home helped --codes-fd 3 --new-passcode-fd 4', [
+            codes,
+            '830947',
+          ]);
+        await expect.poll(recover, { timeout: 120_000, interval: 1000 }).toMatchObject({ code: 0 });
+        await stored.restores('frank.backup --home helped --passcode-fd 3', '830947');
+      });
     });
-  });
 
   test('the passcode opens the backup on a new device, with the shares of nodes 2 and 3 alone', async () => {
     await stored.stop(['node-1']);
     await stored.succeeds('setup --profile fleet/profile.json --user alice --home new');
     await stored.restores('alice.backup --home new --passcode-fd 3', PASSCODE);
   });
-});
+}

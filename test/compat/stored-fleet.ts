@@ -15,13 +15,19 @@ import { canReuseProcess, runInReusedProcess } from '../cli/runner.ts';
 import { ownClock } from '../e2e/clock.ts';
 import { end } from '../end.ts';
 import { QUICK_START } from '../quick-start.ts';
-import { unpack } from './stored-fixtures.ts';
+import { type FleetPart, unpack } from './stored-fixtures.ts';
 
 export const NODES = ['node-1', 'node-2', 'node-3'];
 export const PASSCODE = '271828';
 
 /** A port, where a configuration names one. An issuer is a name, and part of each account's id. */
 const PORT = /(?<=ort": |127\.0\.0\.1:|localhost:)(?<!"issuer": "http:\/\/127\.0\.0\.1:)\d{4,5}/g;
+
+interface StoredFleetOptions {
+  readonly part?: FleetPart;
+  /** A fleet that was made at about the same time: the commands of the new one reach both. */
+  readonly other?: StoredFleet;
+}
 
 export class StoredFleet {
   readonly folder: string;
@@ -31,10 +37,11 @@ export class StoredFleet {
   /** The fleets that commands can reach, and the one whose time they have. */
   #beside: readonly StoredFleet[] = [this];
   #clock: Readonly<Record<string, string>> = {};
+  #aheadMs = 0;
 
-  private constructor(version: string) {
-    this.folder = unpack(version, 'fleet');
-    const made = JSON.parse(this.read('made.json'));
+  private constructor(version: string, part: FleetPart) {
+    this.folder = unpack(version, part);
+    const made = this.readJson('made.json');
     this.madeMs = made.madeMs;
     this.edit(['*/{device,backups}.json', 'fleet/profile.json', 'fleet/*/softhsm2.conf'], (text) =>
       text.replaceAll(made.folder, this.folder),
@@ -43,14 +50,28 @@ export class StoredFleet {
     this.edit(['fleet/*/node.json'], (text) => text.replace(/"intervalMs": 500\b/, '"intervalMs": 5000'));
   }
 
-  /** @param other a fleet that was made at about the same time: the commands of the new one reach both */
-  static async of(version: string, other?: StoredFleet): Promise<StoredFleet> {
-    const fleet = new StoredFleet(version);
+  static async of(version: string, { part = 'fleet', other }: StoredFleetOptions = {}): Promise<StoredFleet> {
+    const fleet = new StoredFleet(version, part);
     await fleet.#movePorts();
     if (other !== undefined) fleet.#beside = [fleet, other];
     const aheadSeconds = Math.ceil((Math.max(fleet.madeMs, other?.madeMs ?? 0) - Date.now()) / 1000) + 10;
-    for (const one of fleet.#beside) one.#clock = ownClock(one.path('clock'), aheadSeconds).environment;
+    for (const one of fleet.#beside) {
+      one.#clock = ownClock(one.path('clock'), aheadSeconds).environment;
+      one.#aheadMs = 1000 * aheadSeconds;
+    }
     return fleet;
+  }
+
+  /** The time of the fleet's programs, for an SDK in this process. */
+  readonly now = (): number => Date.now() + this.#aheadMs;
+
+  /** Where an address of the fixture is now. */
+  moved(address: string): URL {
+    const url = new URL(address);
+    const port = this.#ports.get(url.port);
+    if (port === undefined) throw new Error(`no program of the fixture has port ${url.port}`);
+    url.port = `${port}`;
+    return url;
   }
 
   path(...names: readonly string[]): string {
@@ -59,6 +80,10 @@ export class StoredFleet {
 
   read(name: string): string {
     return readFileSync(this.path(name), 'utf8');
+  }
+
+  readJson(name: string) {
+    return JSON.parse(this.read(name));
   }
 
   edit(patterns: readonly string[], change: (text: string) => string): void {
@@ -70,7 +95,16 @@ export class StoredFleet {
    * Starts programs, and waits until they are ready. @param main of the release that runs them; by default
    * today's
    */
-  async start(names: readonly string[], main = MAIN): Promise<void> {
+  start(names: readonly string[], main = MAIN): Promise<void> {
+    return this.#start(names, main, (status) => status === 200);
+  }
+
+  /** Starts nodes that cannot become ready before a restore, and waits until they answer. */
+  startUnready(names: readonly string[]): Promise<void> {
+    return this.#start(names, MAIN, () => true);
+  }
+
+  async #start(names: readonly string[], main: string, isUp: (status: number) => boolean): Promise<void> {
     const members = names.map((name) => memberOf(requireLayout(this.path('fleet')), name));
     const started = members.map(({ name, command, environment }) => {
       const child = spawn(process.execPath, [...QUICK_START, main, ...command], {
@@ -80,7 +114,8 @@ export class StoredFleet {
       return { child, output: outputOf(child) };
     });
     for (const [i, { child, output }] of started.entries()) {
-      const isSettled = async () => child.exitCode !== null || (await this.#answers(`${members[i]?.ready}`));
+      const isSettled = async () =>
+        child.exitCode !== null || (await this.#statusAt(`${members[i]?.ready}`).then(isUp, () => false));
       await vi.waitUntil(isSettled, { timeout: 280_000, interval: 300 });
       expect(child.exitCode, output.err).toBeNull();
     }
@@ -128,7 +163,7 @@ export class StoredFleet {
       return secret === undefined ? word : { secret: secret.trim() };
     });
     if (main === MAIN && canReuseProcess(args)) return runInReusedProcess(args, { ...place, nodeOptions });
-    const child = spawn(process.execPath, [...nodeOptions, main, ...words], {
+    const child = spawn(process.execPath, [...QUICK_START, ...nodeOptions, main, ...words], {
       ...place,
       stdio: ['ignore', 'pipe', 'pipe', ...secrets.map(() => 'pipe' as const)],
     });
@@ -182,16 +217,11 @@ export class StoredFleet {
   }
 
   /** This process has today's time, so it cannot check the certificate. */
-  async #answers(address: string): Promise<boolean> {
-    const url = new URL(address);
-    url.port = `${this.#ports.get(url.port)}`;
+  async #statusAt(address: string): Promise<number> {
+    const url = this.moved(address);
     const { get } = await (url.protocol === 'https:' ? import('node:https') : import('node:http'));
-    return new Promise((resolve) => {
-      const options = { agent: false, rejectUnauthorized: false };
-      get(url, options, (answer) => resolve(answer.resume().statusCode === 200)).on('error', () =>
-        resolve(false),
-      );
-    });
+    const [answer] = await once(get(url, { agent: false, rejectUnauthorized: false }), 'response');
+    return answer.resume().statusCode;
   }
 }
 

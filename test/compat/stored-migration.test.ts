@@ -30,7 +30,7 @@ beforeAll(async () => {
   );
   oldMain = join(checkout.trim(), 'src/cli/main.ts');
   next = await StoredFleet.of('0.2');
-  old = await StoredFleet.of('0.1', next);
+  old = await StoredFleet.of('0.1', { other: next });
   // With another issuer, nobody has an account in the new fleet.
   next.edit(['fleet/*/{node,accounts}.json'], (text) =>
     text.replace(/(?<="issuer": ")[^"]+/, 'https://accounts.example.org'),

@@ -1,0 +1,36 @@
+/**
+ * The SDK of the release that writes a fixture. scripts/make-fixtures runs each program of this folder in the
+ * fixture's folder, with the release's checkout as its first argument.
+ */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type * as History from '../../../src/client/history/index.ts';
+import type * as HistoryFiles from '../../../src/client/history/node/index.ts';
+import type { ConnectOptions, Vault } from '../../../src/client/index.ts';
+import type * as Sdk from '../../../src/client/node/index.ts';
+import { loginAt } from '../login.ts';
+
+export const RELEASE = process.argv[2]!;
+export const importClient = (file: string) => import(join(RELEASE, 'src/client', file));
+
+export const sdk: typeof Sdk = await importClient('node/index.ts');
+export const { openHistory }: typeof History = await importClient('history/node/main.ts');
+export const { folderStorage, restoreToFolder }: typeof HistoryFiles =
+  await importClient('history/node/index.ts');
+
+const PROFILE = 'fleet/profile.json';
+export const readProfile = () => JSON.parse(readFileSync(PROFILE, 'utf8'));
+
+/** Connects the device whose state is in `devices/USER-DEVICE`. */
+export function connect(user: string, device: string, options: Partial<ConnectOptions> = {}): Promise<Vault> {
+  return sdk.connect({
+    profile: PROFILE,
+    login: loginAt(readProfile().accounts, user),
+    storage: sdk.fileStorage(`devices/${user}-${device}`),
+    patienceMs: 120_000,
+    ...options,
+  });
+}
+
+export const writeJson = (file: string, value: unknown): void =>
+  writeFileSync(file, JSON.stringify(value, null, 2));
