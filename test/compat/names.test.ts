@@ -12,7 +12,7 @@ import { withOldKeys } from '../../src/platform/files/old-keys.ts';
 import * as v from '../../src/protocol/base/schema.ts';
 import { configSchema as witness } from '../../src/transparency/witness/config.ts';
 import { frozenNames, type Names, namesIn, type Section } from './names/list.ts';
-import { RELEASES } from './releases.ts';
+import { isSince, RELEASES } from './releases.ts';
 
 /** The lines of a list that today's code cannot meet. No later release may need an entry here. */
 const EXCEPTIONS: Readonly<Record<string, readonly RegExp[]>> = {
@@ -76,6 +76,15 @@ describe.each(RELEASES)('release $version', ({ version }) => {
     expect(missing(then(section), today[section])).toEqual([]);
   });
 
+  if (isSince(version, '0.5'))
+    test.each([
+      ['entry point of the packages', 'entry'],
+      ['method and callback of the embedded script', 'embedded'],
+    ] as const)('every %s is still there', (_, section) => {
+      expect(then(section).length).toBeGreaterThan(10);
+      expect(missing(then(section), today[section])).toEqual([]);
+    });
+
   test('every command takes its flags and arguments, and requires no others', () => {
     const names = then('command').filter((line) => !isRequired(line));
     expect(missing(names, today.command)).toEqual([]);
@@ -116,6 +125,15 @@ describe.each(RELEASES)('release $version', ({ version }) => {
     expect(added(then('sdk'), today.sdk, ': undefined', pathOf).filter((line) => !isInput(line))).toEqual([]);
   });
 
+  // Schemas are found by their paths, so a file that has moved would drop out of a new list unnoticed.
+  test("the list has each program's configuration", () => {
+    const listed = groupByFirstWord(then('config')).map(([program]) => program);
+    const programs = Object.keys(READERS).filter(
+      (program) => program !== 'exchange' || isSince(version, '0.3'),
+    );
+    expect(listed).toEqual(expect.arrayContaining(programs));
+  });
+
   // Old keys are hidden from today's schemas, so this asks the readers instead of comparing lists.
   test.each(groupByFirstWord(then('config')))(
     'the %s reads a file with all its keys, and one with only the required keys',
@@ -140,9 +158,19 @@ const READERS: Readonly<Record<string, v.Schema>> = {
   exchange,
 };
 
+const kindsAt = (lines: readonly string[], path: string): string[] =>
+  lines
+    .filter((line) => line.startsWith(path))
+    .flatMap((line) => /^<([\w-]+)>: object$/.exec(line.slice(path.length))?.[1] ?? []);
+
 /** Makes a value of the type that the lines give for this path. */
 function example(lines: readonly string[], path: string, wanted: (path: string) => boolean): unknown {
   const has = (type: string) => lines.includes(`${path}: ${type}`);
+  if (lines.includes(`${path}[]: variant`))
+    return kindsAt(lines, `${path}[]`).map((kind) => ({
+      ...(example(lines, `${path}[]<${kind}>`, wanted) as object),
+      kind,
+    }));
   if (has('array')) return [example(lines, `${path}[]`, wanted)];
   if (!has('object')) return has('integer') ? 1 : has('boolean') ? true : 'text';
   const keys = new Set(lines.map(pathOf).filter((one) => one.replace(/\.\w+$/, '') === path && one !== path));

@@ -6,6 +6,8 @@ interface Described {
   readonly enum?: readonly unknown[];
   readonly properties?: Readonly<Record<string, Described>>;
   readonly items?: Described;
+  /** The objects of a union, by their `kind`. */
+  readonly variants?: Readonly<Record<string, Described>>;
   readonly required?: readonly string[];
   readonly default?: unknown;
   readonly description?: string;
@@ -44,6 +46,7 @@ function wrapped(bullet: string, text: string): string {
 
 /** The parts of a valibot schema that describe its input. A pipe has those of its first schema. */
 interface Parts {
+  readonly literal?: unknown;
   readonly type: string;
   readonly pipe?: readonly Parts[];
   readonly wrapped?: Parts;
@@ -76,6 +79,7 @@ export function describeSchema(schema: Parts): Described {
       type: options?.map((one) => describeSchema(one as Parts).type).join(' or ') ?? '',
     }),
     ...(type === 'picklist' && options && { enum: options }),
+    ...(type === 'variant' && { variants: describeVariants(options as readonly Parts[]) }),
     ...(item && { items: describeSchema(item) }),
     ...(entries && {
       properties: Object.fromEntries(members.map(([name, member]) => [name, describeSchema(member)])),
@@ -87,4 +91,10 @@ export function describeSchema(schema: Parts): Described {
 
 export function configurationList(schema: Schema): string {
   return [...items(describeSchema(schema), '')].join('\n');
+}
+
+function describeVariants(options: readonly Parts[]): Record<string, Described> {
+  return Object.fromEntries(
+    options.map((option) => [option.entries?.['kind']?.literal, describeSchema(option)]),
+  );
 }

@@ -5,7 +5,17 @@ import { join } from 'node:path';
 import { jsonShapes, routeNames, sdkNames, withProject } from './compiled.ts';
 import type { Expand } from './types.ts';
 
-export type Section = 'command' | 'exit' | 'metric' | 'config' | 'api' | 'route' | 'json' | 'sdk';
+export type Section =
+  | 'command'
+  | 'exit'
+  | 'metric'
+  | 'config'
+  | 'api'
+  | 'route'
+  | 'json'
+  | 'sdk'
+  | 'entry'
+  | 'embedded';
 export type Names = Readonly<Record<Section, readonly string[]>>;
 
 /** @param expand which of the SDK's types to describe */

@@ -6,10 +6,12 @@
  */
 import { globSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { basename, dirname, join } from 'node:path';
+import { basename, join } from 'node:path';
 import type { Command } from 'commander';
 import type { Registry } from 'prom-client';
+import type * as Packages from '../../../scripts/packages/packages.ts';
 import { describeSchema } from '../../project/configuration.ts';
+import { embeddedNames } from './embedded.ts';
 
 const root = process.argv[2]!;
 const importPackage = (name: string) => import(createRequire(`${root}/`).resolve(name));
@@ -47,7 +49,7 @@ async function commands(): Promise<string[]> {
     await import(`${root}/src/cli/main.ts?${word}`);
     return built;
   };
-  process.stdout.setMaxListeners(0);
+  for (const emitter of [process, process.stdout, process.stderr]) emitter.setMaxListeners(0);
   const names: string[] = [];
   for (const name of (await load('--help')).map((one) => one.name()))
     names.push(...namesOfCommand((await load(name)).find((one) => one.name() === name)!, name));
@@ -107,6 +109,7 @@ interface Schema {
   readonly properties?: Readonly<Record<string, Schema>>;
   readonly required?: readonly string[];
   readonly items?: Schema;
+  readonly variants?: Readonly<Record<string, Schema>>;
   readonly enum?: readonly unknown[];
   readonly const?: unknown;
 }
@@ -116,11 +119,13 @@ function* namesOfSchema(schema: Schema, path: string): Generator<string> {
     properties = {},
     required = [],
     items,
+    variants = {},
     enum: choices = 'const' in schema ? [schema.const] : [],
   } = schema;
   yield `${path}: ${schema.type ?? (choices.length > 0 ? typeof choices[0] : 'unknown')}`;
   for (const choice of choices) yield `${path}: '${choice}'`;
   if (items !== undefined) yield* namesOfSchema(items, `${path}[]`);
+  for (const [kind, variant] of Object.entries(variants)) yield* namesOfSchema(variant, `${path}<${kind}>`);
   for (const [name, inner] of Object.entries(properties)) {
     if (required.includes(name)) yield `${path}.${name} is required`;
     yield* namesOfSchema(inner, `${path}.${name}`);
@@ -129,7 +134,10 @@ function* namesOfSchema(schema: Schema, path: string): Generator<string> {
 
 async function configuration(): Promise<string[]> {
   const names: string[] = [];
-  for (const file of find('src/{,node/,transparency/}{node,core,witness,operator,exchange}/config.ts')) {
+  for (const file of find(
+    'src/{,node/,transparency/}{node,core,witness,operator,exchange}/{,config/}config.ts',
+  )) {
+    const program = basename(file.replace(/(\/config)+\.ts$/, '')).replace('core', 'node');
     const { configSchema, operatorConfigSchema } = await importFile(file);
     const schema = configSchema ?? operatorConfigSchema;
     // Releases up to 0.2 describe their configuration with zod.
@@ -137,7 +145,7 @@ async function configuration(): Promise<string[]> {
       '_zod' in schema
         ? (await importPackage('zod')).z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any' })
         : describeSchema(schema);
-    names.push(...namesOfSchema(described, `${basename(dirname(file)).replace('core', 'node')} `));
+    names.push(...namesOfSchema(described, `${program} `));
   }
   return names;
 }
@@ -165,11 +173,25 @@ function api(): string[] {
   );
 }
 
+/** What programs can import: from the npm packages, and from the repository as a package. */
+async function entries(): Promise<string[]> {
+  const { packages }: typeof Packages = await importFile('scripts/packages/packages.ts');
+  const { EMBEDDED } = await importFile('scripts/packages/embedded.ts');
+  const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+  return [
+    ...packages.flatMap((plan) => Object.keys(plan.entries).map((path) => join(plan.name, path))),
+    ...packages.filter((plan) => plan.hasEmbedded).map((plan) => join(plan.name, EMBEDDED)),
+    ...Object.keys(exports).map((path) => join('holdfast', path)),
+  ];
+}
+
 const names = {
   command: await commands(),
   exit: await exits(),
   metric: await metrics(),
   config: await configuration(),
   api: api(),
+  entry: await entries(),
+  embedded: await embeddedNames(root),
 };
 process.stdout.write(JSON.stringify(names), () => process.exit(0));
