@@ -1,7 +1,6 @@
 /**
- * Types the production guide of each release with today's code, on hosts that boot systemd. It runs only with
- * HOLDFAST_LONG, because test/docs/production-guide.test.ts has the same real parts. HOLDFAST_BUILT_RELEASE names an
- * archive to use in place of the build.
+ * Types the production guide of each release with today's code, on hosts that boot systemd.
+ * @needs build
  */
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -19,7 +18,7 @@ import { startProvider, WITH_DPOP } from '../e2e/web/provider.ts';
 import { releasesSince } from './releases.ts';
 
 const CUSTODIANS = ['Carl', 'Eve'];
-const runs = process.env['HOLDFAST_LONG'] === '1' && (await whyNoSandbox()) === undefined;
+const runs = (await whyNoSandbox()) === undefined;
 
 describe.runIf(runs).each(releasesSince('0.3'))('the production guide of $version', ({ version, commit }) => {
   // Later guides leave the keys, the certificates and the call for custodians to `init`, `deploy` and install.sh.

@@ -11,7 +11,7 @@ import { successionIn } from '../../src/operator/ceremony/steps/existing-fleet.t
 import { whyMaybeUnfinished } from '../../src/operator/deployment/last-replacement.ts';
 import { toHex } from '../../src/protocol/base/bytes.ts';
 import { parseEntry } from '../../src/protocol/exports/fleet.ts';
-import { PostgresServer } from '../node/server/store/postgres-server.ts';
+import { POSTGRES_BIN, PostgresServer } from '../node/server/store/postgres-server.ts';
 import { isSince, RELEASES } from './releases.ts';
 import { storedDevice } from './stored-devices.ts';
 import { NODES, PASSCODE, StoredFleet } from './stored-fleet.ts';
@@ -59,7 +59,7 @@ function testNodes(version: string): void {
   beforeAll(async () => {
     const database = await server.database(`stored_${version.replace('.', '_')}`);
     const address = ['-h', database.host, '-U', database.user, '-d', database.name];
-    execFileSync('/usr/lib/postgresql/15/bin/psql', [
+    execFileSync(`${POSTGRES_BIN}/psql`, [
       ...address,
       '-v',
       'ON_ERROR_STOP=1',

@@ -14,7 +14,7 @@ import type { DatabaseAddress } from '../../../../src/node/server/store/postgres
 import { freePorts } from '../../../../src/operator/local/ports.ts';
 
 /** The version is that of the system's package. */
-const [BIN = ''] = globSync('/usr/lib/postgresql/*/bin/initdb').sort().map(dirname);
+export const [POSTGRES_BIN = ''] = globSync('/usr/lib/postgresql/*/bin/initdb').sort().map(dirname);
 const USER = 'holdfast';
 /** A port is part of the socket's name. */
 const PORT = 5432;
@@ -66,7 +66,7 @@ export class PostgresServer {
       ...more,
     ];
     const command = [
-      join(BIN, 'postgres'),
+      join(POSTGRES_BIN, 'postgres'),
       '-D',
       this.data,
       '-p',
@@ -147,7 +147,7 @@ export class PostgresServer {
   }
 
   #run([program = '', ...more]: readonly string[]): void {
-    execFileSync('setpriv', [...asUser, '--no-new-privs', join(BIN, program), ...more], {
+    execFileSync('setpriv', [...asUser, '--no-new-privs', join(POSTGRES_BIN, program), ...more], {
       cwd: this.folder,
       stdio: 'pipe',
     });
