@@ -108,11 +108,12 @@ export class Room {
   readonly person: Person = (shown) => {
     if (!shown.endsWith('> ')) return undefined;
     this.questions += 1;
-    expect(this.questions, shown).toBeLessThan(400);
+    // Ends a ceremony that repeats a question for ever.
+    expect(this.questions, shown).toBeLessThan(1000);
     const [, role, holders] = /Bring the cards for the role "(.*)", of (.*)\./.exec(shown) ?? [];
     if (role !== undefined) {
       [this.#role, this.#holders] = [role, holders?.split(', ') ?? []];
-      this.#isOld = this.#bringsOld && this.oldCards.get(`${this.#holders[0]}: ${role}`) !== '';
+      this.#isOld = this.#bringsOld && Boolean(this.oldCards.get(`${this.#holders[0]}: ${role}`));
     }
     this.#bringsOld = shown.includes('is stopped');
     const signer = /(\w+) \(\w+\): path of your signing key> $/.exec(shown)?.[1];
@@ -150,13 +151,13 @@ export class Room {
   }
 }
 
-/** Signs in where the command sends them, and knows the passcode. */
-export function user(): Person {
+/** Signs in where the command sends them, and types the passcode. */
+export function user(passcode = '830947'): Person {
   let isSignedIn = false;
   return (shown) => {
     const url = /open this page in any browser:\s+(\S+)\s+It asks/.exec(shown)?.[1];
     if (url !== undefined && !isSignedIn) void visit(url, 'alice');
     isSignedIn ||= url !== undefined;
-    return /(?:[Pp]asscode|Again): $/.test(shown) ? '830947' : undefined;
+    return /(?:[Pp]asscode|Again): $/.test(shown) ? passcode : undefined;
   };
 }

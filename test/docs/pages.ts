@@ -31,3 +31,10 @@ export function commandsUnder(page: string, heading: string): string[] {
 /** The command between backticks that begins so. */
 export const inlineCommand = (page: string, start: string): string =>
   new RegExp(`\`(${start}[^\`]*)\``).exec(readPage(page))?.[1] ?? 'false';
+
+/** The first line of an indented code block that begins so. */
+export function indentedCommand(page: string, start: string): string {
+  const command = new RegExp(`^ {4,}(${start}.*)$`, 'm').exec(readPage(page))?.[1];
+  if (command === undefined) throw new Error(`${page} has no command that begins with "${start}"`);
+  return command;
+}

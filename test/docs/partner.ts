@@ -5,11 +5,10 @@ import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { Machine, pathWithCommand } from './machines.ts';
-import { commandsUnder, readPage } from './pages.ts';
+import { commandsUnder, indentedCommand } from './pages.ts';
 
 const typed = (verb: string): string =>
-  new RegExp(`^ +(holdfast witness ${verb}.*)$`, 'm').exec(readPage('docs/operate/witness.md'))?.[1] ??
-  'false';
+  indentedCommand('docs/operate/witness.md', `holdfast witness ${verb}`);
 
 export class Partner extends Machine {
   readonly #vault: string;
@@ -63,9 +62,9 @@ export class Partner extends Machine {
   }
 
   /** @returns the screen */
-  approve(): Promise<string> {
-    cpSync(join(this.#vault, 'proposals.json'), join(this.home, 'proposals.json'));
-    return this.type(typed('approve'), (shown) => (shown.includes('[y/N]') ? 'y' : undefined));
+  approve(file = 'proposals.json', command = typed('approve')): Promise<string> {
+    cpSync(join(this.#vault, file), join(this.home, file));
+    return this.type(command, (shown) => (shown.includes('[y/N]') ? 'y' : undefined));
   }
 
   async stop(): Promise<void> {

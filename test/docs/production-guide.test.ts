@@ -1,30 +1,24 @@
 /**
- * Types docs/operate/production.md as it is written: with a release that is built from HEAD and signed, the
- * launcher, three hosts that boot systemd, and oidc-provider. Only the addresses and people's keys differ from the
- * guide's file. HOLDFAST_BUILT_RELEASE names an archive to use in place of the build.
+ * Types docs/operate/production.md as it is written, and the rows of disaster-recovery.md for its fleet: with a
+ * release that is built from HEAD and signed, the launcher, three hosts that boot systemd, and oidc-provider. Only the
+ * addresses and people's keys differ from the guide's file. HOLDFAST_BUILT_RELEASE names an archive to use in place of
+ * the build.
  */
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { freePorts } from '../../src/operator/local/ports.ts';
-import { startProvider, WITH_DPOP } from '../e2e/web/provider.ts';
-import { Host } from './host.ts';
-import { Machine, pathWithCommand, Room, user } from './machines.ts';
-import { codeBlocks, commandsUnder, inlineCommand, ROOT, readPage } from './pages.ts';
-import { Partner } from './partner.ts';
+import { commandsAfterLosing } from './disaster-rows.ts';
+import { type Machine, type Room, user } from './machines.ts';
+import { codeBlocks, indentedCommand } from './pages.ts';
+import { commandsOf, GUIDE, inline, NODES, PATIENT, ProductionFleet, SITES } from './production-fleet.ts';
 import { whyNoSandbox } from './sandbox.ts';
-import { moveToLoopback, untilAllVote, untilSpareIsCurrent } from './trial-deployment.ts';
+import { moveToLoopback, untilSpareIsCurrent } from './trial-deployment.ts';
 
-const GUIDE = 'docs/operate/production.md';
-const NODES = ['node-1', 'node-2', 'node-3'];
-const LONG = { timeout: 1_500_000 };
-const longTest = test.runIf(process.env['HOLDFAST_LONG'] === '1');
+const UNITS = 'holdfast-server holdfast-core';
 
-const commandsOf = (heading: string): string[] => commandsUnder(GUIDE, heading);
-
-const inline = (start: string): string => inlineCommand(GUIDE, start);
+const restoreCommand = (start: string): string => indentedCommand('docs/operate/restore.md', start);
 
 test('the first backup on three hosts takes 15 commands', () => {
   const once = ['1.', '2.', '3.', '6.'].flatMap(commandsOf);
@@ -37,58 +31,29 @@ test('the logged level takes eight more, with the second custodian', () => {
 
 const obstacle = await whyNoSandbox();
 
-describe('the production guide', () => {
-  let folder: string;
+describe('the production guide', { timeout: 1_500_000 }, () => {
+  let fleet: ProductionFleet;
   let operator: Machine;
-  const hosts: Host[] = [];
-  let ports: number[];
-  let provider: Awaited<ReturnType<typeof startProvider>>;
-  const room = new Room();
-  const partners: Partner[] = [];
-  const vault = (...parts: string[]) => join(operator.home, 'vault', ...parts);
+  let room: Room;
+  let hasFailed = false;
+  const vault = (...parts: string[]) => fleet.vault(...parts);
 
-  beforeEach(({ skip }) => skip(obstacle !== undefined, obstacle));
+  beforeEach(({ skip, onTestFailed }) => {
+    skip(obstacle !== undefined, obstacle);
+    skip(hasFailed, 'an earlier step failed');
+    onTestFailed(() => {
+      hasFailed = true;
+    });
+  });
   beforeAll(async () => {
     if (obstacle !== undefined) return;
-    folder = mkdtempSync(join(tmpdir(), 'holdfast-production-'));
-    operator = new Machine(join(folder, 'operator'), ROOT);
-    // The second host is also the operator's machine that stays online.
-    const desk = [`--bind=${operator.home}`, `--bind-ro=${ROOT}`];
-    hosts.push(...NODES.map((name, i) => new Host(join(folder, name), i === 1 ? desk : [])));
-    ports = await freePorts(9);
-    provider = await startProvider({ ...WITH_DPOP, deviceFlow: { enabled: true } });
-    await Promise.all(hosts.map((host) => host.boot()));
+    fleet = await ProductionFleet.create();
+    ({ operator, room } = fleet);
+    await Promise.all(fleet.hosts.map((host) => host.boot()));
   });
-  afterAll(async () => {
-    if (obstacle !== undefined) return;
-    await Promise.all(hosts.map((host) => host.powerOff()));
-    for (const partner of partners) await partner.stop();
-    provider?.close();
-    rmSync(folder, { recursive: true, force: true });
-  });
+  afterAll(() => fleet?.close());
 
-  async function install(i: number, custodians = ['Carl', 'Eve']): Promise<string> {
-    const [host, name] = [hosts[i]!, NODES[i]!];
-    const [, installing = ''] = commandsOf('5.');
-    host.receive(vault('hosts', name));
-    return host.type(installing.replace('node-1', name), room.inTurn(custodians, 'nodes'));
-  }
-
-  async function unlock(host: Host): Promise<void> {
-    for (const name of ['Carl', 'Eve'])
-      await host.type(inline('holdfast custodian give'), room.custodian(name, 'nodes'));
-  }
-
-  const allVote = (): Promise<void> => untilAllVote(hosts, ports);
-
-  async function restoresOnNewDevice(name: string): Promise<void> {
-    const home = `--home ~/${name}`;
-    await operator.type(`${commandsOf('6.')[0]} ${home}`, user());
-    await operator.type(`holdfast restore ~/backups --to ~/${name}-files ${home}`, user());
-    await operator.type(`diff -r ~/Documents ~/${name}-files`);
-  }
-
-  test('steps 1 to 4 make all files in one sitting, with one card for each role', LONG, async () => {
+  test('steps 1 to 4 make all files in one sitting, with one card for each role', async () => {
     const built = process.env['HOLDFAST_BUILT_RELEASE'];
     // Tests run after scripts/setup.sh.
     for (const line of commandsOf('1.').slice(1)) {
@@ -103,22 +68,21 @@ describe('the production guide', () => {
     expect(file.tls).toEqual(written.tls);
     [file.people.operator.key, file.people.observers[0].key] = [written.people.operator.key, printed[0]];
     Object.assign(file, { release: written.release });
-    file.login.issuer = provider.issuer;
-    moveToLoopback(file.sites, ports);
+    file.login.issuer = fleet.provider.issuer;
+    moveToLoopback(file.sites, fleet.ports);
     writeFileSync(vault('holdfast.yaml'), stringify(file));
     const [ceremony = ''] = commandsOf('3.');
     const wrongKey = await operator.try(`${ceremony} --key Ada=bea.key`, room.person);
     expect([wrongKey.screen, room.questions]).toEqual([expect.stringContaining('another key for Ada'), 0]);
-    await operator.type(ceremony, room.person);
+    await fleet.type(ceremony);
     const cards = ['Carl', 'Dora', 'Eve'].flatMap((name) => [`${name}: release`, `${name}: nodes`]);
     expect([...room.cards.keys()]).toEqual(cards);
     expect(readFileSync(vault('sheets/dora.txt'), 'utf8')).toContain('node-3, node-3-spare-1');
   });
 
-  test('step 5 starts the signed release as two users, and step 6 makes a backup', LONG, async () => {
-    for (const i of hosts.keys()) await install(i);
-    await allVote();
-    for (const host of hosts) {
+  test('step 5 starts the signed release as two users, and step 6 makes a backup', async () => {
+    await fleet.installAll();
+    for (const host of fleet.hosts) {
       const journal = await host.journal('holdfast-core');
       expect(journal).toMatch(/^release .*, signed by vault.example.org\/holdfast-code, /);
       const users = await host.type('ps -o user:20= -C node,MainThread');
@@ -128,166 +92,261 @@ describe('the production guide', () => {
     mkdirSync(join(operator.home, 'Documents'));
     writeFileSync(join(operator.home, 'Documents/letter.txt'), 'Dear Bob');
     for (const line of commandsOf('6.')) await operator.type(line, user());
-    expect([operator, ...hosts].reduce((sum, { prompts }) => sum + prompts, 0)).toBe(55);
+    expect([operator, ...fleet.hosts].reduce((sum, { prompts }) => sum + prompts, 0)).toBe(55);
   });
 
   test('the journal knows the priority of each line', async () => {
-    const warnings = await hosts[0]!.journal('holdfast-core', '--priority=warning');
+    const warnings = await fleet.host(0).journal('holdfast-core', '--priority=warning');
     expect(warnings).toMatch(/^\{"level":40,.*waiting for custodians/m);
     expect(warnings).not.toContain('"level":30');
-    expect(await hosts[0]!.journal('holdfast-server', '--priority=info..info')).toMatch(/^\{"level":30,/m);
+    expect(await fleet.host(0).journal('holdfast-server', '--priority=info..info')).toMatch(
+      /^\{"level":30,/m,
+    );
   });
 
-  test('root checks a host, and exports its copies twice at once', LONG, async () => {
-    const host = hosts[0]!;
+  test('root checks a host, and exports its copies twice at once', async () => {
+    const host = fleet.host(0);
     await host.type(inline('holdfast doctor /etc'));
     const exporting = 'holdfast node export-copies --config /etc/holdfast/node.json --out';
     const twice = () => host.type(`rm -f a b; ${exporting} a & ${exporting} b && wait $!`);
     // The node may get the registration only by catch-up.
-    await expect.poll(twice, { timeout: 180_000 }).toMatch(/exported [1-9].*exported [1-9]/s);
+    await expect.poll(twice, PATIENT).toMatch(/exported [1-9].*exported [1-9]/s);
   });
 
-  test('after a reboot a node starts by itself, and waits for its custodians', LONG, async () => {
-    await hosts[2]!.reboot();
-    await unlock(hosts[2]!);
-    await allVote();
-    expect(await hosts[2]!.try(inline('holdfast custodian give'))).toMatchObject({
+  test('after a reboot a node starts by itself, and waits for its custodians', async () => {
+    await fleet.host(2).reboot();
+    await fleet.unlock(2);
+    await fleet.allVote();
+    expect(await fleet.host(2).try(inline('holdfast custodian give'))).toMatchObject({
       code: 1,
       screen: expect.stringContaining('has its PIN already'),
     });
   });
 
-  test(
-    'install.sh restarts nothing if nothing changed, and refuses the folder of another node',
-    LONG,
-    async () => {
-      const host = hosts[0]!;
-      const before = await host.invocations();
-      await operator.type(inline('holdfast deploy generate'));
-      for (const name of ['node-1', 'node-2']) host.receive(vault('hosts', name));
-      expect(await install(0)).toContain('has its PIN already');
-      expect(await host.try('sh node-2/install.sh')).toMatchObject({
-        code: 1,
-        screen: expect.stringContaining('this host runs node-1'),
-      });
-      expect(await host.invocations()).toBe(before);
-    },
-  );
-
-  test('the spare replaces a dead token, with the same cards, and serves a recovery', LONG, async () => {
-    await untilSpareIsCurrent(ports, 0);
-    await hosts[0]!.type('systemctl stop holdfast-server holdfast-core && rm -r /var/lib/holdfast/tokens/*');
-    const cards = new Map(room.cards);
-    const certificate = readFileSync(vault('hosts/node-1/tls.pem'), 'utf8');
-    await operator.type(inline('holdfast deploy replace'), room.person);
-    expect(room.cards).toEqual(cards);
-    expect(await operator.try(inline('holdfast deploy replace'))).toMatchObject({
-      screen: expect.stringContaining('--again'),
+  test('install.sh restarts nothing if nothing changed, and refuses the folder of another node', async () => {
+    const host = fleet.host(0);
+    const before = await host.invocations();
+    await operator.type(inline('holdfast deploy generate'));
+    for (const name of ['node-1', 'node-2']) host.receive(vault('hosts', name));
+    expect(await fleet.install(0)).toContain('has its PIN already');
+    expect(await host.try('sh node-2/install.sh')).toMatchObject({
+      code: 1,
+      screen: expect.stringContaining('this host runs node-1'),
     });
-    expect(readFileSync(vault('hosts/node-1/tls.pem'), 'utf8')).not.toBe(certificate);
-    expect(await install(0, ['Dora', 'Dora', 'Eve'])).toContain('was given already');
-    await allVote();
-    await hosts[2]!.type('systemctl stop holdfast-server');
-    await restoresOnNewDevice('second-device');
-    await hosts[2]!.type('systemctl start holdfast-server');
+    expect(await host.invocations()).toBe(before);
   });
 
-  longTest('custody changes at one site after the other, with one new card each', LONG, async () => {
-    const [, command = ''] = /`(holdfast deploy custody[^`]*)`/.exec(readPage(GUIDE)) ?? [];
+  test('no guess is gained or lost when all nodes are killed', async () => {
+    await fleet.useNewDevice();
+    await fleet.expectWrongGuessLeaves(9);
+    await Promise.all(fleet.hosts.map((host) => host.type(`systemctl kill --signal=KILL ${UNITS}`)));
+    for (const site of SITES) {
+      await fleet.until(site, 'waits-for-custodians');
+      await fleet.unlock(site);
+    }
+    await fleet.allVote();
+    await fleet.expectWrongGuessLeaves(8);
+    await fleet.expectBackupOpens();
+  });
+
+  test('a node that lost its store heals, and serves a recovery with the same count', async () => {
+    await fleet.expectWrongGuessLeaves(9);
+    await fleet
+      .host(1)
+      .type(`systemctl stop ${UNITS} && rm -r /var/lib/holdfast-server /var/lib/holdfast/core`);
+    await fleet.typeAt(1, commandsAfterLosing('A disk'));
+    await fleet.allVote();
+    await fleet.without(0, async () => {
+      await fleet.expectWrongGuessLeaves(8);
+      await fleet.expectBackupOpens();
+    });
+  });
+
+  test('the spare replaces a dead token, with the same cards and count, and serves a recovery', async () => {
+    await fleet.expectWrongGuessLeaves(9);
+    await untilSpareIsCurrent(fleet.ports, 0);
+    await fleet.host(0).type(`systemctl stop ${UNITS} && rm -r /var/lib/holdfast/tokens/*`);
+    const cards = new Map(room.cards);
+    const certificate = readFileSync(vault('hosts/node-1/tls.pem'), 'utf8');
+    const [replace = ''] = commandsAfterLosing('A token');
+    expect(replace).toBe(inline('holdfast deploy replace'));
+    await fleet.type(replace);
+    expect(room.cards).toEqual(cards);
+    expect((await operator.try(replace)).screen).toContain('--again');
+    expect(readFileSync(vault('hosts/node-1/tls.pem'), 'utf8')).not.toBe(certificate);
+    expect(await fleet.install(0, ['Dora', 'Dora', 'Eve'])).toContain('was given already');
+    await fleet.allVote();
+    await fleet.without(2, async () => {
+      await fleet.useNewDevice();
+      await fleet.expectWrongGuessLeaves(8);
+      await fleet.expectBackupOpens();
+    });
+  });
+
+  test('custody changes at one site after the other, with one new card each', { tags: 'long' }, async () => {
+    const [command = ''] = commandsAfterLosing('Cards');
+    expect(command).toBe(inline('holdfast deploy custody'));
     const cards = new Set<string | undefined>();
     for (const [i, name] of NODES.entries()) {
-      const others = () => Promise.all(hosts.filter((_, j) => j !== i).map((host) => host.invocations()));
+      const others = () =>
+        Promise.all(fleet.hosts.filter((_, j) => j !== i).map((host) => host.invocations()));
       const before = await others();
-      await hosts[i]!.type('systemctl stop holdfast-server holdfast-core');
-      const token = `--softhsm ${name}=${hosts[i]!.root}/var/lib/holdfast`;
-      const screen = await operator.type(`${command.replace('node-1', name)} ${token}`, room.person);
+      await fleet.host(i).type(`systemctl stop ${UNITS}`);
+      const screen = await fleet.type(`${command.replace('node-1', name)} ${fleet.softHsmOption(i)}`);
       expect(screen.match(/(?<=old cards still open )node-\d/g) ?? []).toEqual(NODES.slice(i + 1));
       cards.add(room.cards.get('Carl: nodes'));
-      for (const j of hosts.keys()) await install(j);
-      await allVote();
+      await fleet.installAll();
       expect(await others()).toEqual(before);
     }
     expect(cards.size).toBe(1);
+    room.oldCards.clear();
+    await fleet.expectBackupOpens();
   });
 
-  test('steps 7 to 9 exchange one file each way, and give the nodes the root', LONG, async () => {
-    const [port = 0, operatorPort, thirdPort = 0] = await freePorts(3);
-    const witness = new Partner(join(folder, 'witness'), vault());
-    const thirdParty = new Partner(join(folder, 'third-party'), vault());
-    partners.push(witness, thirdParty);
+  // Step 9 installs it, which saves a restart of each node.
+  test('a new release key takes the place of a lost one', async () => {
+    const lost = readFileSync(vault('release-keys'), 'utf8');
+    rmSync(vault('ceremonies/1-deployment/code-1'), { recursive: true });
+    await fleet.type(commandsAfterLosing('The release key, or its cards')[0]!);
+    expect(readFileSync(vault('release-keys'), 'utf8')).not.toContain(lost);
+  });
+
+  test('steps 7 to 9 exchange one file each way, and give the nodes the root', async () => {
+    const [port = 0, operatorPort, cosignerPort = 0] = await freePorts(3);
+    const { witness, cosigner } = fleet;
     await witness.offer('witness-offer.json', port, operatorPort);
-    await thirdParty.offer('third-party-offer.json', thirdPort);
+    await cosigner.offer('third-party-offer.json', cosignerPort);
     const file = {
       ...parse(readFileSync(vault('holdfast.yaml'), 'utf8')),
       ...parse(codeBlocks(GUIDE, 'yaml')[1]!),
     };
     writeFileSync(vault('holdfast.yaml'), stringify(file));
     const before = room.cards.size;
-    const screen = await operator.type(commandsOf('8.')[0]!, room.person);
+    const screen = await fleet.type(commandsOf('8.')[0]!);
     expect(room.cards.size).toBe(before + 6);
     const [generate = ''] = commandsOf('9.');
     expect(await operator.try(generate)).toMatchObject({
       screen: expect.stringMatching(/error: unreachable: the witness, which must have joined/),
     });
     const digest = /digest on another channel: (\w{64})/.exec(screen)?.[1] ?? 'none';
-    for (const partner of [thirdParty, witness]) expect(await partner.join()).toContain(digest);
+    for (const partner of [cosigner, witness]) expect(await partner.join()).toContain(digest);
     await operator.type(generate);
-    for (const i of hosts.keys()) await install(i);
-    await allVote();
+    await fleet.installAll();
+    for (const host of fleet.hosts)
+      expect(await host.type('cat /etc/holdfast/release-keys')).toBe(
+        readFileSync(vault('release-keys'), 'utf8'),
+      );
   });
 
-  test('step 10 publishes one company with its replaced token, for a new device', LONG, async () => {
-    const [publish = '', give = '', timer = '', verify = ''] = commandsOf('10.');
-    const publishing = operator.type(publish);
-    await Promise.race([
-      publishing,
-      expect.poll(() => existsSync(vault('operator/desk/custodians')), { timeout: 120_000 }).toBe(true),
-    ]);
-    const desk = new Machine(join(folder, 'desk'), vault(), pathWithCommand(folder));
-    for (const name of ['Carl', 'Dora']) await desk.type(give, room.custodian(name, 'publishing'));
-    expect(await publishing).toContain('Served by node-1, node-2, node-3');
-    await hosts[1]!.type(`cd ${vault()} && ${timer} && cd`);
-    await hosts[1]!.type('systemctl is-active holdfast-refresh.timer');
-    await hosts[1]!.start('holdfast-refresh');
-    expect(await hosts[1]!.journal('holdfast')).toContain('Handed out again: entry 1');
-    const verified = await operator.type(verify.replace('node-1.example.org:8443', `localhost:${ports[0]}`));
+  test('step 10 publishes one company with its replaced token, for a new device', async () => {
+    const [, , timer = '', verify = ''] = commandsOf('10.');
+    expect(await fleet.publish()).toContain('Served by node-1, node-2, node-3');
+    await fleet.host(1).type(`cd ${vault()} && ${timer} && cd`);
+    await fleet.host(1).type('systemctl is-active holdfast-refresh.timer');
+    // At midnight it would take the operator's lock from a later step.
+    await fleet.host(1).type('systemctl stop holdfast-refresh.timer');
+    await fleet.host(1).start('holdfast-refresh');
+    expect(await fleet.host(1).journal('holdfast')).toContain('Handed out again: entry 1');
+    const verified = await operator.type(
+      verify.replace('node-1.example.org:8443', `localhost:${fleet.ports[0]}`),
+    );
     expect(verified.replace(/\s+/g, ' ')).toMatch(/GOOD.*/);
     expect(verified.replace(/\s+/g, ' ')).toContain('One organisation, Acme, runs 3 of them');
     expect(readFileSync(vault('clients/profile.json'), 'utf8')).toContain('"rootFile"');
-    await restoresOnNewDevice('third-device');
+    await fleet.useNewDevice();
+    await fleet.expectBackupOpens();
   });
 
-  longTest('the next root takes the same file, and restarts no node', LONG, async () => {
-    const invocations = () => Promise.all(hosts.map((host) => host.invocations()));
+  test('the next root takes the same file, and restarts no node', { tags: 'long' }, async () => {
+    const invocations = () => Promise.all(fleet.hosts.map((host) => host.invocations()));
     const before = await invocations();
-    await operator.type('holdfast deploy root --renew', room.person);
-    await partners[0]!.join();
+    await fleet.type('holdfast deploy root --renew');
+    await fleet.witness.join();
     await operator.type(
       'holdfast deploy generate && holdfast operator refresh --config operator/operator.json',
     );
-    const verify = `holdfast verify https://localhost:${ports[1]} --root roots/1.root.json --ca ca.pem --allow-simulated --json`;
+    const verify = `holdfast verify https://localhost:${fleet.ports[1]} --root roots/1.root.json --ca ca.pem --allow-simulated --json`;
     expect(await operator.type(verify)).toContain('Roots version 2 follow');
     expect(await invocations()).toEqual(before);
   });
 
-  longTest('a published node heals by hand, and its core takes the file resync', LONG, async () => {
-    const host = hosts[1]!;
-    await host.type('systemctl stop holdfast-server holdfast-core && touch /var/lib/holdfast/core/resync');
+  test('a published node heals by hand, and its core takes the file resync', { tags: 'long' }, async () => {
+    const host = fleet.host(1);
+    await host.type(`systemctl stop ${UNITS} && touch /var/lib/holdfast/core/resync`);
     await host.type('rm /var/lib/holdfast-server/holdfast.db* && systemctl start holdfast-core');
-    await unlock(host);
+    await fleet.unlock(1);
     const heal = 'holdfast node server --config node.json --heal';
     expect((await host.try(heal)).screen).toContain('start the launcher as the user of the node');
     const user = '--uid=holdfast-server --property=SupplementaryGroups=holdfast-socket';
     await host.type(
-      `systemd-run ${user} --working-directory=/etc/holdfast --property=SyslogIdentifier=heal ${heal}`,
+      `systemd-run --unit=heal ${user} --working-directory=/etc/holdfast --property=SyslogIdentifier=heal ${heal}`,
     );
-    await allVote();
+    await fleet.allVote();
     expect(await host.journal('heal')).toMatch(/^release .*signed by.*healing/s);
     expect(existsSync(join(host.root, 'var/lib/holdfast/core/resync'))).toBe(false);
+    await host.type('systemctl stop heal && systemctl start holdfast-server');
+    await fleet.allVote();
   });
 
-  test('a refused PIN is not tried again, whoever starts the core', LONG, async () => {
-    const host = hosts[0]!;
+  test('the operator recovers its state from the log', async () => {
+    rmSync(vault('operator/state'), { recursive: true });
+    const [recover = ''] = commandsAfterLosing("The operator's state");
+    expect(await operator.type(recover)).toContain('Handed out again: entry 1');
+  });
+
+  test('the operator publishes with new keys, and a device follows the new root', async () => {
+    await operator.type('rm -r ceremonies/*-operator-keys/publishing');
+    const commands = commandsAfterLosing('The tokens for publishing, or their cards');
+    for (const command of commands.slice(0, 2)) await fleet.type(command);
+    await fleet.witness.join();
+    await fleet.publish(commands.slice(2).join(' && '));
+    await fleet.expectBackupOpens();
+  });
+
+  test('a running node replaces its dead spare, and the new one opens a snapshot', async () => {
+    rmSync(vault('ceremonies/1-deployment/node-2-spare-1/tokens'), { recursive: true });
+    const [replace = ''] = commandsAfterLosing('A spare');
+    await fleet.typeAt(1, [`${replace} ${fleet.softHsmOption(1)}`]);
+    for (const site of [1, 0, 2]) await fleet.install(site);
+    await fleet.allVote();
+
+    const [config] = globSync(vault('ceremonies/*/node-2-spare-2/softhsm2.conf'));
+    const snapshot = restoreCommand('holdfast deploy snapshot');
+    const drill = restoreCommand('holdfast token drill').replace('node-1-spare-1', 'node-2-spare-2');
+    const drillNewSnapshot = async (): Promise<string> => {
+      expect(await operator.type(`rm -f monday.snapshot; ${snapshot}`)).not.toContain('warning');
+      return operator.type(`SOFTHSM2_CONF=${config} ${drill}`, room.inTurn(['Eve', 'Eve', 'Carl'], 'nodes'));
+    };
+    // The nodes learn of the new spare, and copy shares for it, in the background.
+    await expect
+      .poll(drillNewSnapshot, PATIENT)
+      .toMatch(/was given already.*opens ([1-9]) of \1 shares of node-2/s);
+    await fleet.publish();
+  });
+
+  test('all tokens and stores are lost, and the spares restore the snapshot once the witness approves', async () => {
+    // The folder in root's home has a copy of the SoftHSM too.
+    for (const host of fleet.hosts)
+      await host.type(`systemctl stop ${UNITS} && rm -r /var/lib/holdfast* ~/node-?`);
+    for (const site of SITES) await fleet.typeAt(site, commandsAfterLosing('A token'));
+    for (const site of SITES) await fleet.until(site, 'quarantined');
+
+    const [restore = ''] = commandsAfterLosing('All hosts or tokens, or a majority');
+    expect(await operator.try(restore)).toEqual({ code: 6, screen: expect.stringContaining('restore.json') });
+    const approve = restoreCommand('holdfast witness approve');
+    expect(await fleet.witness.approve('restore.json', approve)).toContain('the restore of the snapshot');
+    const [, endReadmission = 'false'] = /End the readmission: (.*)/.exec(await fleet.publish(restore)) ?? [];
+    await fleet.publish(endReadmission);
+    await fleet.allVote();
+
+    await fleet.useNewDevice();
+    await fleet.expectWrongGuessLeaves(2);
+    await fleet.expectBackupOpens();
+    await fleet.expectWrongGuessLeaves(9);
+  });
+
+  test('a refused PIN is not tried again, whoever starts the core', async () => {
+    const host = fleet.host(0);
     const config = join(host.root, 'etc/holdfast/node.json');
     const node = JSON.parse(readFileSync(config, 'utf8'));
     writeFileSync(config, JSON.stringify({ ...node, token: { ...node.token, pin: { credential: 'pin' } } }));
@@ -295,29 +354,29 @@ describe('the production guide', () => {
     writeFileSync(dropIn, '[Service]\nSetCredential=pin:not-the-pin\n');
     await host.type('systemctl daemon-reload && systemctl restart holdfast-core');
     const refused = { ActiveState: 'failed', ExecMainStatus: '7', NRestarts: '0' };
-    await expect.poll(() => host.show('holdfast-core'), { timeout: 180_000 }).toMatchObject(refused);
+    await expect.poll(() => host.show('holdfast-core'), PATIENT).toMatchObject(refused);
 
     const { InvocationID } = await host.show('holdfast-core');
     await host.type('systemctl restart holdfast-server');
     const restarts = async () => Number((await host.show('holdfast-server'))['NRestarts']);
     const before = await restarts();
     await host.type('systemctl kill --signal=KILL holdfast-server');
-    await expect.poll(restarts).toBeGreaterThan(before);
-    await expect.poll(() => host.show('holdfast-server')).toMatchObject({ SubState: 'running' });
+    await expect.poll(restarts, PATIENT).toBeGreaterThan(before);
+    await expect.poll(() => host.show('holdfast-server'), PATIENT).toMatchObject({ SubState: 'running' });
     expect(await host.show('holdfast-core')).toMatchObject({ ...refused, InvocationID });
 
     await host.type('systemctl start holdfast-core');
     await expect
-      .poll(() => host.journal('holdfast-core', '--priority=err'), { timeout: 180_000 })
+      .poll(() => host.journal('holdfast-core', '--priority=err'), PATIENT)
       .toMatch(/^error: pin-refused: the token refused this PIN before, and nothing was tried/m);
   });
 
-  test('a release with one changed byte does not start, and calls no custodian', LONG, async () => {
-    const host = hosts[2]!;
+  test('a release with one changed byte does not start, and calls no custodian', async () => {
+    const host = fleet.host(2);
     await host.type('systemctl stop holdfast-core && echo >>/opt/holdfast/current/LICENSE');
     await host.type('systemctl start holdfast-core');
     await expect
-      .poll(() => host.journal('holdfast-core'))
+      .poll(() => host.journal('holdfast-core'), PATIENT)
       .toMatch(/^error: release-refused: LICENSE: its size differs/m);
     expect(await host.try('test -e /run/holdfast/custodians')).toMatchObject({ code: 1 });
   });

@@ -1,0 +1,174 @@
+/** The machines and people of docs/operate/production.md, and the steps that they repeat. Sites count from 0. */
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect } from 'vitest';
+import { freePorts } from '../../src/operator/local/ports.ts';
+import { startProvider, WITH_DPOP } from '../e2e/web/provider.ts';
+import { Host } from './host.ts';
+import { Machine, pathWithCommand, Room, user } from './machines.ts';
+import { commandsUnder, indentedCommand, inlineCommand, ROOT } from './pages.ts';
+import { Partner } from './partner.ts';
+import { untilAllVote } from './trial-deployment.ts';
+
+export const GUIDE = 'docs/operate/production.md';
+export const NODES = ['node-1', 'node-2', 'node-3'];
+export const SITES = [...NODES.keys()];
+/** For what hangs, not for what is slow. */
+export const PATIENT = { timeout: 300_000, interval: 500 };
+
+export const commandsOf = (heading: string): string[] => commandsUnder(GUIDE, heading);
+export const inline = (start: string): string => inlineCommand(GUIDE, start);
+
+type Provider = Awaited<ReturnType<typeof startProvider>>;
+
+export class ProductionFleet {
+  readonly #folder = mkdtempSync(join(tmpdir(), 'holdfast-production-'));
+  /** It is also the user's machine, with a home for each of her devices. */
+  readonly operator = new Machine(join(this.#folder, 'operator'), ROOT);
+  readonly room = new Room();
+  readonly witness = new Partner(join(this.#folder, 'witness'), this.vault());
+  readonly cosigner = new Partner(join(this.#folder, 'cosigner'), this.vault());
+  /** The operator's second terminal, for custodians. */
+  readonly #desk = new Machine(join(this.#folder, 'desk'), this.vault(), pathWithCommand(this.#folder));
+  readonly hosts: readonly Host[];
+  /** As for `moveToLoopback`. */
+  readonly ports: readonly number[];
+  readonly provider: Provider;
+  #devices = 0;
+
+  private constructor(ports: readonly number[], provider: Provider) {
+    this.ports = ports;
+    this.provider = provider;
+    // The second host is also the operator's machine that stays online.
+    const mounts = [`--bind=${this.operator.home}`, `--bind-ro=${ROOT}`];
+    this.hosts = NODES.map((name, site) => new Host(join(this.#folder, name), site === 1 ? mounts : []));
+  }
+
+  /** Its hosts are still switched off. */
+  static async create(): Promise<ProductionFleet> {
+    const provider = await startProvider({ ...WITH_DPOP, deviceFlow: { enabled: true } });
+    return new ProductionFleet(await freePorts(9), provider);
+  }
+
+  async close(): Promise<void> {
+    await this.operator.interrupt();
+    await Promise.all(this.hosts.map((host) => host.powerOff()));
+    await Promise.all([this.witness.stop(), this.cosigner.stop()]);
+    this.provider.close();
+    rmSync(this.#folder, { recursive: true, force: true });
+  }
+
+  /** A path beside the deployment file. */
+  vault(...parts: string[]): string {
+    return join(this.operator.home, 'vault', ...parts);
+  }
+
+  host(site: number): Host {
+    return this.hosts[site]!;
+  }
+
+  metricsUrl(site: number): string {
+    return `http://127.0.0.1:${this.ports[6 + site]}`;
+  }
+
+  /** What a ceremony needs to open the token that a node runs on. */
+  softHsmOption(site: number): string {
+    return `--softhsm ${NODES[site]}=${this.host(site).root}/var/lib/holdfast`;
+  }
+
+  /** Types a command beside the deployment file, with the people of a ceremony present. @returns the screen */
+  type(command: string): Promise<string> {
+    return this.operator.type(command, this.room.person);
+  }
+
+  /** Types commands of the disaster page, which shows them for node-1 on an appliance, with its changes for systemd. */
+  async typeAt(site: number, commands: readonly string[]): Promise<void> {
+    for (const command of commands) {
+      if (command.startsWith('holdfast appliance install')) await this.install(site);
+      else if (command.includes('--repair heal')) await this.#heal(site);
+      else await this.type(command.replaceAll('node-1', NODES[site]!));
+    }
+  }
+
+  async #heal(site: number): Promise<void> {
+    for (const start of ['touch /var/lib/holdfast-server', 'systemctl restart holdfast-server'])
+      await this.host(site).type(indentedCommand('docs/operate/disaster-recovery.md', start));
+  }
+
+  /** Step 5. @returns the screen */
+  install(site: number, custodians = ['Carl', 'Eve']): Promise<string> {
+    const name = NODES[site]!;
+    const [, install = ''] = commandsOf('5.');
+    this.host(site).receive(this.vault('hosts', name));
+    return this.host(site).type(install.replace('node-1', name), this.room.inTurn(custodians, 'nodes'));
+  }
+
+  async installAll(): Promise<void> {
+    for (const site of SITES) await this.install(site);
+    await this.allVote();
+  }
+
+  async unlock(site: number): Promise<void> {
+    for (const name of ['Carl', 'Eve'])
+      await this.host(site).type(inline('holdfast custodian give'), this.room.custodian(name, 'nodes'));
+  }
+
+  /** Types a command that waits for the custodians for publishing, who then come. @returns the screen */
+  async publish(command = commandsOf('10.')[0]!): Promise<string> {
+    const [, give = ''] = commandsOf('10.');
+    let hasEnded = false;
+    const publishing = this.operator.try(command).finally(() => {
+      hasEnded = true;
+    });
+    await expect
+      .poll(() => hasEnded || existsSync(this.vault('operator/desk/custodians')), PATIENT)
+      .toBe(true);
+    expect(hasEnded, this.operator.screen).toBe(false);
+    for (const name of ['Carl', 'Dora']) await this.#desk.type(give, this.room.custodian(name, 'publishing'));
+    const { code, screen } = await publishing;
+    expect(code, screen).toBe(0);
+    return screen;
+  }
+
+  allVote(): Promise<void> {
+    return untilAllVote(this.hosts, this.ports);
+  }
+
+  /** Waits until a node's /ready contains this text. */
+  async until(site: number, text: string): Promise<void> {
+    const readiness = async () => (await fetch(`${this.metricsUrl(site)}/ready`)).text();
+    await expect.poll(readiness, PATIENT).toContain(text);
+  }
+
+  /** Stops a site's server meanwhile, so that `work` needs the votes and shares of both others. */
+  async without(site: number, work: () => Promise<void>): Promise<void> {
+    for (const each of SITES) await this.until(each, `"inReach":${SITES.length}`);
+    await this.host(site).type('systemctl stop holdfast-server');
+    await work();
+    await this.host(site).type('systemctl start holdfast-server');
+    await this.allVote();
+  }
+
+  /** From now on the user is at a device that knows nothing of her account, and so cannot help the fleet. */
+  async useNewDevice(): Promise<void> {
+    this.#devices += 1;
+    await this.operator.type(`${commandsOf('6.')[0]} --home ~/device-${this.#devices}`, user());
+  }
+
+  get #restoreCommand(): string {
+    return `holdfast restore ~/backups --to ~/restored --home ~/device-${this.#devices}`;
+  }
+
+  /** The nodes delay the guess that follows four wrong ones. */
+  async expectWrongGuessLeaves(guesses: number): Promise<void> {
+    const { screen } = await this.operator.try(this.#restoreCommand, user('111222'));
+    expect(screen).toContain(`the passcode is wrong; ${guesses} guesses are left`);
+  }
+
+  /** Restores the backup of step 6 with the passcode, which gives all guesses back. */
+  async expectBackupOpens(): Promise<void> {
+    expect(await this.operator.type(this.#restoreCommand, user())).toContain('Passcode:');
+    await this.operator.type('diff -r ~/Documents ~/restored && rm -r ~/restored');
+  }
+}
