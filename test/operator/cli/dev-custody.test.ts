@@ -74,7 +74,10 @@ async function cutAt(file: string, signal: NodeJS.Signals, sign: 1 | -1): Promis
   await ended;
 }
 
-test('a run that is cut short leaves nothing running after "dev down"', LONG, async () => {
+test('a run that is cut short leaves nothing running after "dev down"', {
+  ...LONG,
+  tags: 'long',
+}, async () => {
   mkdirSync(at('fleet'));
   writeFileSync(at('fleet/rehearsal.json.new'), '{');
   await cutAt('fleet/cards/Dora', 'SIGKILL', -1);
