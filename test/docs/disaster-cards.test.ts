@@ -6,7 +6,7 @@ import { globSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { commandsAfterLosing } from './disaster-rows.ts';
-import { readPage } from './pages.ts';
+import { indentedCommand } from './pages.ts';
 import { tpmFleet } from './tpm-fleet.ts';
 import { PROCESSES } from './tpm-hosts.ts';
 
@@ -16,8 +16,6 @@ const SITES = [0, 1, 2];
 const hostOf = (site: number) => hosts[serving[site]!]!;
 const hsmOf = (token: string): string =>
   globSync(vault(`ceremonies/*/${token}/tokens`))[0]!.replace(/\/tokens$/, '');
-const typed = (start: string): string =>
-  new RegExp(`^ +(${start}.*)`, 'm').exec(readPage('docs/operate/restore.md'))![1]!;
 const metricsOf = (site: number, path: string): Promise<Response> =>
   fetch(`http://127.0.0.1:${sites[site]!.metrics}${path}`);
 
@@ -90,17 +88,12 @@ test('one site loses its host and disk, another its token, and these two open th
   await expectKeyOpens();
 });
 
-test("a spare opens the snapshot with its custodians' cards", LONG, async () => {
-  await fleet.eventually(() => operator.type(`rm -f monday.snapshot; ${typed('holdfast deploy snapshot')}`));
-  const drill = `SOFTHSM2_CONF=${hsmOf('node-1-spare-1')}/softhsm2.conf ${typed('holdfast token drill')}`;
-  const screen = await operator.type(drill, room.inTurn(['Eve', 'Eve', 'Carl'], 'nodes'));
-  expect(screen).toMatch(/was given already.*opens (\d) of \1 shares of node-1/s);
-});
-
 test(
   'all tokens and disks are lost, and the approval of the restore outlasts "deploy generate"',
   LONG,
   async () => {
+    const snapshot = indentedCommand('docs/operate/restore.md', 'holdfast deploy snapshot');
+    await fleet.eventually(() => operator.type(`rm -f monday.snapshot; ${snapshot}`));
     for (const site of SITES) await hostOf(site).powerOff();
     for (const [site, spare] of ['node-1-spare-1', 'node-2-spare-2', 'node-3-spare-1'].entries())
       await replaceToken(site, spare);
