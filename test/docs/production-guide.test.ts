@@ -294,7 +294,9 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
     expect(await operator.type(recover)).toContain('Handed out again: entry 1');
   });
 
-  test('the operator publishes with new keys, and a device follows the new root', async () => {
+  test('the operator publishes with new keys, and a device follows the new root', {
+    tags: 'long',
+  }, async () => {
     await operator.type('rm -r ceremonies/*-operator-keys/publishing');
     const commands = commandsAfterLosing('The tokens for publishing, or their cards');
     for (const command of commands.slice(0, 2)) await fleet.type(command);
