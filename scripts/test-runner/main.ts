@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { checkFrom, runChecks } from './checks.ts';
+import { type CheckResult, checkFrom, runChecks } from './checks.ts';
 import { parseOptions } from './options.ts';
 import { RESULTS, readResult, whyNotPassed } from './results.ts';
 import { currentRevision } from './revision.ts';
@@ -72,7 +72,7 @@ async function run(files: readonly string[], resultsFolder: string): Promise<Omi
   // With --all, the files that do not need a missing tool are still worth their run.
   const hasTools = await installTools(pending, options.isStrict && !options.resumes, signal);
   const hasSucceeded = (hasTools || options.resumes) && (await runFiles(pending, resultsFolder));
-  const checks = await checking;
+  const checks: CheckResult[] = await checking;
   if (!hasTools) checks.push(checkFrom('the tools are installed', ['See the messages of the set-up above.']));
   if (options.suites.length > 0 || options.resumes)
     checks.push(checkFrom('every test file has a suite', tableErrors()));

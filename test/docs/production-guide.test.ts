@@ -1,8 +1,8 @@
 /**
  * Types docs/operate/production.md as it is written, and the rows of disaster-recovery.md for its fleet: with a
  * release that is built from HEAD and signed, the launcher, three hosts that boot systemd, and oidc-provider. Only the
- * addresses and people's keys differ from the guide's file. HOLDFAST_BUILT_RELEASE names an archive to use in place of
- * the build.
+ * addresses and people's keys differ from the guide's file.
+ * @needs build
  */
 import { cpSync, existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
