@@ -28,9 +28,9 @@ export default defineConfig({
   plugins: await bundledProgram(),
   test: {
     include: [...(run?.files ?? [ALL_TESTS])],
-    tags: [
-      { name: 'long', description: 'runs only with --all or --long', skip: !(run?.runsLongTests ?? long) },
-    ],
+    tags: [{ name: 'long', description: 'runs only with --all or --long' }],
+    // A filter, because `runIf` and `skipIf` would override the tag's own `skip`.
+    ...(!(run?.runsLongTests ?? long) && { tagsFilter: ['!long'] }),
     globalSetup: 'test/global-setup.ts',
     setupFiles: ['scripts/test-runner/isolate-file.ts', 'test/ports.ts', 'test/seed.ts'],
     // Worker threads of one process share one loaded PKCS#11 module, and with it SoftHSM's one configuration:
