@@ -43,8 +43,8 @@ export default defineConfig({
     maxWorkers: 2 * availableParallelism(),
     passWithNoTests: false,
     // For what hangs, not for what is slow: the machine may be busy with other work.
-    testTimeout: long ? 1_800_000 : 300_000,
-    hookTimeout: 300_000,
+    testTimeout: long ? 1_800_000 : 900_000,
+    hookTimeout: 900_000,
     // Most polls ask a fleet. At the default of 50 ms they would keep a core busy while they wait.
     expect: { poll: { timeout: 60_000, interval: 250 } },
     sequence: { sequencer: SlowFirst },
