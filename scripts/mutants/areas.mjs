@@ -28,6 +28,10 @@ const AREAS = {
     ],
     tests: ['test/client/{versioned-json,kept-registration,learn,saved-state}.test.ts'],
   },
+  'fleet-snapshots': {
+    mutate: ['src/node/core/snapshot/*.ts', '!src/node/core/snapshot/api.ts'],
+    tests: ['test/node/snapshot/rules/*.test.ts', 'test/node/snapshot/deferred-records.test.ts'],
+  },
   restore: {
     mutate: ['src/backup/{restore,salvage}/*.ts'],
     tests: ['test/backup/{exact,placement,restore,restore-rules,resume,salvage}.test.ts'],

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { openToken } from '../../src/hsm/pkcs11/token.ts';
 import { certifySpare } from '../../src/hsm/provisioning/certify-spare.ts';
 import { drillSpare } from '../../src/hsm/provisioning/drill.ts';
+import { MissingRecords } from '../../src/node/core/counters/missing-records.ts';
 import { TokenLimits } from '../../src/node/core/counters/token-limits.ts';
 import { enterEpoch } from '../../src/node/core/fleet/incarnation.ts';
 import { takeoverTask } from '../../src/node/core/tasks/takeover.ts';
@@ -277,7 +278,13 @@ async function reportsAfter(last: number | undefined, restored?: Restored): Prom
   const store = { changesAfter: async () => ({ changes: [], next: 0, head: 0 }) };
   const parts = { fleet: at.fleet, self: at.idOf(0), token: at.token(0), store };
   const limits = new TokenLimits(at.fleet, at.token(0).counters);
-  const driver = { membership: 'full', limits, restore: { load: async () => undefined, own: restored } };
+  const missing = new MissingRecords(parts as never, () => false);
+  const driver = {
+    membership: 'full',
+    limits,
+    missing,
+    restore: { load: async () => undefined, own: restored },
+  };
   await takeoverTask(parts as never, driver as never, agent, 1)(new AbortController().signal);
   return reported;
 }

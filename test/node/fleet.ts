@@ -12,6 +12,7 @@ import { type KeySpec, NODE_KEYS } from '../../src/hsm/pkcs11/keys/roles.ts';
 import { openToken, type Token, type TokenConfig } from '../../src/hsm/pkcs11/token.ts';
 import { createNodeKeys, openCreation } from '../../src/hsm/provisioning/creation.ts';
 import type { Readmission } from '../../src/node/core/counters/readmission.ts';
+import { SlotIndex } from '../../src/node/core/counters/slot-index.ts';
 import type { EventName } from '../../src/node/core/log.ts';
 import type { MemberPort, PeersPort } from '../../src/node/core/member/ports.ts';
 import type { RunningCode } from '../../src/node/core/startup/measurement.ts';
@@ -241,6 +242,11 @@ export class TestFleet {
       token,
       tokenClass: token.description.class,
       store,
+      slotIndex: await SlotIndex.open(
+        join(this.#folder, `slots-${this.labelOf(node)}`),
+        token.tag,
+        () => undefined,
+      ),
       clock: () => Date.now() + this.laterMs + this.setAheadMs,
       moment: () => ({
         wallMs: Date.now() + this.laterMs + this.setAheadMs,

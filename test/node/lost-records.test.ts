@@ -1,6 +1,6 @@
 /** All stores go back to an older copy while the tokens keep their counters, and then all stores are healed. */
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { countLostRecords } from '../../src/node/core/tasks/lost-records.ts';
+import { MissingRecords, totalOf } from '../../src/node/core/counters/missing-records.ts';
 import { TestFleet } from './fleet.ts';
 import { Person, POLICY } from './person.ts';
 
@@ -28,11 +28,10 @@ async function open(person: Person, passcode: string) {
   return got.kind === 'opened' ? got : expect.fail(got.kind);
 }
 
-const lostAt = (node: number) =>
-  countLostRecords(
-    { fleet: fleet.fleet, self: fleet.idOf(node), store: fleet.store(node), token: fleet.token(node) },
-    new AbortController().signal,
-  );
+async function lostAt(node: number): Promise<number> {
+  const parts = { fleet: fleet.fleet, store: fleet.store(node), token: fleet.token(node) };
+  return totalOf(await new MissingRecords(parts, () => false).count(fleet.idOf(node)));
+}
 
 beforeAll(async () => {
   fleet = await TestFleet.make();

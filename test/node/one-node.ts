@@ -154,7 +154,7 @@ export class OneNode {
   }
 }
 
-function countersOf(bank: () => CounterStore): MemberParts['token']['counters'] {
+export function countersOf(bank: () => CounterStore): MemberParts['token']['counters'] {
   return {
     read: async (slot) => bank().read(slot),
     commit: async (slot, counters) => {

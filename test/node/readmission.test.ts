@@ -4,6 +4,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
+import { decodeMessage, typeOf } from '../../src/protocol/statements/message.ts';
 import { TestFleet } from './fleet.ts';
 import { Person } from './person.ts';
 
@@ -34,6 +35,18 @@ afterEach(async () => {
   for (const node of [0, 1, 2]) await becomes(node, 'voting');
 });
 afterAll(() => fleet.close());
+
+async function isAnnounced(node: number, entry: number): Promise<void> {
+  for (const other of [0, 1, 2].filter((one) => one !== node && up[one]))
+    await vi.waitFor(async () => {
+      const hellos = (await fleet.store(other).memory()).filter(
+        ({ bytes }) => typeOf(bytes) === 'node/hello',
+      );
+      expect(hellos.map(({ bytes }) => decodeMessage('node/hello', bytes))).toContainEqual(
+        expect.objectContaining({ signer: fleet.idOf(node), readmitted: entry }),
+      );
+    }, 60_000);
+}
 
 async function loseThirdRestartFirst(): Promise<void> {
   await stop(2);
@@ -66,17 +79,15 @@ test('a surviving node that restarts does not vote until it is readmitted, and t
   expect(await bob.recover('000002')).toMatchObject({ kind: 'wrong', guessesLeft: 9 });
 });
 
-test('after a readmission, all nodes allow a new account only a few guesses until its first success', async () => {
+test('after a readmission, a new account has all its guesses, also at a node that never stopped voting', async () => {
   await loseThirdRestartFirst();
   fleet.readmit(5, [0, 1], [2]);
   await becomes(0, 'voting');
-  await vi.waitFor(() => expect(fleet.token(1).counters.readmitted).toBe(5), {
-    timeout: 60_000,
-    interval: 50,
-  });
+  await isAnnounced(1, 5);
   const eve = await Person.of(fleet, 'eve');
   await eve.deposit('135790', secret);
-  expect(await eve.recover('000000')).toMatchObject({ kind: 'wrong', guessesLeft: 2 });
+  for (let left = 9; left > 0; left -= 1)
+    expect(await eve.recover(`00000${left}`)).toMatchObject({ kind: 'wrong', guessesLeft: left });
   expect(await eve.recover('135790')).toMatchObject({ kind: 'opened' });
   expect(await eve.recover('000001')).toMatchObject({ kind: 'wrong', guessesLeft: 9 });
 });
@@ -129,5 +140,48 @@ test('each entry lifts a quarantine once, and a token that is rolled back again 
   await new Promise((done) => setTimeout(done, 500));
   expect(await membership(0)).toBe('quarantined');
   fleet.readmit(9, [0], []);
+  await becomes(0, 'voting');
+});
+
+test('a node whose host withholds the entry counts three guesses at a new passcode, and the rest once it has told the others', async () => {
+  let isWithheld = true;
+  const readmission = () => (isWithheld ? undefined : { entry: 10, self: true, othersAbsent: 0 });
+  await stop(0);
+  const { restoreToken, restoreStore } = fleet.snapshot(0);
+  fleet.partsOf = async (node) => (node === 0 ? { readmission } : {});
+  await start(0);
+  await becomes(0, 'voting');
+  fleet.readmit(10, [0, 1, 2], []);
+  for (const node of [1, 2]) await isAnnounced(node, 10);
+  const joe = await Person.of(fleet, 'joe');
+  await joe.deposit('135790', secret);
+  fleet.cut(2);
+  for (const left of [9, 8, 7])
+    expect(await joe.recover(`00000${left}`)).toMatchObject({ guessesLeft: left });
+  expect(await joe.recover('135790')).toMatchObject({ kind: 'unfinished' });
+
+  isWithheld = false;
+  await vi.waitUntil(() => fleet.token(0).counters.readmitted === 10, 60_000);
+  expect(await joe.recover('135790')).toMatchObject({ kind: 'unfinished' });
+  fleet.join(2);
+  await isAnnounced(0, 10);
+  fleet.cut(2);
+  await expect.poll(() => joe.recover('135790'), { timeout: 60_000 }).toMatchObject({ kind: 'opened' });
+  fleet.join(2);
+
+  // The entry excuses no rollback now, even if the old copy is started until its epoch is the latest.
+  const { sequence } = fleet.token(0).counters;
+  for (const node of [0, 1, 2]) await stop(node);
+  restoreToken();
+  restoreStore();
+  fleet.partsOf = async (node, { counters }) => {
+    if (node === 0) await counters.restart(sequence);
+    return {};
+  };
+  for (const node of [0, 1, 2]) await start(node);
+  await becomes(0, 'quarantined');
+  for (const node of [1, 2]) await becomes(node, 'voting');
+  expect([await membership(0), fleet.token(0).counters.readmitted]).toEqual(['quarantined', 10]);
+  fleet.readmit(11, [0], []);
   await becomes(0, 'voting');
 });

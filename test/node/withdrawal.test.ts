@@ -64,7 +64,7 @@ test('a withdrawal ends the copies in the middle of a page', async () => {
   const parts = { fleet: at.fleet, self, store: at.store(0), spare: () => spare, logEvent: () => undefined };
   // Both records lack this site's copy, and the task loads a record only to copy its share.
   const load = vi.fn(async () => noteWithdrawn(at.fleet, self, { ...keys, spareIncarnation: 1 }));
-  const turn = copiesTask(parts as never, { load, lostShares: new Set() } as never, {
+  const turn = copiesTask(parts as never, { load, lostShares: new Map() } as never, {
     intervalMs: 1,
     pacer: new Pacer({ requests: () => 0 }),
     progress: new RepairProgress('copies', parts),

@@ -3,13 +3,15 @@
  * lists the slots that it knows, and then the census looks through all entries for the others. It works in
  * short steps, and commits go on between them.
  */
+
+import { serialOf } from '#protocol/votes';
 import { decodeCounters, TAG_BYTES, tagOf } from './entry.ts';
 
 const ENTRIES_PER_STEP = 2048;
 
 /** The entries that were not listed. */
 export interface Unlisted {
-  /** The highest `voted` among them. */
+  /** The highest serial number of `voted` among them. */
   readonly voted: number;
   /** How many of them have a generation in force. */
   readonly active: number;
@@ -36,7 +38,7 @@ export class Census {
       if (done) return this.#unlisted;
       if (this.#listed.has(tagOf(entry))) continue;
       const { voted, active } = decodeCounters(entry, TAG_BYTES);
-      this.#unlisted.voted = Math.max(this.#unlisted.voted, voted);
+      this.#unlisted.voted = Math.max(this.#unlisted.voted, serialOf(voted));
       if (active > 0) this.#unlisted.active += 1;
     }
     return undefined;

@@ -8,7 +8,7 @@ import { randomBytes } from 'node:crypto';
 import { alarm, assert, fail, HoldfastError, type Id, LruCache, toHex } from '#protocol/base';
 import type { Counters } from '#protocol/votes';
 import { Census, type Unlisted } from './census.ts';
-import { decrease, encodeCounters, KEY_BYTES } from './entry.ts';
+import { decrease, encodeCounters, isReset, KEY_BYTES } from './entry.ts';
 import { ALL_VOUCHED } from './objects.ts';
 import { type Commit, startOf } from './pages/journal.ts';
 
@@ -175,7 +175,8 @@ export class CounterStore {
         encodeCounters(counters);
         const before = staged.get(name) ?? this.#backend.read(key);
         const backwards = decrease(before, counters);
-        if (backwards !== undefined) alarm('a counter must never go back', { counter: backwards });
+        if (backwards !== undefined && !(this.#status.quarantined && isReset(counters)))
+          alarm('a counter must never go back', { counter: backwards });
         if (!staged.has(name)) this.#backend.reserve(key, reserved);
         const sequence = this.#next(BigInt(counted.length));
         // A new entry holds nothing from before a census, and its slot may be behind the caller's listing.

@@ -66,6 +66,9 @@ export function decrease(from: Counters, to: Counters): keyof Counters | undefin
   return from.locked && !to.locked && to.cleared === from.cleared ? 'locked' : undefined;
 }
 
+/** Whether a commit makes a slot empty again. Only a token in quarantine takes that: its counts are not believed. */
+export const isReset = (counters: Counters): boolean => encodeCounters(counters).every((byte) => byte === 0);
+
 /** The page of a key. The pages divide the hash space into equal parts. */
 export function pageOf(key: Uint8Array, pages: number): number {
   const prefix = new DataView(key.buffer, key.byteOffset, 4).getUint32(0);

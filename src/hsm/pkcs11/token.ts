@@ -65,7 +65,7 @@ export interface TokenCounters {
    * Stores counters. After `timeout` or `token-unavailable` the token may have them or not.
    * @returns the commit sequence, when the token has it: u32 start | u32 commit, which counts from a random
    * number
-   * @throws `alarm` if a counter would decrease; `token-full`, `malformed`
+   * @throws `alarm` if a counter would decrease, other than to `NEW_COUNTERS` in quarantine; `token-full`, `malformed`
    */
   commit(slot: Id, counters: Counters): Promise<bigint>;
   /** The last durable sequence. */

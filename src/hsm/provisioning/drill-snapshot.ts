@@ -49,7 +49,8 @@ export function drillSnapshot(config: OpenConfig, lines: AsyncIterable<string>):
       }
     }
     const { fleet, nodes } = file.entryFleet;
-    const counts = await tryShares(file, node, proofs(), shareTrial(session, suite));
+    const tried = await tryShares(file, node, proofs(), shareTrial(session, suite));
+    const counts = { ...tried, lacking: tried.lacking + file.lostRecords };
     const stated = {
       fleet: fleet.id,
       signer: node,

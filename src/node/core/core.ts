@@ -5,20 +5,18 @@
  * It outlives its servers. So a new server resets no guess delay, rate limit or nonce.
  */
 
-import { fail, type Id, NO_ID, type Random, systemRandom, toBase64url } from '#protocol/base';
+import { fail, type Id, NO_ID, systemRandom, toBase64url } from '#protocol/base';
 import { nodeOf } from '#protocol/fleet';
-import { answersToRejoin, requireNoTakeover, signStatement, startsId } from '#protocol/member';
+import { requireNoTakeover, signStatement, startsId } from '#protocol/member';
 import { ALL_WAYS, slotId } from '#protocol/registration';
 import { type Message, onFork, type Signed } from '#protocol/statements';
 import { readWithdrawal } from '#protocol/votes';
 import type { WayReport } from './accounts/support.ts';
 import { CounterLists } from './counters/counter-lists.ts';
-import { type Readmission, recordReadmission } from './counters/readmission.ts';
 import type { KnownWithdrawals } from './fleet/withdrawals.ts';
 import { Driver } from './member/driver.ts';
 import { MemberService } from './member/member.ts';
-import type { MemberParts } from './member/member-parts.ts';
-import type { CorePort, MemberHealth, ServerPort } from './ports.ts';
+import type { CorePort, MemberHealth } from './ports.ts';
 import type { SnapshotReply } from './snapshot/api.ts';
 import { SnapshotImporter } from './snapshot/importer.ts';
 import { restoreSigner } from './snapshot/restore-statement.ts';
@@ -28,27 +26,15 @@ import { copiesTask } from './tasks/copies.ts';
 import { dueTask } from './tasks/due.ts';
 import type { Loop } from './tasks/loop.ts';
 import { lostRecordsTask } from './tasks/lost-records.ts';
+import { type MembershipParts, MembershipTasks } from './tasks/membership.ts';
 import { Pacer } from './tasks/pacer.ts';
-import { firstMembership, rejoinTask } from './tasks/rejoin.ts';
 import { RepairProgress } from './tasks/repair-progress.ts';
-import { Resync } from './tasks/resync.ts';
 import { type TakeoverPort, takeoverTask } from './tasks/takeover.ts';
-import { jitter, Tasks, type Turn } from './tasks/tasks.ts';
+import { jitter, Tasks } from './tasks/tasks.ts';
 import { DEFAULT_TIMING, type Timing } from './time.ts';
 
-export interface CoreParts extends MemberParts {
-  readonly server: ServerPort;
-  readonly tokenClass: 'device' | 'host';
-  /** How many others must vouch for this member after a start. By default the smallest safe number. */
-  readonly rejoinAnswers?: number;
-  /** Returns the readmission in the fleet entry in force, if any. */
-  readonly readmission?: () => Readmission | undefined;
+export interface CoreParts extends MembershipParts {
   readonly timing?: Partial<Timing>;
-  readonly random?: Random;
-  /** Syncs the token's files. By default it does nothing, because the token syncs what it writes. */
-  readonly syncToken?: () => void;
-  /** On an appliance: see anchored-counters.ts. */
-  readonly allowUnverified?: (() => Promise<boolean>) | undefined;
   /** Without it, this member votes for no withdrawal of a spare. */
   readonly withdrawals?: KnownWithdrawals | undefined;
   /** For a successor in TPM custody. */
@@ -77,13 +63,11 @@ export class Core implements CorePort {
   readonly #driver: Driver;
   readonly #tasks: Tasks;
   readonly #lists: CounterLists;
-  readonly #resync: Resync | undefined;
+  readonly #membership: MembershipTasks;
   readonly #copying: RepairProgress;
   readonly #forked = new Set<Id>();
   readonly #peerMeasurements = new Map<Id, Id>();
-  #loops: Readonly<Record<'rejoin' | 'readmission' | 'due' | 'copies', Loop>> | undefined;
-  /** Made at the first start. It keeps its state from one server to the next. */
-  #rejoin: Turn | undefined;
+  #loops: Readonly<Record<'due' | 'copies', Loop>> | undefined;
 
   /** The caller closes token and store. */
   constructor(parts: CoreParts) {
@@ -108,7 +92,7 @@ export class Core implements CorePort {
     this.restored = restoreSigner(this.#driver);
     const pull = (slot: Id) => parts.server.pull(slot);
     this.#lists = new CounterLists(parts, this.#driver, this.#timing.rejoinIntervalMs);
-    this.#resync = parts.resync ? new Resync(parts, this.#driver, parts.random ?? systemRandom) : undefined;
+    this.#membership = new MembershipTasks(parts, this.#driver, this.#timing, this.#code.measurement);
     this.member = new MemberService(parts, this.#driver, pull, (hello) => this.#greeted(hello), this.#lists);
     // If it fails, the first machine tries again and reports the error.
     this.opened = this.#driver.limits.load().catch(() => undefined);
@@ -127,22 +111,8 @@ export class Core implements CorePort {
     if (this.#loops !== undefined) fail('not-allowed', 'the core has started already');
     const [parts, driver] = [this.#parts, this.#driver];
     const { rejoinIntervalMs, dueIntervalMs, lockRetryMs, catchUpIntervalMs } = this.#timing;
-    this.#rejoin ??= this.#rejoining(isHealing);
     driver.isHealing = isHealing;
     if (isHealing) parts.store.beginFeedAt(CURSORS_PER_MS * Math.floor(parts.clock()));
-    const readmit: Turn = async (stop) => {
-      const votes = driver.membership === 'full';
-      const isDone = await recordReadmission(
-        this.#readmission(),
-        parts.token.counters,
-        votes,
-        parts.logEvent,
-      );
-      if (!driver.restore.isLoaded) await driver.restore.load();
-      const isTicking = driver.restore.own === undefined || (await driver.restore.tick(votes));
-      if (votes && !driver.deferred.isEmpty) await driver.deferred.fetch(parts.server, stop);
-      return isDone && isTicking && driver.deferred.isEmpty ? dueIntervalMs : rejoinIntervalMs;
-    };
     const vary = jitter(parts.random ?? systemRandom);
     const due = dueTask(parts, driver, parts.server, {
       intervalMs: dueIntervalMs,
@@ -155,47 +125,18 @@ export class Core implements CorePort {
       progress: this.#copying,
     });
     if (parts.countsLostRecords)
-      this.#tasks.start('lost-records', lostRecordsTask(parts, driver, dueIntervalMs), dueIntervalMs);
+      this.#tasks.start('lost-records', lostRecordsTask(parts, driver, this.#timing), dueIntervalMs);
     if (parts.takeover)
       this.#tasks.start(
         'takeover',
         takeoverTask(parts, driver, parts.takeover, rejoinIntervalMs),
         rejoinIntervalMs,
       );
+    this.#membership.start(this.#tasks, isHealing);
     this.#loops = {
-      rejoin: this.#tasks.start('rejoin', this.#rejoin, rejoinIntervalMs),
-      readmission: this.#tasks.start('readmission', readmit, rejoinIntervalMs),
       due: this.#tasks.start('due', due, dueIntervalMs),
       copies: this.#tasks.start('copies', copies, catchUpIntervalMs),
     };
-  }
-
-  #rejoining(isHealing: boolean): Turn {
-    const [parts, driver] = [this.#parts, this.#driver];
-    const intervalMs = this.#timing.rejoinIntervalMs;
-    if (!isHealing) driver.membership = firstMembership(parts.tokenClass, parts.token.counters.quarantined);
-    const turn = rejoinTask(parts, driver, parts.server, {
-      intervalMs,
-      random: parts.random ?? systemRandom,
-      measurement: this.#code.measurement,
-      answers: parts.rejoinAnswers ?? answersToRejoin(parts.fleet),
-      syncToken: () => parts.syncToken?.(),
-      readmission: () => this.#readmission(),
-      resync: this.#resync,
-      allowUnverified: parts.allowUnverified,
-    });
-    let pauseMs: number | undefined = intervalMs;
-    return async (stop) => {
-      if (driver.isHealing) return intervalMs;
-      if (pauseMs !== undefined) pauseMs = await turn(stop);
-      return pauseMs;
-    };
-  }
-
-  /** The readmission that comes with a restore waits for the whole import. */
-  #readmission(): Readmission | undefined {
-    const [readmission, { own, isPending }] = [this.#parts.readmission?.(), this.#driver.restore];
-    return isPending && readmission?.entry === own?.entry ? undefined : readmission;
   }
 
   async restoreState(): Promise<SnapshotReply<'restoreState'>> {
@@ -208,7 +149,7 @@ export class Core implements CorePort {
       isNewSuccessor: this.#parts.chain !== undefined && this.slots === 0,
       snapshot: this.#parts.restored?.()?.snapshot,
       isPending: restore.isPending,
-      othersAbsent: (restore.own && this.#readmission()?.othersAbsent) ?? 0,
+      othersAbsent: (restore.own && this.#membership.readmission()?.othersAbsent) ?? 0,
     };
   }
 
@@ -226,13 +167,13 @@ export class Core implements CorePort {
 
   async healed(): Promise<void> {
     this.#driver.isHealing = false;
-    this.#loops?.rejoin.wake();
+    this.#membership.wake();
     this.#loops?.copies.wake();
   }
 
   /** Call it when another fleet entry comes into force. It may contain a readmission. */
   entryChanged(): void {
-    this.#loops?.readmission.wake();
+    this.#membership.wake();
   }
 
   async sequences(): Promise<ReadonlyMap<Id, bigint>> {
@@ -258,17 +199,20 @@ export class Core implements CorePort {
 
   async health(): Promise<MemberHealth> {
     const { token, store } = this.#parts;
-    const { membership, isReplaced, lostShares, lostRecords, startLostMs, locks, happened } = this.#driver;
+    const { membership, isReplaced, lostShares, missing, startLostMs, locks, happened } = this.#driver;
+    const resync = this.#membership.resync();
+    const lostKeys = [...lostShares.values()].filter((loss) => loss === 'lost-by-fleet').length;
     const notVoting = isReplaced ? 'replaced' : 'starting';
-    const repairs = [this.#resync?.progress, this.#copying].flatMap((step) => step?.current ?? []);
+    const repairs = [resync?.progress, this.#copying].flatMap((step) => step?.current ?? []);
     return {
       membership: membership === 'full' ? 'voting' : membership === 'none' ? notVoting : 'quarantined',
       sequence: token.counters.sequence,
       ...(lostShares.size > 0 && { lostShares: lostShares.size }),
-      ...(lostRecords > 0 && { lostRecords }),
+      ...(lostKeys > 0 && { lostKeys }),
+      ...(missing.counted > 0 && { lostRecords: missing.counted }),
       ...(startLostMs !== undefined && { startLostMs }),
       ...(this.#forked.size > 0 && { forked: [...this.#forked] }),
-      ...(this.#resync && token.counters.quarantined && { resync: this.#resync.obstacles }),
+      ...(resync && token.counters.quarantined && { resync: resync.obstacles }),
       ...(repairs.length > 0 && { repairs }),
       hasRoom: token.counters.hasRoom,
       fillPercent: Math.floor(100 * (token.counters.fillRatio ?? 0)),

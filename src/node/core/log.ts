@@ -33,6 +33,10 @@ export type EventName =
   | 'readmitted'
   /** This token has imported a whole snapshot (snapshot/importer.ts). */
   | 'restored'
+  /** The fleet was restored without this token, which now resynchronises (snapshot/absence.ts). */
+  | 'restore-missed'
+  /** It had a record that the restored fleet has overruled. */
+  | 'record-dropped'
   /** This token was rolled back. It is in quarantine until it resynchronises, or an entry readmits it. */
   | 'rolled-back'
   /** This token resynchronises, and lacks the counters of a peer (tasks/resync.ts). */
@@ -43,7 +47,7 @@ export type EventName =
   | 'unverified-start'
   /** This node has listed its counters for a peer that resynchronises (counter-lists.ts). */
   | 'counters-listed'
-  /** It cannot, because its token counts registrations that its store lacks. */
+  /** It cannot, because its token counts registrations that neither its store nor its slot index names. */
   | 'records-lacking'
   /** So many records are missing, or behind the token. */
   | 'records-lost'

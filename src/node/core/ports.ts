@@ -67,6 +67,8 @@ export interface MemberHealth {
   readonly startLostMs?: number;
   /** How many shares an earlier token of this member had, and this one lacks. */
   readonly lostShares?: number;
+  /** Of those, how many n-q+1 other sites lack too. */
+  readonly lostKeys?: number;
   /** Slots whose record is missing, or behind the token. */
   readonly lostRecords?: number;
   /** Members of whose tokens one has certified two successors, as far as this process has seen. */

@@ -168,7 +168,20 @@ export class NodeService implements ServicePort, ServerPort {
       };
     });
     const healing = this.#progress.current;
-    return { ...member, peers, ...(healing && { repairs: [healing] }) };
+    const recordsToFetch = !this.#hasReadFeeds && member.lostRecords;
+    return {
+      ...member,
+      peers,
+      ...(healing && { repairs: [healing] }),
+      ...(recordsToFetch && { recordsToFetch }),
+    };
+  }
+
+  /** Whether n-q+1 peers, or all that answer, have brought what they have. */
+  get #hasReadFeeds(): boolean {
+    const isUnread = (peer: Id): boolean =>
+      !this.#caughtUp.has(peer) && this.members.silence(peer) === undefined;
+    return this.#caughtUp.size >= answersToRejoin(this.fleet) || !this.members.others.some(isUnread);
   }
 
   async shares(): Promise<ShareCounts> {

@@ -59,8 +59,8 @@ export async function planRestore(
 
 /** The entry for the nodes of a pinned fleet. @param entry the one that they have now */
 export function pinnedEntryFor(entry: FleetEntry, { fleet, restore, absent }: RestorePlan): FleetEntry {
-  const { readmitted, nodes } = fleetById(entry, fleet, { allowSimulated: true });
-  const number = Math.max(entry.sequence, readmitted?.entry ?? 0) + 1;
+  const { readmitted, restored: before, nodes } = fleetById(entry, fleet, { allowSimulated: true });
+  const number = Math.max(entry.sequence, readmitted?.entry ?? 0, before?.entry ?? 0) + 1;
   const present = nodes.map(({ id }) => id).filter((id) => !absent.some((one) => one.id === id));
   const members: Partial<FleetInput> = {
     absent: absent.length === 0 ? undefined : absent.map(({ id }) => ({ node: id, signed: entry.digest })),

@@ -13,7 +13,7 @@ import {
   type Snapshot,
   type SnapshotPart,
 } from '#protocol/snapshot';
-import { incarnationOf } from '#protocol/statements';
+import { decodeMessage, incarnationOf, type Signed, typeOf } from '#protocol/statements';
 import { weakQuorum } from '#protocol/votes';
 import type { SnapshotNode } from './client.ts';
 import { scanSnapshot } from './file.ts';
@@ -23,7 +23,9 @@ const TRIES = 3;
 
 export interface Taken extends Snapshot {
   readonly records: number;
-  /** Whether the spares together open every registration. */
+  /** Whether the spares together open every registration in it. */
+  readonly sparesAreCurrent: boolean;
+  /** Whether, besides, it lacks none. */
   readonly isRestorable: boolean;
   readonly warnings: readonly string[];
 }
@@ -73,6 +75,8 @@ async function fetchPart(
     await writeFile(file, '');
     for (let digest = firstPartDigest(key); ; ) {
       const { page, signed } = await node.call('snapshotPage', { digest });
+      if (signed !== undefined && tries > 1 && hasUnnamedLoss(signed))
+        return fetchPart(node, file, tries - 1);
       if (signed !== undefined) return { part: { key, signed }, file };
       if (page === undefined) return fail('malformed', `${node.url} sent no page`);
       await appendFile(file, `${page}\n`);
@@ -84,6 +88,9 @@ async function fetchPart(
     throw error;
   }
 }
+
+const hasUnnamedLoss = ({ bytes }: Signed): boolean =>
+  typeOf(bytes) === 'node/partial-snapshot' && decodeMessage('node/partial-snapshot', bytes).unnamed > 0;
 
 function assess({ fleet, nodes }: EntryFleet, snapshot: Snapshot, failures: readonly string[]): Taken {
   const { parts, recipients } = snapshot;
@@ -97,13 +104,17 @@ function assess({ fleet, nodes }: EntryFleet, snapshot: Snapshot, failures: read
   const warnings = failures.map((why) => `left out: ${why}`);
   for (const { id, name } of nodes)
     if (!spares.some(({ node }) => node === id)) warnings.push(`no spare of ${name} opens this snapshot`);
+  for (const { signer, lost } of parts)
+    if (lost > 0)
+      warnings.push(`records that ${nodes.find(({ id }) => id === signer)?.name} has lost: ${lost}`);
   if (most('incomplete') > 0)
     warnings.push(`registrations that some spare cannot open: ${most('incomplete')}`);
   if (most('unrestorable') > 0)
     warnings.push(`registrations that too few spares can open: ${most('unrestorable')}`);
   // Each node has counted for its own recipients, so its count holds only if all of those are spares.
   const isCountExact = parts.every(({ key }) => key.recipients.length === spares.length);
-  const isRestorable =
+  const sparesAreCurrent =
     spares.length >= fleet.quorum && most(isCountExact ? 'unrestorable' : 'incomplete') === 0;
-  return { ...snapshot, records: most('records'), isRestorable, warnings };
+  const isRestorable = sparesAreCurrent && snapshot.lostRecords === 0;
+  return { ...snapshot, records: most('records'), sparesAreCurrent, isRestorable, warnings };
 }

@@ -8,13 +8,14 @@ import * as v from '../base/schema.ts';
 import { type EntryFleet, fleetById, parseEntry } from '../fleet/entry.ts';
 import type { Fleet } from '../fleet/fleet.ts';
 import { verifyNodeStatement, weakQuorum } from '../quorum/certificate.ts';
+import type { Proof } from '../quorum/record.ts';
 import { COPY_BYTES } from '../registration/copy.ts';
 import { WRAPPED_BYTES } from '../registration/sealed-share.ts';
 import { INCARNATION_MAX } from '../statements/chain.ts';
-import type { Message } from '../statements/message.ts';
+import { type Message, typeOf } from '../statements/message.ts';
 import { hash, type Verify } from '../statements/signed.ts';
 import { decodeText, encodeText } from './json.ts';
-import { binary, id, NODES_MAX, point, signedStatement } from './values.ts';
+import { binary, id, NODES_MAX, point, proofParts, signedStatement } from './values.ts';
 
 const SNAPSHOT_FORMAT = 'holdfast-snapshot/1';
 
@@ -60,23 +61,50 @@ export const isSnapshot = (firstLine: string): boolean =>
 export const firstPartDigest = (key: SealedSnapshotKey): Id => hash(utf8(encodeText(sealedSnapshotKey, key)));
 export const nextPartDigest = (before: Id, next: string): Id => hash(utf8(before + next));
 
-export interface VerifiedPart extends SnapshotPart, Message<'node/snapshot'> {}
+const count = v.int(0, 0xffff_ffff);
+const lostSlot = v.strictObject({ slot: id, generation: count, wrongGuesses: count });
+/** What the token counts of a slot whose record is lost. */
+export type LostSlot = v.Output<typeof lostSlot>;
+
+/** What a page has of one slot. */
+export type PageItem = Proof & { readonly lost?: LostSlot };
+export const pageItems: v.Schema<readonly PageItem[]> = v.array(
+  v.strictObject({ ...proofParts, lost: v.exactOptional(lostSlot) }),
+);
+
+export interface VerifiedPart extends SnapshotPart, Message<'node/partial-snapshot'> {}
+
+function verifyPart(fleet: Fleet, given: SnapshotPart, verify: Verify): VerifiedPart {
+  if (typeOf(given.signed.bytes) === 'node/partial-snapshot')
+    return { ...given, ...verifyNodeStatement('node/partial-snapshot', given.signed, fleet, verify) };
+  return {
+    ...given,
+    ...verifyNodeStatement('node/snapshot', given.signed, fleet, verify),
+    lost: 0,
+    unnamed: 0,
+  };
+}
+
+/** Any n-q+1 nodes together have every acknowledged record, so the n-q+1 that lack least decide. */
+function lostRecordsOf(fleet: Fleet, parts: readonly VerifiedPart[]): number {
+  const byNode = new Map(parts.map(({ signer, lost }) => [signer, lost]));
+  return Math.max(...[...byNode.values()].sort((a, b) => a - b).slice(0, weakQuorum(fleet)));
+}
 
 export interface Snapshot {
   readonly digest: Id;
   readonly parts: readonly VerifiedPart[];
   /** When its earliest part began, in milliseconds since 1970. */
   readonly takenMs: number;
+  /** About how many records it lacks. It is 0 only if it lacks none. */
+  readonly lostRecords: number;
   /** The tokens that open every part. */
   readonly recipients: SealedSnapshotKey['recipients'];
 }
 
 /** @throws `malformed`, `no-quorum`, and the errors of `verifyNodeStatement` */
 export function verifySnapshot(fleet: Fleet, given: readonly SnapshotPart[], verify: Verify): Snapshot {
-  const verified = given.map((one) => ({
-    ...one,
-    ...verifyNodeStatement('node/snapshot', one.signed, fleet, verify),
-  }));
+  const verified = given.map((one) => verifyPart(fleet, one, verify));
   if (verified.some(({ key, first }) => first !== firstPartDigest(key)))
     fail('malformed', 'the snapshot is damaged: a part has another key than its node signed');
   const nodes = new Set(verified.map(({ signer }) => signer)).size;
@@ -86,6 +114,7 @@ export function verifySnapshot(fleet: Fleet, given: readonly SnapshotPart[], ver
   return {
     digest: hash(concatBytes(...given.map(({ signed }) => idToBytes(hash(signed.bytes))))),
     parts: verified,
+    lostRecords: lostRecordsOf(fleet, verified),
     takenMs: 1000 * Math.min(...verified.map(({ time }) => Number(time))),
     recipients: (given[0]?.key.recipients ?? []).filter(({ to }) =>
       given.every(({ key }) => key.recipients.some((one) => hash(one.to) === hash(to))),

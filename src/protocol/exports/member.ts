@@ -8,6 +8,7 @@ export {
   type Replies,
   type Timeouts,
 } from '../quorum/coordinator/gather.ts';
+export type { RejoinVerdict } from '../quorum/coordinator/rejoin.ts';
 export { answersToRejoin, rejoin } from '../quorum/coordinator/rejoin.ts';
 export {
   type Effect,
@@ -30,7 +31,7 @@ export { erase, learnLock } from '../quorum/member/lock.ts';
 export { isBehindToken } from '../quorum/member/lost-record.ts';
 export { raiseForReadmission, skippedIn } from '../quorum/member/readmission.ts';
 export { restoreCounters } from '../quorum/member/restore-counters.ts';
-export { importProof } from '../quorum/member/restored.ts';
+export { importLostSlot, importProof } from '../quorum/member/restored.ts';
 export { mergeEvidence } from '../quorum/member/rollback.ts';
 export { shareHolders } from '../quorum/member/share-holders.ts';
 export { signStatement } from '../quorum/member/sign.ts';

@@ -14,6 +14,7 @@ export {
   UNPROVEN,
   withVote,
 } from '../quorum/counters.ts';
+export { serialOf } from '../quorum/eras.ts';
 export { registrationOf, verifyProvenRegistration } from '../quorum/proofs.ts';
 export { isByLaterTokens, type SiteToken, sideOfRestore, votersOf } from '../quorum/restore-order.ts';
 export { mergeSpares } from '../quorum/spares.ts';

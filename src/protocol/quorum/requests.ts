@@ -159,6 +159,11 @@ export interface Member extends TenantRules {
    */
   readonly lockDelayMs: number;
   readonly limits?: Limits | undefined;
+  /**
+   * The latest readmission that the token has recorded, and the latest of which the others know that it has
+   * (member/readmission.ts). Each is the number of a fleet entry.
+   */
+  readonly readmission?: { readonly recorded: number; readonly announced: number };
   /** For a token that a restore names. `passedMs` counts from its first vote (member/restored.ts). */
   readonly restore?: (Pick<Restored, 'tokens'> & { readonly passedMs: number }) | undefined;
 }

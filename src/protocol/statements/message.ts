@@ -53,6 +53,16 @@ const slotHead = { slot: id, generation: u32, digest: id };
 
 const copy = { ...slotHead, incarnation: u32, to: point, from: point, wrapped: wrappedKey };
 
+const snapshot = {
+  time: u64,
+  first: id,
+  last: id,
+  pages: u32,
+  records: u32,
+  incomplete: u32,
+  unrestorable: u32,
+};
+
 const shapes = {
   /** The member opened its share of registration `digest` and votes for it. It votes once per generation. */
   'node/register-vote': { ...slotHead, sequence: u64 },
@@ -175,15 +185,9 @@ const shapes = {
    * The member's part of a snapshot (codec/snapshot.ts), begun at `time` (seconds since 1970). `first` and `last` are
    * the ends of its hash chain. Some spare cannot open `incomplete` registrations, and too few `unrestorable` ones.
    */
-  'node/snapshot': {
-    time: u64,
-    first: id,
-    last: id,
-    pages: u32,
-    records: u32,
-    incomplete: u32,
-    unrestorable: u32,
-  },
+  'node/snapshot': snapshot,
+  /** The same for a part that lacks `lost` records. Of these, it does not even have the slots of `unnamed`. */
+  'node/partial-snapshot': { ...snapshot, lost: u32, unnamed: u32 },
   /** The member's spare has opened this snapshot, taken at `time`. It signs with its own key, without a chain. */
   'node/drilled': { snapshot: id, time: u64, opened: u32, lacking: u32 },
   /** These tokens restore a snapshot. It was `taken` in seconds since 1970, or 0 if the member does not know when. */

@@ -78,6 +78,24 @@ describe.each(sites)('a counter store with $name', ({ make }) => {
     expect(failure(() => store.unlisted(name)).code).toBe('not-found');
   });
 
+  it('resets a slot only in quarantine, lowers none in any other way, and keeps that over starts', () => {
+    const site = make();
+    const store = site.open();
+    const commit = (counters: typeof NEW_COUNTERS) => store.commit([{ slot: slot(1), counters }])[0];
+    commit({ ...voted(3), active: 3 });
+    expect(commit(NEW_COUNTERS)).toMatchObject({ code: 'alarm' });
+    store.quarantine();
+    expect(commit(voted(1))).toMatchObject({ code: 'alarm' });
+    commit(NEW_COUNTERS);
+    expect(site.copy().open().read(slot(1))).toEqual(NEW_COUNTERS);
+    commit(voted(1));
+    store.endQuarantine();
+    const again = site.open();
+    expect([again.read(slot(1)), again.state.slots]).toEqual([voted(1), 1]);
+    while (again.compact());
+    expect(site.open().read(slot(1))).toEqual(voted(1));
+  });
+
   it('keeps the end of a quarantine over starts, and a later quarantine too', () => {
     const site = make();
     const first = site.open();

@@ -92,8 +92,9 @@ export class Host {
         });
     const how = { intervalMs: 1, random: systemRandom, measurement: NO_ID, syncToken: nothing };
     // The task sets `membership` and `merged` on the member itself.
+    const added = { run, absence: { isReturning: false, learnFromHellos: nothing } };
     const driver = new Proxy(member, {
-      get: (target, name) => (name === 'run' ? run : Reflect.get(target, name)),
+      get: (target, name) => Reflect.get(added, name) ?? Reflect.get(target, name),
     }) as unknown as Driver;
     this.#turn = rejoinTask(
       body,

@@ -1,52 +1,78 @@
-/** The operator's side of a restore, one step at a time. */
+/** The operator's side of a restore, one step at a time, and of the repairs after it. */
+
+import { vi } from 'vitest';
+import { RESTORE_SLOTS } from '../../../src/node/core/counters/token-limits.ts';
 import { enterEpoch } from '../../../src/node/core/fleet/incarnation.ts';
 import { scanSnapshot } from '../../../src/operator/snapshot/file.ts';
 import { planRestore } from '../../../src/operator/snapshot/proposal.ts';
 import type { Restored } from '../../../src/protocol/fleet/entry-fields.ts';
-import { SparedFleet, untilVoting } from './spared-fleet.ts';
+import { LABELS, SparedFleet, untilVoting } from './spared-fleet.ts';
 
-/** What becomes of each site. A survivor is down from the snapshot until the disaster, so it has nothing later. */
+/** What becomes of each site. */
 export type Fate = 'spare' | 'survivor' | 'absent';
 
-const ENTRY = 2;
+const INTERVALS = { catchUpIntervalMs: 2000, dueIntervalMs: 2000, rejoinIntervalMs: 500 };
 
 export class Disaster {
   readonly fleet: SparedFleet;
+  /** Sites whose hosts still have the entry from before the restore. */
+  readonly withOldEntry = new Set<number>();
   takenMs = 0;
-  readonly #fates: readonly Fate[];
+  fates: readonly Fate[];
+  /** Of each site's token in force. */
+  readonly #incarnations: number[];
+  readonly #healing = new Set<number>();
   #restored: Restored | undefined;
 
   private constructor(fleet: SparedFleet, fates: readonly Fate[]) {
     this.fleet = fleet;
-    this.#fates = fates;
+    this.fates = fates;
+    this.#incarnations = fates.map(() => 0);
+    const { first: nodes, tokens, spares, copying } = fleet;
+    nodes.labelOf = (site) => `${LABELS[this.#incarnations[site]!]}-${site}`;
+    nodes.partsOf = async (site, { counters }) => {
+      const incarnation = this.#incarnations[site]!;
+      const successor = incarnation > 0 ? tokens[site]![incarnation] : undefined;
+      if (successor) await enterEpoch(counters, successor);
+      return {
+        chain: successor?.chain,
+        spares,
+        spare: () => (copying.has(site) ? tokens[site]![incarnation]!.spare : undefined),
+        restored: () => (this.withOldEntry.has(site) ? undefined : this.#restored),
+        countsLostRecords: true,
+        ...(this.#healing.has(site) && { healing: { done: async () => void this.#healing.delete(site) } }),
+      };
+    };
   }
 
-  static async prepare(fates: readonly Fate[]): Promise<Disaster> {
-    const fleet = await SparedFleet.make(fates.length, {
-      catchUpIntervalMs: 2000,
-      dueIntervalMs: 2000,
-      rejoinIntervalMs: 500,
-    });
+  static async prepare(fates: readonly Fate[], sparesPerSite = 1): Promise<Disaster> {
+    const fleet = await SparedFleet.make(fates.length, INTERVALS, sparesPerSite);
     fleet.announceSpares();
     return new Disaster(fleet, fates);
   }
 
   get running(): number[] {
-    return [...this.#fates.keys()].filter((site) => this.fleet.first.isUp(site));
+    return [...this.fates.keys()].filter((site) => this.fleet.first.isUp(site));
   }
 
+  sites(fate: Fate): number[] {
+    return [...this.fates.keys()].filter((site) => this.fates[site] === fate);
+  }
+
+  /** A survivor is down from then until the disaster, so it has nothing later. */
   async takeSnapshot(): Promise<void> {
     this.takenMs = (await this.fleet.take(this.running)).takenMs;
-    for (const site of this.#sites('survivor')) await this.fleet.first.stop(site);
+    for (const site of this.sites('survivor')) await this.fleet.first.stop(site);
   }
 
   /** Pauses after each step at which the fleet is still closed. When it ends, all nodes vote. */
   async *restore(): AsyncGenerator<string> {
     const { first: nodes, file } = this.fleet;
-    const spares = this.#sites('spare');
-    await this.#loseTokens();
-    for (const site of [...this.#sites('survivor'), ...spares]) {
-      await nodes.start(site, { resync: true });
+    const spares = this.sites('spare');
+    for (const site of this.running) await nodes.stop(site);
+    nodes.readmit(undefined);
+    for (const site of [...this.sites('survivor'), ...spares]) {
+      await (spares.includes(site) ? this.startSpare(site) : nodes.start(site, { resync: true }));
       yield `node ${site} has started`;
     }
 
@@ -55,36 +81,53 @@ export class Disaster {
       snapshot,
       this.running.map((site) => this.fleet.node(site)),
     );
-    this.#restored = { entry: ENTRY, ...plan.restore };
-    nodes.readmit(ENTRY, this.running, this.#sites('absent'));
+    this.#restored = { entry: (this.#restored?.entry ?? 1) + 1, ...plan.restore };
+    nodes.readmit(this.#restored.entry, this.running, this.sites('absent'));
     yield 'the restore is approved';
 
-    for (const site of spares) {
+    const importers = this.running.filter((site) =>
+      plan.restore.tokens.some(({ node }) => node === nodes.idOf(site)),
+    );
+    for (const site of importers) {
       const { importer } = nodes.core(site);
       await importer.begin(snapshot.parts);
       await scanSnapshot(file, ({ part: { first }, index, page }) => importer.add({ first, index, page }));
       yield `node ${site} has all pages`;
     }
-    for (const site of spares) {
+    for (const site of importers) {
       await nodes.core(site).importer.end();
-      if (site === spares[0]) yield 'one import has ended';
+      if (site === importers[0]) yield 'one import has ended';
     }
     await untilVoting(nodes, this.running);
   }
 
-  async #loseTokens(): Promise<void> {
-    const { first: nodes, tokens, spares } = this.fleet;
-    for (const site of this.running) await nodes.stop(site);
-    for (const site of this.#sites('spare')) nodes.forgetStore(site);
-    nodes.labelOf = (site) => `${this.#fates[site] === 'spare' ? 'spare' : 'node'}-${site}`;
-    nodes.partsOf = async (site, { counters }) => {
-      const successor = this.#fates[site] === 'spare' ? tokens[site]![1] : undefined;
-      if (successor) await enterEpoch(counters, successor);
-      return { chain: successor?.chain, spares, restored: () => this.#restored };
+  /** A token's clock starts a moment after its first vote, so this repeats until all have noted the time. */
+  async letPass(ms: number): Promise<void> {
+    const { first: nodes } = this.fleet;
+    const hasNoted = async (site: number): Promise<boolean> => {
+      nodes.laterMs += 3_600_000;
+      return (await nodes.token(site).counters.read(RESTORE_SLOTS.clock)).tried > 0;
     };
+    for (const site of this.sites('spare'))
+      await vi.waitUntil(() => hasNoted(site), { timeout: 60_000, interval: 500 });
+    nodes.laterMs += ms;
   }
 
-  #sites(fate: Fate): number[] {
-    return [...this.#fates.keys()].filter((site) => this.#fates[site] === fate);
+  async startSpare(site: number): Promise<void> {
+    await this.#loseStore(site);
+    this.#incarnations[site]! += 1;
+    await this.fleet.first.start(site, { resync: true });
+  }
+
+  async heal(site: number): Promise<void> {
+    await this.#loseStore(site);
+    this.#healing.add(site);
+    await this.fleet.first.start(site);
+  }
+
+  async #loseStore(site: number): Promise<void> {
+    const { first: nodes } = this.fleet;
+    if (nodes.isUp(site)) await nodes.stop(site);
+    nodes.forgetStore(site);
   }
 }

@@ -38,6 +38,8 @@ const users = testRestore({
       inTime: ['tablet'],
       read: 'recover',
     },
+    // A deletion comes back whole.
+    { beforeSnapshot: ['code'], afterSnapshot: [['tablet', 'delete']], inTime: ['phone', 'tablet'] },
     // The account looks empty, and begins again.
     { beforeSnapshot: [], afterSnapshot: [['phone', 'passcode']], inTime: [] },
   ],

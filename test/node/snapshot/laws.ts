@@ -1,5 +1,5 @@
 /**
- * Laws 7 and up of docs/spec/restore.md. Fleets are dear and accounts are cheap, so many accounts live through one
+ * Laws 7 to 11 of docs/spec/restore.md. Fleets are dear and accounts are cheap, so many accounts live through one
  * restore, each with its own script. The tests build on each other.
  */
 import fc from 'fast-check';
@@ -10,8 +10,8 @@ import { type Script, script } from './scripts.ts';
 import { type Credentials, generationIn, User } from './user.ts';
 
 const LONG_FACTOR = process.env['HOLDFAST_LONG'] === '1' ? 8 : 1;
-const TIMEOUT_MS = 300_000 * LONG_FACTOR;
-const MONTH_MS = 31 * 86_400_000;
+export const TIMEOUT_MS = 300_000 * LONG_FACTOR;
+export const MONTH_MS = 31 * 86_400_000;
 const NEXT_PASSCODE = '71850394';
 
 export interface Plan {
@@ -20,6 +20,27 @@ export interface Plan {
   readonly generated: number;
   /** Further accounts, whose scripts have these parts in every run. */
   readonly fixed: readonly Partial<Script>[];
+}
+
+export const law = (name: string, check: () => Promise<void>): void => test(name, check, TIMEOUT_MS);
+
+export function drawUsers(disaster: Disaster, { fates, generated, fixed }: Plan): readonly User[] {
+  const seed = (fc.readConfigureGlobal().seed ?? 0) + fates.length;
+  const numRuns = fixed.length + generated * LONG_FACTOR;
+  const scripts = fc.sample(script, { seed, numRuns, unbiased: true });
+  return scripts.map((drawn, i) => new User(disaster, `user ${i}`, { ...drawn, ...fixed[i] }));
+}
+
+export async function liveUntilDisaster(disaster: Disaster, users: readonly User[]): Promise<void> {
+  for (const user of users) {
+    for (const action of user.script.beforeSnapshot) await user.act('phone', action);
+    user.inSnapshot = user.current;
+  }
+  await disaster.takeSnapshot();
+  for (const user of users) {
+    for (const [role, action] of user.script.afterSnapshot) await user.act(role, action);
+    user.left = await user.records();
+  }
 }
 
 /** Asks the members which shares have opened, because a guess would change the counts. */
@@ -95,7 +116,9 @@ async function changeThenComeBack(user: User): Promise<void> {
   const key = (await inForce(user))?.key ?? generateKey();
   const { vault } = await user.device('new');
   await vault.store(NEXT_PASSCODE, key);
-  expect(await vault.status(), `${user}`).not.toHaveProperty('fromSnapshot');
+  const status = await vault.status();
+  expect(status, `${user}`).toMatchObject({ guessesLeft: 10 });
+  expect(status, `${user}`).not.toHaveProperty('fromSnapshot');
   const changed = (await user.records()).map(generationIn);
 
   for (const role of ['phone', 'tablet'] as const) {
@@ -115,30 +138,16 @@ async function changeThenComeBack(user: User): Promise<void> {
 }
 
 /** @returns the users, for further tests in the restored fleet */
-export function testRestore({ fates, generated, fixed }: Plan): () => readonly User[] {
+export function testRestore(plan: Plan): () => readonly User[] {
   let disaster: Disaster;
   let users: readonly User[];
-  const law = (name: string, check: () => Promise<void>): void => test(name, check, TIMEOUT_MS);
+  const { fates } = plan;
   const complete = (): readonly User[] => users.filter((user) => user.script.inTime.length === 2);
 
   beforeAll(async () => {
     disaster = await Disaster.prepare(fates);
-    const seed = (fc.readConfigureGlobal().seed ?? 0) + fates.length;
-    const scripts = fc.sample(script, {
-      seed,
-      numRuns: fixed.length + generated * LONG_FACTOR,
-      unbiased: true,
-    });
-    users = scripts.map((drawn, i) => new User(disaster, `user ${i}`, { ...drawn, ...fixed[i] }));
-    for (const user of users) {
-      for (const action of user.script.beforeSnapshot) await user.act('phone', action);
-      user.inSnapshot = user.current;
-    }
-    await disaster.takeSnapshot();
-    for (const user of users) {
-      for (const [role, action] of user.script.afterSnapshot) await user.act(role, action);
-      user.left = await user.records();
-    }
+    users = drawUsers(disaster, plan);
+    await liveUntilDisaster(disaster, users);
   }, TIMEOUT_MS);
   afterAll(() => disaster?.fleet.first.close());
 

@@ -15,6 +15,7 @@ import { planRestore } from '../../../src/operator/snapshot/proposal.ts';
 import { restoreSnapshot } from '../../../src/operator/snapshot/restore.ts';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 import type { Restored } from '../../../src/protocol/fleet/entry-fields.ts';
+import { inEra } from '../../../src/protocol/quorum/eras.ts';
 import type { Proof } from '../../../src/protocol/quorum/record.ts';
 import { TestFleet } from '../fleet.ts';
 import { Person, POLICY } from '../person.ts';
@@ -249,7 +250,7 @@ test('a restored owner key waits out its cooling-off time, across a restart with
     .poll(() => deposit(next, 'bob', 'after'))
     .toMatchObject({ kind: 'waiting', secondsLeft: expect.closeTo(POLICY.coolingOffSeconds / 2, -3) });
   next.laterMs += 500 * POLICY.coolingOffSeconds;
-  expect(await deposit(next, 'bob', 'after')).toMatchObject({ kind: 'deposited', generation: 2 });
+  expect(await deposit(next, 'bob', 'after')).toMatchObject({ kind: 'deposited', generation: inEra(2, 2) });
 });
 
 test.each([true, false])(
@@ -266,6 +267,7 @@ test.each([true, false])(
 test('a surviving token that missed a later record takes it only with copies for the restored ones', async () => {
   const { first } = fleet;
   first.partsOf = async () => ({ restored: () => restored });
+  first.readmit(2, SITES);
   await first.start(1);
   const { standing, copies } = later.get('ada')!;
   const { member } = first.core(1);

@@ -62,6 +62,8 @@ export interface Script {
   readonly read: keyof typeof READS;
   readonly cutAfter: number;
   readonly firstSite: number;
+  /** What the owner does on a new device, before an absent node returns. */
+  readonly afterRestore: readonly Action[];
 }
 
 const nameIn = <T extends object>(table: T): fc.Arbitrary<keyof T> =>
@@ -78,4 +80,5 @@ export const script: fc.Arbitrary<Script> = fc.record({
   read: nameIn(READS),
   cutAfter: fc.nat(8),
   firstSite: fc.nat(4),
+  afterRestore: fc.array(fc.constantFrom('passcode', 'rotate', 'secret', 'code', 'delete'), { maxLength: 2 }),
 });

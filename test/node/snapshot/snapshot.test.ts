@@ -96,12 +96,17 @@ test('any change to a part, and any cut, is found without a spare', async () => 
   );
 });
 
-test('a core whose store hides a record signs no part', async () => {
+test('a core whose store hides a record says so, and only the parts of other nodes make up for it', async () => {
   const hiding = vi
     .spyOn(fleet.first.store(1), 'changesAfter')
     .mockResolvedValue({ changes: [], next: 0, head: 0 });
-  await expect(fleet.take([0, 1])).rejects.toThrow('lacks records that the token counts');
-  expect((await fleet.take()).parts).toHaveLength(2);
+  const warnings = ['records that node-1 has lost: 1'];
+  expect(await fleet.take([0, 1])).toMatchObject({ isRestorable: false, lostRecords: 1, warnings });
+  expect(await fleet.drill('spare-0')).toMatchObject({ opened: 1, lacking: 1 });
+  const { parts, ...taken } = await fleet.take();
+  expect(taken).toMatchObject({ isRestorable: true, lostRecords: 0, warnings });
+  const repeated = [parts[0]!, parts[0]!, parts[1]!];
+  expect(verifySnapshot(fleet.first.fleet, repeated, fastVerify()).lostRecords).toBe(1);
   hiding.mockRestore();
 });
 

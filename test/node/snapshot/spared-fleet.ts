@@ -13,12 +13,18 @@ import type { SnapshotNode } from '../../../src/operator/snapshot/client.ts';
 import { type Taken, takeSnapshot } from '../../../src/operator/snapshot/take.ts';
 import { fastVerify } from '../../../src/platform/openssl/verify.ts';
 import { NO_ID, toBase64url } from '../../../src/protocol/base/bytes.ts';
-import { type Incarnation, verifySuccession } from '../../../src/protocol/codec/succession.ts';
+import {
+  type Incarnation,
+  type Succession,
+  verifySuccession,
+} from '../../../src/protocol/codec/succession.ts';
 import { type FleetEntry, makeEntry } from '../../../src/protocol/fleet/entry.ts';
 import type { Fleet } from '../../../src/protocol/fleet/fleet.ts';
 import { TestFleet } from '../fleet.ts';
 
 export const SITES = [0, 1, 2];
+/** By incarnation. */
+export const LABELS = ['node', 'spare', 'second'];
 const TOKEN = { model: 'SoftHSM v2', class: 'host', simulated: true } as const;
 
 export async function untilVoting(at: TestFleet, sites: readonly number[]): Promise<void> {
@@ -31,10 +37,12 @@ export class SparedFleet {
   readonly entry: FleetEntry;
   readonly file: string;
   readonly spares: KnownSpares;
-  /** By site: its first token and its spare. */
+  /** By site: its first token and its spares. */
   readonly tokens: (readonly Incarnation[])[] = [];
   /** The sites that copy their shares for their spares. */
   readonly copying = new Set<number>();
+
+  readonly #successions: Succession[] = [];
 
   private constructor(first: TestFleet) {
     this.first = first;
@@ -43,14 +51,18 @@ export class SparedFleet {
     this.spares = new KnownSpares(first.fleet, fastVerify(), first.state.folder);
   }
 
-  static async make(size = SITES.length, intervals: Partial<Timing> = {}): Promise<SparedFleet> {
+  static async make(
+    size = SITES.length,
+    intervals: Partial<Timing> = {},
+    sparesPerSite = 1,
+  ): Promise<SparedFleet> {
     const timing = { answerLingerMs: 200, recordLingerMs: 200, ...intervals };
     const sites = Array.from({ length: size }, (_, site) => site);
     const first = await TestFleet.make({
       size,
       quorum: (size + 1) / 2,
       timing,
-      spares: sites.map((site) => `spare-${site}`),
+      spares: sites.flatMap((site) => LABELS.slice(1, 1 + sparesPerSite).map((label) => `${label}-${site}`)),
     });
     const made = new SparedFleet(first);
     first.partsOf = async (site) => ({
@@ -58,16 +70,7 @@ export class SparedFleet {
       spare: () => (made.copying.has(site) ? made.tokens[site]![0]!.spare : undefined),
     });
     for (const site of sites) {
-      const { identityKey, sealingKey, close } = await openToken({
-        ...first.config(`spare-${site}`),
-        workers: 1,
-      });
-      await close();
-      const before = verifySuccession(first.fleet, first.idOf(site), [], fastVerify());
-      const own = { sign: first.token(site).sign, sealing: 'aes-cbc' } as const;
-      made.tokens.push(
-        (await certifySpare(before, own, { identityKey, sealingKey, token: TOKEN })).incarnations,
-      );
+      await made.addSpare(site);
       await first.stop(site);
       await first.start(site);
     }
@@ -75,9 +78,22 @@ export class SparedFleet {
     return made;
   }
 
+  /** The site's latest token must be running. */
+  async addSpare(site: number): Promise<void> {
+    const { first } = this;
+    const before =
+      this.#successions[site] ?? verifySuccession(first.fleet, first.idOf(site), [], fastVerify());
+    const config = first.config(`${LABELS[before.incarnations.length]}-${site}`);
+    const { identityKey, sealingKey, close } = await openToken({ ...config, workers: 1 });
+    await close();
+    const own = { sign: first.token(site).sign, sealing: 'aes-cbc' } as const;
+    this.#successions[site] = await certifySpare(before, own, { identityKey, sealingKey, token: TOKEN });
+    this.tokens[site] = this.#successions[site].incarnations;
+  }
+
   /** From now on nodes and depositors know of the spares. */
   announceSpares(): void {
-    this.spares.learn(this.tokens.map(([token]) => token!.spare!.signed));
+    this.spares.learn(this.tokens.map((tokens) => tokens.at(-2)!.spare!.signed));
   }
 
   node(site: number, at = this.first): SnapshotNode {

@@ -13,7 +13,7 @@ import { type Device, newDevice, placeOf } from './devices.ts';
 import type { Disaster } from './disaster.ts';
 import { type Action, CALLS, Hesitation, type OwnDevice, type Role, type Script } from './scripts.ts';
 
-const WAYS: readonly WayIn[] = [...ALL_WAYS, KEY_HISTORY];
+export const WAYS: readonly WayIn[] = [...ALL_WAYS, KEY_HISTORY];
 
 export interface Credentials {
   readonly passcode: string;
@@ -69,12 +69,12 @@ export class User {
   }
 
   /** In an empty account, every action begins with a passcode. */
-  async act(role: OwnDevice, action: Action): Promise<void> {
+  async act(role: OwnDevice | 'new', action: Action): Promise<void> {
     if (this.current === undefined && action !== 'passcode') await this.act(role, 'passcode');
     await this.#perform(await this.device(role), action);
     const generation = generationIn(await this.record(PASSCODE));
     this.credentials.set(generation, this.current);
-    if (action !== 'look as 0.5' && action !== 'read secrets') this.seen[role] = generation;
+    if (role !== 'new' && action !== 'look as 0.5' && action !== 'read secrets') this.seen[role] = generation;
   }
 
   async #perform({ vault, network }: Device, action: Action): Promise<void> {

@@ -2,9 +2,18 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { GUESSES_LEFT, NEW_COUNTERS } from '../../../src/protocol/quorum/counters.ts';
-import { raiseForReadmission, skippedIn } from '../../../src/protocol/quorum/member/readmission.ts';
+import { eraOf, inEra, serialOf } from '../../../src/protocol/quorum/eras.ts';
+import {
+  awaitsReadmission,
+  inCurrentEra,
+  raiseForReadmission,
+  skippedIn,
+} from '../../../src/protocol/quorum/member/readmission.ts';
 import type { SlotRecord } from '../../../src/protocol/quorum/record.ts';
+import type { Member } from '../../../src/protocol/quorum/requests.ts';
+import { votedUpTo } from '../../../src/protocol/quorum/resync/limits.ts';
 import type { Registration } from '../../../src/protocol/registration/registration.ts';
+import { ALL_WAYS, PASSCODE } from '../../../src/protocol/registration/slot.ts';
 
 const BARE = { place: {} as never } as SlotRecord;
 const registration = (generation: number, guesses = 10, tombstone = false) =>
@@ -64,7 +73,7 @@ describe("after a member has raised a slot's count for a readmission", () => {
     expect(raiseForReadmission(7, counters(2), raised.record, FIRST)?.record.raised?.skipped).toBe(5);
   });
 
-  it('it raises the count of later registrations too, so that all members stay in step', () => {
+  it('it raises the count of later registrations of an earlier era too, which may be old bytes with new votes', () => {
     expect(raiseForReadmission(7, counters(0, 0, 2), raised.record, registration(2))?.counters.tried).toBe(7);
     expect(raiseForReadmission(7, counters(0), BARE, FIRST)?.counters.tried).toBe(7);
   });
@@ -73,5 +82,61 @@ describe("after a member has raised a slot's count for a readmission", () => {
     expect(skippedIn(raised.record, raised.counters)).toBe(5);
     expect(skippedIn(raised.record, counters(8, 8))).toBe(0);
     expect(skippedIn(raised.record, counters(0, 0, 2))).toBe(0);
+  });
+});
+
+describe('the era of a passcode', () => {
+  const [entry, serial] = [fc.nat(6), fc.integer({ min: 1, max: 1000 })];
+  const member = (recorded: number, announced = recorded) =>
+    ({ readmission: { recorded, announced } }) as Member;
+
+  it('spares it exactly the readmissions that came before it', () => {
+    fc.assert(
+      fc.property(entry, entry, serial, (era, readmitted, number) => {
+        const generation = inEra(number, era);
+        const raised = raiseForReadmission(
+          readmitted,
+          counters(0, 0, generation),
+          BARE,
+          registration(generation),
+        );
+        expect(raised?.counters.tried).toBe(readmitted > era ? 7 : undefined);
+      }),
+    );
+  });
+
+  it('only rises, keeps the serial number, and exists in no other slot', () => {
+    fc.assert(
+      fc.property(entry, entry, serial, fc.constantFrom(...ALL_WAYS), (era, recorded, number, way) => {
+        const next = inCurrentEra(member(recorded), { ...BARE.place, way }, inEra(number, era));
+        expect([eraOf(next), serialOf(next)]).toEqual([
+          way === PASSCODE ? Math.max(era, recorded) : era,
+          number,
+        ]);
+      }),
+    );
+  });
+
+  it('leaves half of all generations, whatever number an entry has', () => {
+    expect([2047, 2048, 2 ** 32 - 1].map((era) => inEra(5, era))).toEqual([2047 * 2 ** 20 + 5, 5, 5]);
+  });
+
+  it('does not carry the floor of a resynchronisation into other eras', () => {
+    const limited = { limits: { floor: inEra(9, 2) } } as Member;
+    expect([1, inEra(1, 3)].map((voted) => votedUpTo(limited, counters(0, 0, voted)))).toEqual([
+      9,
+      inEra(9, 3),
+    ]);
+  });
+
+  it('allows three guesses since a success until the member has announced its readmission', () => {
+    const waits = (announced: number, attempt: number, guesses = 10) =>
+      awaitsReadmission(member(2, announced), counters(5, 5), registration(inEra(1, 2), guesses), attempt);
+    expect([waits(1, 8), waits(1, 9), waits(2, 9), waits(1, 9, 0x7fff_ffff)]).toEqual([
+      false,
+      true,
+      false,
+      false,
+    ]);
   });
 });

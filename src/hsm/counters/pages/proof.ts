@@ -13,7 +13,7 @@
  * after each start the node does not vote until the others vouch for it (docs/spec/protocol.md, "Rollback").
  */
 import { type Evidence, equalBytes, fail, toHex } from '#protocol/base';
-import { decrease } from '../entry.ts';
+import { decrease, isReset } from '../entry.ts';
 import { DIGEST_ENTRY_BYTES, type Page, type Root, type VerifiedObject } from '../objects.ts';
 import { commitsOf, covers, type Link, linkOf, startOf } from './journal.ts';
 import { Pages } from './pages.ts';
@@ -175,14 +175,14 @@ function checkStep(last: bigint, { kind, first, last: end, entries }: Link): voi
 
 /**
  * Applies the commits that a page lacks. The page already has the older ones, and counters may only go
- * forward.
+ * forward, or be reset.
  */
 function apply(pages: Pages, root: Root, link: Link): void {
   for (const { sequence, key, counters } of commitsOf(link)) {
     const index = pages.indexOf(key);
     if (sequence <= (root.pages[index]?.through ?? 0n)) continue;
     const backwards = decrease(pages.read(key), counters);
-    if (backwards !== undefined)
+    if (backwards !== undefined && !isReset(counters))
       refuse('a counter in the journal goes backwards', { name: backwards, sequence: `${sequence}` });
     pages.write(key, counters, sequence);
   }

@@ -12,12 +12,10 @@ import {
 } from 'node:crypto';
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { compress, GENERATOR } from '#platform/openssl';
-import { decodeText, encodeText, proof } from '#protocol/api';
+import { decodeText, encodeText } from '#protocol/api';
 import { concatBytes, fail, type Id, Secret, utf8 } from '#protocol/base';
-import type { Proof } from '#protocol/member';
 import { copyScalar } from '#protocol/registration';
-import * as v from '#protocol/schema';
-import type { SealedSnapshotKey } from '#protocol/snapshot';
+import { type PageItem, pageItems, type SealedSnapshotKey } from '#protocol/snapshot';
 import type { Spare } from '#protocol/spares';
 import { hash } from '#protocol/statements';
 import { CONTEXT_BYTES } from './key-agreement.ts';
@@ -33,7 +31,6 @@ const DIGEST = hash(utf8(LABEL));
 const CURVE = 'prime256v1';
 const TAG_BYTES = 16;
 const PLAIN_BYTES_MAX = 16 << 20;
-const proofs: v.Schema<readonly Proof[]> = v.array(proof);
 
 type Evaluate = (call: ShareCall, element: Uint8Array) => Uint8Array | Promise<Uint8Array>;
 
@@ -85,14 +82,14 @@ export class SnapshotCipher {
   }
 
   /** The index is the nonce, so use each one once. */
-  encrypt(index: number, content: readonly Proof[]): string {
+  encrypt(index: number, content: readonly PageItem[]): string {
     const cipher = createCipheriv('aes-256-gcm', this.#key.reveal(), nonceOf(index));
-    const plain = deflateRawSync(encodeText(proofs, content));
+    const plain = deflateRawSync(encodeText(pageItems, content));
     return Buffer.concat([cipher.update(plain), cipher.final(), cipher.getAuthTag()]).toString('base64url');
   }
 
   /** @throws `malformed` */
-  decrypt(index: number, page: string): readonly Proof[] {
+  decrypt(index: number, page: string): readonly PageItem[] {
     const bytes = Buffer.from(page, 'base64url');
     try {
       const cipher = createDecipheriv('aes-256-gcm', this.#key.reveal(), nonceOf(index), {
@@ -101,7 +98,7 @@ export class SnapshotCipher {
       cipher.setAuthTag(bytes.subarray(-TAG_BYTES));
       const plain = Buffer.concat([cipher.update(bytes.subarray(0, -TAG_BYTES)), cipher.final()]);
       return decodeText(
-        proofs,
+        pageItems,
         inflateRawSync(plain, { maxOutputLength: PLAIN_BYTES_MAX }).toString(),
         'a page',
       );

@@ -1,6 +1,7 @@
 /**
  * Makes and signs the list of all counters for a member that resynchronises (quorum/resync/list.ts). The
- * server names the slots and the token gives their counters. The token also finds what the server left out.
+ * server names the slots and the token gives their counters. The token also finds what the server left out, or has lost,
+ * and the slot index names that.
  *
  * A list is made in the background and kept in memory, 48 bytes a slot.
  */
@@ -104,8 +105,8 @@ export class CounterLists {
 
   async #make(hello: Message<'node/hello'>, job: Job): Promise<UnsignedPage[] | Obstacle> {
     const { signer, started } = hello;
-    const { fleet, token, store, syncToken, logEvent } = this.#parts;
-    const { limits, locks } = this.#driver;
+    const { fleet, token, syncToken, logEvent } = this.#parts;
+    const { limits, locks, missing } = this.#driver;
     const { readmitted } = token.counters;
     await limits.raise({ floor: 0, fences: new Map([[signer, epochOf(started)]]) });
     syncToken?.();
@@ -114,19 +115,16 @@ export class CounterLists {
     await locks.drain();
     await token.counters.list(signer, reservedSlots(fleet));
     const list = new ListWriter(hello);
-    let after: Id | undefined;
-    do {
+    const withoutRow = new Set(missing.withoutRow);
+    for await (const shown of this.#slots(withoutRow)) {
       if (this.#jobs.get(signer) !== job) return 'preparing';
-      const { records, next } = await store.recordsAfter(after, SLOTS_PER_STEP);
-      const shown = new Map(records.map(({ slot, record }) => [slot, record.shown]));
-      const slots = records.map(({ slot }) => slot);
-      for (const entry of await this.#entries(signer, slots, readmitted))
+      for (const entry of await this.#entries(signer, [...shown.keys()].sort(), readmitted))
         list.add(entry, shown.get(entry.slot));
-      after = next;
-    } while (after !== undefined);
+    }
     let unlisted = await token.counters.unlisted(signer);
     while (unlisted === undefined) unlisted = await token.counters.unlisted(signer);
     if (unlisted.active > 0) {
+      if ((await missing.search(withoutRow, unlisted.active)).length > 0) return 'preparing';
       logEvent('records-lacking', { peer: signer, slots: unlisted.active });
       return 'lacks-records';
     }
@@ -135,6 +133,22 @@ export class CounterLists {
     const pages = list.finish({ floor, fences, readmitted });
     logEvent('counters-listed', { peer: signer, pages: pages.length });
     return pages;
+  }
+
+  /** Yields the slots of the store and these others in ascending groups, each with its `SlotRecord.shown`. */
+  async *#slots(others: ReadonlySet<Id>): AsyncGenerator<ReadonlyMap<Id, readonly Signed[] | undefined>> {
+    const left = [...others].sort();
+    let after: Id | undefined;
+    do {
+      const { records, next } = await this.#parts.store.recordsAfter(after, SLOTS_PER_STEP);
+      const beyond = next === undefined ? -1 : left.findIndex((slot) => slot > next);
+      const between = left.splice(0, beyond < 0 ? left.length : beyond);
+      yield new Map([
+        ...between.map((slot) => [slot, undefined] as const),
+        ...records.map(({ slot, record }) => [slot, record.shown] as const),
+      ]);
+      after = next;
+    } while (after !== undefined);
   }
 
   async #entries(census: Id, slots: readonly Id[], readmitted: number): Promise<Entry[]> {

@@ -5,7 +5,7 @@
  */
 
 import { fastIsProven } from '#platform/openssl';
-import { HoldfastError, type Id } from '#protocol/base';
+import type { Id } from '#protocol/base';
 import {
   appendEvent,
   countedHistory,
@@ -17,7 +17,6 @@ import {
   type Member,
   type Membership,
   type Moment,
-  type ProvenRegistration,
   type ResultOf,
   raiseForReadmission,
   restoreCounters,
@@ -26,13 +25,14 @@ import {
   startWaiting,
   withProgress,
 } from '#protocol/member';
-import type { Registration } from '#protocol/registration';
-import { type Counters, verifyProvenRegistration, withVote } from '#protocol/votes';
+import { type Counters, withVote } from '#protocol/votes';
 import { noticeOf } from '../accounts/notices.ts';
 import { reportWay, type WayReport } from '../accounts/support.ts';
+import { MissingRecords } from '../counters/missing-records.ts';
 import { TokenLimits } from '../counters/token-limits.ts';
 import { verifyAssertion } from '../login/passkey-assertion.ts';
 import { PasskeyNonces } from '../login/passkey-nonces.ts';
+import { Absence } from '../snapshot/absence.ts';
 import { DeferredRecords } from '../snapshot/deferred-records.ts';
 import { RestoreState } from '../snapshot/restore-state.ts';
 import type { Notice } from '../store/outbox.ts';
@@ -43,6 +43,7 @@ import { LastCounted } from './last-counted.ts';
 import type { MemberParts } from './member-parts.ts';
 import { evaluateShare, openShare } from './own-shares.ts';
 import { SlotLocks } from './slot-locks.ts';
+import { storedRegistrations } from './stored-registration.ts';
 
 const RESCHEDULED_MAX = 10_000;
 
@@ -54,6 +55,8 @@ export class Driver {
   readonly limits: TokenLimits;
   readonly restore: RestoreState;
   readonly deferred: DeferredRecords;
+  readonly absence: Absence;
+  readonly missing: MissingRecords;
   /** While the store lacks records, the member does not vote. */
   isHealing = false;
   #membership: Membership = 'none';
@@ -72,17 +75,13 @@ export class Driver {
   /** Whether a resynchronisation has enough lists, and works through them. tasks/resync.ts sets it. */
   isMergingLists = false;
   /** Slots whose share an earlier token of this member had, and this one lacks. tasks/copies.ts sets it. */
-  readonly lostShares = new Set<Id>();
-  /** Slots whose record is missing, or behind the token. tasks/lost-records.ts sets it. */
-  lostRecords = 0;
+  readonly lostShares = new Map<Id, 'lost-here' | 'lost-by-fleet'>();
+  /** The latest readmission of which the others know that this token has recorded it (tasks/hello.ts). */
+  announcedReadmission = 0;
   /** How often each kind of event happened here since this process started, over all accounts. */
   readonly happened = new Map<EventKind, number>();
   readonly #parts: MemberParts;
-  /**
-   * Registrations whose proof was verified. The store returns the same object for an unchanged row, and one
-   * operation reads it several times.
-   */
-  readonly #proven = new WeakMap<ProvenRegistration, Registration>();
+  readonly #registration: ReturnType<typeof storedRegistrations>;
   readonly #onDue: (dueMs: number) => void;
   readonly #counted: LastCounted;
   readonly #rateLimit: DeviceRateLimit;
@@ -101,6 +100,9 @@ export class Driver {
     this.#began = this.#now();
     this.restore = new RestoreState(parts, this.#now);
     this.deferred = new DeferredRecords(parts);
+    this.absence = new Absence(parts, this);
+    this.missing = new MissingRecords(parts, () => this.isHealing);
+    this.#registration = storedRegistrations(parts);
     this.#counted = new LastCounted(
       Math.max(parts.lockDelayMs, ...parts.rulesOf().guessDelaysMs),
       parts.monotonicMs,
@@ -111,7 +113,9 @@ export class Driver {
 
   /** Whether this member votes. tasks/rejoin.ts sets it. */
   get membership(): Membership {
-    return this.isHealing ? 'none' : this.#membership;
+    return this.isHealing || (this.#membership === 'full' && this.absence.isReturning)
+      ? 'none'
+      : this.#membership;
   }
 
   set membership(membership: Membership) {
@@ -148,6 +152,10 @@ export class Driver {
         now: this.#now(),
         began: this.#began,
         restore: this.restore.forMember,
+        readmission: {
+          recorded: this.#parts.token.counters.readmitted,
+          announced: this.announcedReadmission,
+        },
         ...rules,
       });
       if (slots.length > 1) await this.#prefetch(slots);
@@ -185,6 +193,7 @@ export class Driver {
   /** Returns what support may know of a slot. */
   async show(slot: Id): Promise<WayReport | undefined> {
     const [counters, record] = await Promise.all([this.#parts.token.counters.read(slot), this.load(slot)]);
+    if (record === undefined) this.missing.meet(slot, counters);
     return (
       record &&
       reportWay(record, record.standing && this.#registration(slot, record.standing), counters, this.#now())
@@ -197,6 +206,8 @@ export class Driver {
       case 'load':
         return this.#view(effect.slot, seen);
       case 'commit': {
+        if (seen.get(effect.slot)?.active === 0 && effect.counters.active > 0)
+          this.#parts.slotIndex?.add([effect.slot]);
         const sequence = await token.counters.commit(effect.slot, effect.counters).catch((error: unknown) => {
           this.#counted.doubt(effect.slot, seen.get(effect.slot));
           throw error;
@@ -250,6 +261,7 @@ export class Driver {
     const { counters, record } =
       stored === undefined ? { counters: found, record: stored } : await this.#refreshed(slot, found, stored);
     seen.set(slot, counters);
+    if (stored === undefined) this.missing.meet(slot, counters);
     if (record !== undefined) await this.#rescheduleLock(slot, record, counters);
     this.#counted.resolve(slot, counters);
     const sinceCountedMs = this.#counted.sinceMs(slot);
@@ -289,7 +301,8 @@ export class Driver {
     const current = noted.standing && this.#registration(slot, noted.standing);
     const recalled = current ? restoreCounters(this.#parts, found, noted, current) : found;
     // A resynchronisation takes the raised counts from the others.
-    const readmitted = this.#parts.resync && token.counters.quarantined ? 0 : token.counters.readmitted;
+    const resyncs = this.#parts.resync || this.absence.isReturning;
+    const readmitted = resyncs && token.counters.quarantined ? 0 : token.counters.readmitted;
     const raised = current && raiseForReadmission(readmitted, recalled, noted, current);
     const { counters, record } = raised ?? { counters: recalled, record: noted };
     // The token comes first, so that the raised count holds whatever happens to the disk.
@@ -361,25 +374,5 @@ export class Driver {
       lockDelayMs,
       waitMaxMs: coolingOff.maxSeconds * 1000,
     });
-  }
-
-  /**
-   * Returns the registration if a quorum voted for it, its depositor activated it, and it belongs to this
-   * slot. (Attack: somebody who can write to the disk puts their own unlock key in force, confirms wrong
-   * guesses with it, and then restores the row.)
-   */
-  #registration(slot: Id, standing: ProvenRegistration): Registration | undefined {
-    const { logEvent } = this.#parts;
-    try {
-      const registration = this.#proven.get(standing) ?? verifyProvenRegistration(this.#parts, standing);
-      if (registration.slot !== slot)
-        throw new HoldfastError('malformed', 'the stored registration is of another slot');
-      this.#proven.set(standing, registration);
-      return registration;
-    } catch (error) {
-      if (!(error instanceof HoldfastError)) throw error;
-      logEvent('store-not-believed', { slot, code: error.code, why: error.message });
-      return undefined;
-    }
   }
 }

@@ -6,6 +6,8 @@ import type { Fleet, Restored } from '#protocol/fleet';
 import type { Moment, TenantRules } from '#protocol/member';
 import type { Spare } from '#protocol/spares';
 import type { Verify } from '#protocol/statements';
+import type { Readmission } from '../counters/readmission.ts';
+import type { SlotIndex } from '../counters/slot-index.ts';
 import type { LogEvent } from '../log.ts';
 import type { Store } from '../store/store.ts';
 import type { Timer } from '../timers.ts';
@@ -22,6 +24,8 @@ export interface MemberParts {
   readonly spare?: () => Spare | undefined;
   /** Returns the restore in the fleet entry in force, if any. */
   readonly restored?: () => Restored | undefined;
+  /** Returns its readmission, if any. */
+  readonly readmission?: () => Readmission | undefined;
   /** Whether that entry states a node as absent. By default none is. */
   readonly isAbsent?: (node: Id) => boolean;
   readonly token: Pick<Token, 'sign' | 'tag' | 'open' | 'evaluate'> &
@@ -29,6 +33,8 @@ export interface MemberParts {
   /** How many calls the token serves at once. By default one. */
   readonly tokenSessions?: number;
   readonly store: Store;
+  /** Without it, only a request tells this member whose record it has lost. */
+  readonly slotIndex?: SlotIndex | undefined;
   readonly clock: Clock;
   /** Reads both clocks of the machine. By default the wall clock `clock` and the kernel's steady clock. */
   readonly moment?: () => Moment;

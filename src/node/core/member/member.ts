@@ -106,6 +106,7 @@ export class MemberService implements MemberPort {
 
   get #mayBeClosed(): boolean {
     const { chain, token } = this.#parts;
+    if (this.#driver.absence.isReturning) return true;
     return chain !== undefined && (token.counters.quarantined || !this.#driver.deferred.isEmpty);
   }
 
@@ -185,6 +186,7 @@ export class MemberService implements MemberPort {
     if (!restore.isLoaded) await restore.load();
     while (this.#mayBeClosed && !limits.isLoaded) await limits.load();
     const { standing } = unknown;
+    if (standing !== undefined && this.#driver.absence.isReturning) await this.#late.noteChange(standing);
     const isLate = standing !== undefined && this.#late.isLate(standing, 'peer');
     if (isLate && (await this.#late.check({ ...unknown, standing }, 'peer'))) return false;
     if (this.#driver.isHealing) await verifyAhead(this.#parts, unknown);
@@ -193,11 +195,14 @@ export class MemberService implements MemberPort {
   }
 
   async proofOf(slot: Id): Promise<Proof | undefined> {
+    if (this.#driver.absence.isReturning) return undefined;
     const record = await this.#driver.load(slot);
     return record && proofOf(record);
   }
 
   async changes(after: number, limit: number, brief = false): Promise<ChangePage> {
+    // A refusal would hold up a peer that heals, whose list this member needs.
+    if (this.#driver.absence.isReturning) return { changes: [], next: after, head: after };
     const size = brief && this.#driver.isHealing ? Math.min(limit, HEALING_PAGE) : limit;
     const page = await this.#parts.store.changesAfter(after, size, brief);
     if (!brief) return page;

@@ -14,6 +14,7 @@ export async function refuseWhileClosed(
   if (!driver.restore.isLoaded) await driver.restore.load();
   while (!driver.limits.isLoaded) await driver.limits.load();
   if (driver.restore.isPending && counters.quarantined) return tryLater('is being restored from a snapshot');
+  if (driver.absence.isReturning) return tryLater('has missed a restore, and resynchronises');
   const isDeferred = slot !== undefined && driver.deferred.has(slot);
   if (!driver.isNewSuccessor && !isDeferred) return undefined;
   const isKnown = slot !== undefined && (await counters.read(slot)).active > 0;

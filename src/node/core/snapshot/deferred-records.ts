@@ -1,5 +1,5 @@
 /**
- * The peers' records that a new successor has left out (late-records.ts). It fetches them once it votes, because a
+ * The peers' records that a new successor or a healing member has left out (late-records.ts). It fetches them once it votes, because a
  * readmission would leave it without them. Until then its cursors stay in memory, so a restart finds them again.
  */
 import type { Id } from '#protocol/base';

@@ -6,14 +6,20 @@ import { SnapshotCipher } from '#hsm/token';
 import { oneAtATime } from '#platform/system';
 import { type Code, fail, HoldfastError, type Id, utf8 } from '#protocol/base';
 import type { Restored } from '#protocol/fleet';
-import { importProof, type Proof, type ProvenRegistration } from '#protocol/member';
-import { nextPartDigest, type SnapshotPart, type VerifiedPart, verifySnapshot } from '#protocol/snapshot';
+import { importLostSlot, importProof, type Proof, type ProvenRegistration } from '#protocol/member';
+import {
+  type LostSlot,
+  nextPartDigest,
+  type SnapshotPart,
+  type VerifiedPart,
+  verifySnapshot,
+} from '#protocol/snapshot';
 import { hash } from '#protocol/statements';
 import { registrationOf } from '#protocol/votes';
+import { reservedSlots } from '../counters/token-limits.ts';
 import type { Driver } from '../member/driver.ts';
 import type { MemberParts } from '../member/member-parts.ts';
 import { completedProof, newParts, slotsOf } from '../member/proof-diff.ts';
-import { countLostRecords } from '../tasks/lost-records.ts';
 import type { SnapshotRequest } from './api.ts';
 
 const CENSUS = hash(utf8('restore'));
@@ -35,6 +41,7 @@ interface Cursor {
   readonly cipher: SnapshotCipher;
   index: number;
   digest: Id;
+  readonly lost: LostSlot[];
 }
 
 export class SnapshotImporter {
@@ -57,7 +64,7 @@ export class SnapshotImporter {
         const cipher = await SnapshotCipher.open(part.key, self, ({ sealed, context, copy }, element) =>
           token.evaluate(sealed, context, element, copy),
         );
-        return { part, cipher, index: 0, digest: part.first };
+        return { part, cipher, index: 0, digest: part.first, lost: [] };
       };
       this.#job = { snapshot: digest, takenMs, cursors: await Promise.all(parts.map(open)) };
     });
@@ -73,6 +80,7 @@ export class SnapshotImporter {
         );
       const proofs = cursor.cipher.decrypt(index, page);
       await Promise.all(proofs.map((proof) => this.#learn(proof, cursor.part.signer)));
+      cursor.lost.push(...proofs.flatMap(({ lost }) => lost ?? []));
       cursor.index += 1;
       cursor.digest = nextPartDigest(cursor.digest, page);
     });
@@ -84,7 +92,9 @@ export class SnapshotImporter {
       if (!job?.cursors.every(({ part, digest }) => digest === part.last))
         return fail('not-allowed', 'this node has not imported the whole snapshot');
       const restored = await this.#requireApproved(job.snapshot);
-      const lost = await countLostRecords(this.#parts, new AbortController().signal, CENSUS);
+      const lostBefore = await this.#importLostSlots(job.cursors);
+      const { slots, unnamed } = await this.#driver.missing.count(CENSUS);
+      const lost = unnamed + slots.filter((slot) => !lostBefore.has(slot)).length;
       if (lost > 0)
         fail('store-unavailable', 'the store lacks records that the token counts: run the command again', {
           lost,
@@ -95,6 +105,19 @@ export class SnapshotImporter {
       this.#job = undefined;
       this.#parts.logEvent('restored', { snapshot: job.snapshot, entry: restored.entry });
     });
+  }
+
+  /** These have no proof, so they count only once the parts have ended in their signed digests. */
+  async #importLostSlots(cursors: readonly Cursor[]): Promise<ReadonlySet<Id>> {
+    const reports = cursors.flatMap(({ part: { signer }, lost }) => lost.map((one) => ({ ...one, signer })));
+    const bySlot = Map.groupBy(reports, ({ slot }) => slot);
+    for (const slot of reservedSlots(this.#parts.fleet)) bySlot.delete(slot);
+    for (const [slot, all] of bySlot) {
+      const byNode = new Map(all.map((report) => [report.signer, report]));
+      await this.#driver.run([slot], (member) => importLostSlot(member, slot, [...byNode.values()]));
+      this.#driver.missing.withoutRow.add(slot);
+    }
+    return new Set(bySlot.keys());
   }
 
   async #requireApproved(snapshot: Id): Promise<Restored> {

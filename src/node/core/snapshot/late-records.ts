@@ -1,5 +1,6 @@
 /** Judges registrations that arrive after their tokens were replaced (docs/spec/restore.md, "Late records"). */
 
+import type { Id } from '#protocol/base';
 import type { Restored } from '#protocol/fleet';
 import {
   accountSlots,
@@ -10,17 +11,16 @@ import {
   refuse,
   shareHolders,
 } from '#protocol/member';
-import { slotId } from '#protocol/registration';
-import { incarnationOf, knownInForce } from '#protocol/statements';
+import { type SlotAddress, slotId } from '#protocol/registration';
 import {
   isByLaterTokens,
   mergeCopies,
   registrationOf,
-  type SiteToken,
   sideOfRestore,
   verifyProvenRegistration,
   votersOf,
 } from '#protocol/votes';
+import { incarnationAt, presentTokens } from '../fleet/tokens-in-force.ts';
 import type { Driver } from '../member/driver.ts';
 import type { MemberParts } from '../member/member-parts.ts';
 import { openShare } from '../member/own-shares.ts';
@@ -46,7 +46,9 @@ export class LateRecords {
       if (restore.latest === undefined || this.#parts.token.counters.quarantined) return false;
     }
     if (restore.latest !== undefined && sideOfRestore(restore.latest, standing) !== 'after') return true;
-    return votersOf(standing).some(({ node, incarnation }) => incarnation < this.#incarnationAt(node));
+    return votersOf(standing).some(
+      ({ node, incarnation }) => incarnation < incarnationAt(this.#parts, restore.latest, node),
+    );
   }
 
   /** @returns undefined if the usual rules apply */
@@ -61,6 +63,10 @@ export class LateRecords {
       verifyProvenRegistration(this.#parts, standing);
       if (await this.#hasChanged(restore.latest, standing))
         return refuse('stale-generation', 'the account has changed since the restore');
+      if (this.#driver.isHealing && (await this.#lacksRecordOf(core.place))) {
+        this.#driver.deferred.add(slot, generation);
+        return refuse('unknown-generation', 'the store cannot tell whether the account has changed');
+      }
     }
     if (core.tombstone || isLocked(this.#parts, arrival)) return undefined;
     // It displaces nothing, and says who owns the account.
@@ -71,6 +77,26 @@ export class LateRecords {
       'share-refused',
       'this registration is from replaced tokens, and lacks copies for those in force',
     );
+  }
+
+  /** For a returning token: notes a peer's registration that its own, from before the restore, keeps out. */
+  async noteChange(standing: ProvenRegistration): Promise<void> {
+    const { slot, generation, digest } = verifyProvenRegistration(this.#parts, standing);
+    const stored = (await this.#driver.load(slot))?.standing;
+    if (stored === undefined || !isByLaterTokens(standing, stored)) return;
+    const own = registrationOf(stored, this.#parts.fleet);
+    if (own.generation >= generation && own.digest !== digest) this.#driver.absence.overwritten.add(slot);
+  }
+
+  /** While a store heals, a peer's late record may come before the change that shuts it out. */
+  async #lacksRecordOf(place: SlotAddress): Promise<boolean> {
+    const { fleet, token } = this.#parts;
+    const isLacking = async (slot: Id): Promise<boolean> => {
+      const { active } = await token.counters.read(slot);
+      const standing = (await this.#driver.load(slot))?.standing;
+      return active > (standing ? registrationOf(standing, fleet).generation : 0);
+    };
+    return (await Promise.all(accountSlots(place).map(slotId).map(isLacking))).includes(true);
   }
 
   /** (Attack: the owner rotates the key here. The thief writes higher generations in the old fleet, and sends them.) */
@@ -92,25 +118,16 @@ export class LateRecords {
     const registration = verifyProvenRegistration(this.#parts, standing);
     // Only what an activation verifies and keeps. A thief could add altered copies that it drops unread.
     const copies = mergeCopies(this.#parts, registration, undefined, received);
-    const holders = shareHolders(this.#parts, this.#presentTokens(), standing, copies);
+    const holders = shareHolders(
+      this.#parts,
+      presentTokens(this.#parts, this.#driver.restore.latest),
+      standing,
+      copies,
+    );
     if (holders.length < fleet.threshold) return false;
     // A new successor does not know yet which other tokens are dead, so it relies on none of them.
     if (!holders.includes(self)) return !this.#driver.isNewSuccessor;
     if (from === 'peer') return true;
     return await openShare(this.#parts, { registration, copies });
-  }
-
-  #presentTokens(): readonly SiteToken[] {
-    const { fleet, self, isAbsent } = this.#parts;
-    return fleet.nodes
-      .filter(({ id }) => id === self || !isAbsent?.(id))
-      .map(({ id }) => ({ node: id, incarnation: this.#incarnationAt(id) }));
-  }
-
-  #incarnationAt(site: SiteToken['node']): number {
-    const { fleet, self } = this.#parts;
-    if (site === self) return incarnationOf(this.#parts);
-    const restored = this.#driver.restore.latest?.tokens.find(({ node }) => node === site);
-    return Math.max(knownInForce(fleet, site), restored?.incarnation ?? 0);
   }
 }

@@ -2,17 +2,26 @@
 import { SnapshotCipher } from '#hsm/token';
 import { oneAtATime } from '#platform/system';
 import { equalBytes, fail, type Id, utf8 } from '#protocol/base';
-import { type Proof, signStatement } from '#protocol/member';
-import { firstPartDigest, nextPartDigest, type SealedSnapshotKey } from '#protocol/snapshot';
+import { type Proof, perform, signStatement } from '#protocol/member';
+import { firstPartDigest, nextPartDigest, type PageItem, type SealedSnapshotKey } from '#protocol/snapshot';
 import { drillShareOf } from '#protocol/spares';
 import { hash, type Signed } from '#protocol/statements';
 import { mergeSpares, registrationOf } from '#protocol/votes';
 import type { Driver } from '../member/driver.ts';
 import type { MemberParts } from '../member/member-parts.ts';
-import { checkedFeed } from '../tasks/lost-records.ts';
+import type { ServerPort } from '../ports.ts';
+import { proofOf } from '../store/row.ts';
 import type { SnapshotReply } from './api.ts';
 
 const CENSUS = hash(utf8('snapshot'));
+const FETCHED_PER_PAGE = 32;
+
+type WriterParts = MemberParts & { readonly server: Pick<ServerPort, 'pull'> };
+
+interface Item {
+  readonly slot: Id;
+  readonly proof: PageItem;
+}
 
 interface Job {
   /** Of the part so far. */
@@ -21,12 +30,12 @@ interface Job {
 }
 
 export class SnapshotWriter {
-  readonly #parts: MemberParts;
+  readonly #parts: WriterParts;
   readonly #driver: Driver;
   readonly #inTurn = oneAtATime();
   #job: Job | undefined;
 
-  constructor(parts: MemberParts, driver: Driver) {
+  constructor(parts: WriterParts, driver: Driver) {
     this.#parts = parts;
     this.#driver = driver;
   }
@@ -69,27 +78,55 @@ export class SnapshotWriter {
     const written = { last: first, pages: 0, records: 0 };
     /** For each slot that some spare cannot open: how many can. */
     const incomplete = new Map<Id, number>();
-    for await (const { changes, lost = 0 } of checkedFeed(this.#parts, CENSUS)) {
-      // Attack: the server leaves a record out, and the restored account would look empty.
-      if (lost > 0) fail('store-unavailable', 'the store lacks records that the token counts', { lost });
-      for (const { slot, proof } of changes) {
+    const losses = { lost: 0, unnamed: 0 };
+    for await (const items of this.#pages(losses)) {
+      for (const { slot, proof } of items) {
         const spares = this.#sparesFor(proof, key);
         if (spares < key.recipients.length) incomplete.set(slot, spares);
         else incomplete.delete(slot);
       }
       const page = cipher.encrypt(
         written.pages,
-        changes.map(({ proof }) => proof),
+        items.map(({ proof }) => proof),
       );
       written.last = nextPartDigest(written.last, page);
       written.pages += 1;
-      written.records += changes.length;
+      written.records += items.filter(({ proof }) => proof.lost === undefined).length;
       yield page;
     }
     this.#requireVoting();
     const unrestorable = [...incomplete.values()].filter((spares) => spares < fleet.threshold).length;
     const fields = { ...written, time, first, incomplete: incomplete.size, unrestorable };
-    return await this.#driver.run([], (member) => signStatement(member, 'node/snapshot', fields));
+    // Attack: the server leaves a record out, and the operator discards the last snapshot that has it.
+    return await this.#driver.run([], (member) =>
+      losses.lost === 0
+        ? signStatement(member, 'node/snapshot', fields)
+        : signStatement(member, 'node/partial-snapshot', { ...fields, ...losses }),
+    );
+  }
+
+  /** Yields the feed, and then what it lacked. @param losses is filled in */
+  async *#pages(losses: Record<'lost' | 'unnamed', number>): AsyncGenerator<readonly Item[]> {
+    const { slots, unnamed } = yield* this.#driver.missing.checkedFeed(CENSUS);
+    losses.lost = unnamed;
+    losses.unnamed = unnamed;
+    for (let at = 0; at < slots.length; at += FETCHED_PER_PAGE) {
+      const items = await Promise.all(
+        slots.slice(at, at + FETCHED_PER_PAGE).map((slot) => this.#fetch(slot)),
+      );
+      losses.lost += items.filter(({ proof }) => proof.lost).length;
+      yield items;
+    }
+  }
+
+  /** @returns a peer's record, or else the token's counters */
+  async #fetch(slot: Id): Promise<Item> {
+    await this.#parts.server.pull(slot);
+    const { counters, record } = await this.#driver.run([slot], () => perform('load', { slot }));
+    const proof = record ? proofOf(record) : {};
+    if (!this.#driver.missing.isBehind(counters, proof)) return { slot, proof };
+    const lost = { slot, generation: counters.active, wrongGuesses: counters.tried - counters.cleared };
+    return { slot, proof: { ...proof, lost } };
   }
 
   /** How many of the recipients have all that they need of this slot. */

@@ -109,6 +109,7 @@ const memberHealth: v.Schema<MemberHealth> = v.strictObject({
   sequence: u64,
   startLostMs: v.exactOptional(v.number()),
   lostShares: v.exactOptional(count),
+  lostKeys: v.exactOptional(count),
   lostRecords: v.exactOptional(count),
   forked: v.exactOptional(v.list(id, 1, NODES_MAX)),
   resync: v.exactOptional(map(id, v.picklist(OBSTACLES), NODES_MAX)),

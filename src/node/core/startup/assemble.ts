@@ -17,6 +17,7 @@ import { rulesOf } from '../config/tenants.ts';
 import { Core } from '../core.ts';
 import { agentAt, anchorCounters, limitDevice } from '../counters/anchored-counters.ts';
 import { isAbsentIn, readmissionIn } from '../counters/readmission.ts';
+import { SlotIndex } from '../counters/slot-index.ts';
 import { syncTokens } from '../counters/token-sync.ts';
 import type { PublicationPolicy } from '../fleet/bundle-check.ts';
 import { findOwnFleet, ownPartIn } from '../fleet/entry-check.ts';
@@ -82,6 +83,9 @@ export async function takeToken({ config, entry, pin, clock, log, logEvent, part
     ),
     (it) => it.close(),
   );
+  const slotIndex = await SlotIndex.open(join(dataDir, 'slot-index'), token.tag, (error) =>
+    logEvent('task-failed', { task: 'slot index', why: messageOf(error) }),
+  );
   const { namespace } = entry;
   const services = parts.add(
     await accountServices({ tenants, dataDir, tag: token.tag, namespace, clock, logEvent }),
@@ -112,7 +116,7 @@ export async function takeToken({ config, entry, pin, clock, log, logEvent, part
           (it) => it.stop(),
         );
   const counters = anchored ?? (agent ? await limitDevice(token.counters, agent) : token.counters);
-  return { token, tokenClass, counters, agent, anchored, services, own, succession, entryFleet };
+  return { token, tokenClass, counters, slotIndex, agent, anchored, services, own, succession, entryFleet };
 }
 
 export type Identity = Awaited<ReturnType<typeof takeToken>>;
@@ -211,6 +215,7 @@ function makeCore(
     token,
     tokenClass,
     counters,
+    slotIndex,
     agent,
     anchored,
     own: { self, successor },
@@ -239,6 +244,7 @@ function makeCore(
     tokenSessions: config.tokenSessions,
     token: memberToken(token, counters, verify),
     store,
+    slotIndex,
     server: link.peers,
     clock,
     verify,

@@ -5,10 +5,11 @@
  */
 
 import { equalBytes, type Id } from '#protocol/base';
-import { keepOwnCopy, type Proof } from '#protocol/member';
+import { keepOwnCopy, type Proof, shareHolders } from '#protocol/member';
 import type { Spare } from '#protocol/spares';
 import { isWithdrawn } from '#protocol/statements';
-import { copiesIn, registrationOf } from '#protocol/votes';
+import { copiesIn, registrationOf, weakQuorum } from '#protocol/votes';
+import { presentTokens } from '../fleet/tokens-in-force.ts';
 import type { Driver } from '../member/driver.ts';
 import type { MemberParts } from '../member/member-parts.ts';
 import { copyOwnShare, wasHeldBefore } from '../member/own-shares.ts';
@@ -48,7 +49,8 @@ export function copiesTask(parts: MemberParts, driver: Driver, options: CopiesOp
       if (isGivenUp(spare)) return false;
       const outcome = needsCopy(proof, spare) ? await copy(parts, driver, spare, slot) : 'nothing';
       if (outcome === 'made') made += 1;
-      if (outcome === 'lost') driver.lostShares.add(slot);
+      if (outcome === 'lost')
+        driver.lostShares.set(slot, isLostByFleet(parts, driver, proof) ? 'lost-by-fleet' : 'lost-here');
       else driver.lostShares.delete(slot);
       return outcome === 'made';
     });
@@ -79,6 +81,14 @@ export function copiesTask(parts: MemberParts, driver: Driver, options: CopiesOp
     if (!hasMore && backlog === undefined) return intervalMs;
     return Math.max(pauseMs(), made > before ? 0 : SCAN_PAUSE_MS);
   };
+}
+
+/** Whether n-q+1 other sites lack their shares too. Then no other node could serve that account better. */
+function isLostByFleet(parts: MemberParts, { restore }: Driver, { standing, copies }: Proof): boolean {
+  const { fleet, self } = parts;
+  const others = presentTokens(parts, restore.latest).filter(({ node }) => node !== self);
+  const holders = standing ? shareHolders(parts, others, standing, copies) : [];
+  return fleet.nodes.length - 1 - holders.length >= weakQuorum(fleet);
 }
 
 /** A depositor's copy is not enough, because nobody has tried it. */

@@ -7,41 +7,21 @@
  * The store could not prove that what it remembers belongs to this quarantine and not to an earlier one.
  */
 
-import type { Id, Random } from '#protocol/base';
-import {
-  type CoordinatorMachine,
-  helloNonce,
-  type Membership,
-  mergeEvidence,
-  type Replies,
-  signStatement,
-} from '#protocol/member';
+import type { Id } from '#protocol/base';
+import { type Membership, mergeEvidence } from '#protocol/member';
 import { INCARNATION_SHIFT } from '#protocol/statements';
 import type { Readmission } from '../counters/readmission.ts';
 import type { Driver } from '../member/driver.ts';
-import { MACHINES } from '../member/machines.ts';
 import type { MemberParts } from '../member/member-parts.ts';
 import type { ServerPort } from '../ports.ts';
+import { type HelloOptions, helloSender } from './hello.ts';
 import type { Resync } from './resync.ts';
 import type { Turn } from './tasks.ts';
 
-export interface RejoinTaskOptions {
+export interface RejoinTaskOptions extends HelloOptions {
   readonly intervalMs: number;
-
-  readonly random: Random;
-  /** How many others must vouch. */
-  readonly answers: number;
-  /** Returns the readmission in the fleet entry in force, if any. */
-  readonly readmission: () => Readmission | undefined;
-  /** The measurement of the running code. Peers compare it, but nothing depends on it. */
-  readonly measurement: Id;
-  /**
-   * Called before others hear of a start, and before this member votes. It syncs the token's files, so that a
-   * power cut does not erase the record of the start.
-   */
-  readonly syncToken: () => void;
-  /** Without it, only a readmission ends a quarantine. */
-  readonly resync?: Resync | undefined;
+  /** While it returns none, only a readmission ends a quarantine. */
+  readonly resync?: () => Resync | undefined;
   /** Asked if no resynchronisation can end, because a quorum does not vote (anchored-counters.ts). */
   readonly allowUnverified?: (() => Promise<boolean>) | undefined;
 }
@@ -60,7 +40,9 @@ export function rejoinTask(
   server: Pick<ServerPort, 'greet'>,
   options: RejoinTaskOptions,
 ): Turn {
-  const { fleet, self, token, store, verify, clock, logEvent, machines = MACHINES } = parts;
+  const { fleet, token, clock, logEvent } = parts;
+  const { absence } = driver;
+  const sayHello = helloSender(parts, driver, server, options);
   const { foundSequence, vouchedSequence } = token.counters;
   const votesAtOnce = driver.membership === 'full';
   // If the token votes from the start, others see its commits before anybody vouches for it.
@@ -113,32 +95,40 @@ export function rejoinTask(
     return true;
   };
   const inQuarantine: Turn = async (stop) => {
-    if (options.resync === undefined) return options.intervalMs;
-    isResynced ||= await options.resync.turn(helloFields(), stop);
-    isResynced ||= await startsUnverified(options.resync);
+    const resync = options.resync?.();
+    if (resync === undefined) return options.intervalMs;
+    isResynced ||= await resync.turn(helloFields(), stop);
+    // A returning token may have dropped counts that no anchor covers.
+    isResynced ||= !absence.isReturning && (await startsUnverified(resync));
     if (!isResynced) return options.intervalMs;
     // First, or after a crash the votes that this token had forgotten would quarantine it again.
     await token.counters.vouch();
     await token.counters.endQuarantine();
     options.syncToken();
     driver.membership = 'full';
-    logEvent('resynced', { reported: others - options.resync.obstacles.size });
+    logEvent('resynced', { reported: others - resync.obstacles.size });
     return undefined;
   };
+  let hasBegunReturn = false;
+  const beginReturn = async (): Promise<void> => {
+    absence.beginReturn();
+    driver.membership = 'none';
+    await token.counters.quarantine();
+    await driver.locks.drain();
+    // The reporters' fences must cover what it has voted for since its start.
+    await restart(token.counters.sequence);
+    hasBegunReturn = true;
+    logEvent('restore-missed', { entry: absence.missedEntry });
+  };
   return async (stop) => {
+    if (absence.isReturning && !hasBegunReturn && !isResynced) await beginReturn();
+    const resync = options.resync?.();
     // A resynchronisation also needs enough answers to one and the same hello.
-    const hasHeardAll = newSince.size === others && (driver.merged || options.resync === undefined);
+    const hasHeardAll = newSince.size === others && (driver.merged || resync === undefined);
     if (isResynced || (token.counters.quarantined && hasHeardAll && !isNew(options.readmission())))
       return inQuarantine(stop);
-    const fields = { ...helloFields(), nonce: helloNonce(options.random(32)) };
-    const hello = await driver.run([], (member) => signStatement(member, 'node/hello', fields));
-    const asking = { self, hello, memory: await store.memory(), answers: options.answers, isOwn };
-    // Attack: the server has this member answer its own hello, and vouch for itself.
-    const answers = (await server.greet(hello, asking.memory)).filter(({ node }) => node !== self);
-    const verdict = replay(
-      machines.rejoin(fleet, verify, asking, { startMs: 0, lingerMs: 0, limitMs: 0 }),
-      answers,
-    );
+    const fields = helloFields();
+    const verdict = await sayHello(fields, isOwn);
     const latest = 'above' in verdict ? (verdict.above ?? 0n) : 0n;
     if (latest >> INCARNATION_SHIFT > started >> INCARNATION_SHIFT) {
       driver.membership = 'none';
@@ -149,11 +139,16 @@ export function rejoinTask(
     // Take in what the others remember before this member vouches for anybody, because its own store may have
     // lost it.
     await driver.run([], (member) => mergeEvidence(member, verdict.memory));
-    driver.merged ||= verdict.newSince.size >= options.answers;
     // The token may have forgotten a readmission that it used. (Attack: somebody rolls it back to before
     // that, and it is excused again and again.)
     await token.counters.readmit(verdict.readmitted, false);
-    const readmission = options.readmission();
+    // The others have not kept this hello, so they do not know of this start yet.
+    if (verdict.readmitted > fields.readmitted) return 0;
+    driver.merged ||= verdict.newSince.size >= options.answers;
+    absence.learnFromHellos(verdict.memory, verdict.newSince);
+    if (absence.isReturning && !hasBegunReturn) return 0;
+    // Only a resynchronisation finds the records that the restored fleet has overruled.
+    const readmission = absence.isReturning && resync?.isPossible ? undefined : options.readmission();
     const isFound = verdict.kind === 'rolled-back' || token.counters.quarantined;
     const mayReturn = readmission?.self && (!isFound || isNew(readmission));
     if (mayReturn && verdict.newSince.size >= others - readmission.othersAbsent) {
@@ -189,7 +184,7 @@ export function rejoinTask(
       // Only the first answer of each member counts. Later ones would make fewer generations new.
       for (const [node, sequence] of verdict.newSince) if (!newSince.has(node)) newSince.set(node, sequence);
       driver.membership = { newSince: new Map(newSince) };
-      return options.resync ? inQuarantine(stop) : options.intervalMs;
+      return resync ? inQuarantine(stop) : options.intervalMs;
     }
     if (verdict.kind === 'rejoined') {
       await vouch();
@@ -202,13 +197,4 @@ export function rejoinTask(
     answered = verdict.newSince.size;
     return options.intervalMs;
   };
-}
-
-/** Runs a machine over replies that the server has collected already. */
-function replay<T>(machine: CoordinatorMachine<T>, replies: Replies['said']): T {
-  const arrivals = replies.map(({ node, signed }) => ({ from: node, reply: signed }));
-  let step = machine.next();
-  while (!step.done)
-    step = machine.next(step.value.kind === 'next' ? { arrival: arrivals.shift(), now: 0 } : undefined);
-  return step.value;
 }

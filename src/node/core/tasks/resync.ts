@@ -16,12 +16,14 @@ import {
   resyncNonce,
   verifyPage,
 } from '#protocol/resync';
-import type { Message, Signed } from '#protocol/statements';
+import type { Signed } from '#protocol/statements';
 import { weakQuorum } from '#protocol/votes';
 import type { Driver } from '../member/driver.ts';
 import { MACHINES } from '../member/machines.ts';
 import type { MemberParts } from '../member/member-parts.ts';
 import type { ServerPort } from '../ports.ts';
+import { StaleRecords } from '../snapshot/stale-records.ts';
+import type { HelloFields } from './hello.ts';
 import { RepairProgress } from './repair-progress.ts';
 
 /**
@@ -29,10 +31,9 @@ import { RepairProgress } from './repair-progress.ts';
  * A peer that is at work gets longer than one that does not answer.
  */
 const PATIENCE = { atWork: 40, silent: 2 };
+const AT_WORK: readonly Obstacle[] = ['preparing', 'catching-up'];
 const TRIES_PER_PAGE = 3;
 const SLOTS_AT_ONCE = 64;
-
-export type HelloFields = Omit<Message<'node/hello'>, 'fleet' | 'signer' | 'nonce'>;
 
 interface Request {
   readonly hello: Signed;
@@ -64,6 +65,13 @@ export class Resync {
     this.#random = random;
   }
 
+  /** Whether enough peers give lists, or are about to. */
+  get isPossible(): boolean {
+    const { fleet } = this.#parts;
+    const hindered = [...this.obstacles.values()].filter((why) => !AT_WORK.includes(why));
+    return fleet.nodes.length - 1 - hindered.length >= weakQuorum(fleet);
+  }
+
   /** @returns true when the token has all that a full voter needs */
   async turn(fields: HelloFields, stop: AbortSignal): Promise<boolean> {
     const { fleet, self, token } = this.#parts;
@@ -74,13 +82,15 @@ export class Resync {
     );
     // Until enough others have answered a hello, this start may not be above all earlier ones.
     if (first.length < weakQuorum(fleet) || !this.#driver.merged) return false;
-    const isAtWork = [...this.obstacles.values()].some((it) => it === 'preparing' || it === 'catching-up');
+    const isAtWork = [...this.obstacles.values()].some((why) => AT_WORK.includes(why));
     request.waited += 1;
     if (first.length < others.length && request.waited <= PATIENCE[isAtWork ? 'atWork' : 'silent'])
       return false;
     const merge = new ListMerge(fleet, first);
+    const { isReturning, missedEntry } = this.#driver.absence;
+    const stale = isReturning ? new StaleRecords(this.#parts, this.#driver) : undefined;
     this.#driver.isMergingLists = true;
-    const named = await this.#raiseAll(request, merge, stop).finally(() => {
+    const named = await this.#raiseAll(request, merge, stale, stop).finally(() => {
       this.#driver.isMergingLists = false;
       this.progress.update(0);
     });
@@ -99,7 +109,7 @@ export class Resync {
     }
     const byNode = new Map(fleet.nodes.map(({ id }, i) => [id, fences[i] ?? 0]));
     await this.#driver.limits.raise({ floor, fences: byNode.set(self, epochOf(request.started)) });
-    await token.counters.readmit(readmitted, false);
+    await token.counters.readmit(Math.max(readmitted, missedEntry), false);
     // A machine that began before does not know the floor.
     await this.#driver.locks.drain();
     return true;
@@ -132,14 +142,28 @@ export class Resync {
   }
 
   /** @returns the reporters of numbers that nothing supports; undefined if too few lists were read to their ends */
-  async #raiseAll(request: Request, merge: ListMerge, stop: AbortSignal): Promise<Set<Id> | undefined> {
+  async #raiseAll(
+    request: Request,
+    merge: ListMerge,
+    stale: StaleRecords | undefined,
+    stop: AbortSignal,
+  ): Promise<Set<Id> | undefined> {
     const named = new Set<Id>();
+    const raise = async (slot: MergedSlot): Promise<void> => {
+      await stale?.dropIfOverwritten(slot);
+      for (const peer of await this.#raise(slot)) named.add(peer);
+    };
     while (merge.hasEnoughLists && !stop.aborted) {
       this.progress.update(merge.entriesLeft);
       const slots = merge.take(SLOTS_AT_ONCE);
-      if (slots.length === 0) return named;
-      const raised = await Promise.all(slots.map((slot) => this.#raise(slot)));
-      for (const peer of raised.flat()) named.add(peer);
+      if (slots.length === 0) {
+        for (const slot of (await stale?.dropInChangedAccounts(stop)) ?? []) await raise(slot);
+        return named;
+      }
+      const raising = slots.map(raise);
+      // No slot may be dropped after a later run has raised it.
+      await Promise.allSettled(raising);
+      await Promise.all(raising);
       await Promise.all(
         merge.pagesToTurn.map(async (page) => merge.turnPage(page, await this.#fetchAfter(request, page))),
       );

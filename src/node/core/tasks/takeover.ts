@@ -5,10 +5,10 @@
 import type { Id } from '#protocol/base';
 import { LACKING_UNKNOWN } from '#protocol/spares';
 import { registrationOf } from '#protocol/votes';
+import { totalOf } from '../counters/missing-records.ts';
 import type { Driver } from '../member/driver.ts';
 import type { MemberParts } from '../member/member-parts.ts';
 import { openShare, wasHeldBefore } from '../member/own-shares.ts';
-import { countLostRecords } from './lost-records.ts';
 import type { Turn } from './tasks.ts';
 
 export interface TakeoverPort {
@@ -48,8 +48,7 @@ export function takeoverTask(
     const hasMore = next > cursor && next < head;
     cursor = next;
     if (hasMore) return PAGE_PAUSE_MS;
-    const lacking = lost.size + (await countLostRecords(parts, stop, parts.fleet.id));
-    if (stop.aborted) return undefined;
+    const lacking = lost.size + totalOf(await driver.missing.count(parts.fleet.id, stop));
     await agent.tookOver(`${lacking}`);
     return lacking === 0 ? undefined : RETRY_MS;
   };

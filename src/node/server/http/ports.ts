@@ -19,6 +19,8 @@ import type { CoordinatorPort, MemberPort, ShareCounts } from '../../core/member
 import type { MemberHealth } from '../../core/ports.ts';
 
 export interface Health extends Omit<MemberHealth, 'peerMeasurements'> {
+  /** Lost records that a peer may still bring. */
+  readonly recordsToFetch?: number;
   readonly peers: readonly {
     readonly node: Id;
     /**

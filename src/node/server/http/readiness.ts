@@ -87,7 +87,7 @@ export async function readinessOf(node: NodeHealth): Promise<Readiness> {
     canConnect &&
     membership === 'voting' &&
     inReach >= quorum &&
-    !lacksShares(node, health);
+    !lacksWhatPeersHave(node, health);
   const troubles = troublesOf(node, health);
   const more = {
     ...(stopping() && { stopping: true as const }),
@@ -100,6 +100,12 @@ export async function readinessOf(node: NodeHealth): Promise<Readiness> {
 
 const lacksShares = ({ lostSharesAccepted = 0 }: NodeHealth, { lostShares = 0 }: Health): boolean =>
   lostShares > lostSharesAccepted;
+
+/** Damage to one account must not take all nodes out of service. */
+function lacksWhatPeersHave({ lostSharesAccepted = 0 }: NodeHealth, health: Health): boolean {
+  const { lostShares = 0, lostKeys = 0, recordsToFetch = 0 } = health;
+  return lostShares - lostKeys > lostSharesAccepted || recordsToFetch > 0;
+}
 
 const tell = (what: Trouble, words: string): string => `${what}: ${words}`;
 
@@ -138,6 +144,9 @@ function troublesOf(node: NodeHealth, health: Health): string[] {
           ),
         ]),
     ...progressOf('records').map((progress) => tell('healing', progress)),
+    ...(health.recordsToFetch
+      ? [tell('healing', `records to fetch from peers: ${health.recordsToFetch}`)]
+      : []),
     ...(resync === undefined ? [] : [resyncTrouble(node, resync, progressOf('counters'))]),
     ...clockTrouble(node),
     ...bundleTrouble(node),

@@ -113,19 +113,24 @@ function restore(): Command {
 export async function endSnapshot(taken: Taken, nodes: readonly SnapshotNode[]): Promise<void> {
   for (const warning of taken.warnings) say(`warning: ${warning}`);
   print(`Saved ${taken.records} records from ${taken.parts.length} nodes: snapshot ${taken.digest}`);
-  if (taken.isRestorable) {
+  if (taken.sparesAreCurrent) {
     const parts = taken.parts.map(({ key, signed }) => ({ key, signed }));
     for (const why of await reportToNodes(nodes, { parts })) say(`warning: not recorded: ${why}`);
-    return;
+  } else {
+    say(
+      'It would not restore every key, so keep the one before. Take another when "holdfast operator shares" calls the spares current.',
+    );
   }
-  say(
-    'It would not restore every key, so keep the one before. Take another when "holdfast operator shares" calls the spares current.',
-  );
-  process.exitCode = EXIT.incomplete;
+  if (taken.lostRecords > 0)
+    say(
+      `It lacks records that the nodes have lost: ${taken.lostRecords}. Keep the last snapshot that lacked none too.`,
+    );
+  if (!taken.isRestorable) process.exitCode = EXIT.incomplete;
 }
 
-export function showPlan({ digest, takenMs }: Snapshot, { restore, absent }: RestorePlan): void {
+export function showPlan({ digest, takenMs, lostRecords }: Snapshot, { restore, absent }: RestorePlan): void {
   const names = absent.map(({ name }) => name).join(' ');
   print(`The snapshot ${digest} was taken at ${new Date(takenMs).toISOString()}.`);
+  if (lostRecords > 0) print(`Records that it lacks, because the nodes had lost them: ${lostRecords}.`);
   print(`Tokens that will import it: ${restore.tokens.length}. Absent nodes: ${names || 'none'}.`);
 }

@@ -14,6 +14,7 @@ import type { Message } from '../../statements/message.ts';
 import { keyId, type Signed, signMessage } from '../../statements/signed.ts';
 import { maxFaulty, weakQuorum } from '../certificate.ts';
 import { GENERATION_STEP } from '../counters.ts';
+import { FOR_DEPOSIT } from '../eras.ts';
 import type { Refusal } from '../requests.ts';
 import { mergeSpares } from '../spares.ts';
 import { verifiedStatements } from './calls.ts';
@@ -113,7 +114,7 @@ export function* deposit(
   let overtaken: CallResult['refused'] | undefined;
   let owners: readonly Signed[] | undefined;
   for (let round = 0; round < ROUNDS_MAX; round += 1) {
-    const status = yield* fetchStatus(client);
+    const status = yield* fetchStatus(client, FOR_DEPOSIT);
     const { reports, registration: active } = status;
     if (client.place.way.kind === 'passcode' && active?.core.tombstone !== false)
       owners ??= yield* perform('owners', {});

@@ -4,6 +4,7 @@ import type { Fleet } from '../../fleet/fleet.ts';
 import { addShares } from '../../registration/registration.ts';
 import { type Signed, tryVerify } from '../../statements/signed.ts';
 import { selectCopies, verifyCopy } from '../copies.ts';
+import { serialOf } from '../eras.ts';
 import { registrationOf } from '../proofs.ts';
 import type { ProvenRegistration } from '../record.ts';
 import { isByLaterTokens } from '../restore-order.ts';
@@ -18,15 +19,16 @@ export interface KeptRecord extends ProvenRegistration {
 export type Comparison = 'held' | 'undecided' | Conflict['state'];
 
 export function compareWithKept(fleet: Fleet, kept: KeptRecord, status: SlotStatus): Comparison {
-  const { generation, digest } = registrationOf(kept, fleet);
+  const { generation, digest, core } = registrationOf(kept, fleet);
   const { reports, registration, proof } = status;
   const quorum = (agrees: (report: Status) => boolean): boolean =>
     reports.filter(agrees).length >= fleet.quorum;
+  // The first passcode of a new era is above all earlier ones, also those that a restore has lost.
+  const follows = (later: number): boolean =>
+    later > generation && (core.place.way.kind !== 'passcode' || serialOf(later) > serialOf(generation));
   // A member that has only lost the record reports no digest.
   const holds = (report: Status): boolean =>
-    report.generation === generation
-      ? [digest, NO_ID].includes(report.digest)
-      : report.generation > generation;
+    report.generation === generation ? [digest, NO_ID].includes(report.digest) : follows(report.generation);
   if (quorum(holds)) return 'held';
   if (!quorum((report) => !holds(report))) return 'undecided';
   if (proof === undefined || !quorum((report) => report.digest === registration?.digest)) return 'missing';

@@ -9,6 +9,7 @@ import { slotId } from '../../registration/slot.ts';
 import type { Message } from '../../statements/message.ts';
 import { matches, type Signed, tryVerify } from '../../statements/signed.ts';
 import { maxFaulty } from '../certificate.ts';
+import type { FOR_DEPOSIT } from '../eras.ts';
 import { verifyLock, verifyProvenRegistration } from '../proofs.ts';
 import type { ProvenRegistration } from '../record.ts';
 import { send, signQuery, verifiedStatements } from './calls.ts';
@@ -98,13 +99,13 @@ function descending(reports: readonly number[]): readonly number[] {
  * Reads the state of the slot, through as many nodes as it takes.
  * @throws `no-quorum` if too few nodes answer; another code if the nodes agree why they refuse
  */
-export function* fetchStatus(client: Client): ClientMachine<SlotStatus> {
+export function* fetchStatus(client: Client, generation?: typeof FOR_DEPOSIT): ClientMachine<SlotStatus> {
   const slot = slotId(client.place);
   let best: SlotStatus | undefined;
   let refusals: CallResult['refused'] = [];
   for (let tries = 0; tries < client.fleet.nodes.length; tries += 1) {
     const { said, refused, nonce, standing, lock, spares, copies, restored, version1 } = yield* send(
-      yield* signQuery(client, 'status'),
+      yield* signQuery(client, 'status', generation),
     );
     refusals = [...refused, ...refusals];
     const reports = verifiedStatements(client, 'node/status', said, { slot, nonce });

@@ -28,6 +28,7 @@ import { guessDelayMs, refuseTooSoon } from './guess-delay.ts';
 import { guessEvent } from './history.ts';
 import { followsOwnNumber, statusesProveCounted, verifiedStatuses } from './next-number.ts';
 import { refuseVote } from './not-voting.ts';
+import { awaitsReadmission } from './readmission.ts';
 import { checkCoolingOff } from './register.ts';
 import { areFromLatestEpochs, mayVoteOn, recordVotes } from './rollback.ts';
 import { signStatement, storedStatement } from './sign.ts';
@@ -69,6 +70,8 @@ export function* voteForAttempt(
     mayVote(counters, attempt, guesses) &&
     (shown === undefined || statusesProveCounted(member, registration, attempt - 1, shown));
   if (!isInRange) return yield* refuseNumber(member, state, guesses, guess, nonce);
+  if (awaitsReadmission(member, counters, registration, attempt))
+    return refuse('no-quorum', 'this member has yet to follow the latest readmission', { starting: true });
   const leftMs =
     registration.core.place.way.kind === 'passcode'
       ? guessDelayMs(member, state, registration, attempt)

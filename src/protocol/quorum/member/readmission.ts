@@ -3,13 +3,15 @@
  * the log, if too few others are left to vouch for them or if they were rolled back (docs/spec/protocol.md,
  * "Readmission"). The tokens of these members may have forgotten guesses. So each member that learns of such
  * an entry raises the counter of every passcode, once for each entry and generation. Then only a few guesses
- * are left until the next success, which is enough for a person who knows the passcode. It raises the
- * counters of later registrations too: members learn of entries and registrations in different orders, and
- * their numbers must stay equal.
+ * are left until the next success, which is enough for a person who knows the passcode. A passcode
+ * that was set after the readmission has nothing to make up for (../eras.ts).
  */
 import type { Registration } from '../../registration/registration.ts';
+import type { SlotAddress } from '../../registration/slot.ts';
 import { afterCount, type Counters, GUESSES_LEFT, isGuessable } from '../counters.ts';
+import { eraOf, inEra } from '../eras.ts';
 import type { SlotRecord } from '../record.ts';
+import type { Member } from '../requests.ts';
 
 export interface Raised {
   readonly counters: Counters;
@@ -28,7 +30,7 @@ export function raiseForReadmission(
   { core, generation }: Registration,
 ): Raised | undefined {
   const { guesses } = core.policy;
-  if (entry === 0 || core.tombstone || !isGuessable(guesses) || counters.active !== generation)
+  if (entry <= eraOf(generation) || core.tombstone || !isGuessable(guesses) || counters.active !== generation)
     return undefined;
   const { raised } = record;
   // If the token was rolled back to before it was raised, raise it again, whatever the record says.
@@ -56,4 +58,24 @@ export function raiseForReadmission(
  */
 export function skippedIn({ raised }: Pick<SlotRecord, 'raised'>, { active, cleared }: Counters): number {
   return raised !== undefined && raised.generation === active && cleared < raised.tried ? raised.skipped : 0;
+}
+
+/** Returns the generation after which a new passcode has all its guesses. Other slots have no eras. */
+export function inCurrentEra({ readmission }: Member, { way }: SlotAddress, voted: number): number {
+  return way.kind === 'passcode' ? inEra(voted, readmission?.recorded ?? 0) : voted;
+}
+
+/**
+ * Tells whether a guess must wait until the others know that this member has used the readmission of the passcode's
+ * era. (Attack: its host withholds the entry while it counts ten guesses, rolls it back, and shows the entry. That
+ * excuses the rollback, and raises no count.)
+ */
+export function awaitsReadmission(
+  { readmission }: Member,
+  { cleared }: Counters,
+  { core, generation }: Registration,
+  attempt: number,
+): boolean {
+  const mayBeExcused = eraOf(generation) > (readmission?.announced ?? 0);
+  return mayBeExcused && isGuessable(core.policy.guesses) && attempt > cleared + GUESSES_LEFT;
 }

@@ -32,6 +32,7 @@ import {
 } from './authority.ts';
 import { passedMs, startWaiting } from './cooling-off.ts';
 import { refuseVote } from './not-voting.ts';
+import { inCurrentEra } from './readmission.ts';
 import { restoreLeftMs } from './restored.ts';
 import { signStatement, storedStatement } from './sign.ts';
 import { isFreed } from './tenant-reset.ts';
@@ -76,7 +77,8 @@ export function* voteForRegistration(
   }
   // Without this limit, one compromised node could make a client use up all numbers at once (docs/spec/protocol.md,
   // "Choosing numbers").
-  if (generation > voted + GENERATION_STEP) {
+  const follows = (last: number): boolean => generation > last && generation <= last + GENERATION_STEP;
+  if (!(follows(voted) || follows(inCurrentEra(member, caller.place, voted)))) {
     return refuse(
       'stale-generation',
       `expected a generation at most ${GENERATION_STEP} beyond the last vote`,

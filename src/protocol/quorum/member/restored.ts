@@ -1,5 +1,9 @@
 /** What members do differently after a restore from a snapshot (docs/spec/restore.md). */
-import { afterCount } from '../counters.ts';
+
+import type { Id } from '../../base/bytes.ts';
+import type { LostSlot } from '../../codec/snapshot.ts';
+import { maxFaulty } from '../certificate.ts';
+import { afterActivation, afterCount } from '../counters.ts';
 import { type Machine, perform } from '../effects.ts';
 import { registrationOf, verifyLock } from '../proofs.ts';
 import type { Proof } from '../record.ts';
@@ -36,4 +40,22 @@ export function* importProof(member: Member, proof: Proof): Machine<void> {
   const { counters } = yield* perform('load', { slot });
   if (counters.active === generation && counters.tried < tried)
     yield* perform('commit', { slot, counters: afterCount(counters, tried) });
+}
+
+/**
+ * Takes over the counters of a slot whose record the snapshot lacks, so that the account does not look empty.
+ * @param reports one of each node that has lost it
+ */
+export function* importLostSlot({ fleet }: Member, slot: Id, reports: readonly LostSlot[]): Machine<void> {
+  const descending = reports.toSorted(
+    (a, b) => b.generation - a.generation || b.wrongGuesses - a.wrongGuesses,
+  );
+  // Fewer reports may all be lies. The first generation displaces no record, and keeps none out.
+  const { generation, wrongGuesses } = descending[maxFaulty(fleet)] ?? { generation: 1, wrongGuesses: 0 };
+  const { counters } = yield* perform('load', { slot });
+  if (generation > counters.active)
+    yield* perform('commit', {
+      slot,
+      counters: afterCount(afterActivation(counters, generation), wrongGuesses),
+    });
 }

@@ -19,7 +19,8 @@
  */
 
 import type { Registration } from '../../registration/registration.ts';
-import { decodeMessage, type Message } from '../../statements/message.ts';
+import { incarnationOf } from '../../statements/chain.ts';
+import { decodeMessage, type Message, typeOf } from '../../statements/message.ts';
 import type { Signed } from '../../statements/signed.ts';
 import { verifyNodeStatement } from '../certificate.ts';
 import { type Machine, perform, type SlotState } from '../effects.ts';
@@ -54,9 +55,27 @@ export function* mergeEvidence(member: Member, statements: readonly Signed[]): M
   for (const evidence of verifyEvidence(member, statements)) {
     const { node, kind, sequence } = evidence;
     const known = yield* perform('lastSequence', { node });
-    if (kind === 'vote' ? sequence > known : isEarlierEpoch(known, sequence)) newer.push(evidence);
+    if (kind === 'vote' && sequence > known) newer.push(evidence);
+    if (
+      kind === 'start' &&
+      isEarlierEpoch(known, sequence) &&
+      !hasForgottenReadmission(evidence.by, yield* perform('memory', {}))
+    )
+      newer.push(evidence);
   }
   if (newer.length > 0) yield* perform('saveEvidence', { evidence: newer });
+}
+
+/**
+ * Tells whether the same token stated a later readmission in an earlier hello, which must then stay. (Attack: roll
+ * a token back to before its readmission, and start it until its epoch is the latest. It would be excused again.)
+ */
+function hasForgottenReadmission(hello: Signed, memory: readonly Signed[]): boolean {
+  const { signer, readmitted } = decodeMessage('node/hello', hello.bytes);
+  return memory
+    .filter((one) => typeOf(one.bytes) === 'node/hello' && incarnationOf(one) === incarnationOf(hello))
+    .map(({ bytes }) => decodeMessage('node/hello', bytes))
+    .some((earlier) => earlier.signer === signer && earlier.readmitted > readmitted);
 }
 
 /** Checks rule 2. */
@@ -105,7 +124,7 @@ export function* answerHello(
   const answer = yield* signStatement(member, 'node/hello-answer', {
     subject: signer,
     nonce: answerNonce(nonce, remembered),
-    vouches: merged,
+    vouches: merged && !hasForgottenReadmission(hello, remembered),
     sequence,
   });
   return { ...answer, memory: remembered };

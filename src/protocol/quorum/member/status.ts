@@ -6,6 +6,7 @@ import { NO_ID, utf8 } from '../../base/bytes.ts';
 import { slotId } from '../../registration/slot.ts';
 import { hash } from '../../statements/signed.ts';
 import { type Machine, perform } from '../effects.ts';
+import { FOR_DEPOSIT } from '../eras.ts';
 import type { AccountEvent } from '../record.ts';
 import {
   type EventsReply,
@@ -19,24 +20,27 @@ import { votedUpTo } from '../resync/limits.ts';
 import { activeRegistration } from './active-registration.ts';
 import { accountSlots } from './authority.ts';
 import { isBehindToken } from './lost-record.ts';
+import { inCurrentEra } from './readmission.ts';
 import { mayVoteOn } from './rollback.ts';
 import { signStatement } from './sign.ts';
 import { verifyRequest } from './verify-request.ts';
 
 /** Signs the counters of a slot. From the counters of a quorum the client chooses its next numbers. */
 export function* reportStatus(member: Member, request: MemberRequest & { op: 'status' }): Machine<Reply> {
-  const { slot, nonce } = verifyRequest(member, request, 'status');
+  const { slot, nonce, generation } = verifyRequest(member, request, 'status');
   const state = yield* perform('load', { slot });
   const { active, tried, cleared, locked } = state.counters;
   const registration = activeRegistration(member, state);
   const lacksRecord =
     isRefusal(registration) || isBehindToken(state.counters, state.record ?? {}, registration);
+  const voted = votedUpTo(member, state.counters);
   return yield* signStatement(member, 'node/status', {
     slot,
     generation: active,
     digest: lacksRecord ? NO_ID : registration.digest,
     nonce,
-    voted: votedUpTo(member, state.counters),
+    // Any other reader would take the era's number for an open vote.
+    voted: generation === FOR_DEPOSIT ? inCurrentEra(member, request.caller.place, voted) : voted,
     tried,
     cleared,
     locked,

@@ -5,13 +5,14 @@
 import type { Message } from '../../statements/message.ts';
 import { type Counters, UNPROVEN } from '../counters.ts';
 import type { SlotState } from '../effects.ts';
+import { eraOf, inEra, serialOf } from '../eras.ts';
 import { storedAttempt } from '../proofs.ts';
 import type { Member } from '../requests.ts';
 import { epochOf } from '../rollback-evidence.ts';
 
-/** Returns the generation up to which this member casts no register vote. */
+/** Returns the generation up to which this member casts no register vote. The floor holds in every era. */
 export function votedUpTo({ limits }: Member, { voted }: Counters): number {
-  return Math.max(voted, limits?.floor ?? 0);
+  return Math.max(voted, inEra(serialOf(limits?.floor ?? 0), eraOf(voted)));
 }
 
 /** Tells whether a vote is from before its member resynchronised. */

@@ -460,7 +460,14 @@ describe('anybody may read', () => {
       status: 503,
       text: expect.stringContaining('"shares-lost"'),
     });
-    health = { ...health, lostShares: 0 };
+    health = { ...health, lostKeys: 1, lostRecords: 1 };
+    expect(await get('/ready')).toMatchObject({
+      status: 200,
+      text: expect.stringContaining('"shares-lost"'),
+    });
+    health = { ...health, lostShares: 0, lostKeys: 0, recordsToFetch: 1 };
+    expect(await get('/ready')).toMatchObject({ status: 503, text: expect.stringContaining('"healing"') });
+    health = { ...health, lostRecords: 0, recordsToFetch: 0 };
     token = { ...token, state: 'dead' };
     expect([(await get('/health')).status, (await get('/ready')).status]).toEqual([503, 503]);
     const failing = { call: 'C_Sign', returned: '0x30' };

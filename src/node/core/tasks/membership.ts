@@ -1,0 +1,122 @@
+/** Runs the tasks that decide whether this member votes, and keeps their state from one server to the next. */
+import { type Id, type Random, systemRandom } from '#protocol/base';
+import { answersToRejoin } from '#protocol/member';
+import { type Readmission, recordReadmission } from '../counters/readmission.ts';
+import type { Driver } from '../member/driver.ts';
+import type { MemberParts } from '../member/member-parts.ts';
+import type { ServerPort } from '../ports.ts';
+import type { Timing } from '../time.ts';
+import { readmissionAnnouncer } from './hello.ts';
+import type { Loop } from './loop.ts';
+import { firstMembership, type RejoinTaskOptions, rejoinTask } from './rejoin.ts';
+import { Resync } from './resync.ts';
+import type { Tasks, Turn } from './tasks.ts';
+
+export interface MembershipParts extends MemberParts {
+  readonly server: ServerPort;
+  readonly tokenClass: 'device' | 'host';
+  /** How many others must vouch for this member after a start. By default the smallest safe number. */
+  readonly rejoinAnswers?: number;
+  readonly random?: Random;
+  /** Syncs the token's files. By default it does nothing, because the token syncs what it writes. */
+  readonly syncToken?: () => void;
+  /** On an appliance: see anchored-counters.ts. */
+  readonly allowUnverified?: (() => Promise<boolean>) | undefined;
+}
+
+export class MembershipTasks {
+  readonly #parts: MembershipParts;
+  readonly #driver: Driver;
+  readonly #timing: Timing;
+  readonly #options: RejoinTaskOptions;
+  readonly #announce: () => Promise<void>;
+  #resync: Resync | undefined;
+  /** Undefined once it has come to an end. */
+  #rejoin: Turn | undefined;
+  #loops: Readonly<Record<'rejoin' | 'readmission', Loop>> | undefined;
+
+  constructor(parts: MembershipParts, driver: Driver, timing: Timing, measurement: Id) {
+    this.#parts = parts;
+    this.#driver = driver;
+    this.#timing = timing;
+    this.#options = {
+      intervalMs: timing.rejoinIntervalMs,
+      random: parts.random ?? systemRandom,
+      measurement,
+      answers: parts.rejoinAnswers ?? answersToRejoin(parts.fleet),
+      syncToken: () => parts.syncToken?.(),
+      readmission: () => this.readmission(),
+      resync: () => this.resync(),
+      allowUnverified: parts.allowUnverified,
+    };
+    this.#announce = readmissionAnnouncer(parts, driver, parts.server, this.#options);
+  }
+
+  start(tasks: Tasks, isHealing: boolean): void {
+    const [parts, driver] = [this.#parts, this.#driver];
+    if (this.#loops === undefined) {
+      if (!isHealing) driver.membership = firstMembership(parts.tokenClass, parts.token.counters.quarantined);
+      this.#rejoin = rejoinTask(parts, driver, parts.server, this.#options);
+    }
+    const { rejoinIntervalMs } = this.#timing;
+    this.#loops = {
+      rejoin: tasks.start('rejoin', (stop) => this.#rejoinTurn(stop), rejoinIntervalMs),
+      readmission: tasks.start('readmission', (stop) => this.#readmissionTurn(stop), rejoinIntervalMs),
+    };
+  }
+
+  wake(): void {
+    this.#loops?.rejoin.wake();
+    this.#loops?.readmission.wake();
+  }
+
+  /** The readmission that comes with a restore waits for the whole import. */
+  readmission(): Readmission | undefined {
+    const [readmission, { own, isPending }] = [this.#parts.readmission?.(), this.#driver.restore];
+    return isPending && readmission?.entry === own?.entry ? undefined : readmission;
+  }
+
+  /** After a rollback the operator must ask for it. A token that has missed a restore is under no suspicion. */
+  resync(): Resync | undefined {
+    if (this.#parts.resync || this.#driver.absence.isReturning)
+      this.#resync ??= new Resync(this.#parts, this.#driver, this.#options.random);
+    return this.#resync;
+  }
+
+  async #rejoinTurn(stop: AbortSignal): Promise<number | undefined> {
+    const [parts, driver] = [this.#parts, this.#driver];
+    if (driver.isReplaced) return undefined;
+    if (driver.isHealing) return this.#timing.rejoinIntervalMs;
+    if (driver.absence.isReturning) this.#rejoin ??= rejoinTask(parts, driver, parts.server, this.#options);
+    if (this.#rejoin === undefined) return this.#timing.dueIntervalMs;
+    const pauseMs = await this.#rejoin(stop);
+    if (pauseMs !== undefined) return pauseMs;
+    this.#rejoin = undefined;
+    this.#loops?.readmission.wake();
+    return 0;
+  }
+
+  async #readmissionTurn(stop: AbortSignal): Promise<number> {
+    const { token, server, logEvent } = this.#parts;
+    const { restore, deferred, absence, membership } = this.#driver;
+    const { rejoinIntervalMs, dueIntervalMs } = this.#timing;
+    if (absence.isReturning) return rejoinIntervalMs;
+    const votes = membership === 'full';
+    const isRecorded = await recordReadmission(this.readmission(), token.counters, votes, logEvent);
+    if (!restore.isLoaded) await restore.load();
+    const isTicking = restore.own === undefined || (await restore.tick(votes));
+    const isAnnounced = await this.#announceReadmission(votes);
+    if (votes && !deferred.isEmpty) await deferred.fetch(server, stop);
+    return isRecorded && isTicking && isAnnounced && deferred.isEmpty ? dueIntervalMs : rejoinIntervalMs;
+  }
+
+  /** @returns whether nothing is left to announce */
+  async #announceReadmission(votes: boolean): Promise<boolean> {
+    const [{ token, tokenClass, allowUnverified }, driver] = [this.#parts, this.#driver];
+    const { readmitted } = token.counters;
+    // A device is not rolled back, and the host of an appliance counts its rollbacks itself.
+    if (tokenClass === 'device' || allowUnverified !== undefined) driver.announcedReadmission = readmitted;
+    if (votes && driver.announcedReadmission < readmitted) await this.#announce();
+    return driver.announcedReadmission >= readmitted;
+  }
+}

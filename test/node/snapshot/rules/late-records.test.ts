@@ -1,0 +1,172 @@
+/** Which records of replaced tokens a member takes (docs/spec/restore.md, "Late records"). */
+import { describe, expect, test, vi } from 'vitest';
+import { RECOVERY_CODE } from '../../../../src/protocol/registration/slot.ts';
+import { type LoneMember, memberOf, restoredMember } from './member.ts';
+import { type Certified, locked, record, restoreBy, slotOf, type TokenName } from './sites.ts';
+
+const OLD: TokenName[] = ['a0', 'b0'];
+const NEW: TokenName[] = ['a1', 'b1'];
+const first = await record(1, OLD);
+const late = await record(3, OLD);
+const bare = { standing: late.standing };
+const onlyForA = await record(3, OLD, { dealtTo: ['a0'] });
+const onlyForB = await record(3, OLD, { dealtTo: ['b0'] });
+const deletion = await record(3, OLD, { isDeletion: true });
+const change = await record(2, NEW);
+const oldCode = await record(1, OLD, { way: RECOVERY_CODE });
+const newCode = await record(1, NEW, { way: RECOVERY_CODE });
+
+const restored = (absent: TokenName[] = []) => restoredMember('a1', { restored: restoreBy(NEW), absent });
+
+/** @returns the code of the refusal, or whether the record is in force afterwards */
+async function send(member: LoneMember, proof: Certified, from: string): Promise<string | boolean> {
+  const reply =
+    from === 'client'
+      ? await member.service.ask({ op: 'activate', ...proof })
+      : await member.service.teach(proof);
+  return reply && 'refused' in reply ? reply.refused : member.holds(proof);
+}
+
+describe.each(['client', 'peer'])('after a restore, from a %s', (from) => {
+  test.each<[string, Certified[], Certified, TokenName[], true | string]>([
+    ['with its copies', [first, oldCode], late, [], true],
+    ['without copies', [first], bare, [], 'share-refused'],
+    ['with a copy for one spare, while a first token lives', [first], onlyForA, [], true],
+    ['the same while that is absent', [first], onlyForA, ['c0'], 'share-refused'],
+    ['that only the others can open', [first], onlyForB, [], true],
+    ['a deletion', [first], deletion, [], true],
+    ['after a change of its slot', [change], late, [], 'stale-generation'],
+    ['after a change of another slot', [first, newCode], late, [], 'stale-generation'],
+    ['into an empty slot of a changed account', [newCode], late, [], 'stale-generation'],
+    ['one that is in force already', [late, newCode], bare, [], true],
+    ['a further change', [first, newCode], { standing: change.standing }, [], true],
+  ])('%s', async (_, held, proof, absent, outcome) => {
+    const member = await restored(absent);
+    await member.hold(...held);
+    expect(await send(member, proof, from)).toBe(from === 'client' ? outcome : outcome === true);
+    expect(member.driver.deferred.isEmpty).toBe(true);
+  });
+
+  test('only a peer fills an empty slot with a record that opens nothing', async () => {
+    expect(await send(await restored(), bare, from)).toBe(from === 'peer' || 'share-refused');
+  });
+
+  test("only a client's record must open in this very token", async () => {
+    const member = await restored();
+    await member.hold(first);
+    vi.spyOn(member.parts.token, 'open').mockResolvedValue(false);
+    expect(await send(member, late, from)).toBe(from === 'peer' || 'share-refused');
+  });
+
+  test('a change between two restores stays', async () => {
+    const member = await restoredMember('a2', { restored: restoreBy(['a2', 'b2'], 3) });
+    await member.hold(change);
+    expect(await send(member, deletion, from)).toBe(from === 'client' && 'stale-generation');
+  });
+
+  test('a record that only survivors voted for is taken after a change, if it opens', async () => {
+    const member = await restoredMember('a1', { restored: restoreBy(['a1']), absent: ['c0'] });
+    const { standing, copies } = await record(3, ['b0', 'c0']);
+    await member.hold(first, await record(1, ['a1', 'b0'], { way: RECOVERY_CODE }));
+    expect(await send(member, { standing }, from)).toBe(from === 'client' && 'share-refused');
+    expect(await send(member, { standing, copies: copies! }, from)).toBe(true);
+  });
+});
+
+test('a locked record needs no share', async () => {
+  const member = await restored();
+  await member.hold(first);
+  expect(await send(member, locked(late), 'peer')).toBe(true);
+});
+
+test('nobody learns from a forged record whether an account has changed', async () => {
+  const member = await restored();
+  await member.hold(newCode);
+  const forged = { standing: { ...late.standing, votes: first.standing.votes } };
+  await expect(send(member, forged, 'client')).rejects.toMatchObject({ code: 'not-certified' });
+});
+
+test('in quarantine a member takes what its peers have', async () => {
+  const member = await restored();
+  await member.hold(first, newCode);
+  await member.counters.quarantine();
+  expect(await send(member, bare, 'peer')).toBe(true);
+});
+
+test('a token that votes, and has yet to import, keeps an empty slot free for the snapshot', async () => {
+  const member = await memberOf('a1', { restored: restoreBy(NEW) });
+  await member.counters.endQuarantine();
+  expect(await send(member, bare, 'peer')).toBe(false);
+});
+
+test.each([
+  ['client', 'share-refused'],
+  ['peer', true],
+])('without a restore, a successor gets a record without copies from a %s: %s', async (from, outcome) => {
+  const member = await memberOf('a1', { absent: ['c0'] });
+  await member.counters.endQuarantine();
+  await member.hold(first);
+  expect(await send(member, bare, from)).toBe(outcome);
+});
+
+test.each([
+  [true, [], false],
+  [true, [oldCode], true],
+  [false, [], true],
+])(
+  'only a member that heals waits for the lost records of an account (%#)',
+  async (isHealing, back, isTaken) => {
+    const member = await restored();
+    await member.hold(oldCode);
+    await member.loseStore();
+    await member.hold(...back);
+    member.driver.isHealing = isHealing;
+    expect([await send(member, late, 'peer'), member.driver.deferred.has(slotOf())]).toEqual([
+      isTaken,
+      !isTaken,
+    ]);
+  },
+);
+
+describe('a new successor', () => {
+  test.each([
+    [late, true],
+    [bare, false],
+    [onlyForB, false],
+  ])('puts off what it cannot open itself (%#)', async (proof, isTaken) => {
+    const member = await memberOf('a1');
+    expect([await send(member, proof, 'peer'), member.driver.deferred.has(slotOf())]).toEqual([
+      isTaken,
+      !isTaken,
+    ]);
+    member.driver.isMergingLists = true;
+    expect(await send(member, proof, 'peer')).toBe(true);
+  });
+
+  test('takes the records of a changed account in any order', async () => {
+    const member = await memberOf('c1', { restored: restoreBy(NEW) });
+    for (const proof of [newCode, first]) expect(await send(member, proof, 'peer')).toBe(true);
+  });
+
+  test('fetches the highest generation that it has put off, until it is stopped or no peer answers', async () => {
+    const {
+      driver: { deferred },
+      parts: { server },
+      hold,
+    } = await restored();
+    const fetch = async (stop = new AbortController().signal) => {
+      server.pull.mockClear();
+      await deferred.fetch(server, stop);
+      return [server.pull.mock.calls.length, deferred.isEmpty];
+    };
+    for (const generation of [3, 1]) deferred.add(slotOf(), generation);
+    deferred.add(slotOf(RECOVERY_CODE), 1);
+    await hold(first);
+    expect(await fetch(AbortSignal.abort())).toEqual([0, false]);
+    server.pull.mockResolvedValue(0);
+    expect(await fetch()).toEqual([1, false]);
+    await hold(oldCode);
+    server.pull.mockImplementation(() => hold(late).then(() => 1));
+    expect(await fetch()).toEqual([1, true]);
+  });
+});

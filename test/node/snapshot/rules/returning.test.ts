@@ -1,0 +1,152 @@
+/** How a token finds that it has missed a restore, and what it drops (docs/spec/restore.md, "A node returns"). */
+import { describe, expect, test, vi } from 'vitest';
+import { StaleRecords } from '../../../../src/node/core/snapshot/stale-records.ts';
+import { NO_ID } from '../../../../src/protocol/base/bytes.ts';
+import type { MergedSlot } from '../../../../src/protocol/exports/resync.ts';
+import { RECOVERY_CODE } from '../../../../src/protocol/registration/slot.ts';
+import { type LoneMember, memberOf } from './member.ts';
+import { type Certified, headOf, record, restoreBy, signedBy, type TokenName, tokenOf } from './sites.ts';
+
+const OLD: TokenName[] = ['a0', 'c0'];
+const NEW: TokenName[] = ['a1', 'b1'];
+const restored = restoreBy(NEW);
+const [first, second, third] = [await record(1, OLD), await record(2, OLD), await record(3, OLD)];
+const change = await record(2, NEW);
+const oldCode = await record(1, OLD, { way: RECOVERY_CODE });
+const newCode = await record(1, NEW, { way: RECOVERY_CODE });
+const running = new AbortController().signal;
+
+test.each<[TokenName, number, boolean, boolean]>([
+  ['c0', 2, false, true],
+  ['c0', 2, true, false],
+  ['c0', 3, true, true],
+  ['c1', 2, false, false],
+])('%s, with readmission %i that names it (%s), is returning: %s', async (name, entry, self, isReturning) => {
+  const { driver, counters } = await memberOf(name, {
+    restored,
+    readmission: { entry, self, othersAbsent: 0 },
+  });
+  expect(driver.absence.isReturning).toBe(isReturning);
+  expect(driver.membership === 'full').toBe(name === 'c0' && !isReturning);
+  await counters.readmit(2, false);
+  expect(driver.absence.isReturning).toBe(false);
+});
+
+test('a token that the restore names is not, and one that has begun its return stays so without the entry', async () => {
+  const [named, absent] = [await memberOf('a1', { restored }), await memberOf('c0', { restored })];
+  await named.counters.endQuarantine();
+  absent.driver.absence.beginReturn();
+  absent.entry.restored = undefined;
+  expect([named, absent].map(({ driver }) => driver.absence.missedEntry)).toEqual([0, 2]);
+});
+
+describe('without the entry', () => {
+  type Hellos = Partial<Record<TokenName, number>>;
+
+  function hear({ driver: { absence } }: LoneMember, stated: Hellos, answered = NEW): number {
+    const hellos = (Object.keys(stated) as TokenName[]).map((name) =>
+      signedBy(name, 'node/hello', {
+        nonce: new Uint8Array(32),
+        found: 0n,
+        started: tokenOf(name).sequence,
+        readmitted: stated[name]!,
+        measurement: NO_ID,
+      }),
+    );
+    absence.learnFromHellos(
+      [...hellos, ...change.standing.votes],
+      new Map(answered.map((name) => [tokenOf(name).node, 0n])),
+    );
+    return absence.missedEntry;
+  }
+
+  test.each<[Hellos, number]>([
+    [{ a1: 2, b1: 9 }, 2],
+    [{ a1: 2, b0: 2 }, 2],
+    [{ a0: 2, b0: 2 }, 0],
+    [{ a1: 2, b1: 0 }, 0],
+    [{ a0: 2, a1: 2 }, 0],
+  ])('the readmissions %o in hellos tell of restore %i', async (stated, missed) => {
+    expect(hear(await memberOf('c0'), stated)).toBe(missed);
+  });
+
+  test('they tell nothing to a new successor, to a node that knows that readmission, or if a sender is silent', async () => {
+    const stated = { a1: 2, b1: 2 };
+    expect(hear(await memberOf('c1'), stated)).toBe(0);
+    expect(
+      hear(await memberOf('c0', { readmission: { entry: 2, self: true, othersAbsent: 0 } }), stated),
+    ).toBe(0);
+    expect(hear(await memberOf('c0'), stated, ['a1'])).toBe(0);
+  });
+});
+
+async function returning(own: Certified[], peers: Certified[], restore = restored) {
+  const member = await memberOf('c0', { restored: restore });
+  await member.hold(...own);
+  await member.counters.quarantine();
+  member.peers.push(...peers);
+  const lists = peers
+    .map(headOf)
+    .map(({ slot, generation }) => ({ target: { slot, active: generation } }) as MergedSlot);
+  return { ...member, lists, stale: new StaleRecords(member.parts, member.driver) };
+}
+
+test.each<[string, Certified[], Certified[], Certified[], number, number]>([
+  ['a higher generation than a change', [third], [change], [change], 1, 0],
+  ['the same generation as a change', [second], [change], [change], 1, 0],
+  ['a lower generation than a change', [first], [change], [change], 0, 0],
+  ['a late record of an unchanged account', [third, oldCode], [first, oldCode], [third, oldCode], 0, 0],
+  ['a late record of a changed account', [third], [first, newCode], [first, newCode], 1, 1],
+  ['a slot that a changed account never had', [oldCode], [change], [change], 1, 0],
+  ['a restored record of a changed account', [first], [first, newCode], [first, newCode], 0, 0],
+  ['a change that came after the lists', [third, newCode], [first], [first, newCode], 1, 1],
+])('%s', async (_, own, peers, left, dropped, toRaise) => {
+  const { stale, lists, holds, parts, driver } = await returning(own, peers);
+  for (const merged of lists) await stale.dropIfOverwritten(merged);
+  expect(await stale.dropInChangedAccounts(running)).toEqual(lists.slice(0, toRaise));
+  for (const proof of [...own, ...peers]) expect(await holds(proof)).toBe(left.includes(proof));
+  expect(parts.logEvent.mock.calls).toEqual(
+    Array(dropped).fill(['record-dropped', { slot: expect.any(String) }]),
+  );
+  expect(await new StaleRecords(parts, driver).dropInChangedAccounts(running)).toEqual([]);
+});
+
+test.each([
+  [[], true],
+  [[newCode], false],
+])(
+  'a record by the tokens before the latest restore is a change only if the others have it (%#)',
+  async (peers, stays) => {
+    const { stale, lists, holds } = await returning([third, newCode], peers, restoreBy(['a2', 'b2'], 3));
+    for (const merged of lists) await stale.dropIfOverwritten(merged);
+    await stale.dropInChangedAccounts(running);
+    expect(await holds(third)).toBe(stays);
+  },
+);
+
+test('another certificate of its own record is no change', async () => {
+  const votes = NEW.map((name) => signedBy(name, 'node/register-vote', headOf(first)));
+  const { service, hold, driver } = await returning([], []);
+  await hold({ standing: first.standing });
+  await service.teach({ ...first, standing: { ...first.standing, votes } });
+  expect(driver.absence.overwritten.size).toBe(0);
+});
+
+test('it reads all pages of its store', async () => {
+  const {
+    stale,
+    parts: { store },
+    holds,
+  } = await returning([oldCode, change], []);
+  vi.spyOn(store, 'recordsAfter').mockResolvedValueOnce({ records: [], next: NO_ID });
+  await stale.dropInChangedAccounts(running);
+  expect(await holds(oldCode)).toBe(false);
+});
+
+test('it gives up if too few peers show their records, or if it is stopped', async () => {
+  const { stale, lists, parts } = await returning([third], [change]);
+  parts.server.pull.mockResolvedValue(1);
+  await expect(stale.dropIfOverwritten(lists[0]!)).rejects.toMatchObject({ code: 'no-quorum' });
+  expect(parts.server.pull).toHaveBeenCalledTimes(3);
+  await expect(stale.dropInChangedAccounts(AbortSignal.abort())).rejects.toThrow('aborted');
+});
