@@ -2,6 +2,7 @@
 import type { Id } from '#protocol/base';
 import {
   type Client,
+  compareWithKept,
   completeKept,
   type KeptRecord,
   type Reconciled,
@@ -39,6 +40,9 @@ export async function keepRecord(reader: Reader, way: WayIn, status: SlotStatus)
   const before = await loadRecord(reader, way);
   // A node that missed the restore may show a higher generation of the old tokens.
   if (before !== undefined && isByLaterTokens(before, status.proof)) return;
+  // The first passcode since a restore is above the kept one, even while that is a conflict.
+  const isChange = before !== undefined && isByLaterTokens(status.proof, before);
+  if (isChange && compareWithKept(client.fleet, before, status) !== 'held') return;
   await keepSeen(memos, client.fleet, status);
   const kept = await loadRecord(reader, way);
   const completed = kept && completeKept(client, kept, status);

@@ -10,20 +10,25 @@ export interface SiteToken {
 }
 
 type Certificate = Pick<ProvenRegistration, 'votes'>;
+type VoteType = 'node/register-vote' | 'node/attempt-vote';
 
-export function votersOf({ votes }: Certificate): readonly SiteToken[] {
+export function votersOf(
+  { votes }: Certificate,
+  type: VoteType = 'node/register-vote',
+): readonly SiteToken[] {
   return votes.map((vote) => ({
-    node: decodeMessage('node/register-vote', vote.bytes).signer,
+    node: decodeMessage(type, vote.bytes).signer,
     incarnation: incarnationOf(vote),
   }));
 }
 
-/** When a registration got its votes. That is unknown if no restored site voted for it. */
+/** When a certificate got its votes. That is unknown if no restored site voted for it. */
 export function sideOfRestore(
   { tokens }: { readonly tokens: readonly SiteToken[] },
   certificate: Certificate,
+  type?: VoteType,
 ): 'before' | 'after' | 'unknown' {
-  const areLater = votersOf(certificate).flatMap((voter) => {
+  const areLater = votersOf(certificate, type).flatMap((voter) => {
     const token = tokens.find(({ node }) => node === voter.node);
     return token ? [voter.incarnation >= token.incarnation] : [];
   });

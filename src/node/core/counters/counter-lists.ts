@@ -124,7 +124,7 @@ export class CounterLists {
     let unlisted = await token.counters.unlisted(signer);
     while (unlisted === undefined) unlisted = await token.counters.unlisted(signer);
     if (unlisted.active > 0) {
-      if ((await missing.search(withoutRow, unlisted.active)).length > 0) return 'preparing';
+      if (await missing.search(withoutRow, unlisted.active)) return 'preparing';
       logEvent('records-lacking', { peer: signer, slots: unlisted.active });
       return 'lacks-records';
     }

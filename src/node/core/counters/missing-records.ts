@@ -44,18 +44,19 @@ export class MissingRecords {
    * Searches the index for slots without a row.
    * @param listed those that the census has been told of
    * @param wanted how many others it has found
+   * @returns whether it has added any to `withoutRow`
    */
-  async search(listed: ReadonlySet<Id>, wanted: number): Promise<readonly Id[]> {
+  async search(listed: ReadonlySet<Id>, wanted: number): Promise<boolean> {
     const { store, token, slotIndex } = this.#parts;
     const found = new Set<Id>();
-    if (wanted === 0 || slotIndex === undefined || this.#isHealing()) return [];
+    if (wanted === 0 || slotIndex === undefined || this.#isHealing()) return false;
     for (const slot of slotIndex.newestFirst()) {
       if (listed.has(slot) || (await store.load(slot))?.standing !== undefined) continue;
       if ((await token.counters.read(slot)).active === 0) continue;
       this.withoutRow.add(slot);
       if (found.add(slot).size === wanted) break;
     }
-    return [...found];
+    return found.size > 0;
   }
 
   isBehind(counters: Counters, proof: Proof = {}): boolean {
@@ -84,6 +85,13 @@ export class MissingRecords {
 
   /** Follows the change feed, in which a slot that changes meanwhile comes again, and compares it with the token. */
   async *checkedFeed(census: Id): AsyncGenerator<readonly Change[], Missing> {
+    const missing = yield* this.#followFeed(census);
+    const hasNewNames = await this.search(new Set(missing.slots), missing.unnamed);
+    // Only the token can tell that these are the ones. (Attack: the server hides one row, and then another.)
+    return hasNewNames ? yield* this.#followFeed(census) : missing;
+  }
+
+  async *#followFeed(census: Id): AsyncGenerator<readonly Change[], Missing> {
     const { fleet, store, token } = this.#parts;
     const behind = new Set<Id>();
     await token.counters.beginCensus(census);
@@ -94,10 +102,7 @@ export class MissingRecords {
       await this.#compare(census, changes, behind);
       const unlisted = next > cursor && next < head ? undefined : await token.counters.unlisted(census);
       yield changes;
-      if (unlisted !== undefined) {
-        const found = await this.search(behind, unlisted.active);
-        return { slots: [...behind, ...found], unnamed: unlisted.active - found.length };
-      }
+      if (unlisted !== undefined) return { slots: [...behind], unnamed: unlisted.active };
       cursor = next;
     }
   }

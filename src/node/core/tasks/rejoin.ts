@@ -84,6 +84,7 @@ export function rejoinTask(
     return { found, started, readmitted: token.counters.readmitted, measurement: options.measurement };
   };
   let isResynced = false;
+  let hasBegunReturn = false;
   let stuckTurns = 0;
   const startsUnverified = async ({ obstacles }: Resync): Promise<boolean> => {
     const notVoting = [...obstacles.values()].filter((why) => why === 'not-voting').length;
@@ -104,12 +105,12 @@ export function rejoinTask(
     // First, or after a crash the votes that this token had forgotten would quarantine it again.
     await token.counters.vouch();
     await token.counters.endQuarantine();
+    if (hasBegunReturn) await token.counters.readmit(resync.readmitted, false);
     options.syncToken();
     driver.membership = 'full';
     logEvent('resynced', { reported: others - resync.obstacles.size });
     return undefined;
   };
-  let hasBegunReturn = false;
   const beginReturn = async (): Promise<void> => {
     absence.beginReturn();
     driver.membership = 'none';

@@ -47,6 +47,8 @@ export class Resync {
   /** Why there is no list of a peer. */
   readonly obstacles = new Map<Id, Obstacle>();
   readonly progress: RepairProgress;
+  /** The reporters' readmission. A returning token records it last, so that after a crash it returns again. */
+  readmitted = 0;
   readonly #parts: MemberParts & { readonly server: Pick<ServerPort, 'counters' | 'pull'> };
   readonly #driver: Driver;
   readonly #random: Random;
@@ -109,7 +111,8 @@ export class Resync {
     }
     const byNode = new Map(fleet.nodes.map(({ id }, i) => [id, fences[i] ?? 0]));
     await this.#driver.limits.raise({ floor, fences: byNode.set(self, epochOf(request.started)) });
-    await token.counters.readmit(Math.max(readmitted, missedEntry), false);
+    this.readmitted = Math.max(readmitted, missedEntry);
+    if (!isReturning) await token.counters.readmit(this.readmitted, false);
     // A machine that began before does not know the floor.
     await this.#driver.locks.drain();
     return true;

@@ -11,6 +11,7 @@ import { type Machine, perform } from '../effects.ts';
 import { verifyByUnlockKey } from '../proofs.ts';
 import type { Confirmed, SlotRecord } from '../record.ts';
 import { isRefusal, type Member, type Reply, refuse } from '../requests.ts';
+import { sideOfRestore } from '../restore-order.ts';
 import { activeRegistrationFor } from './active-registration.ts';
 import { signStatement } from './sign.ts';
 
@@ -51,7 +52,8 @@ export function* confirm(member: Member, { confirm, votes, acks: given }: Confir
     const event = { kind: 'success', generation, digest, attempt } as const;
     const kept = endsLock && record ? withoutLock(record) : record;
     const saved = { place: registration.core.place, ...kept, ...(isNew && { confirmation }) };
-    yield* perform('save', { slot, record: saved, ...(!isKnown && { event }) });
+    const next = !isKnown && isFromBeforeRestore(member, votes) ? withoutRaised(saved) : saved;
+    yield* perform('save', { slot, record: next, ...(!isKnown && { event }) });
   }
   return yield* signStatement(member, 'node/confirmation-ack', {
     slot,
@@ -72,6 +74,18 @@ function contradicts([first]: readonly Signed[] = [], attempt: number): boolean 
 }
 
 function withoutLock({ lock: _lock, grace: _grace, erased: _erased, ...rest }: SlotRecord): SlotRecord {
+  return rest;
+}
+
+/**
+ * The old tokens may have answered ten guesses since such a success, so the readmission must raise the count
+ * again. (Attack: a server keeps a confirmation from after the snapshot, and replays it in the restored fleet.)
+ */
+function isFromBeforeRestore({ restore }: Member, votes: readonly Signed[]): boolean {
+  return restore !== undefined && sideOfRestore(restore, { votes }, 'node/attempt-vote') === 'before';
+}
+
+function withoutRaised({ raised: _, ...rest }: SlotRecord): SlotRecord {
   return rest;
 }
 

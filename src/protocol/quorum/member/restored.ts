@@ -53,9 +53,7 @@ export function* importLostSlot({ fleet }: Member, slot: Id, reports: readonly L
   // Fewer reports may all be lies. The first generation displaces no record, and keeps none out.
   const { generation, wrongGuesses } = descending[maxFaulty(fleet)] ?? { generation: 1, wrongGuesses: 0 };
   const { counters } = yield* perform('load', { slot });
-  if (generation > counters.active)
-    yield* perform('commit', {
-      slot,
-      counters: afterCount(afterActivation(counters, generation), wrongGuesses),
-    });
+  if (generation < counters.active) return;
+  const current = generation > counters.active ? afterActivation(counters, generation) : counters;
+  yield* perform('commit', { slot, counters: afterCount(current, current.cleared + wrongGuesses) });
 }

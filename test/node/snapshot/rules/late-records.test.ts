@@ -2,7 +2,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import { RECOVERY_CODE } from '../../../../src/protocol/registration/slot.ts';
 import { type LoneMember, memberOf, restoredMember } from './member.ts';
-import { type Certified, locked, record, restoreBy, slotOf, type TokenName } from './sites.ts';
+import { type Certified, locked, record, restoreBy, slotOf, success, type TokenName } from './sites.ts';
 
 const OLD: TokenName[] = ['a0', 'b0'];
 const NEW: TokenName[] = ['a1', 'b1'];
@@ -169,4 +169,15 @@ describe('a new successor', () => {
     server.pull.mockImplementation(() => hold(late).then(() => 1));
     expect(await fetch()).toEqual([1, true]);
   });
+});
+
+test.each([
+  [OLD, 3],
+  [NEW, 10],
+])('a success with the votes of %s leaves %i guesses', async (voters, left) => {
+  const { hold, service, driver, counters } = await restored();
+  await hold(first);
+  await service.teach(success(first, 12, voters));
+  await driver.note(slotOf());
+  expect(await counters.read(slotOf())).toMatchObject({ cleared: 12, tried: 22 - left });
 });

@@ -19,6 +19,7 @@ import { decodeMessage } from '../../../../src/protocol/statements/message.ts';
 import { type LoneMember, memberOf } from './member.ts';
 import {
   FLEET,
+  headOf,
   locked,
   record,
   restoreBy,
@@ -128,6 +129,25 @@ describe('a writer', () => {
     expect([statementOf(spare.given[0]!)?.lost, await spare.holds(second)]).toEqual([0, true]);
   });
 
+  test('takes no other slot for the one that its server hides', async () => {
+    const member = await memberOf('a0');
+    const other = await record(1, OLD, { user: 'bob' });
+    await member.hold(first);
+    await member.loseStore();
+    await member.hold(other);
+    const named = [headOf(other).slot];
+    Object.assign(member.parts, { slotIndex: { newestFirst: () => named } });
+    const { missing } = member.driver;
+    const search = missing.search.bind(missing);
+    vi.spyOn(missing, 'search').mockImplementationOnce((...given) => {
+      vi.spyOn(member.parts.store, 'load').mockResolvedValueOnce(undefined);
+      return search(...given);
+    });
+    expect(statementOf(await partOf(member))).toMatchObject({ lost: 1, unnamed: 1 });
+    named.push(slotOf(PASSCODE, 'never counted'), slotOf());
+    expect(statementOf(await partOf(member))).toMatchObject({ lost: 1, unnamed: 0 });
+  });
+
   test('passes on the wrong guesses of every lost slot', async () => {
     const slots = Array.from({ length: 33 }, (_, i) => slotOf(PASSCODE, `user ${i}`));
     const given: Part[] = [];
@@ -214,7 +234,8 @@ describe('an importer', () => {
     ['the lower of two generations', [lost(3, 1)], [lost(900, 0)], 3, 1],
     ['the lower of two counts', [lost(3, 1)], [lost(3, 9)], 3, 1],
     ['only the first generation from one node', [lost(900, 9), lost(900, 9)], [], 1, 0],
-    ['nothing where another part has the record', [lost(2, 9), second], [lost(2, 9)], 2, 0],
+    ['the count where a part has the record', [lost(2, 9), second], [lost(2, 9)], 2, 9],
+    ['nothing where a part has a later record', [lost(1, 9), second], [lost(1, 9)], 2, 0],
   ])('of a lost slot takes %s', async (_, ofA, ofB, active, tried) => {
     const { run, counters } = await spareFor(partWith('a0', ofA), partWith('b0', ofB));
     await run();

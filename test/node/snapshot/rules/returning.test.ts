@@ -5,7 +5,16 @@ import { NO_ID } from '../../../../src/protocol/base/bytes.ts';
 import type { MergedSlot } from '../../../../src/protocol/exports/resync.ts';
 import { RECOVERY_CODE } from '../../../../src/protocol/registration/slot.ts';
 import { type LoneMember, memberOf } from './member.ts';
-import { type Certified, headOf, record, restoreBy, signedBy, type TokenName, tokenOf } from './sites.ts';
+import {
+  type Certified,
+  headOf,
+  helloOf,
+  record,
+  restoreBy,
+  signedBy,
+  type TokenName,
+  tokenOf,
+} from './sites.ts';
 
 const OLD: TokenName[] = ['a0', 'c0'];
 const NEW: TokenName[] = ['a1', 'b1'];
@@ -44,15 +53,7 @@ describe('without the entry', () => {
   type Hellos = Partial<Record<TokenName, number>>;
 
   function hear({ driver: { absence } }: LoneMember, stated: Hellos, answered = NEW): number {
-    const hellos = (Object.keys(stated) as TokenName[]).map((name) =>
-      signedBy(name, 'node/hello', {
-        nonce: new Uint8Array(32),
-        found: 0n,
-        started: tokenOf(name).sequence,
-        readmitted: stated[name]!,
-        measurement: NO_ID,
-      }),
-    );
+    const hellos = (Object.keys(stated) as TokenName[]).map((name) => helloOf(name, stated[name]!));
     absence.learnFromHellos(
       [...hellos, ...change.standing.votes],
       new Map(answered.map((name) => [tokenOf(name).node, 0n])),
@@ -149,4 +150,12 @@ test('it gives up if too few peers show their records, or if it is stopped', asy
   await expect(stale.dropIfOverwritten(lists[0]!)).rejects.toMatchObject({ code: 'no-quorum' });
   expect(parts.server.pull).toHaveBeenCalledTimes(3);
   await expect(stale.dropInChangedAccounts(AbortSignal.abort())).rejects.toThrow('aborted');
+});
+
+test('it shows no record meanwhile', async () => {
+  const { service } = await returning([third], []);
+  expect([await service.proofOf(headOf(third).slot), await service.changes(0, 10)]).toEqual([
+    undefined,
+    { changes: [], next: 0, head: 0 },
+  ]);
 });

@@ -19,6 +19,7 @@ import {
   INCARNATION_SHIFT,
   keyId,
   type Message,
+  type Sign,
   type Signed,
   signMessage,
   withChain,
@@ -135,6 +136,8 @@ interface RecordOptions {
 
 export type Certified = Proof & { readonly standing: ProvenRegistration };
 
+const unlockKeys = new Map<Id, Sign>();
+
 export async function record(
   generation: number,
   voters: readonly TokenName[],
@@ -164,6 +167,7 @@ export async function record(
     { ...head, fleet: FLEET.id, signer: keyId(core.unlockKey) },
     sign,
   );
+  unlockKeys.set(digest, sign);
   return { standing: { registration, votes, activation }, ...(copies && { copies }) };
 }
 
@@ -176,4 +180,23 @@ export function locked({ standing }: Certified): Certified {
     standing,
     lock: (['a0', 'b0'] as const).map((name) => signedBy(name, 'node/lock-statement', fields)),
   };
+}
+
+export function success(of: Certified, attempt: number, voters: readonly TokenName[]): Proof {
+  const fields = { ...headOf(of), attempt };
+  const votes = voters.map((name) => signedBy(name, 'node/attempt-vote', { ...fields, element: NO_ID }));
+  return {
+    confirmation: { votes, confirm: signMessage('unlock/confirm', fields, unlockKeys.get(fields.digest)!) },
+  };
+}
+
+export function helloOf(name: TokenName, readmitted: number, laterEpochs = 0n): Signed {
+  const started = tokenOf(name).sequence + (laterEpochs << 32n);
+  return signedBy(name, 'node/hello', {
+    nonce: new Uint8Array(32),
+    found: 0n,
+    started,
+    readmitted,
+    measurement: NO_ID,
+  });
 }
